@@ -27,6 +27,8 @@ if (isLacking) {
   // Whoever has the packages for development keeps them.
   const isForAll = !isForProgram || Object.values(installed).some(({ dev }) => dev);
   run(`npm ci --loglevel=error --${isForAll ? 'include' : 'omit'}=dev`);
+  // tap would do this in its first run, but too late: each file of that run would still load a TypeScript compiler.
+  if (isForAll) run('npx tap build');
 }
 
 if (isForProgram) await (await import('./program.mjs')).bundleProgram();
