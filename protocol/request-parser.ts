@@ -32,6 +32,9 @@ const CR = 13;
 const LF = 10;
 const STAR = 42;
 const DOLLAR = 36;
+const ZERO = 48;
+/** The size of `$9999` with its line end, and of the shortest argument that is not empty. */
+const SHORT_LINE_BYTES = 7;
 
 /** Results of reading a line, in place of the offset after it. */
 const NO_LINE_END = -1;
@@ -88,9 +91,37 @@ export class RequestParser {
       if (this.argumentsLeft === 0) return Parsed.complete;
       // Numbers are accepted only in their shortest form, so these bytes are what this server would write, too.
       request.wireStart = this.requestStart;
+      this.parseShortBulks(bytes, end, request);
     }
     request.bytes = bytes;
+    if (this.argumentsLeft === 0) return Parsed.complete;
     return this.parseBulks(bytes, end, request, limits);
+  }
+
+  /**
+   * Parses arguments as long as they are whole, valid and of 1 to 9,999 bytes, which no limit forbids. Nearly all are.
+   * This loop keeps its place in local variables, and leaves everything else to `parseBulks`.
+   */
+  private parseShortBulks(bytes: Uint8Array, end: number, request: Request): void {
+    const last = Math.min(end, LARGEST_OFFSET);
+    let { argumentsLeft, at } = this;
+    for (; argumentsLeft > 0 && at + SHORT_LINE_BYTES <= last; argumentsLeft--) {
+      let length = (bytes[at + 1] as number) - ZERO;
+      if (bytes[at] !== DOLLAR || length < 1 || length > 9) break;
+      let i = at + 2;
+      for (; length < 1000; i++) {
+        const digit = (bytes[i] as number) - ZERO;
+        if (digit < 0 || digit > 9) break;
+        length = length * 10 + digit;
+      }
+      const stop = i + 2 + length;
+      if (stop + 2 > last || bytes[i] !== CR || bytes[i + 1] !== LF) break;
+      if (bytes[stop] !== CR || bytes[stop + 1] !== LF) break;
+      request.push(i + 2, stop);
+      at = stop + 2;
+    }
+    this.at = at;
+    this.argumentsLeft = argumentsLeft;
   }
 
   private parseCount(bytes: Uint8Array, end: number, limits: ParserLimits): Parsed {
@@ -168,12 +199,12 @@ export class RequestParser {
     let i = at;
     let value = 0;
     for (; i < end; i++) {
-      const digit = (bytes[i] ?? 0) - 48;
+      const digit = (bytes[i] ?? 0) - ZERO;
       if (digit < 0 || digit > 9) break;
       value = value * 10 + digit;
     }
     if (i + 1 < end && bytes[i] === CR && bytes[i + 1] === LF && i > at && i - at < 11) {
-      this.number = bytes[at] === 48 && i - at > 1 ? Number.NaN : value;
+      this.number = bytes[at] === ZERO && i - at > 1 ? Number.NaN : value;
       return i + 2;
     }
     return this.readOddNumber(bytes, at, end);

@@ -28,7 +28,11 @@ export class ByteViews {
 
   of(bytes: ViewedBytes): DataView {
     if (bytes === this.bytes) return this.view;
-    if (bytes.view !== undefined) return bytes.view;
+    return bytes.view ?? this.make(bytes);
+  }
+
+  /** A method of its own: V8 compiles `of` into each caller, and this is rarely needed. */
+  private make(bytes: Uint8Array): DataView {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     return this.view;

@@ -1,9 +1,10 @@
 /** Gives the program's server I/O threads. Servers inside other programs have none. */
+import { IoThreads } from '../io-threads/io-threads.js';
 import type { Server } from '../server.js';
 
 /**
- * Has other threads accept, read and write connections, as `io-threads` says, now and whenever it changes. Their code is loaded
- * only when there are to be any. Resolves when they run.
+ * Has other threads accept, read and write connections, as `io-threads` says, now and whenever it changes.
+ * Resolves when they run.
  */
 export async function useIoThreads(server: Server): Promise<void> {
   const { config, log } = server.context;
@@ -11,8 +12,7 @@ export async function useIoThreads(server: Server): Promise<void> {
     const { ioThreads: wanted } = config.values;
     if (wanted === 1 && server.ioThreads === null) return;
     if (server.ioThreads === null) {
-      const { IoThreads } = await import('../io-threads/io-threads.js');
-      server.ioThreads ??= new IoThreads(server);
+      server.ioThreads = new IoThreads(server);
       server.listener.threads = server.ioThreads;
     }
     await server.ioThreads.start();
