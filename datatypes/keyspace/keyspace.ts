@@ -4,7 +4,7 @@ import type { Random } from '../random.js';
 import type { Arena, Ref } from '../store/arena.js';
 import { isCollection } from '../store/collection.js';
 import type { Type } from '../store/entry.js';
-import type { HashFunction } from '../store/hash-function.js';
+import { type HashFunction, KnownHash } from '../store/hash-function.js';
 import { keySlot } from '../store/slots/slots.js';
 import { ActiveExpiry } from './active-expiry.js';
 import { Database } from './database.js';
@@ -18,20 +18,6 @@ import { isLazy, RemovalReason } from './removal-reason.js';
 import { DEFAULT_SETTINGS, type KeyspaceSettings } from './settings.js';
 import type { SnapshotGuard } from './snapshot-guard.js';
 
-/** A key `bytes[start, end)`, its hash, and, with `cluster-enabled`, its hash slot. */
-export class PrefetchedHash {
-  bytes: Uint8Array = NO_BYTES;
-  start = -1;
-  end = -1;
-  hash = 0;
-  slot = 0;
-
-  forget(): void {
-    this.start = -1;
-  }
-}
-
-const NO_BYTES = new Uint8Array(0);
 /** Values with up to this many elements are never freed in the background: freeing them takes no time worth saving. */
 const MAX_FREED_AT_ONCE = 64;
 
@@ -72,7 +58,9 @@ export class Keyspace extends KeyspaceMemory {
    * The hash and the slot of the current command's first key, if the server has computed them ahead of time. It is a
    * field because an argument would have to pass through every lookup and every change.
    */
-  readonly prefetchedHash = new PrefetchedHash();
+  readonly knownKey = new KnownHash();
+  /** With `cluster-enabled`, the hash slot of `knownKey`. */
+  knownSlot = 0;
 
   /** How commands treat expired keys: depends on the server's role, and on the client whose command runs. */
   onExpiry: OnExpiry = OnExpiry.remove;
@@ -140,16 +128,19 @@ export class Keyspace extends KeyspaceMemory {
 
   /** The hash of key `bytes[start, end)`. */
   keyHash(bytes: Uint8Array, start: number, end: number): number {
-    const { prefetchedHash: ahead } = this;
-    if (start === ahead.start && end === ahead.end && bytes === ahead.bytes) return ahead.hash;
+    if (this.knownKey.isOf(bytes, start, end)) return this.knownKey.hash;
     return this.hash.hash(bytes, start, end);
   }
 
   /** The hash slot of key `bytes[start, end)`. Only with `cluster-enabled`. */
   keySlot(bytes: Uint8Array, start: number, end: number): number {
-    const { prefetchedHash: ahead } = this;
-    if (start === ahead.start && end === ahead.end && bytes === ahead.bytes) return ahead.slot;
-    return keySlot(bytes, start, end);
+    return this.knownKey.isOf(bytes, start, end) ? this.knownSlot : keySlot(bytes, start, end);
+  }
+
+  /** Forgets the hashes that were computed ahead: the bytes of their request are about to be reused. */
+  forgetHashes(): void {
+    this.knownKey.forget();
+    this.hash.known.forget();
   }
 
   /** Whether clients must not see the key of this entry, as its slot is on the move. */

@@ -30,6 +30,7 @@
  */
 import type { Random } from '../random.js';
 import { type Arena, NONE, type Ref } from './arena.js';
+import { NO_PAGE, type PrefetchBatch } from './dict-prefetch.js';
 import {
   append,
   bytesFor,
@@ -39,6 +40,7 @@ import {
   eachElement,
   endOf,
   fits,
+  homeOf,
   initialize,
   isSparse,
   place,
@@ -88,6 +90,28 @@ export class DictDirectory {
     this.arena = arena;
     this.state = state;
     this.at = at;
+  }
+
+  /** Turns to the table whose state begins at `state[at]`. */
+  open(state: Int32Array, at: number): this {
+    this.state = state;
+    this.at = at;
+    return this;
+  }
+
+  /** Adds to a batch the slot where the search for its hash number `i` begins. Called for each `i` in order. */
+  addHome({ hashes, slots }: PrefetchBatch, i: number): void {
+    const { arena, entries } = this;
+    const hash = hashes[i]!;
+    const entry = this.entryFor(hash);
+    const segment = entries[entry]!;
+    if (segment === NONE) return slots.add(NO_PAGE, 0, 0);
+    const base = (segment & 0xffff) << 2;
+    const depth = depthOfEntry(entries, entry);
+    // A segment fills its block. To ask the segment for its size would mean to wait for memory.
+    const slotCount = depth > 0 ? SPLIT_SLOTS : slotsIn(arena.capacity(segment));
+    const home = slotAt(base, homeOf(hash, depth, slotCount));
+    slots.add(arena.words[segment >>> 16]!, home, slotAt(base, slotCount));
   }
 
   /** Elements. */

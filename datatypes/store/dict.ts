@@ -32,6 +32,7 @@ import { DICT_STATE_WORDS, DictDirectory, depthOfEntry, slotsAtDepth } from './d
 import type { PrefetchBatch } from './dict-prefetch.js';
 import {
   append,
+  bytesFor,
   checkSegment,
   crowdWord,
   depthOf,
@@ -97,12 +98,9 @@ export class Dict extends DictDirectory {
     this.lengthWord = layout.lengthWord;
   }
 
-  /** Turns to the table whose state begins at `state[at]`. */
-  open(state: Int32Array, at: number): this {
-    this.state = state;
-    this.at = at;
+  override open(state: Int32Array, at: number): this {
     this.hintRef = NONE;
-    return this;
+    return super.open(state, at);
   }
 
   override get overheadBytes(): number {
@@ -221,23 +219,9 @@ export class Dict extends DictDirectory {
 
   /** Reads the memory that `find` will need for the first `count` hashes of a batch: see `dict-prefetch.ts`. */
   prefetch(batch: PrefetchBatch, count: number): void {
-    const { arena, depth: directoryDepth, entries } = this;
-    const first = this.entryAt(0);
-    const { hashes, ends, slots } = batch;
     this.join(batch);
-    for (let i = 0; i < count; i++) {
-      const hash = hashes[i]!;
-      const entry = directoryDepth === 0 ? first : first + ((hash >>> (32 - directoryDepth)) << 1);
-      const segment = entries[entry]!;
-      const words = arena.words[segment >>> 16]!;
-      const base = (segment & 0xffff) << 2;
-      const depth = depthOfEntry(entries, entry);
-      const slotCount = slotsAtDepth(depth, words, base);
-      slots.pages[i] = words;
-      slots.words[i] = slotAt(base, homeOf(hash, depth, slotCount));
-      ends[i] = slotAt(base, slotCount);
-    }
-    batch.read(arena, count);
+    for (let i = 0; i < count; i++) this.addHome(batch, i);
+    batch.read(this.arena, count);
   }
 
   /** Begins to tell a batch of replaced elements. Only one is told at a time. */
@@ -578,8 +562,11 @@ export class Dict extends DictDirectory {
   /** Throws when the table is not consistent. For tests. */
   check(): void {
     let total = 0;
-    this.eachSegment((_segment, words, base) => {
+    this.eachSegment((segment, words, base) => {
       total += checkSegment(words, base);
+      if (bytesFor(slotsOf(words, base)) !== this.arena.capacity(segment)) {
+        throw new Error('a segment does not fill its block');
+      }
     });
     this.eachCrowd((crowd, words) => {
       crowd.check();

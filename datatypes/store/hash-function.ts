@@ -1,6 +1,23 @@
 import { ByteViews } from '../../protocol/bytes/byte-views.js';
 import type { RandomSource } from '../random.js';
 
+/** The argument `bytes[start, end)` of the running request, with its hash, which was computed ahead. */
+export class KnownHash {
+  bytes: Uint8Array = new Uint8Array(0);
+  start = -1;
+  end = -1;
+  hash = 0;
+
+  isOf(bytes: Uint8Array, start: number, end: number): boolean {
+    return start === this.start && end === this.end && bytes === this.bytes;
+  }
+
+  /** Must be called before the bytes change. */
+  forget(): void {
+    this.start = -1;
+  }
+}
+
 /**
  * HalfSipHash-1-3: a keyed hash of bytes, 32 bits wide, in 32-bit arithmetic.
  *
@@ -9,6 +26,8 @@ import type { RandomSource } from '../random.js';
  * Source: Aumasson and Bernstein, "SipHash: a fast short-input PRF" (2012); the half-width variant of its authors.
  */
 export class HashFunction {
+  /** A field or member whose hash `hash` need not compute. */
+  readonly known = new KnownHash();
   private readonly views = new ByteViews();
   private readonly one = new Uint32Array(1);
   private readonly key0: number;
@@ -32,6 +51,7 @@ export class HashFunction {
 
   /** The hash of `bytes[start, end)`: an unsigned 32-bit integer. */
   hash(bytes: Uint8Array, start: number, end: number): number {
+    if (this.known.isOf(bytes, start, end)) return this.known.hash;
     this.hashInto(this.one, 0, bytes, start, end);
     return this.one[0]!;
   }

@@ -1,5 +1,6 @@
 /** The properties of a command that the server tests for each request, worked out once from the command's spec. */
 import type { Command } from '../../datatypes/command/command.js';
+import type { ArgumentSpec } from '../../protocol/spec.js';
 import type { Demands } from './demands.js';
 import { onlyKeyOf } from './keys.js';
 
@@ -41,6 +42,20 @@ function firstKeyOf({ spec }: Command): number {
   return find !== 'unknown' && 'countAt' in find ? begin.index + find.first : begin.index;
 }
 
+/** The names of the words in a request without options. */
+function requiredWords(args: readonly ArgumentSpec[] = []): string[] {
+  return args.flatMap(({ arguments: inner, name, optional, token, type }) => {
+    if (optional) return [];
+    const words = type === 'block' ? requiredWords(inner) : [name];
+    return token === undefined ? words : [token, ...words];
+  });
+}
+
+function firstElementOf({ spec }: Command): number {
+  if (spec.group !== 'hash' && spec.group !== 'set' && spec.group !== 'sorted_set') return 0;
+  return 1 + requiredWords(spec.args).findIndex((name) => name === 'field' || name === 'member');
+}
+
 /** Whether the keys that a command reads are noted for clients that track. */
 function isTracked({ spec }: Command): boolean {
   if (!spec.flags.includes('readonly') || spec.flags.includes('pubsub')) return false;
@@ -79,6 +94,8 @@ export class CommandProperties implements Demands {
   private readonly arity: number;
   /** The index of its first key, if it is the same in all requests; otherwise 0. */
   readonly firstKey: number;
+  /** The index of the first field or member that it looks up, in a request without options; 0 without any. */
+  readonly firstElement: number;
   /** The index of its key, if all requests have a single one at the same place; otherwise 0. */
   readonly onlyKey: number;
   /** What it may do with that key: bits of `KeyAccess`. */
@@ -118,6 +135,7 @@ export class CommandProperties implements Demands {
     this.touchesKeys = this.mayReplicate || this.isRead;
     this.isHiddenFromMonitors = spec.flags.includes('admin') || spec.flags.includes('skip_monitor');
     this.firstKey = firstKeyOf(command);
+    this.firstElement = firstElementOf(command);
     const onlyKey = onlyKeyOf(command);
     this.onlyKey = onlyKey?.index ?? 0;
     this.onlyKeyAccess = onlyKey?.access ?? 0;

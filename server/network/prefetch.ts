@@ -2,12 +2,14 @@
  * Parses the requests of a pipeline together, and prefetches their keys.
  *
  * With many keys, a request spends most of its time waiting for memory: the key's slot in the hash table, then its
- * entry, then its collection. Reading those of several requests in a row lets these cache misses overlap. The hash of
- * each key is kept, so that the command does not compute it again; so is its hash slot with `cluster-enabled`.
+ * entry, then a field or member of its collection. Reading those of several requests in a row lets these cache misses
+ * overlap. The hashes are kept, so that the command does not compute them again; so is the key's hash slot with
+ * `cluster-enabled`.
  */
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { PrefetchBatch } from '../../datatypes/store/dict-prefetch.js';
 import { CollectionPrefetch } from '../../datatypes/store/encodings/collection-prefetch.js';
+import type { KnownHash } from '../../datatypes/store/hash-function.js';
 import type { KeyDict } from '../../datatypes/store/slots/key-dict.js';
 import { keySlot } from '../../datatypes/store/slots/slots.js';
 import { Request } from '../../protocol/request.js';
@@ -17,7 +19,7 @@ import type { CommandEntry, CommandTable } from '../command-table/table.js';
 
 /** Requests parsed together. */
 const MAX_REQUESTS = 16;
-/** A smaller database is in the processor's cache anyway. */
+/** The keys of a smaller database are in the processor's cache anyway. The elements of its collections may not be. */
 const MIN_KEYS_TO_PREFETCH = 10_000;
 
 export class Prefetcher {
@@ -35,9 +37,10 @@ export class Prefetcher {
   private readonly ends = new Float64Array(MAX_REQUESTS);
   /** Index of each request's hash in `ahead.hashes`; -1 for a request without a key. */
   private readonly hashIndexes = new Int32Array(MAX_REQUESTS);
+  /** Index of the hash of each request's field or member in `collections.lookups.hashes`; -1 without one. */
+  private readonly elementIndexes = new Int32Array(MAX_REQUESTS);
   private readonly ahead = new PrefetchBatch(MAX_REQUESTS);
-  private readonly collections = new CollectionPrefetch(MAX_REQUESTS);
-  private hashCount = 0;
+  private readonly collections: CollectionPrefetch;
   /** The hash table whose keys were prefetched; null if it is too small for that. */
   private prefetchedTable: KeyDict | null = null;
   /** Index of the incomplete request after the complete ones. */
@@ -46,6 +49,7 @@ export class Prefetcher {
   constructor(keyspace: Keyspace, commands: CommandTable) {
     this.keyspace = keyspace;
     this.commands = commands;
+    this.collections = new CollectionPrefetch(keyspace.entries, MAX_REQUESTS);
   }
 
   request(i: number): Request {
@@ -93,24 +97,25 @@ export class Prefetcher {
     else this.hashIndexes[0] = -1;
   }
 
-  /** Called before request `i` runs: passes the hash of its key to the keyspace. */
+  /** Called before request `i` runs: passes its hashes to the keyspace. */
   selectHash(i: number): void {
+    const { ahead, keyspace, prefetchedTable } = this;
+    keyspace.forgetHashes();
     const index = this.hashIndexes[i] as number;
-    const { prefetchedHash } = this.keyspace;
-    if (index < 0) {
-      prefetchedHash.forget();
-      return;
-    }
+    if (index < 0) return;
     const request = this.requests[i] as Request;
-    const key = (this.entries[i] as CommandEntry).firstKey;
-    prefetchedHash.bytes = request.bytes;
-    prefetchedHash.start = request.starts[key] as number;
-    prefetchedHash.end = request.ends[key] as number;
-    prefetchedHash.hash = this.ahead.hashes[index] as number;
-    prefetchedHash.slot = this.ahead.keySlots[index] as number;
-    if (this.prefetchedTable !== null && this.prefetchedTable.removals === this.ahead.removals) {
-      this.prefetchedTable.setFindHint(prefetchedHash.hash, this.ahead.refs[index] as number);
+    const entry = this.entries[i] as CommandEntry;
+    const hash = ahead.hashes[index] as number;
+    remember(keyspace.knownKey, request, entry.firstKey, hash);
+    keyspace.knownSlot = ahead.keySlots[index] as number;
+    if (prefetchedTable === null) return;
+    if (prefetchedTable.removals === ahead.removals) {
+      prefetchedTable.setFindHint(hash, ahead.refs[index] as number);
     }
+    const element = this.elementIndexes[i] as number;
+    if (element < 0) return;
+    const { hashes } = this.collections.lookups;
+    remember(keyspace.hash.known, request, entry.firstElement, hashes[element] as number);
   }
 
   /** Stores the incomplete request in the client until more bytes arrive. */
@@ -125,22 +130,54 @@ export class Prefetcher {
     const { hashes, keySlots } = this.ahead;
     const { clusterEnabled } = keyspace.settings;
     const { keys } = client.db;
-    this.hashCount = 0;
+    let hashCount = 0;
+    let hasElements = false;
     for (let i = 0; i < this.count; i++) {
       const request = this.requests[i] as Request;
-      const key = this.entries[i]?.firstKey ?? 0;
+      const entry = this.entries[i];
       hashIndexes[i] = -1;
+      this.elementIndexes[i] = -1;
+      if (entry === undefined) continue;
+      const key = entry.firstKey;
       if (key === 0 || key >= request.argc) continue;
+      if (entry.firstElement !== 0) hasElements = true;
       const { bytes } = request;
       const start = request.starts[key] as number;
       const end = request.ends[key] as number;
-      keyspace.hash.hashInto(hashes, this.hashCount, bytes, start, end);
-      if (clusterEnabled) keySlots[this.hashCount] = keySlot(bytes, start, end);
-      hashIndexes[i] = this.hashCount++;
+      keyspace.hash.hashInto(hashes, hashCount, bytes, start, end);
+      if (clusterEnabled) keySlots[hashCount] = keySlot(bytes, start, end);
+      hashIndexes[i] = hashCount++;
     }
-    this.prefetchedTable = this.count > 1 && keys.size > MIN_KEYS_TO_PREFETCH ? keys : null;
-    if (this.prefetchedTable === null) return;
-    this.prefetchedTable.prefetch(this.ahead, this.hashCount);
-    this.collections.read(keyspace.entries, this.ahead.refs, this.hashCount);
+    const isWorthIt = this.count > 1 && keys.size > (hasElements ? 0 : MIN_KEYS_TO_PREFETCH);
+    this.prefetchedTable = isWorthIt ? keys : null;
+    if (!isWorthIt) return;
+    keys.prefetch(this.ahead, hashCount);
+    if (hasElements) this.prefetchElements();
   }
+
+  /** Prefetches the first field or member of each request. The entries of the keys must have been prefetched. */
+  private prefetchElements(): void {
+    const { ahead, collections, keyspace } = this;
+    const { hashes } = collections.lookups;
+    for (let i = 0; i < this.count; i++) {
+      const key = this.hashIndexes[i] as number;
+      if (key < 0) continue;
+      const { argc, bytes, ends, starts } = this.requests[i] as Request;
+      const at = (this.entries[i] as CommandEntry).firstElement;
+      if (at === 0 || at >= argc) continue;
+      const index = collections.add(ahead.refs[key] as number);
+      if (index < 0) continue;
+      this.elementIndexes[i] = index;
+      keyspace.hash.hashInto(hashes, index, bytes, starts[at] as number, ends[at] as number);
+    }
+    collections.read();
+  }
+}
+
+/** Notes the hash of argument `i`. */
+function remember(known: KnownHash, request: Request, i: number, hash: number): void {
+  known.bytes = request.bytes;
+  known.start = request.starts[i] as number;
+  known.end = request.ends[i] as number;
+  known.hash = hash;
 }

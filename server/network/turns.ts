@@ -129,7 +129,7 @@ export class Turns {
   private end(client: Client): void {
     this.clients.serving = null;
     if (client.mustObey) (client.slotSource ?? this.parts.primaryStream).endTurn(client);
-    this.keyspace.prefetchedHash.forget();
+    this.keyspace.forgetHashes();
     this.executor.endTurn();
     this.replies.end(client);
     const { clientEviction } = this.parts;
@@ -146,6 +146,7 @@ export class Turns {
   private breakOff(client: Client, error: unknown): void {
     this.clients.serving = null;
     if (client.mustObey) (client.slotSource ?? this.parts.primaryStream).endTurn(client);
+    this.keyspace.forgetHashes();
     this.executor.abandonTurn();
     this.clients.breakOff(client, error);
     this.clients.reply.discard();

@@ -246,7 +246,7 @@ export class AofLoader {
       yield owedUsec / 1000;
       owedUsec = 0;
       clock.refresh();
-      keyspace.prefetchedHash.forget();
+      keyspace.forgetHashes();
     }
   }
 

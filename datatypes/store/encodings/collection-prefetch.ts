@@ -1,79 +1,74 @@
 /**
- * Reads the memory that commands on collections are about to need, for many entries at once: the heads of the
- * collections, then their tables, then the elements of small tables. See ../dict-prefetch.ts for the reason.
+ * Reads the memory that commands are about to need to find a field or member, for many collections at once. See
+ * ../dict-prefetch.ts for the reason.
+ *
+ * A listpack is searched from its start, so its first bytes are read. Of a hash table these are read: the head of the
+ * collection, the slot for the element's hash, and the element there.
  */
-import { type Arena, NONE } from '../arena.js';
-import { Addresses, readAll } from '../dict-prefetch.js';
-import { countOf, slotAt } from '../dict-segment.js';
+import { type Arena, NONE, type Ref } from '../arena.js';
+import { DICT_STATE_WORDS, DictDirectory } from '../dict-directory.js';
+import { PrefetchBatch, Ranges } from '../dict-prefetch.js';
 import type { Entries } from '../entries.js';
 import { Encoding } from '../entry.js';
 
-/** The word of a collection's head that refers to the only segment of its Dict, or to the directory. */
-const TABLE_WORD = 2;
-/** The word of the head that is 0 if the Dict has no directory. */
-const SHAPE_WORD = 3;
-/**
- * Which element a command needs is not known yet. So all are read, if there are no more than this: reading a few at
- * once takes hardly longer than waiting for one.
- */
-const MOST_ELEMENTS = 8;
+/** So much of a listpack is read. In a longer search the processor reads ahead by itself. */
+const PACKED_BYTES = 512;
+/** The reference count of a head, and the state of its Dict. */
+const HEAD_BYTES = (1 + DICT_STATE_WORDS) * 4;
 
 export class CollectionPrefetch {
-  private readonly heads: Addresses;
-  private readonly tables: Addresses;
-  private readonly elements: Addresses;
-  /** As in `PrefetchBatch`. */
-  sum = 0;
+  /** The elements that are looked up in hash tables. The caller sets their `hashes`: see `add`. */
+  readonly lookups: PrefetchBatch;
+  /** Listpacks, and heads. */
+  readonly values: Ranges;
+  private readonly entries: Entries;
+  private readonly arena: Arena;
+  private readonly table: DictDirectory;
+  /** The heads of the collections with hash tables. */
+  private readonly heads: Uint32Array;
+  private headCount = 0;
 
-  constructor(size: number) {
-    this.heads = new Addresses(size);
-    this.tables = new Addresses(size);
-    this.elements = new Addresses(size * MOST_ELEMENTS);
+  /** @param size - The most collections at once: a multiple of four. */
+  constructor(entries: Entries, size: number) {
+    this.entries = entries;
+    this.arena = entries.arena;
+    this.lookups = new PrefetchBatch(size);
+    this.values = new Ranges(size);
+    this.table = new DictDirectory(this.arena, new Int32Array(DICT_STATE_WORDS), 0);
+    this.heads = new Uint32Array(size);
   }
 
-  /** @param refs - The first `count` are entries, or NONE. */
-  read(entries: Entries, refs: Uint32Array, count: number): void {
-    const { heads, tables } = this;
-    const { words } = entries.arena;
-    let found = 0;
-    for (let i = 0; i < count; i++) {
-      const ref = refs[i]!;
-      if (ref === NONE || !entries.hasExternalValue(ref)) continue;
-      if (!hasDict(entries.encoding(ref))) continue;
-      const head = entries.value(ref);
-      heads.pages[found] = words[head >>> 16]!;
-      heads.words[found++] = (head & 0xffff) << 2;
+  /**
+   * Adds the value of an entry to the next `read`.
+   *
+   * @param entry - Of any type, or NONE.
+   * @returns For a hash table, the index of `lookups.hashes` that must get the hash of the element; otherwise -1.
+   */
+  add(entry: Ref): number {
+    const { arena, entries, values } = this;
+    if (entry === NONE || !entries.hasExternalValue(entry)) return -1;
+    const encoding = entries.encoding(entry);
+    const value = entries.value(entry);
+    if (encoding === Encoding.listpack || encoding === Encoding.packedTable) {
+      values.addBlock(arena, value, PACKED_BYTES);
     }
-    if (found === 0) return;
-    let sum = readAll(heads, found);
-    for (let i = 0; i < found; i++) {
-      const table = heads.pages[i]![heads.words[i]! + TABLE_WORD]!;
-      tables.pages[i] = words[table >>> 16]!;
-      tables.words[i] = (table & 0xffff) << 2;
-    }
-    sum ^= readAll(tables, found);
-    this.sum = sum ^ readAll(this.elements, this.findElements(entries.arena, found));
+    if (!hasDict(encoding)) return -1;
+    values.addBlock(arena, value, HEAD_BYTES);
+    this.heads[this.headCount] = value;
+    return this.headCount++;
   }
 
-  /** Sets `elements` to the elements of the first `count` tables that are small. Returns how many there are. */
-  private findElements({ words }: Arena, count: number): number {
-    const { elements, heads, tables } = this;
-    let found = 0;
-    for (let i = 0; i < count; i++) {
-      if (heads.pages[i]![heads.words[i]! + SHAPE_WORD] !== 0) continue;
-      const table = tables.pages[i]!;
-      const base = tables.words[i]!;
-      let left = countOf(table, base);
-      if (left > MOST_ELEMENTS) continue;
-      for (let at = slotAt(base, 0) + 1; left > 0; at += 2) {
-        const element = table[at]!;
-        if (element === NONE) continue;
-        elements.pages[found] = words[element >>> 16]!;
-        elements.words[found++] = (element & 0xffff) << 2;
-        left--;
-      }
+  /** Reads all that was added since the last call. */
+  read(): void {
+    const { arena, lookups, headCount, heads, table } = this;
+    this.headCount = 0;
+    this.values.readAll();
+    if (headCount === 0) return;
+    for (let i = 0; i < headCount; i++) {
+      const head = heads[i]!;
+      table.open(arena.words[head >>> 16]!, ((head & 0xffff) << 2) + 1).addHome(lookups, i);
     }
-    return found;
+    lookups.read(arena, headCount);
   }
 }
 

@@ -18,7 +18,6 @@ import { type Arena, NONE, type Ref } from '../arena.js';
 import { Dict, type KeyLayout } from '../dict.js';
 import { DICT_STATE_WORDS } from '../dict-directory.js';
 import type { PrefetchBatch } from '../dict-prefetch.js';
-import { depthOf, homeOf, slotAt, slotsOf } from '../dict-segment.js';
 import type { HashFunction } from '../hash-function.js';
 import { allocateOrThrow } from '../page-reserve.js';
 import type { KeyDict } from './key-dict.js';
@@ -27,8 +26,6 @@ import { SLOT_COUNT } from './slots.js';
 const GROUP_SHIFT = 7;
 /** The states before there are any keys. */
 const NO_STATES = new Int32Array(0);
-/** What is read ahead for a key whose slot is empty. */
-const NO_SEGMENT = new Int32Array(1);
 /** `takeSegment` takes small tables together until it has so many elements. */
 const TAKEN_AT_ONCE = 1000;
 /**
@@ -71,22 +68,9 @@ class LentDict extends Dict {
 
   /** As `Dict.prefetch`, but looks for each key in its own slot. */
   override prefetch(batch: PrefetchBatch, count: number): void {
-    const { arena } = this;
-    const { ends, hashes, keySlots, slots } = batch;
     this.join(batch);
-    for (let i = 0; i < count; i++) {
-      const hash = hashes[i]!;
-      this.turnTo(keySlots[i]!);
-      const segment = this.entries[this.entryFor(hash)]!;
-      const words = segment === NONE ? NO_SEGMENT : arena.words[segment >>> 16]!;
-      const base = (segment & 0xffff) << 2;
-      const slotCount = segment === NONE ? 0 : slotsOf(words, base);
-      slots.pages[i] = words;
-      slots.words[i] =
-        segment === NONE ? 0 : slotAt(base, homeOf(hash, depthOf(words, base), slotCount));
-      ends[i] = segment === NONE ? 0 : slotAt(base, slotCount);
-    }
-    batch.read(arena, count);
+    for (let i = 0; i < count; i++) this.turnTo(batch.keySlots[i]!).addHome(batch, i);
+    batch.read(this.arena, count);
   }
 }
 

@@ -1,39 +1,55 @@
 import t from 'tap';
 import type { Database } from '../../../datatypes/keyspace/database.js';
-import type { Ref } from '../../../datatypes/store/arena.js';
+import { NONE, type Ref } from '../../../datatypes/store/arena.js';
 import { CollectionPrefetch } from '../../../datatypes/store/encodings/collection-prefetch.js';
 import { MemberTable } from '../../../datatypes/store/encodings/member-table.js';
 import { startServer } from '../../helpers/server.js';
+import { connect } from '../../helpers/wire.js';
 
 const member = (i: number) => `${i}`.padEnd(100, 'x');
 
-t.test(
-  'CollectionPrefetch reads every member of a small set, and none of a large one',
-  async (t) => {
+for (const size of [5, 3000]) {
+  t.test(`CollectionPrefetch finds the members of a set of ${size}, and no others`, async (t) => {
     const { call, server } = await startServer(t);
-    const { arena, keyspace } = server.engine.context;
-    const prefetch = new CollectionPrefetch(4);
-    /** Whether `read` looks at each member: its reference count must then make a difference. */
-    const readsMembersOf = async (key: string, size: number) => {
-      for (let i = 0; i < size; i++) await call('SADD', key, member(i));
-      const name = Buffer.from(key);
-      const entry = (keyspace.databases[0] as Database).peek(name, 0, name.length);
-      const members: Ref[] = [];
-      const table = new MemberTable(keyspace).open(keyspace.entries.value(entry));
-      table.forEach((_bytes, _start, _end, block) => {
-        members.push(block);
+    const { keyspace } = server.engine.context;
+    await call('SADD', 's', ...Array.from({ length: size }, (_, i) => member(i)));
+    const entry = (keyspace.databases[0] as Database).peek(Buffer.from('s'), 0, 1);
+    const table = new MemberTable(keyspace).open(keyspace.entries.value(entry));
+    const textOf = (block: Ref) => {
+      let text = null;
+      if (block === NONE) return text;
+      table.visitBlock(block, (bytes, start, end) => {
+        text = Buffer.from(bytes.subarray(start, end)).toString();
       });
-      t.equal(members.length, size);
-      return members.map((block) => {
-        prefetch.read(keyspace.entries, Uint32Array.of(entry), 1);
-        const before = prefetch.sum;
-        arena.retain(block);
-        prefetch.read(keyspace.entries, Uint32Array.of(entry), 1);
-        arena.release(block);
-        return prefetch.sum !== before;
-      });
+      return text;
     };
-    t.same(await readsMembersOf('small', 5), new Array(5).fill(true));
-    t.same(new Set(await readsMembersOf('large', 3000)), new Set([false]));
-  },
-);
+    const prefetch = new CollectionPrefetch(keyspace.entries, 4);
+    const { hashes, refs } = prefetch.lookups;
+    for (const i of [4, -1, 0, 2]) {
+      keyspace.hash.hashInto(hashes, prefetch.add(entry), Buffer.from(member(i)), 0, 100);
+    }
+    prefetch.read();
+    t.same([...refs].map(textOf), [member(4), null, member(0), member(2)]);
+  });
+}
+
+t.test('requests of a pipeline find their elements, whatever those before them did', async (t) => {
+  const { server } = await startServer(t, { listen: true });
+  const wire = await connect(server.port);
+  t.teardown(() => wire.close());
+  const [a, b] = [member(1), member(2)];
+  await wire.send(['SADD', 's', a]);
+  await wire.send(['ZADD', 'z', '1', a]);
+  const replies = await wire.pipeline([
+    ['SMISMEMBER', 's', b, a],
+    ['ZADD', 'z', 'NX', '2', b],
+    ['DEL', 's'],
+    ['SISMEMBER', 's', a],
+    ['RENAME', 'z', 's'],
+    ['ZRANK', 's', b],
+  ]);
+  t.equal(replies.join('').replaceAll('\r\n', ' '), '*2 :0 :1 :1 :1 :0 +OK :1 ');
+  // The member has the same place in the read buffer as that of the request before.
+  await wire.pipeline([['ZRANK', 's', a], ['PING']]);
+  t.equal(`${await wire.send(['ZRANK', 's', b])}`, ':1\r\n');
+});
