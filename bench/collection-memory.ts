@@ -2,12 +2,15 @@
 import { NUMBER, runLoad } from './load.js';
 import { growthOf } from './memory-per-key.js';
 import type { BenchOptions } from './options.js';
+import { send } from './replicas.js';
 import { report, title } from './report.js';
-import { contestants, MeasuredServer } from './servers.js';
+import { type MeasuredServer, withBoth } from './servers.js';
 
+const FIRST_KEY = 'key:000000000000';
 const LONG = 'v'.repeat(100);
-/** The values of a measurement take about this much in all. */
-const ELEMENTS = 200_000;
+/** A measurement has this many keys, but no more elements than `MOST_ELEMENTS`. */
+const KEYS = 200_000;
+const MOST_ELEMENTS = 1_000_000;
 /** The requests before the first measurement send about this much. */
 const FIRST_ELEMENTS = 500_000;
 
@@ -34,21 +37,22 @@ export async function collectionMemory({ memoryKeys }: BenchOptions): Promise<vo
     for (const count of SINGLE.includes(type) ? [1] : [1, 10, 100, 1000]) {
       const words = command(`key:${NUMBER}`, count);
       const shape = { command: words, clients: 10, pipeline: 4, valueBytes: 1, sequential: true };
-      const growths = [];
-      for (const contestant of contestants()) {
-        const server = await MeasuredServer.start(contestant);
-        const growth = growthOf(
+      const measure = async (server: MeasuredServer) => {
+        const { resident, used } = await growthOf(
           server,
-          Math.ceil((ELEMENTS * share) / count),
+          Math.ceil(Math.min(KEYS, MOST_ELEMENTS / count) * share),
           (port, keys, requests) => runLoad(port, { ...shape, requests, keys }),
           Math.ceil((FIRST_ELEMENTS * share) / count),
         );
-        growths.push(await growth.finally(() => server.stop()));
-      }
-      for (const figure of ['resident', 'used'] as const) {
-        const [ours, real] = growths.map((growth) => [growth[figure]]);
-        const name = `${type} of ${count}, ${figure === 'used' ? 'used_memory' : figure}`;
-        report({ name, ours: ours ?? [], real: real ?? [], digits: 0 });
+        const usage = await send(server, ['MEMORY', 'USAGE', FIRST_KEY, 'SAMPLES', '0']);
+        return { resident, used_memory: used, USAGE: Number(usage.slice(1)) };
+      };
+      const [ours, real] = await withBoth(
+        async (one, other) => [await measure(one), await measure(other)] as const,
+      );
+      for (const figure of ['resident', 'used_memory', 'USAGE'] as const) {
+        const name = `${type} of ${count}, ${figure}`;
+        report({ name, ours: [ours[figure]], real: [real[figure]], digits: 0 });
       }
     }
   }

@@ -4,9 +4,9 @@
  * The directory has 2^depth entries, indexed by the first `depth` bits of a hash. A segment whose elements share fewer
  * bits has several entries: one of depth 3 in a directory of depth 5 has 4.
  *
- * A table starts with one small segment, which doubles while it is small. A full segment of 8 KiB splits in two, by the
- * next bit of the hashes, which takes some ten microseconds; no operation ever works on the whole table. Two segments
- * that a split has made are merged when few elements are left in them.
+ * A table starts with one small segment, which grows by about a third whenever it is full. At 8 KiB it splits in two
+ * instead, by the next bit of the hashes, which takes some ten microseconds; no operation ever works on the whole table.
+ * Two segments that a split has made are merged when few elements are left in them.
  *
  * All of it is in the arena. This object only has the place of the table's state, and can be pointed at another table:
  *
@@ -48,6 +48,7 @@ import {
   slotsIn,
   slotsOf,
 } from './dict-segment.js';
+import { blockBytesFor } from './size-classes.js';
 
 /** The number of words that a table's state takes. All 0 is an empty table. */
 export const DICT_STATE_WORDS = 3;
@@ -62,7 +63,7 @@ const DRAINED = 2;
 const FIRST_ENTRY = 4;
 
 const SMALLEST_SEGMENT_BYTES = 64;
-/** A full segment of this size is split; smaller ones double. */
+/** A full segment of this size is split; smaller ones grow. */
 const SPLIT_SEGMENT_BYTES = 8192;
 const SPLIT_SLOTS = slotsIn(SPLIT_SEGMENT_BYTES);
 /** The directory may grow to this many entries, or to one for each `ELEMENTS_PER_ENTRY` elements if that is more. */
@@ -70,6 +71,9 @@ const LEAST_DIRECTORY = 2 ** 12;
 const ELEMENTS_PER_ENTRY = 128;
 /** The share of slots that `reserve` plans to fill. */
 const RESERVED_FILL = 0.75;
+
+/** The next size of a small segment. To double it would leave most of it empty, in each of millions of small tables. */
+const grownBytes = (bytes: number) => Math.min(blockBytesFor(bytes * 1.25), SPLIT_SEGMENT_BYTES);
 
 /** The depth of an entry's segment. */
 export const depthOfEntry = (entries: Int32Array, entry: number) =>
@@ -226,7 +230,7 @@ export class DictDirectory {
     while (count > SPLIT_SLOTS * RESERVED_FILL * 2 ** depth) depth++;
     if (depth === 0) {
       let bytes = SMALLEST_SEGMENT_BYTES;
-      while (bytes < SPLIT_SEGMENT_BYTES && count > slotsIn(bytes) * RESERVED_FILL) bytes *= 2;
+      while (count > slotsIn(bytes) * RESERVED_FILL) bytes = grownBytes(bytes);
       this.state[this.at + ROOT] = this.newSegment(bytes, 0);
       return;
     }
@@ -352,13 +356,13 @@ export class DictDirectory {
     if (this.depth > 0) this.arena.relocateRefAt(this.state, this.at + ROOT);
   }
 
-  /** Makes room in a segment by doubling or splitting it. False when no split separates its elements. */
+  /** Makes room in a segment by enlarging or splitting it. False when no split separates its elements. */
   protected growSegment(index: number, segment: Ref): boolean {
     const words = this.arena.words[segment >>> 16]!;
     const base = (segment & 0xffff) << 2;
     const slots = slotsOf(words, base);
     if (slots < SPLIT_SLOTS) {
-      this.rebuild(index, depthOf(words, base), bytesFor(slots) * 2, [segment]);
+      this.rebuild(index, depthOf(words, base), grownBytes(bytesFor(slots)), [segment]);
       return true;
     }
     return this.canSplit(words, base) && this.split(segment, words, base);
@@ -441,7 +445,7 @@ export class DictDirectory {
     }
     const slots = slotsOf(words, base);
     if (slots === slotsIn(SMALLEST_SEGMENT_BYTES)) return;
-    const bytes = bytesFor(slots) >>> 1;
+    const bytes = Math.max(blockBytesFor(bytesFor(slots) >>> 1), SMALLEST_SEGMENT_BYTES);
     if (fits(this.arena, slotsIn(bytes), 0, [segment])) this.rebuild(index, 0, bytes, [segment]);
   }
 
