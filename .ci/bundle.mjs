@@ -10,7 +10,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { build } from 'esbuild';
-import { bundleProgram, OPTIONS } from './program.mjs';
+import { bundleProgram, COMMON_JS, OPTIONS, WHOLE_SERVER, writeLicenses } from './program.mjs';
 
 const SERVER = 'server/index';
 const IN_USE = 'server/testing/server-in-use';
@@ -36,25 +36,18 @@ await bundleProgram();
 for (const folder of ['package', 'types']) {
   rmSync(`dist/${folder}`, { recursive: true, force: true });
 }
-const commonJs = {
-  ...OPTIONS,
-  outdir: 'dist/package',
-  outExtension: { '.js': '.cjs' },
-  format: 'cjs',
-  define: { 'import.meta.url': 'moduleUrl' },
-  banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
-};
+const commonJs = { ...COMMON_JS, outdir: 'dist/package', outExtension: { '.js': '.cjs' } };
 const { metafile } = await build({
   ...commonJs,
-  metafile: true,
+  ...WHOLE_SERVER,
   stdin: {
     contents: SHARED.map((entry) => `export * as ${nameOf(entry)} from './${entry}.ts';`).join(''),
     resolveDir: process.cwd(),
     sourcefile: 'library.ts',
   },
-  // See compiled-script.ts for the reason.
   entryNames: 'library-[hash]',
 });
+writeLicenses('dist/package', metafile);
 await build({
   ...commonJs,
   entryPoints: ['server/program/compiled-script.ts'],

@@ -1,7 +1,7 @@
 // Bundles the program, unless that was done from the same sources before: dist/bundle, what `npm start` runs.
 // It is made from TypeScript without a look at the types, in a fraction of a second.
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 const FOLDER = 'dist/bundle';
@@ -18,13 +18,44 @@ export const OPTIONS = {
   logLevel: 'warning',
 };
 
-const useCompiledProgram = {
-  name: 'use-compiled-program',
+/** For CommonJS, which Node starts sooner than modules. */
+export const COMMON_JS = {
+  ...OPTIONS,
+  format: 'cjs',
+  supported: { 'dynamic-import': false },
+  define: { 'import.meta.url': 'moduleUrl' },
+  banner: {
+    js: "'use strict'; const moduleUrl = require('node:url').pathToFileURL(__filename).href;",
+  },
+};
+
+/**
+ * For the server, whose compiled code is kept: see compiled-script.ts. It includes the packages that every server needs,
+ * as Node takes as long to find and compile their forty files as all the rest of a start.
+ */
+export const WHOLE_SERVER = {
+  ...COMMON_JS,
+  packages: 'bundle',
+  // V8 does not notice if compiled code is of another file with the same name and length.
+  entryNames: '[name]-[hash]',
+  outExtension: { '.js': '.cjs' },
+  // The text stays in memory. Names are kept, for stack traces and profiles.
+  minifyWhitespace: true,
+  lineLimit: 200,
+  metafile: true,
+};
+
+/** What main.ts loads only when it is needed: each has a file of its own. */
+const ALTERNATIVES = ['usage', 'shards'];
+
+const splitMain = {
+  name: 'split-main',
   setup({ onResolve }) {
-    const path = join(process.cwd(), 'server/program/compiled.ts');
-    onResolve({ filter: /\/run\.js$/ }, ({ kind }) =>
-      kind === 'dynamic-import' ? { path } : undefined,
-    );
+    onResolve({ filter: /^\.\/program\// }, ({ path }) => {
+      const name = basename(path, '.js');
+      if (name === 'run') return { path: join(process.cwd(), 'server/program/compiled.ts') };
+      return ALTERNATIVES.includes(name) ? { path: `./${name}.js`, external: true } : undefined;
+    });
   },
 };
 
@@ -33,30 +64,42 @@ export async function bundleProgram() {
   // Loaded only when needed: to load it takes as long as to see that nothing has changed.
   const { build } = await import('esbuild');
   rmSync(FOLDER, { recursive: true, force: true });
-  const common = { ...OPTIONS, outdir: FOLDER, sourcemap: true, metafile: true };
+  const common = { outdir: FOLDER, sourcemap: true, metafile: true };
   const program = await build({
+    ...WHOLE_SERVER,
     ...common,
     entryPoints: ['server/program/run.ts'],
-    // V8 does not notice if compiled code is of another file with the same name and length.
-    entryNames: '[name]-[hash]',
-    outExtension: { '.js': '.cjs' },
-    format: 'cjs',
-    define: { 'import.meta.url': 'moduleUrl' },
-    banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
   });
   const name = Object.keys(program.metafile.outputs).find((path) => path.endsWith('.cjs'));
   const start = await build({
+    ...COMMON_JS,
     ...common,
-    entryPoints: ['server/main.ts', 'server/io-threads/thread.ts'],
+    entryPoints: [
+      ...['server/main.ts', 'server/io-threads/thread.ts'],
+      ...ALTERNATIVES.map((one) => `server/program/${one}.ts`),
+    ],
     entryNames: '[name]',
-    splitting: true,
-    format: 'esm',
-    define: { PROGRAM_FILE: JSON.stringify(basename(name)) },
-    plugins: [useCompiledProgram],
+    define: { ...COMMON_JS.define, PROGRAM_FILE: JSON.stringify(basename(name)) },
+    plugins: [splitMain],
   });
+  writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
+  writeLicenses(FOLDER, program.metafile);
   const inputs = [program, start].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const files = [...new Set(inputs), '.ci/program.mjs', 'tsconfig.json'];
   writeFileSync(STAMP, JSON.stringify({ files, digest: digestOf(files) }));
+}
+
+/** Puts the licenses of the packages in a bundle beside it. */
+export function writeLicenses(folder, { inputs }) {
+  const packages = Object.keys(inputs).flatMap(
+    (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
+  );
+  const texts = [...new Set(packages)].map((path) => {
+    const { name, license } = JSON.parse(readFileSync(`${path}/package.json`, 'utf8'));
+    const file = readdirSync(path).find((one) => /^licen[cs]e/i.test(one));
+    return `${name}\n\n${file === undefined ? license : readFileSync(`${path}/${file}`, 'utf8')}\n`;
+  });
+  writeFileSync(`${folder}/LICENSES.txt`, texts.join('\n'));
 }
 
 function isCurrent() {

@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /** The program `valkey-ts`. */
-import module from 'node:module';
-import process from 'node:process';
-import v8 from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
+import { hasShards, isSwitch } from './program/switches.js';
 
 // By default, this signal makes Node open its debugger to all users of the machine. With this listener it ends the
 // process, as in other programs: the listener runs once, then sends the signal again.
@@ -14,17 +13,21 @@ if (process.env.VALKEY_TS_SHARD === '1') {
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 }
 
-// Node 22 and later can cache compiled code on disk. This must come before the imports below.
-const { enableCompileCache } = module as { enableCompileCache?: () => void };
-enableCompileCache?.();
+async function main(script: string, args: readonly string[]): Promise<void> {
+  if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
+  if (hasShards(args)) return (await import('./program/shards.js')).runShards({ script, args });
+  await (await import('./program/run.js')).run({ script, args });
+  inlineMore();
+}
 
-// A request passes through many small functions, so V8 is allowed to inline more of them than by default.
-v8.setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
-v8.setFlagsFromString('--max-inlined-bytecode-size=1000');
-v8.setFlagsFromString('--reserve-inline-budget-scale-factor=3');
+/**
+ * A request passes through many small functions, so V8 is allowed to inline more of them than by default. That waits
+ * until the server runs: once a flag has changed, V8 refuses all compiled code that was kept, also that of Node itself.
+ */
+function inlineMore(): void {
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
+  setFlagsFromString('--max-inlined-bytecode-size=1000');
+  setFlagsFromString('--reserve-inline-budget-scale-factor=3');
+}
 
-const [, script = '', ...args] = process.argv;
-const { hasShards, isSwitch } = await import('./program/switches.js');
-if (isSwitch(args)) (await import('./program/usage.js')).answerSwitch(args);
-else if (hasShards(args)) await (await import('./program/shards.js')).runShards({ script, args });
-else await (await import('./program/run.js')).run({ script, args });
+void main(process.argv[1] ?? '', process.argv.slice(2));

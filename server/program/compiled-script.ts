@@ -5,7 +5,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import process from 'node:process';
 import vm from 'node:vm';
 
 export interface CompiledScript<Exports> {
@@ -24,16 +23,9 @@ export interface CompiledScript<Exports> {
 export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
   const cache = `${path}.cache`;
   const cachedData = readCode(cache);
-  // Older versions of Node have no constants here, but take a function.
-  const { constants } = vm as Partial<typeof vm>;
-  const importModule = (specifier: string) => import(specifier);
   const script = new vm.Script(
     `(function (require, module, exports, __filename) {${readFileSync(path, 'latin1')}\n})`,
-    {
-      filename: path,
-      ...(cachedData && { cachedData }),
-      importModuleDynamically: constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER ?? importModule,
-    },
+    { filename: path, ...(cachedData && { cachedData }) },
   );
   const module = { exports: {} as Exports };
   script.runInThisContext()(createRequire(path), module, module.exports, path);
