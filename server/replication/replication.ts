@@ -302,9 +302,12 @@ export class Replication implements ReplicasHost {
   feed(replica: Replica, offset: number): void {
     const client = this.parts.clients.get(replica.link);
     if (client === undefined || this.log === null) return;
+    const gotAllData = this.feeds.has(client) || replica.state === 'bg_transfer';
     const feed = this.feeds.get(client) ?? new Feed(client, this.log, offset, this.context.stats);
     this.feeds.set(client, feed);
     this.starting.push(feed);
+    // In a cluster, a replica at offset 0 counts as one without data: it is not shown to clients, and waits to be elected.
+    if (gotAllData && this.log.end === 0) this.ping();
     this.parts.replies.flushSoon();
   }
 
@@ -486,10 +489,14 @@ export class Replication implements ReplicasHost {
       if (isOver) this.end();
       return;
     }
-    if (this.isOffsetFixed()) return;
-    if (nowMs - this.pingedAtMs < replPingReplicaPeriod * 1000) return;
-    this.pingedAtMs = nowMs;
-    log.append(PING, 0, PING.length);
+    if (nowMs - this.pingedAtMs >= replPingReplicaPeriod * 1000) this.ping();
+  }
+
+  /** Adds a PING to the stream of a primary. */
+  private ping(): void {
+    if (this.isReplica || this.isOffsetFixed()) return;
+    this.pingedAtMs = this.context.clock.elapsedMs();
+    this.log?.append(PING, 0, PING.length);
     this.parts.replies.flushSoon();
   }
 

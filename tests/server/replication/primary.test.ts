@@ -53,6 +53,18 @@ async function digests(server: ValkeyServer, replica: RunningReference) {
   return [digest, await server.call('DEBUG', 'DIGEST')];
 }
 
+t.test('an empty stream begins with a PING, so that no replica stays at offset 0', async (t) => {
+  const config = { ...CONFIG, dir: t.testdir(), 'repl-ping-replica-period': 3600 };
+  const server = await createServer({ config });
+  t.teardown(() => server.close());
+  const replica = await RawReplica.follow(server.port);
+  t.teardown(() => replica.close());
+  await until(() => server.call('INFO', 'replication'), /state=online/);
+  await server.call('SET', 'k', 'v');
+  await replica.until(/SET/);
+  t.match(replica.text, /^\*1\r\n\$4\r\nping\r\n/);
+});
+
 for (const way of ['yes', 'no']) {
   t.test(`a real replica has the same data, repl-diskless-sync ${way}`, async (t) => {
     const dir = t.testdir();
