@@ -17,7 +17,7 @@
  */
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
-import { keySlot, SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
 import type { Ref } from '../datatypes/store/arena.js';
 import { STAMPS } from '../datatypes/store/entry.js';
@@ -307,7 +307,7 @@ export class Snapshot implements SnapshotGuard {
   /** Whether the key of an entry is in one of the wanted slots. */
   private includes(ref: Ref): boolean {
     const { keyspace, slots } = this;
-    return slots === null || slots.has(keySlot(keyspace.entries.key(ref)));
+    return slots === null || slots.has(keyspace.slotOf(ref));
   }
 
   private beginLargeValue(waiting: LargeValue): void {

@@ -145,10 +145,15 @@ export class Keyspace extends KeyspaceMemory {
 
   /** Whether clients must not see the key of this entry, as its slot is on the move. */
   isHidden(ref: Ref): boolean {
-    const { entries, hiddenSlots } = this;
-    if (hiddenSlots === null || hiddenSlots.isEmpty) return false;
-    const key = entries.key(ref);
-    return hiddenSlots.has(this.keySlot(key, 0, key.length));
+    const { hiddenSlots } = this;
+    return hiddenSlots !== null && !hiddenSlots.isEmpty && hiddenSlots.has(this.slotOf(ref));
+  }
+
+  /** The hash slot of an entry's key. */
+  slotOf(ref: Ref): number {
+    const { arena, entries } = this;
+    const start = entries.keyStart(ref);
+    return keySlot(arena.bytes[ref >>> 16] as Uint8Array, start, start + entries.keyLength(ref));
   }
 
   /** Decrements the entry's reference count, and frees the entry and its value at zero. */

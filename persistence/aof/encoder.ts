@@ -99,7 +99,10 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
 
   private string(key: Uint8Array, ref: Ref): void {
     const { bytes, start, end } = (this.keyspace.databases[0] as Database).stringAt(ref);
-    this.request('SET', key, bytes.subarray(start, end));
+    this.begin(3);
+    this.word('SET');
+    this.word(key);
+    this.wordOf(bytes, start, end);
   }
 
   private list(key: Uint8Array, ref: Ref): void {
@@ -109,7 +112,7 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
     for (let at = cursor.moveTo(0); at; at = cursor.next()) {
       cursor.read();
       batch.next();
-      this.word(cursor.source.subarray(cursor.start, cursor.end));
+      this.wordOf(cursor.source, cursor.start, cursor.end);
     }
     cursor.close();
   }
@@ -119,7 +122,7 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
     const batch = new Batch(this, 'SADD', key, set.size, 1);
     set.forEach((bytes, start, end) => {
       batch.next();
-      this.word(bytes.subarray(start, end));
+      this.wordOf(bytes, start, end);
     });
   }
 
@@ -129,7 +132,7 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
     set.walk(0, set.size, false, (bytes, start, end, score) => {
       batch.next();
       this.word(formatShortest(score));
-      this.word(bytes.subarray(start, end));
+      this.wordOf(bytes, start, end);
     });
   }
 
@@ -140,8 +143,8 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
     const batch = new Batch(this, 'HMSET', key, hash.size, 2);
     hash.forEach((field, value) => {
       batch.next();
-      this.word(field.bytes.subarray(field.start, field.end));
-      this.word(value.bytes.subarray(value.start, value.end));
+      this.wordOf(field.bytes, field.start, field.end);
+      this.wordOf(value.bytes, value.start, value.end);
     });
   }
 

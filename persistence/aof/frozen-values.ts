@@ -10,6 +10,7 @@ import type { Ref } from '../../datatypes/store/arena.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { ListCursor } from '../../datatypes/store/encodings/list-cursor.js';
 import { MemberTable } from '../../datatypes/store/encodings/member-table.js';
+import type { Quicklist } from '../../datatypes/store/encodings/quicklist.js';
 import { NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
 import type { FrozenDict } from '../../datatypes/store/frozen-dict.js';
 import { Stream } from '../../datatypes/stream/value.js';
@@ -45,11 +46,10 @@ export function freezeAsRequests(
   ref: Ref,
   expiry: string | null,
 ): FrozenValue | null {
+  if (!isLarge(keyspace, ref)) return null;
   // A Buffer's own `slice` would not copy.
   const key = Uint8Array.prototype.slice.call(keyspace.entries.key(ref));
-  const frozen = freeze(keyspace, writer, key, ref);
-  if (frozen === null) return null;
-  const { parts, release } = frozen;
+  const { parts, release } = freeze(keyspace, writer, key, ref);
   return {
     writeSome() {
       if (!parts.next().done) return false;
@@ -60,14 +60,25 @@ export function freezeAsRequests(
   };
 }
 
-function freeze(keyspace: Keyspace, writer: AofRequests, key: Uint8Array, ref: Ref): Frozen | null {
-  const { entries } = keyspace;
-  const type = entries.type(ref);
-  if (type === Type.string) return freezeString(keyspace, writer, key, ref);
-  if (type === Type.list) return freezeList(keyspace, writer, key, ref);
-  const least = type === Type.stream ? FROZEN_FROM_SIZE : FROZEN_FROM_ELEMENTS;
-  if (!isCollectionFrom(keyspace, ref, least)) return null;
-  switch (type) {
+function isLarge(keyspace: Keyspace, ref: Ref): boolean {
+  switch (keyspace.entries.type(ref)) {
+    case Type.string:
+      return keyspace.entries.view(ref, keyspace.singleton(ValueView)).length >= FROZEN_FROM_BYTES;
+    case Type.list:
+      return (listsOf(keyspace).large(ref)?.size ?? 0) >= FROZEN_FROM_NODES;
+    case Type.stream:
+      return isCollectionFrom(keyspace, ref, FROZEN_FROM_SIZE);
+    default:
+      return isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS);
+  }
+}
+
+function freeze(keyspace: Keyspace, writer: AofRequests, key: Uint8Array, ref: Ref): Frozen {
+  switch (keyspace.entries.type(ref)) {
+    case Type.string:
+      return freezeString(keyspace, writer, key, ref);
+    case Type.list:
+      return freezeList(keyspace, writer, key, ref);
     case Type.set:
       return freezeSet(writer, key, keyspace.collection(ref, MemberTable));
     case Type.zset:
@@ -84,9 +95,8 @@ function freezeString(
   writer: AofRequests,
   key: Uint8Array,
   ref: Ref,
-): Frozen | null {
+): Frozen {
   const { bytes, start, length, block } = entries.view(ref, new ValueView());
-  if (length < FROZEN_FROM_BYTES) return null;
   arena.retain(block);
   function* parts(): RequestParts {
     writer.begin(3);
@@ -102,16 +112,9 @@ function freezeString(
   return { parts: parts(), release: () => arena.release(block) };
 }
 
-function freezeList(
-  keyspace: Keyspace,
-  writer: AofRequests,
-  key: Uint8Array,
-  ref: Ref,
-): Frozen | null {
+function freezeList(keyspace: Keyspace, writer: AofRequests, key: Uint8Array, ref: Ref): Frozen {
   const lists = listsOf(keyspace);
-  const list = lists.large(ref);
-  if (list === null || list.size < FROZEN_FROM_NODES) return null;
-  const copy = list.duplicate();
+  const copy = (lists.large(ref) as Quicklist).duplicate();
   function* parts(): RequestParts {
     const { head, length } = copy;
     const batch = new Batch(writer, 'RPUSH', key, length, 1);
@@ -122,7 +125,7 @@ function freezeList(
       for (let i = 0; more && i < ELEMENTS_PER_PART; i++, more = cursor.next()) {
         cursor.read();
         batch.next();
-        writer.word(cursor.source.subarray(cursor.start, cursor.end));
+        writer.wordOf(cursor.source, cursor.start, cursor.end);
       }
       cursor.close();
       yield;
@@ -144,7 +147,7 @@ function freezeSet(writer: AofRequests, key: Uint8Array, set: MemberTable): Froz
   return freezeTable(set.freeze(), (member) =>
     set.visitBlock(member, (bytes, start, end) => {
       batch.next();
-      writer.word(bytes.subarray(start, end));
+      writer.wordOf(bytes, start, end);
     }),
   );
 }
@@ -155,7 +158,7 @@ function freezeSortedSet(writer: AofRequests, key: Uint8Array, set: LargeSortedS
     set.show(element, (bytes, start, end, score) => {
       batch.next();
       writer.word(formatShortest(score));
-      writer.word(bytes.subarray(start, end));
+      writer.wordOf(bytes, start, end);
     }),
   );
 }

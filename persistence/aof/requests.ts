@@ -1,12 +1,11 @@
 /** Writes requests in the format of an AOF. */
-import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { RdbWriter } from '../rdb/writer.js';
 
 /** Elements of a collection per request. */
 const ELEMENTS_AT_ONCE = 64;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
-const LINE_END = latin1('\r\n');
+const LINE_END = '\r\n';
 
 export type Word = string | Uint8Array;
 
@@ -31,7 +30,15 @@ export class AofRequests {
   /** Writes one word of a request. */
   word(word: Word): void {
     this.beginWord(word.length);
-    this.out.raw(typeof word === 'string' ? latin1(word) : word);
+    if (typeof word === 'string') this.out.text(word);
+    else this.out.raw(word);
+    this.endWord();
+  }
+
+  /** Writes the word `bytes[start, end)`. */
+  wordOf(bytes: Uint8Array, start: number, end: number): void {
+    this.beginWord(end - start);
+    this.out.range(bytes, start, end);
     this.endWord();
   }
 
@@ -41,13 +48,13 @@ export class AofRequests {
   }
 
   endWord(): void {
-    this.out.raw(LINE_END);
+    this.out.text(LINE_END);
   }
 
   private line(mark: number, count: number): void {
     this.out.byte(mark);
-    this.out.raw(latin1(String(count)));
-    this.out.raw(LINE_END);
+    this.out.decimal(count);
+    this.out.text(LINE_END);
   }
 }
 

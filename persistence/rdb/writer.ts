@@ -1,7 +1,9 @@
 /** Writes lengths, strings and integers in RDB encoding into a growing buffer. */
 
 import type { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
+import { copyBytes } from '../../protocol/bytes/byte-views.js';
 import type { Count } from '../../protocol/bytes/int64.js';
+import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import {
   LENGTH_64_BITS,
   rdbStringSizeMax,
@@ -112,6 +114,24 @@ export class RdbWriter {
   raw(bytes: Uint8Array): void {
     const at = this.take(bytes.length);
     this.bytes.set(bytes, at);
+  }
+
+  /** Copies `bytes[start, end)`. */
+  range(bytes: Uint8Array, start: number, end: number): void {
+    const at = this.take(end - start);
+    copyBytes(bytes, start, end, this.bytes, at);
+  }
+
+  /** Writes a short Latin-1 text as it is. */
+  text(text: string): void {
+    const at = this.take(text.length);
+    for (let i = 0; i < text.length; i++) this.bytes[at + i] = text.charCodeAt(i);
+  }
+
+  /** Writes a safe integer in decimal. */
+  decimal(value: number): void {
+    const at = this.take(integerLength(value));
+    writeInteger(value, this.bytes, at);
   }
 
   /** Returns all bytes written. */
