@@ -32,6 +32,10 @@ export function continueElection(state: ClusterState): void {
     explain(state, DATA_TOO_OLD);
     return;
   }
+  // Its votes were given while the primary held back writes.
+  if (state.election?.isManual && !state.manualFailover?.canStart) {
+    resetElection(state, 'news that the primary has failed');
+  }
   const limitMs = Math.max(state.settings.nodeTimeoutMs * 2, SHORTEST_ELECTION_MS);
   if (state.election === null || nowMs - state.election.startsAtMs > limitMs * 2) {
     state.election = callElection(state);
@@ -88,6 +92,7 @@ function stepMs({ settings }: ClusterState): number {
 function callElection(state: ClusterState): Election {
   const { host, manualFailover, nowMs } = state;
   const election: Election = {
+    isManual: manualFailover?.canStart === true,
     startsAtMs: nowMs,
     epoch: 0,
     voters: new Set(),

@@ -8,8 +8,8 @@ import { replacePrimary, resetElection } from './election.js';
 import { sendPing } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
 import type { Sender } from './packet.js';
-import { stopFailovers } from './roles.js';
-import type { ClusterState } from './state.js';
+import { endManualFailover } from './roles.js';
+import type { ClusterState, ManualFailover } from './state.js';
 
 /** A primary holds back writes for so many times `cluster-manual-failover-timeout`, unless it hears of the end. */
 const PAUSE_TIMEOUTS = 2;
@@ -30,7 +30,7 @@ export function startManualFailover(
   if (primary === null) return 'unknown-primary';
   const isLinked = primary.contact.outgoing?.isOpen === true && !primary.isFailed;
   if (mode === 'usual' && !isLinked) return 'primary-is-down';
-  stopFailovers(state);
+  endManualFailover(state);
   if (mode === 'takeover') {
     state.takeNewestEpoch();
     replacePrimary(state, primary);
@@ -40,9 +40,10 @@ export function startManualFailover(
     endsAtMs: nowMs + settings.manualFailoverTimeoutMs,
     replica: null,
     primaryOffset: null,
-    canStart: mode === 'force',
+    canStart: false,
   };
-  if (mode === 'usual') state.send(primary, { type: 'manualFailover', sender: state.sender() });
+  if (mode === 'force') allowElection(state, state.manualFailover);
+  else state.send(primary, { type: 'manualFailover', sender: state.sender() });
   return undefined;
 }
 
@@ -50,7 +51,7 @@ export function startManualFailover(
 export function receiveManualFailover(state: ClusterState, replica: ClusterNode): void {
   const { nowMs, self, settings } = state;
   if (!self.isPrimary || replica.primary !== self) return;
-  stopFailovers(state);
+  endManualFailover(state);
   const { manualFailoverTimeoutMs: limitMs } = settings;
   state.manualFailover = {
     endsAtMs: nowMs + limitMs,
@@ -79,7 +80,7 @@ export function continueManualFailover(state: ClusterState): void {
   if (manualFailover === null) return;
   if (nowMs > manualFailover.endsAtMs) {
     state.host.log('warning', 'Manual failover timed out.');
-    stopFailovers(state);
+    endManualFailover(state);
   } else if (
     manualFailover.primaryOffset !== null &&
     !manualFailover.canStart &&
@@ -89,9 +90,14 @@ export function continueManualFailover(state: ClusterState): void {
       'notice',
       'All primary replication stream processed, manual failover can start.',
     );
-    manualFailover.canStart = true;
-    resetElection(state, 'a new manual failover');
+    allowElection(state, manualFailover);
   }
+}
+
+/** A new election begins at once, whatever became of the last one. */
+function allowElection(state: ClusterState, manualFailover: ManualFailover): void {
+  manualFailover.canStart = true;
+  resetElection(state, 'a new manual failover');
 }
 
 /** Tells the replica that waits for it where the stream of this primary ends. */

@@ -50,9 +50,14 @@ export function becomePrimary(state: ClusterState): void {
   host.promote();
 }
 
-/** Ends the election and the manual failover, as the roles have changed or time is up. */
+/** Ends the election and the manual failover, as the roles have changed. */
 export function stopFailovers(state: ClusterState): void {
   state.election = null;
+  endManualFailover(state);
+}
+
+/** Lets writes go on. An election that the failover has called can no longer be won: see `continueElection`. */
+export function endManualFailover(state: ClusterState): void {
   if (state.manualFailover?.replica) state.host.resumeWrites();
   state.manualFailover = null;
 }

@@ -60,6 +60,8 @@ export const DEFAULT_SETTINGS: ClusterSettings = {
 
 /** The election that this replica has called, or is about to call. */
 export interface Election {
+  /** Whether CLUSTER FAILOVER has called it. */
+  readonly isManual: boolean;
   /** When it asks for votes. */
   startsAtMs: number;
   /** 0 until it has asked. */

@@ -10,6 +10,8 @@ export const RemovalReason = {
   unlinked: 2,
   expired: 3,
   evicted: 4,
+  /** A flush with SYNC: nothing is left for later. */
+  flushed: 5,
 } as const;
 export type RemovalReason = (typeof RemovalReason)[keyof typeof RemovalReason];
 
@@ -26,5 +28,7 @@ export function isLazy(removal: RemovalReason, settings: KeyspaceSettings): bool
       return settings.lazyfreeLazyExpire;
     case RemovalReason.evicted:
       return settings.lazyfreeLazyEviction;
+    case RemovalReason.flushed:
+      return false;
   }
 }

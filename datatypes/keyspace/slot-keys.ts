@@ -2,6 +2,7 @@
 import type { Ref } from '../store/arena.js';
 import { type SlotRange, SlottedDict } from '../store/slots/slotted-dict.js';
 import type { Database } from './database.js';
+import type { RemovalReason } from './removal-reason.js';
 
 const MOST_EXPIRES_SEEN = 1000;
 
@@ -54,14 +55,30 @@ export function scanKeys(
   return next;
 }
 
-/** The keys in a hash slot, at most `most`. They are not copied: a new entry may take the place of one that is gone. */
-export function keysInSlot(
+/**
+ * Deletes the keys of a hash slot, or about `most` of them.
+ *
+ * @param beforeEach - Called with each entry that is about to go. It must not change the database.
+ * @returns How many it deleted.
+ */
+export function deleteKeysInSlot(
   database: Database,
   slot: number,
+  removal: RemovalReason,
+  beforeEach: (ref: Ref) => void,
   most = Number.POSITIVE_INFINITY,
-): Uint8Array[] {
-  const { entries } = database.keyspace;
-  return entriesInSlot(database, slot, most).map((ref) => entries.key(ref));
+): number {
+  const refs: Ref[] = [];
+  const hashes: number[] = [];
+  keysBySlot(database).visitSome(slot, most, (ref, hash) => {
+    refs.push(ref);
+    hashes.push(hash);
+  });
+  for (let i = 0; i < refs.length; i++) {
+    beforeEach(refs[i] as Ref);
+    database.removeEntry(hashes[i] as number, refs[i] as Ref, removal);
+  }
+  return refs.length;
 }
 
 /** How many keys clients may see. */

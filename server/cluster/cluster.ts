@@ -25,6 +25,8 @@ type ClientPorts = Omit<NodePorts, 'bus'>;
 export interface ClusterEffects extends HostEffects {
   /** This primary is about to end: asks a replica that has all data to take its place. */
   appointSuccessor(): void;
+  /** The primary of this replica does not answer on the bus: ends a full sync that has stood still for as long. */
+  endStalledSync(): void;
 }
 
 type HostEffects = Pick<
@@ -167,6 +169,7 @@ export class ServerCluster {
     const tick = () => {
       this.bus.closeLagging();
       this.now.tick();
+      if (this.logic.state.self.primary?.isOutOfReach) this.effects.endStalledSync();
       this.reportChanges();
     };
     context.cron.every('the cluster', tick, TICK_MS, true);

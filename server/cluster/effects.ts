@@ -2,6 +2,7 @@
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
+import type { DataSync } from '../replication/data-sync.js';
 import type { PrimaryLink } from '../replication/primary-link.js';
 import type { Replication } from '../replication/replication.js';
 import type { ClusterEffects } from './cluster.js';
@@ -9,6 +10,7 @@ import { replicationPortOf } from './endpoint.js';
 
 export interface EffectsParts {
   readonly context: ServerContext;
+  readonly dataSync: Pick<DataSync, 'isReceiving'>;
   readonly pause: Pause;
   readonly pubsub: Pubsub;
   readonly primaryLink: PrimaryLink;
@@ -16,7 +18,7 @@ export interface EffectsParts {
 }
 
 export function clusterEffects(parts: EffectsParts): ClusterEffects {
-  const { context, pause, primaryLink, pubsub, replication } = parts;
+  const { context, dataSync, pause, primaryLink, pubsub, replication } = parts;
   /** Whether the data is that of the current primary, or of its shard. */
   let hasShardData = true;
   return {
@@ -42,6 +44,14 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       const nowMs = context.clock.elapsedMs();
       if (state === 'connected') return nowMs - heardAtMs;
       return downSinceMs < 0 ? Number.POSITIVE_INFINITY : nowMs - downSinceMs;
+    },
+    endStalledSync() {
+      const { following } = primaryLink;
+      const nowMs = context.clock.elapsedMs();
+      const isStalled = nowMs - following.heardAtMs > context.config.values.clusterNodeTimeout;
+      if (!dataSync.isReceiving || !isStalled) return;
+      context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');
+      following.fail(nowMs);
     },
     appointSuccessor: () => appointSuccessor(context, replication),
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),

@@ -3,9 +3,9 @@
  *
  * Until then they are hidden. If such a slot comes back before all its keys are deleted, the rest is deleted at once.
  */
-import { type Effects, EventClass } from '../../datatypes/command/call.js';
-import type { Database } from '../../datatypes/keyspace/database.js';
-import { countKeysInSlot, keysInSlot } from '../../datatypes/keyspace/slot-keys.js';
+import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
+import { countKeysInSlot, deleteKeysInSlot } from '../../datatypes/keyspace/slot-keys.js';
+import type { Ref } from '../../datatypes/store/arena.js';
 import type { ServerContext } from '../context/context.js';
 
 const SLICE_MS = 1;
@@ -81,36 +81,18 @@ export class SlotCleaner {
     this.context.keyspace.hiddenSlots?.reveal([slot]);
   }
 
-  /** Deletes some keys of a slot. Returns whether it is empty. */
+  /** Deletes some keys of a slot. Returns whether it is empty. They live on elsewhere, so there are no keyspace events. */
   private cleanSome(slot: number): boolean {
     const { effects, keyspace } = this.context;
+    const command = keyspace.settings.lazyfreeLazyServerDel ? 'UNLINK' : 'DEL';
     return keyspace.databases.every((database) => {
-      const deleted = (key: Uint8Array) => {
-        effects.propagateBefore(database, ['DEL', key]);
+      const report = (ref: Ref) => {
+        const key = keyspace.entries.key(ref);
+        effects.propagateBefore(database, [command, key]);
         effects.changedByServer(database, key);
       };
-      return deleteKeysOf(effects, database, slot, deleted, KEYS_PER_LOOK) < KEYS_PER_LOOK;
+      deleteKeysInSlot(database, slot, RemovalReason.replaced, report, KEYS_PER_LOOK);
+      return countKeysInSlot(database, slot) === 0;
     });
   }
-}
-
-/**
- * Deletes the keys in a slot, at most `most`. Calls `deleted` for each, before its event is sent.
- *
- * @returns How many it deleted.
- */
-export function deleteKeysOf(
-  effects: Pick<Effects, 'notify'>,
-  database: Database,
-  slot: number,
-  deleted: (key: Uint8Array) => void,
-  most = Number.POSITIVE_INFINITY,
-): number {
-  const keys = keysInSlot(database, slot, most);
-  for (const key of keys) {
-    database.deleteEvenExpired(key, 0, key.length);
-    deleted(key);
-    effects.notify(database, EventClass.generic, 'del', key);
-  }
-  return keys.length;
 }

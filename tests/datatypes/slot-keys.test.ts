@@ -2,14 +2,15 @@
 import type { Test } from 'tap';
 import t from 'tap';
 import type { Database } from '../../datatypes/keyspace/database.js';
+import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import {
   countKeysInSlot,
   countVisibleExpires,
+  deleteKeysInSlot,
   entriesInSlot,
 } from '../../datatypes/keyspace/slot-keys.js';
 import { slotTag } from '../../datatypes/keyspace/slot-tags.js';
 import { keySlot, SLOT_COUNT } from '../../datatypes/store/slots/slots.js';
-import { deleteKeysOf } from '../../server/cluster/slot-cleaner.js';
 import { setString, startKeyspace } from '../helpers/keyspace.js';
 import { startServer } from '../helpers/server.js';
 
@@ -47,7 +48,7 @@ t.test('the keys of a slot are deleted in steps, and all others stay', async (t)
   }
   const before = countKeysInSlot(database, SLOT);
   const deleteSome = (most: number) =>
-    deleteKeysOf({ notify() {} }, database, SLOT, () => {}, most);
+    deleteKeysInSlot(database, SLOT, RemovalReason.replaced, () => {}, most);
   t.equal(deleteSome(300), 300);
   t.equal(countKeysInSlot(database, SLOT), before - 300);
   while (deleteSome(1000) > 0);

@@ -30,6 +30,7 @@ export function startDatalessNode(
     pauseWrites: () => {},
     resumeWrites: () => {},
     appointSuccessor: () => {},
+    endStalledSync: () => {},
     deliver: ({ message }) => void delivered.push(Buffer.from(message).toString()),
   });
   cluster.load();

@@ -1,10 +1,16 @@
 /** CLUSTER ADDSLOTS, SETSLOT, KEYSLOT and the like: who owns which slot, and which keys are in it. */
 
 import { assignSlots } from '../../../cluster/administration.js';
+import { EventClass } from '../../../datatypes/command/call.js';
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { replyKey } from '../../../datatypes/keys/keys.js';
 import { readSlot } from '../../../datatypes/keys/scan.js';
-import { countKeysInSlot, entriesInSlot } from '../../../datatypes/keyspace/slot-keys.js';
+import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
+import {
+  countKeysInSlot,
+  deleteKeysInSlot,
+  entriesInSlot,
+} from '../../../datatypes/keyspace/slot-keys.js';
 import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
   FLUSHSLOTS_WITH_KEYS,
@@ -22,7 +28,6 @@ import {
 } from '../../../protocol/refusals/common.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
-import { deleteKeysOf } from '../../cluster/slot-cleaner.js';
 import type { ServerCall } from '../../server.js';
 import { ADMINISTRATION, inCluster, type NodeCommand } from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
@@ -80,11 +85,21 @@ const forgetSlots: NodeCommand = (call, cluster) => {
 
 const flushSlot: NodeCommand = (call) => {
   const slot = readSlot(call, 2);
-  const mode = call.argc > 3 ? call.word(3) : 'sync';
+  const { effects, keyspace } = call;
+  const usual = keyspace.settings.lazyfreeLazyUserFlush ? 'async' : 'sync';
+  const mode = call.argc > 3 ? call.word(3) : usual;
   if (call.argc > 4) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   if (mode !== 'sync' && mode !== 'async') throw SYNTAX_ERROR;
-  const { db, effects } = call;
-  deleteKeysOf(effects, db, slot, (key) => effects.changed(db, key, 1));
+  const removal = mode === 'sync' ? RemovalReason.flushed : RemovalReason.unlinked;
+  for (const database of keyspace.databases) {
+    const deleted = deleteKeysInSlot(database, slot, removal, (ref) => {
+      if (!effects.hasListeners) return;
+      const key = keyspace.entries.key(ref);
+      effects.changed(database, key, 0);
+      effects.notify(database, EventClass.generic, 'del', key);
+    });
+    effects.dirty += deleted;
+  }
   call.reply.ok();
 };
 

@@ -83,6 +83,91 @@ t.test('failover() hands over to a replica', async (t) => {
   await t.rejects(cluster.failover({} as never), /the node must be a node of the cluster/);
 });
 
+t.test('A second CLUSTER FAILOVER need not wait for the end of a lost election', async (t) => {
+  const cluster = await startCluster(t, { shards: 3, replicas: 1 });
+  const { clock, network, nodes } = cluster;
+  const first = cluster.primaryOf('k');
+  const [second] = cluster.replicasOf(first);
+  if (second === undefined) return t.fail();
+  for (const voter of nodes.slice(0, 3)) if (voter !== first) network.cut(second, voter);
+  await second.call('CLUSTER', 'FAILOVER');
+  await clock.advance(6000);
+  // The votes come now, when the primary takes writes again.
+  network.heal();
+  await clock.advance(1000);
+  t.equal(cluster.primaryOf('k'), first);
+  t.match(await second.call('CLUSTER', 'INFO'), /cluster_current_epoch:4\r/);
+  await second.call('CLUSTER', 'FAILOVER');
+  await clock.advance(1000);
+  t.equal(cluster.primaryOf('k'), second);
+  t.match(await second.call('CLUSTER', 'INFO'), /cluster_my_epoch:5\r/, 'by a new election');
+});
+
+t.test('A replica gives up a full sync when its primary is out of reach', async (t) => {
+  const config = { 'repl-diskless-sync-delay': 0, 'cluster-node-timeout': 5000 };
+  const cluster = await startCluster(t, { shards: 2, replicas: 1, config });
+  const [first, , , moving] = cluster.nodes;
+  if (first === undefined || moving === undefined) return t.fail();
+  await first.call('SET', '{b}', 'v');
+  await first.call('CONFIG', 'SET', 'rdb-key-save-delay', 50_000_000);
+  await moving.call('CLUSTER', 'REPLICATE', String(await first.call('CLUSTER', 'MYID')));
+  await cluster.clock.advance(10_000);
+  t.match(await moving.call('ROLE'), ['slave', String, first.port, 'sync'], 'slow is not gone');
+  cluster.network.cut(first, moving);
+  await cluster.clock.advance(10_000);
+  t.match(await moving.call('ROLE'), ['slave', String, first.port, /^connect(ing)?$|handshake/]);
+});
+
+t.test('CLUSTER FLUSHSLOT empties a slot in all databases, at once or later', async (t) => {
+  const cluster = await startCluster(t, { shards: 1, config: { 'cluster-databases': 2 } });
+  const node = cluster.primaryOf('b');
+  const other = node.client();
+  await other.call('SELECT', 1);
+  const members = Array.from({ length: 1000 }, (_, i) => `member ${i}`);
+  for (const [mode, pending] of [
+    ['SYNC', 0],
+    ['ASYNC', 1],
+  ] as const) {
+    await node.call('SADD', 'b', ...members);
+    await other.call('MSET', '{b}1', 1, '{b}2', 2);
+    await other.call('SET', 'c', 'stays');
+    await other.call('MULTI');
+    await other.call('CLUSTER', 'FLUSHSLOT', 3300, mode);
+    await other.call('INFO', 'memory');
+    t.match(await other.call('EXEC'), ['OK', new RegExp(`lazyfree_pending_objects:${pending}\r`)]);
+    t.same([await node.call('DBSIZE'), await other.call('KEYS', '*')], [0, ['c']]);
+  }
+});
+
+t.test('Keys that leave with their slot cause no keyspace events', async (t) => {
+  const cluster = await startCluster(t, { shards: 2, config: { 'notify-keyspace-events': 'Eg' } });
+  const [first, second] = cluster.nodes;
+  if (first === undefined || second === undefined) return t.fail();
+  await first.call('MSET', 'b', 'moves', '{b}2', 'is deleted');
+  const events: unknown[] = [];
+  const subscriber = first.client();
+  subscriber.onPush = (values) => events.push(values.at(-1));
+  await subscriber.call('SUBSCRIBE', '__keyevent@0__:del');
+  await first.call('DEL', '{b}2');
+  await second.call(
+    'CLUSTER',
+    'SETSLOT',
+    3300,
+    'IMPORTING',
+    String(await first.call('CLUSTER', 'MYID')),
+  );
+  await second.call(
+    'CLUSTER',
+    'SETSLOT',
+    3300,
+    'NODE',
+    String(await second.call('CLUSTER', 'MYID')),
+  );
+  await cluster.clock.advance(1000);
+  t.equal(await first.call('DBSIZE'), 0);
+  t.same(events, ['{b}2']);
+});
+
 t.test('moveSlots() moves slots with their keys', async (t) => {
   const cluster = await startCluster(t, { shards: 2, replicas: 1, config: { requirepass: 'pw' } });
   const [first, second] = cluster.nodes;
