@@ -6,7 +6,6 @@ import { send } from './replicas.js';
 import { report, title } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
 
-const FIRST_KEY = 'key:000000000000';
 const LONG = 'v'.repeat(100);
 /** A measurement has this many keys, but no more elements than `MOST_ELEMENTS`. */
 const KEYS = 200_000;
@@ -37,14 +36,16 @@ export async function collectionMemory({ memoryKeys }: BenchOptions): Promise<vo
     for (const count of SINGLE.includes(type) ? [1] : [1, 10, 100, 1000]) {
       const words = command(`key:${NUMBER}`, count);
       const shape = { command: words, clients: 10, pipeline: 4, valueBytes: 1, sequential: true };
+      const keyCount = Math.ceil(Math.min(KEYS, MOST_ELEMENTS / count) * share);
+      const lastKey = `key:${`${keyCount - 1}`.padStart(12, '0')}`;
       const measure = async (server: MeasuredServer) => {
         const { resident, used } = await growthOf(
           server,
-          Math.ceil(Math.min(KEYS, MOST_ELEMENTS / count) * share),
+          keyCount,
           (port, keys, requests) => runLoad(port, { ...shape, requests, keys }),
           Math.ceil((FIRST_ELEMENTS * share) / count),
         );
-        const usage = await send(server, ['MEMORY', 'USAGE', FIRST_KEY, 'SAMPLES', '0']);
+        const usage = await send(server, ['MEMORY', 'USAGE', lastKey, 'SAMPLES', '0']);
         return { resident, used_memory: used, USAGE: Number(usage.slice(1)) };
       };
       const [ours, real] = await withBoth(

@@ -1,10 +1,12 @@
 /** `npm run bench`: runs each benchmark on this server and on the real one. */
 import { appendOnly } from './append-only.js';
 import { cluster } from './cluster.js';
+import { clusterCost } from './cluster-cost.js';
 import { collectionMemory } from './collection-memory.js';
 import { COLLECTION_ROWS, collections } from './collections.js';
 import { encrypted } from './encrypted.js';
 import { fullSync } from './full-sync.js';
+import { gossip } from './gossip.js';
 import { growthCost } from './growth-cost.js';
 import { growthStall } from './growth-stall.js';
 import { inATest } from './in-a-test.js';
@@ -37,6 +39,8 @@ const BENCHMARKS = {
   'append-only': appendOnly,
   replication,
   cluster,
+  'cluster-cost': clusterCost,
+  gossip,
   'full-sync': fullSync,
   'start-up': startUp,
   'in-a-test': inATest,

@@ -1,24 +1,34 @@
-/** How long does a server take from the command line to its first connection? */
+/** How long does a server take from the command line to its first connection, and how large is it then? */
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
 import { type Contestant, contestants, MeasuredServer } from './servers.js';
 
-async function startMs(contestant: Contestant): Promise<number> {
+const FIGURES = ['ms', 'CPU ms', 'resident MB'] as const;
+type Start = Readonly<Record<(typeof FIGURES)[number], number>>;
+
+async function start(contestant: Contestant): Promise<Start> {
   const beganAtMs = performance.now();
   const server = await MeasuredServer.start(contestant);
-  const tookMs = performance.now() - beganAtMs;
+  const figures = {
+    ms: performance.now() - beganAtMs,
+    'CPU ms': server.cpuMicros() / 1000,
+    'resident MB': server.residentBytes() / 2 ** 20,
+  };
   await server.stop();
-  return tookMs;
+  return figures;
 }
 
 export async function startUp({ rounds }: BenchOptions): Promise<void> {
   const [first, second] = contestants();
-  const ours: number[] = [];
-  const real: number[] = [];
+  const ours: Start[] = [];
+  const real: Start[] = [];
   for (let round = 0; round < rounds; round++) {
-    ours.push(await startMs(first));
-    real.push(await startMs(second));
+    ours.push(await start(first));
+    real.push(await start(second));
   }
   title('Start, until connections are accepted');
-  report({ name: 'ms', ours, real, digits: 0 });
+  for (const name of FIGURES) {
+    const of = (starts: readonly Start[]) => starts.map((one) => one[name]);
+    report({ name, ours: of(ours), real: of(real), digits: 0 });
+  }
 }
