@@ -51,6 +51,7 @@ import {
   receiveUpdate,
   resolveCollision,
   secureArrivals,
+  settleStrayKeys,
 } from './slot-claims.js';
 import { ClusterState, STARTING_MS } from './state.js';
 
@@ -108,6 +109,7 @@ export class Cluster {
     const { host, nowMs, self } = this.state;
     this.state.startedAtMs = isFirst ? Math.min(0, nowMs - STARTING_MS) : nowMs;
     if (self.primary !== null) host.follow(self.primary, false);
+    if (self.isPrimary) settleStrayKeys(this.state);
     this.settle();
   }
 

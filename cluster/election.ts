@@ -8,7 +8,7 @@ import { broadcastPong } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
 import { becomePrimary } from './roles.js';
-import { correctClaim } from './slot-claims.js';
+import { correctClaim, settleStrayKeys } from './slot-claims.js';
 import type { ClusterState, Election } from './state.js';
 
 const LONGEST_STEP_MS = 500;
@@ -202,6 +202,7 @@ function win(state: ClusterState, primary: ClusterNode, epoch: number): void {
 export function replacePrimary(state: ClusterState, primary: ClusterNode): void {
   state.slots.giveAll(primary, state.self);
   becomePrimary(state);
+  settleStrayKeys(state);
   broadcastPong(state);
 }
 

@@ -37,6 +37,8 @@ export interface ClusterHost {
   /** Holds back the writes of clients for a manual failover. */
   pauseWrites(forMs: number): void;
   resumeWrites(): void;
+  /** The slots that have keys in any database, in their order. */
+  slotsWithKeys(): readonly number[];
   /** Deletes the keys of slots that belong to others now, and tells replicas and the append-only file. */
   deleteKeys(slots: readonly number[]): void;
   /** Hands a message to the subscribers of this server. */

@@ -239,3 +239,30 @@ export function resolveCollision(
   state.takeNewEpoch();
   broadcastPong(state);
 }
+
+/**
+ * A primary that starts, or replaces another one, may have keys in slots that are not its own: its data may be older
+ * than what it knows of the cluster, or be that of another shard.
+ *
+ * It takes such a slot if nobody has it, and else deletes the keys. Those on their way here stay.
+ */
+export function settleStrayKeys(state: ClusterState): void {
+  const { host, self, slots } = state;
+  const foreign: number[] = [];
+  for (const slot of host.slotsWithKeys()) {
+    const owner = slots.ownerOf(slot);
+    if (owner === self || slots.importing.has(slot)) continue;
+    if (owner === null) {
+      host.log('notice', `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
+      slots.give(slot, self);
+      state.changed('synced');
+    } else {
+      host.log(
+        'notice',
+        `I have keys for slot ${slot}, but the slot is assigned to another node. Deleting keys in the slot.`,
+      );
+      foreign.push(slot);
+    }
+  }
+  if (foreign.length > 0) host.deleteKeys(foreign);
+}

@@ -1,5 +1,6 @@
 /** The keys of a hash slot: what CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and FLUSHSLOT, and moves of slots, ask for. */
 import type { Ref } from '../store/arena.js';
+import { SLOT_COUNT } from '../store/slots/slots.js';
 import { type SlotRange, SlottedDict } from '../store/slots/slotted-dict.js';
 import type { Database } from './database.js';
 import type { RemovalReason } from './removal-reason.js';
@@ -9,6 +10,14 @@ const MOST_EXPIRES_SEEN = 1000;
 /** The number of keys in a hash slot. Takes constant time. */
 export function countKeysInSlot(database: Database, slot: number): number {
   return keysBySlot(database).sizeOf(slot);
+}
+
+/** The hash slots that have keys in any of the databases, in their order. */
+export function slotsWithKeys(databases: readonly Database[]): number[] {
+  const used = databases.filter(({ keys }) => keys.size > 0);
+  if (used.length === 0) return [];
+  const all = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
+  return all.filter((slot) => used.some((database) => countKeysInSlot(database, slot) > 0));
 }
 
 /** The entries of up to `most` keys of a hash slot, whichever are found first. */

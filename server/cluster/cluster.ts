@@ -9,6 +9,7 @@ import type { Link } from '../../cluster/node.js';
 import type { NodePorts } from '../../cluster/packet.js';
 import { restoreState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterState } from '../../cluster/state.js';
+import { slotsWithKeys } from '../../datatypes/keyspace/slot-keys.js';
 import type { ServerContext } from '../context/context.js';
 import type { ShutdownOptions } from '../context/shutdown.js';
 import { Bus } from './bus.js';
@@ -87,6 +88,7 @@ export class ServerCluster {
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),
       resumeWrites: () => effects.resumeWrites(),
+      slotsWithKeys: () => slotsWithKeys(context.keyspace.databases),
       deleteKeys: (slots) => this.cleaner.clean(slots),
       deliver: (packet) => effects.deliver(packet),
       open: (link) => bus.open(link),
@@ -166,6 +168,8 @@ export class ServerCluster {
     const { context } = this;
     this.clientPorts = clientPorts;
     this.now.start(this.isFirstRun);
+    // Keys may have been deleted.
+    context.effects.endBackgroundUnit();
     const tick = () => {
       this.bus.closeLagging();
       this.now.tick();

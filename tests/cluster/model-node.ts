@@ -192,6 +192,10 @@ export class ModelProcess implements BusProcess, ClusterHost {
     this.isPaused = false;
   }
 
+  slotsWithKeys(): readonly number[] {
+    return [];
+  }
+
   deleteKeys(slots: readonly number[]): void {
     this.node.deletedSlots += slots.length;
   }

@@ -29,6 +29,7 @@ export function enterCluster(server: Server): ClusterView {
     primarySilentMs: () => 0,
     pauseWrites() {},
     resumeWrites() {},
+    slotsWithKeys: () => [],
     deleteKeys() {},
     deliver() {},
     log() {},

@@ -89,7 +89,7 @@ const replicate: NodeCommand = (call, cluster) => {
     }
     const { isReplica } = now.state.self;
     now.change(stopReplicating);
-    if (isReplica) deleteAll(call);
+    if (isReplica) deleteAll(call, call.server.context.config.values.replicaLazyFlush);
     return replyWhenSaved(call, cluster);
   }
   const primary = nodeAt(call, 2, now.state);
@@ -109,13 +109,14 @@ const resetNode: NodeCommand = (call, cluster) => {
   const { isReplica } = now.state.self;
   if (!isReplica && call.keyspace.size > 0) throw RESET_WITH_KEYS;
   now.change((state) => reset(state, isHard));
-  if (isReplica) deleteAll(call);
+  if (isReplica) deleteAll(call, call.keyspace.settings.lazyfreeLazyUserFlush);
   replyWhenSaved(call, cluster);
 };
 
-/** What a replica has belongs to its former primary. */
-function deleteAll({ effects, keyspace }: ServerCall): void {
-  emptyDatabases(effects, keyspace.databases, false);
+/** What a replica has belongs to its former primary. It must not come back with the next start either. */
+function deleteAll({ effects, keyspace }: ServerCall, isAsync: boolean): void {
+  emptyDatabases(effects, keyspace.databases, isAsync);
+  keyspace.observer.flushedAll();
   effects.propagateAs(['FLUSHALL']);
 }
 

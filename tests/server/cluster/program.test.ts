@@ -1,7 +1,9 @@
 /** Programs become a cluster by commands, as `valkey-cli --cluster create` sends them. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { freePort, type Program, startProgram } from '../../helpers/program.js';
+import { freePort, type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connect } from '../../helpers/wire.js';
 
 interface Node {
@@ -11,11 +13,12 @@ interface Node {
   ask(request: string): Promise<string>;
 }
 
-async function startNode(t: Test): Promise<Node> {
+async function startNode(t: Test, more: Readonly<Record<string, string>> = {}): Promise<Node> {
   const [port, bus] = [await freePort(), await freePort()];
   const options = {
     ...{ port, save: '', bind: '127.0.0.1' },
     ...{ 'cluster-enabled': 'yes', 'cluster-port': bus, 'cluster-node-timeout': 3000 },
+    ...more,
   };
   const words = Object.entries(options).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const program = startProgram(t, words);
@@ -121,3 +124,22 @@ t.test('A replica that starts again goes on where it was', async (t) => {
   startProgram(t, [...ports, '--cluster-enabled', 'yes', '--dir', directory]);
   await until(primary, 'INFO stats', /sync_partial_ok:1/);
 });
+
+t.test(
+  'A primary that starts takes the free slots of its keys, and deletes keys of others',
+  async (t) => {
+    const dir = temporaryFolder(t);
+    const alone = await startNode(t, { dir, 'cluster-enabled': 'no' });
+    await alone.ask('MSET a free b foreign');
+    await alone.ask('SAVE');
+    const lines = [
+      `${'1'.repeat(40)} 127.0.0.1:1@2 myself,master - 0 0 1 connected`,
+      `${'2'.repeat(40)} 127.0.0.1:3@4 master - 0 0 2 connected 3300`,
+      'vars currentEpoch 2 lastVoteEpoch 0',
+    ];
+    writeFileSync(join(dir, 'nodes.conf'), `${lines.join('\n')}\n`);
+    const node = await startNode(t, { dir });
+    t.equal(await node.ask('KEYS *'), '*1\r\n$1\r\na\r\n');
+    t.match(await node.ask('CLUSTER NODES'), /myself,master .* connected 15495\n/);
+  },
+);

@@ -1,0 +1,54 @@
+/** What the subcommands of CLUSTER do to several nodes, and to their keys. */
+import t, { type Test } from 'tap';
+import { clusterOf } from '../../../../server/in-process/cluster/begin.js';
+import type { ClusterOptions, ValkeyServer } from '../../../../server/index.js';
+import { startCluster } from '../../../helpers/cluster.js';
+
+/** The slot of the key `a`, which the last primary has. The first one has `b`. */
+const SLOT_OF_A = 15_495;
+
+const idOf = (node: ValkeyServer) => clusterOf(node).state.self.id;
+
+/** A cluster of two shards. */
+async function startTwo(t: Test, options: Omit<ClusterOptions, 'clock'> = {}) {
+  const cluster = await startCluster(t, { shards: 2, ...options });
+  const [first, second] = cluster.nodes;
+  if (first === undefined || second === undefined) throw new Error('There are no nodes');
+  return { cluster, clock: cluster.clock, first, second };
+}
+
+/** Leaves keys in the slot of `a` at a node that does not have it, as a move does that is given up. */
+async function leaveKeys(node: ValkeyServer, owner: ValkeyServer, count: number): Promise<void> {
+  await node.call('CLUSTER', 'SETSLOT', SLOT_OF_A, 'IMPORTING', idOf(owner));
+  for (let i = 0; i < count; i++) {
+    await node.call('ASKING');
+    await node.call('SET', `{a}${i}`, 'stray');
+  }
+  await node.call('CLUSTER', 'SETSLOT', SLOT_OF_A, 'STABLE');
+}
+
+t.test('A replica that takes over deletes its keys in the slots of others', async (t) => {
+  const { cluster, first, second } = await startTwo(t, { replicas: 1 });
+  await first.call('SET', 'b', 'own');
+  await leaveKeys(first, second, 1);
+  const successor = await cluster.failover(first);
+  t.same(await successor.call('KEYS', '*'), ['b']);
+  t.same(await first.call('KEYS', '*'), ['b'], 'and so do its replicas');
+});
+
+t.test('A replica that takes over keeps the keys of a slot on its way to it', async (t) => {
+  const { cluster, first, second } = await startTwo(t, { replicas: 1 });
+  await leaveKeys(first, second, 1);
+  await first.call('CLUSTER', 'SETSLOT', SLOT_OF_A, 'IMPORTING', idOf(second));
+  t.same(await (await cluster.failover(first)).call('KEYS', '*'), ['{a}0']);
+});
+
+t.test('A replica that leaves its shard treats its RDB file as FLUSHALL does', async (t) => {
+  const { cluster } = await startTwo(t, { replicas: 1 });
+  const requests = [['RESET'], ['REPLICATE', 'NO', 'ONE']];
+  for (const [i, replica] of cluster.nodes.slice(2).entries()) {
+    const flushes = t.capture(replica.engine.context.keyspace.observer, 'flushedAll');
+    await replica.call('CLUSTER', ...(requests[i] ?? []));
+    t.equal(flushes().length, 1);
+  }
+});
