@@ -102,7 +102,7 @@ export class ServerCluster {
       ownIp: (link) => bus.ownIp(link),
       save: (safety) => {
         const { self, slots } = this.logic.state;
-        this.cleaner.hurry((slot) => slots.ownerOf(slot) === self);
+        this.cleaner.hurry((slot) => slots.ownerOf(slot) === self || slots.importing.has(slot));
         this.file.save(safety);
       },
       log: (level, message) => context.log[level](message),

@@ -2,6 +2,7 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
 import { type Command, type CommandExtras, command } from '../../../datatypes/command/command.js';
+import { countVisibleKeys } from '../../../datatypes/keyspace/slot-keys.js';
 import { NO_CLUSTER } from '../../../protocol/refusals/cluster.js';
 import { unknownNode } from '../../../protocol/refusals/cluster-commands.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
@@ -31,6 +32,11 @@ export function inCluster(
     run(call, cluster);
   };
   return command(spec, runInCluster, extras);
+}
+
+/** Whether any database has keys. Those do not count that are being deleted or imported. */
+export function hasKeys({ keyspace }: ServerCall): boolean {
+  return keyspace.databases.some((database) => countVisibleKeys(database) > 0);
 }
 
 /** The node whose id is argument `i`. @throws {Refusal} `otherwise`, when there is none. */

@@ -32,7 +32,7 @@ import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import { BUS_PORT_DISTANCE } from '../../cluster/own-settings.js';
 import type { ServerCall } from '../../server.js';
-import { ADMINISTRATION, inCluster, type NodeCommand, nodeAt } from './in-cluster.js';
+import { ADMINISTRATION, hasKeys, inCluster, type NodeCommand, nodeAt } from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 
 const MAX_PORT = 65_535;
@@ -80,7 +80,6 @@ const meet: NodeCommand = (call, { now }) => {
 };
 
 const replicate: NodeCommand = (call, cluster) => {
-  const { keyspace } = call;
   const { now } = cluster;
   if (call.argc > 4) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   if (call.argc === 4) {
@@ -95,7 +94,7 @@ const replicate: NodeCommand = (call, cluster) => {
   const primary = nodeAt(call, 2, now.state);
   const { self } = now.state;
   const mayFollow = primary !== self && !primary.isReplica;
-  if (mayFollow && self.isPrimary && keyspace.size > 0) throw REPLICATE_WITH_DATA;
+  if (mayFollow && self.isPrimary && hasKeys(call)) throw REPLICATE_WITH_DATA;
   const refused = now.change((state) => replicateFrom(state, primary));
   if (refused !== undefined) throw REPLICATE_REFUSALS[refused];
   replyWhenSaved(call, cluster);
@@ -107,7 +106,7 @@ const resetNode: NodeCommand = (call, cluster) => {
   const isHard = call.argc === 3 && call.is(2, 'hard');
   if (call.argc === 3 && !isHard && !call.is(2, 'soft')) throw SYNTAX_ERROR;
   const { isReplica } = now.state.self;
-  if (!isReplica && call.keyspace.size > 0) throw RESET_WITH_KEYS;
+  if (!isReplica && hasKeys(call)) throw RESET_WITH_KEYS;
   now.change((state) => reset(state, isHard));
   if (isReplica) deleteAll(call, call.keyspace.settings.lazyfreeLazyUserFlush);
   replyWhenSaved(call, cluster);

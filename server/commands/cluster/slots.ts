@@ -29,7 +29,7 @@ import {
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { ServerCall } from '../../server.js';
-import { ADMINISTRATION, inCluster, type NodeCommand } from './in-cluster.js';
+import { ADMINISTRATION, hasKeys, inCluster, type NodeCommand } from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 import { setSlot } from './set-slot.js';
 
@@ -78,7 +78,7 @@ const deleteSlotRanges: NodeCommand = (call, cluster) =>
   assign(call, cluster, slotsInRanges(call), false);
 
 const forgetSlots: NodeCommand = (call, cluster) => {
-  if (call.keyspace.size > 0) throw FLUSHSLOTS_WITH_KEYS;
+  if (hasKeys(call)) throw FLUSHSLOTS_WITH_KEYS;
   cluster.now.change((state) => assignSlots(state, state.slots.slotsOf(state.self), null));
   replyWhenSaved(call, cluster);
 };

@@ -52,3 +52,24 @@ t.test('A replica that leaves its shard treats its RDB file as FLUSHALL does', a
     t.equal(flushes().length, 1);
   }
 });
+
+t.test('Keys that are imported stay, even if their slot was still being emptied', async (t) => {
+  const { clock, first, second } = await startTwo(t);
+  await leaveKeys(first, second, 12_000);
+  clusterOf(first).cleaner.clean([SLOT_OF_A]);
+  await Promise.all([
+    first.call('CLUSTER', 'SETSLOT', SLOT_OF_A, 'IMPORTING', idOf(second)),
+    first.call('ASKING'),
+    first.call('SET', 'a', 'imported'),
+  ]);
+  await clock.advance(1000);
+  t.same(await first.call('KEYS', '*'), ['a']);
+});
+
+t.test('Keys that are being deleted are no reason to refuse CLUSTER RESET', async (t) => {
+  const { clock, first, second } = await startTwo(t);
+  await leaveKeys(first, second, 12_000);
+  clusterOf(first).cleaner.clean([SLOT_OF_A]);
+  t.equal(await first.call('CLUSTER', 'RESET'), 'OK');
+  await clock.advance(1000);
+});
