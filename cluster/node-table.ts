@@ -55,6 +55,14 @@ export class NodeTable implements Iterable<ClusterNode> {
     primary.mark(NodeFlag.wantsReplicas, true);
   }
 
+  /** A primary has got its first slot. If others have replicas, it should have one too. */
+  beginsToServe(node: ClusterNode): void {
+    const areReplicasUsed = this.list.some(
+      ({ isReplica, replicas }) => !isReplica && replicas.size > 0,
+    );
+    if (areReplicasUsed) node.mark(NodeFlag.wantsReplicas, true);
+  }
+
   /** Keeps gossip from bringing back a node. */
   forget(id: string, untilMs: number): void {
     this.forgotten.set(id, untilMs);

@@ -1,4 +1,4 @@
-/** Which spare replica moves to a primary that has lost its last one. */
+/** Which spare replica moves to a primary that has lost its last one, or is new and has none. */
 import { broadcastPong } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag } from './packet.js';
@@ -25,11 +25,11 @@ export function migrateReplica(state: ClusterState): void {
   broadcastPong(state);
 }
 
-function noteOrphaned({ nodes, nowMs }: ClusterState, primary: ClusterNode): void {
+function noteOrphaned({ nowMs }: ClusterState, primary: ClusterNode): void {
   const isOrphaned =
     !primary.isFailed &&
     primary.has(NodeFlag.wantsReplicas) &&
-    nodes.workingReplicas(primary).length === 0;
+    [...primary.replicas].every(({ isFailed }) => isFailed);
   if (!isOrphaned) primary.orphanedAtMs = 0;
   else if (primary.orphanedAtMs === 0) primary.orphanedAtMs = nowMs;
 }

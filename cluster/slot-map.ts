@@ -15,6 +15,11 @@ export class SlotMap {
   readonly arrived = new Map<number, ClusterNode>();
   /** Slots of this node that CLUSTER MIGRATESLOTS moves, and the node that may take them now, whatever its epoch. */
   readonly granted = new Map<number, ClusterNode>();
+  private readonly gotFirstSlot: (node: ClusterNode) => void;
+
+  constructor(gotFirstSlot: (node: ClusterNode) => void) {
+    this.gotFirstSlot = gotFirstSlot;
+  }
 
   ownerOf(slot: number): ClusterNode | null {
     return this.owners[slot] ?? null;
@@ -29,6 +34,7 @@ export class SlotMap {
     if (former !== null) this.mark(former, slot, false);
     if (owner !== null) this.mark(owner, slot, true);
     this.owners[slot] = owner;
+    if (owner?.slotCount === 1) this.gotFirstSlot(owner);
   }
 
   private mark(node: ClusterNode, slot: number, isOwn: boolean): void {

@@ -88,7 +88,7 @@ export class ClusterState {
   readonly host: ClusterHost;
   readonly settings: ClusterSettings = { ...DEFAULT_SETTINGS };
   readonly nodes = new NodeTable();
-  readonly slots = new SlotMap();
+  readonly slots = new SlotMap((node) => this.nodes.beginsToServe(node));
   readonly self: ClusterNode;
   /** The highest epoch that was heard of, and the last one in which this node has voted. */
   currentEpoch = 0;

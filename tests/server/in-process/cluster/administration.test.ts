@@ -73,3 +73,29 @@ t.test('Keys that are being deleted are no reason to refuse CLUSTER RESET', asyn
   t.equal(await first.call('CLUSTER', 'RESET'), 'OK');
   await clock.advance(1000);
 });
+
+t.test('A spare replica moves to a new primary that has got its first slot', async (t) => {
+  const { cluster, clock, first } = await startTwo(t, { replicas: 2 });
+  const newcomer = cluster.nodes[5] as ValkeyServer;
+  const { bus, tcp } = clusterOf(first).state.self.ports;
+  await first.call('CLUSTER', 'FORGET', idOf(newcomer));
+  await newcomer.call('CLUSTER', 'RESET', 'HARD');
+  await newcomer.call('CLUSTER', 'MEET', '127.0.0.1', tcp, bus);
+  await clock.advance(10_000);
+  t.equal(cluster.replicasOf(newcomer).length, 0);
+  await cluster.moveSlots(['a'], newcomer);
+  await clock.advance(10_000);
+  t.equal(cluster.replicasOf(newcomer).length, 1);
+});
+
+t.test(
+  'A spare replica stays if only it cannot reach the last replica of another primary',
+  async (t) => {
+    const { cluster, clock, first, second } = await startTwo(t, { replicas: 2 });
+    const [gone, last] = cluster.replicasOf(second);
+    await gone?.close();
+    for (const spare of cluster.replicasOf(first)) cluster.network.cut(spare, last as ValkeyServer);
+    await clock.advance(40_000);
+    t.equal(cluster.replicasOf(first).length, 2);
+  },
+);
