@@ -139,6 +139,13 @@ export function reset(state: ClusterState, isHard: boolean): void {
   state.changed('synced');
 }
 
+/** CLUSTER BUMPEPOCH. @returns Whether the epoch is a new one. */
+export function bumpEpoch(state: ClusterState): boolean {
+  const isNew = state.takeNewestEpoch();
+  if (isNew) broadcastPong(state);
+  return isNew;
+}
+
 /** CLUSTER SET-CONFIG-EPOCH: the first epoch of a node that is alone. */
 export function setFirstEpoch(state: ClusterState, epoch: number): void {
   state.self.configEpoch = epoch;

@@ -115,8 +115,7 @@ export class Cluster {
 
   /** Does what is due. To be called ten times a second. */
   tick(): void {
-    const { nodes, self, settings } = this.state;
-    self.mark(NodeFlag.neverFailsOver, settings.replicaNoFailover);
+    const { nodes, settings } = this.state;
     for (const node of [...nodes]) if (!node.isMyself) this.lookAfter(node);
     if (++this.ticks % TICKS_PER_PING === 0 && !settings.skipsRandomPings) this.pingByChance();
     remindReplica(this.state);

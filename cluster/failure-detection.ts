@@ -18,14 +18,22 @@ export function checkReachable(state: ClusterState, node: ClusterNode): void {
   markFailedIfAgreed(state, node);
 }
 
+/** Who has said lately that a node does not answer. Older reports are dropped. */
+export function reportersOf(
+  { nowMs, settings }: ClusterState,
+  { reports }: ClusterNode,
+): readonly ClusterNode[] {
+  for (const [reporter, atMs] of reports) {
+    if (nowMs - atMs > settings.nodeTimeoutMs * PATIENT_TIMEOUTS) reports.delete(reporter);
+  }
+  return [...reports.keys()];
+}
+
 /** A node has failed if this one cannot reach it either, and most primaries with slots agree. */
 export function markFailedIfAgreed(state: ClusterState, node: ClusterNode): void {
   if (!node.has(NodeFlag.suspected)) return;
-  const { nodes, nowMs, self, settings } = state;
-  for (const [reporter, atMs] of node.reports) {
-    if (nowMs - atMs > settings.nodeTimeoutMs * PATIENT_TIMEOUTS) node.reports.delete(reporter);
-  }
-  const reports = [...node.reports.keys()].filter(({ votes }) => votes).length;
+  const { nodes, self } = state;
+  const reports = reportersOf(state, node).filter(({ votes }) => votes).length;
   if (reports + (self.votes ? 1 : 0) < nodes.majority) return;
   state.host.log('notice', `Marking node ${nameOf(node)} as failing (quorum reached).`);
   announceFailed(state, node);

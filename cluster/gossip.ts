@@ -107,7 +107,7 @@ function hearOf(state: ClusterState, sender: ClusterNode, node: ClusterNode, ent
     if (node.isOutOfReach && (entry.flags & NodeFlag.withoutAddress) === 0) {
       changeAddress(state, node, entry.ip, entry.ports);
     }
-  } else if (sender.votes) {
+  } else if (sender.votes && !node.isFailed) {
     if (!node.reports.has(sender)) logReport(state, sender, node, 'as not reachable');
     node.reports.set(sender, state.nowMs);
     markFailedIfAgreed(state, node);

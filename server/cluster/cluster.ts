@@ -6,7 +6,7 @@
 import { Cluster } from '../../cluster/cluster.js';
 import type { ClusterHost } from '../../cluster/host.js';
 import type { Link } from '../../cluster/node.js';
-import type { NodePorts } from '../../cluster/packet.js';
+import { NodeFlag, type NodePorts } from '../../cluster/packet.js';
 import { restoreState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { slotsWithKeys } from '../../datatypes/keyspace/slot-keys.js';
@@ -218,13 +218,15 @@ export class ServerCluster {
     const { values } = config;
     const { state } = this.logic;
     const { self, settings } = state;
-    const before = JSON.stringify([self.ip, self.ports, self.extensions]);
+    const describe = () => JSON.stringify([self.ip, self.ports, self.extensions, self.flags]);
+    const before = describe();
     // Without an announced address, the next node that connects tells its own.
     if (settings.announceIp !== values.clusterAnnounceIp) self.ip = values.clusterAnnounceIp;
     Object.assign(settings, settingsOf(values));
     const clientPorts = this.clientPorts();
     self.ports = ownPorts(values, clientPorts);
     self.extensions = ownExtensions(values);
-    if (JSON.stringify([self.ip, self.ports, self.extensions]) !== before) state.changed();
+    self.mark(NodeFlag.neverFailsOver, settings.replicaNoFailover);
+    if (describe() !== before) state.changed();
   }
 }

@@ -24,15 +24,17 @@ const MODES: ReadonlyMap<string, FailoverMode> = new Map([
 const failOver: NodeCommand = (call, cluster) => {
   const { client, reply, server } = call;
   const { now } = cluster;
-  let mode: FailoverMode | undefined = 'usual';
+  let mode: FailoverMode = 'usual';
   for (let i = 2; i < call.argc; i++) {
     // A primary that ends asks one of its replicas to take its place. All get the request.
     if (client.isPrimary && call.is(i, 'replicaid') && i + 1 < call.argc) {
       if (call.text(++i) !== now.state.self.id) return reply.ok();
       continue;
     }
-    mode = MODES.get(call.word(i));
-    if (mode === undefined) throw SYNTAX_ERROR;
+    const named = MODES.get(call.word(i));
+    if (named === undefined) throw SYNTAX_ERROR;
+    // TAKEOVER includes FORCE.
+    if (mode !== 'takeover') mode = named;
   }
   const refused = now.failOver(mode);
   if (refused !== undefined) throw REFUSALS[refused];

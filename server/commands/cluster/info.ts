@@ -1,4 +1,5 @@
 /** CLUSTER INFO, NODES, SLOTS and the like: what this node knows of the cluster. */
+import { reportersOf } from '../../../cluster/failure-detection.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { NOT_A_PRIMARY } from '../../../protocol/refusals/cluster-commands.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
@@ -8,7 +9,7 @@ import { nodeLines, replyLinks, replyShards, replySlots } from './reports.js';
 import { slotStats } from './slot-stats.js';
 
 const countReports: NodeCommand = (call, { now }) => {
-  call.reply.integer(nodeAt(call, 2, now.state).reports.size);
+  call.reply.integer(reportersOf(now.state, nodeAt(call, 2, now.state)).length);
 };
 
 const info: NodeCommand = ({ reply }, cluster) => reply.verbatim('txt', clusterInfo(cluster));
@@ -25,7 +26,7 @@ const nodes: NodeCommand = (call, { now }) => {
 const replicas: NodeCommand = (call, { now }) => {
   const { state } = now;
   const primary = nodeAt(call, 2, state);
-  if (!primary.isPrimary) throw NOT_A_PRIMARY;
+  if (primary.isReplica) throw NOT_A_PRIMARY;
   const lines = nodeLines(call, state, primary.replicas);
   call.reply.array(lines.length);
   for (const line of lines) call.reply.text(line.trimEnd());

@@ -1,5 +1,5 @@
 /** CLUSTER MEET, FORGET, REPLICATE and the like: which nodes there are, and what they are. */
-import { isIP } from 'node:net';
+import { isIP, SocketAddress } from 'node:net';
 import {
   type ForgetRefusal,
   forgetNode,
@@ -8,6 +8,7 @@ import {
   reset,
   setFirstEpoch,
   stopReplicating,
+  bumpEpoch as takeNewestEpoch,
 } from '../../../cluster/administration.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { emptyDatabases } from '../../../datatypes/keys/databases.js';
@@ -49,7 +50,7 @@ const REPLICATE_REFUSALS: Readonly<Record<ReplicateRefusal, Refusal>> = {
 
 const bumpEpoch: NodeCommand = (call, cluster) => {
   const { now } = cluster;
-  const isNew = now.change((state) => state.takeNewestEpoch());
+  const isNew = now.change(takeNewestEpoch);
   const text = `${isNew ? 'BUMPED' : 'STILL'} ${now.state.self.configEpoch}`;
   replyWhenSaved(call, cluster, (reply) => reply.simple(text));
 };
@@ -57,8 +58,9 @@ const bumpEpoch: NodeCommand = (call, cluster) => {
 const forget: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   const { nodes, nowMs } = now.state;
+  const id = call.text(2);
   // Others that were told the same have passed it on.
-  if (nodes.forgottenAt(nowMs).has(call.text(2))) return call.reply.ok();
+  if (nodes.get(id) === undefined && nodes.forgottenAt(nowMs).has(id)) return call.reply.ok();
   const node = nodeAt(call, 2, now.state);
   const refused = now.change((state) => forgetNode(state, node));
   if (refused !== undefined) throw FORGET_REFUSALS[refused];
@@ -69,15 +71,20 @@ const meet: NodeCommand = (call, { now }) => {
   if (call.argc > 5) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   const ip = call.text(2);
   const port = call.int(3, invalidBasePort(call.text(3)));
-  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_DISTANCE;
   if (port <= 0 || port > MAX_PORT) throw PORT_OUT_OF_RANGE;
+  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_DISTANCE;
   if (bus <= 0 || bus > MAX_PORT) throw BUS_PORT_OUT_OF_RANGE;
-  if (isIP(ip) === 0) throw invalidAddress(ip, call.text(3));
+  if (isIP(ip) === 0 || ip.includes('%')) throw invalidAddress(ip, call.text(3));
   const usesTls = call.server.context.config.values.tlsCluster;
   // If there is a handshake with this address already, that one goes on.
-  now.meet(ip, usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
+  now.meet(shortestForm(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
   call.reply.ok();
 };
+
+/** An IPv6 address can be written in many ways. This is the one in which connections tell it. */
+function shortestForm(address: string): string {
+  return new SocketAddress({ address, family: isIP(address) === 6 ? 'ipv6' : 'ipv4' }).address;
+}
 
 const replicate: NodeCommand = (call, cluster) => {
   const { now } = cluster;

@@ -128,7 +128,7 @@ function shardFields({ client, server }: ServerCall, state: ClusterState, node: 
     ...(ports.tcp > 0 && { port: extensions.clientPort || ports.tcp }),
     ...(ports.tls > 0 && { 'tls-port': extensions.clientTlsPort || ports.tls }),
     ip: ipFor(client, node),
-    endpoint: hostFor(client, node, server.context.config.values),
+    endpoint: hostFor(client, node, server.context.config.values) ?? '',
     ...(extensions.hostname !== '' && { hostname: extensions.hostname }),
     role: node.isReplica ? 'replica' : 'master',
     'replication-offset': offset,

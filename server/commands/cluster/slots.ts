@@ -38,23 +38,21 @@ function listedSlots(call: ServerCall): number[] {
   return Array.from({ length: call.argc - 2 }, (_, i) => readSlot(call, i + 2));
 }
 
-/** The slots in ranges: each has a first and a last slot. */
-function slotsInRanges(call: ServerCall): number[] {
+/** The slots in ranges: each has a first and a last slot. A range is read when the one before it was checked. */
+function* slotsInRanges(call: ServerCall): Generator<number> {
   if (call.argc % 2 === 1) throw wrongArity(`cluster|${call.word(1)}`);
-  const slots: number[] = [];
   for (let i = 2; i < call.argc; i += 2) {
     const [first, last] = [readSlot(call, i), readSlot(call, i + 1)];
     if (first > last) throw wrongRange(first, last);
-    for (let slot = first; slot <= last; slot++) slots.push(slot);
+    for (let slot = first; slot <= last; slot++) yield slot;
   }
-  return slots;
 }
 
 /** Gives slots to this node, or to nobody. All are checked before the first one changes. */
 function assign(
   call: ServerCall,
   cluster: ServerCluster,
-  slots: readonly number[],
+  slots: Iterable<number>,
   isAdding: boolean,
 ): void {
   const { now } = cluster;
@@ -66,7 +64,7 @@ function assign(
     if (seen.has(slot)) throw slotIsRepeated(slot);
     seen.add(slot);
   }
-  now.change((state) => assignSlots(state, slots, isAdding ? state.self : null));
+  now.change((state) => assignSlots(state, [...seen], isAdding ? state.self : null));
   replyWhenSaved(call, cluster);
 }
 

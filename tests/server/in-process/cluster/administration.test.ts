@@ -99,3 +99,54 @@ t.test(
     t.equal(cluster.replicasOf(first).length, 2);
   },
 );
+
+t.test('CLUSTER FORGET removes a node that was forgotten and met again', async (t) => {
+  const { clock, first, second } = await startTwo(t);
+  const { bus, tcp } = clusterOf(second).state.self.ports;
+  await first.call('CLUSTER', 'FORGET', idOf(second));
+  await first.call('CLUSTER', 'MEET', '127.0.0.1', tcp, bus);
+  await clock.advance(1000);
+  t.match(await first.call('CLUSTER', 'NODES'), idOf(second));
+  await first.call('CLUSTER', 'FORGET', idOf(second));
+  t.notMatch(await first.call('CLUSTER', 'NODES'), idOf(second));
+});
+
+t.test('CLUSTER MEET shortens an IPv6 address', async (t) => {
+  const { first } = await startTwo(t);
+  await first.call('CLUSTER', 'MEET', '0:0:0:0:0:0:0:1', 7);
+  t.match(await first.call('CLUSTER', 'NODES'), ' ::1:7@10007 handshake');
+});
+
+t.test('CLUSTER FAILOVER TAKEOVER needs no votes, even if FORCE follows', async (t) => {
+  const { cluster, first, second } = await startTwo(t, { replicas: 1 });
+  const replica = cluster.replicasOf(first)[0] as ValkeyServer;
+  cluster.network.cut(replica, second);
+  await replica.call('CLUSTER', 'FAILOVER', 'TAKEOVER', 'FORCE');
+  t.match(await replica.call('ROLE'), ['master']);
+});
+
+t.test('CLUSTER BUMPEPOCH tells the others at once', async (t) => {
+  const { clock, first, second } = await startTwo(t);
+  t.equal(await first.call('CLUSTER', 'BUMPEPOCH'), 'BUMPED 3');
+  await clock.advance(1);
+  t.match(await second.call('CLUSTER', 'INFO'), 'cluster_current_epoch:3');
+});
+
+t.test('CLUSTER COUNT-FAILURE-REPORTS counts no old reports', async (t) => {
+  const { cluster, clock, first } = await startTwo(t, { shards: 3 });
+  const gone = cluster.nodes[2] as ValkeyServer;
+  await gone.close();
+  await clock.advance(70_000);
+  t.equal(await first.call('CLUSTER', 'COUNT-FAILURE-REPORTS', idOf(gone)), 0);
+});
+
+t.test('cluster-replica-no-failover shows in CLUSTER NODES at once', async (t) => {
+  const { first } = await startTwo(t);
+  await first.call('CONFIG', 'SET', 'cluster-replica-no-failover', 'yes');
+  t.match(await first.call('CLUSTER', 'NODES'), 'myself,master,nofailover');
+});
+
+t.test('CLUSTER HELP tells of moves of slots', async (t) => {
+  const { first } = await startTwo(t);
+  t.match(`${await first.call('CLUSTER', 'HELP')}`, /MIGRATESLOTS.*GETSLOTMIGRATIONS.*CANCELSLOT/);
+});
