@@ -18,6 +18,9 @@ export const BUS_PORT_OUT_OF_RANGE = refusal('ERR', 'Cluster bus port number is 
 export const invalidAddress = (ip: string, port: string) =>
   refusal('ERR', `Invalid node address specified: ${quoted(ip)}:${quoted(port)}`);
 
+export const configNotSaved = (reason: string) =>
+  refusal('ERR', `error saving the cluster node config: ${reason}`);
+
 export const FORGET_MYSELF = refusal('ERR', "I tried hard but I can't forget myself...");
 
 export const FORGET_PRIMARY = refusal('ERR', "Can't forget my master!");

@@ -44,7 +44,7 @@ type HostEffects = Pick<
 export class ServerCluster {
   readonly bus: Bus<Link>;
   /** Where the configuration is kept; a test keeps it in memory. */
-  file: Pick<NodesFile, 'load' | 'save' | 'whenSafe'>;
+  file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
   readonly cleaner: SlotCleaner;
   /** Called after events that may have changed owners of slots, or the role of this node. */
   onChanged: () => void = () => {};
@@ -206,7 +206,7 @@ export class ServerCluster {
   private end(options: ShutdownOptions): Promise<boolean> {
     if (options.has('failover') && this.state.self.isPrimary) this.effects.appointSuccessor();
     this.context.log.notice('Saving the cluster configuration file before exiting.');
-    this.file.save('synced');
+    this.file.saveAgain();
     return new Promise((resolve) => this.file.whenSafe(() => resolve(true)));
   }
 

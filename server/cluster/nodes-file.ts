@@ -36,6 +36,9 @@ export class NodesFile {
   private synced = 0;
   private isWanted = false;
   private isSaving = false;
+  /** Whether something has changed since the last save began, and who has asked for a save all the same. */
+  private hasChanges = false;
+  private readonly askers: ((failure: string) => void)[] = [];
   private readonly waiting: Waiting[] = [];
   private loggedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -84,6 +87,21 @@ export class NodesFile {
    * @param safety - What work that is given to `whenSafe` from now on waits for.
    */
   save(safety: Safety): void {
+    this.hasChanges = true;
+    this.saveSoon(safety);
+  }
+
+  /**
+   * Saves although nothing may have changed. Then no harm is done if that fails, and the server goes on.
+   *
+   * @param failed - Gets the system's text for the error, before what waits in `whenSafe` goes on.
+   */
+  saveAgain(failed: (failure: string) => void = () => {}): void {
+    this.askers.push(failed);
+    this.saveSoon('synced');
+  }
+
+  private saveSoon(safety: Safety): void {
     if (safety !== 'none') this.awaited = this.begun + 1;
     if (safety === 'synced') this.synced = this.begun + 1;
     this.isWanted = true;
@@ -101,12 +119,18 @@ export class NodesFile {
   private async saveAll(): Promise<void> {
     while (this.isWanted) {
       this.isWanted = false;
+      const { hasChanges } = this;
+      this.hasChanges = false;
+      const askers = this.askers.splice(0);
       const save = ++this.begun;
       const text = writeNodesConf(this.state());
       try {
         await this.write(Buffer.from(text, 'latin1'), save === this.synced);
       } catch (error) {
-        if (!this.mayGoOn(error)) return;
+        const { cause, message } = error as Error;
+        this.context.log.warning(message);
+        if (hasChanges && !this.mayGoOn()) return;
+        for (const failed of askers) failed(systemErrorText(cause));
       }
       this.finished = save;
       this.context.background.run(() => this.goOn());
@@ -148,14 +172,13 @@ export class NodesFile {
       if (isSynced) await disk.syncFolderAsync(folder);
     } catch (error) {
       removeQuietly(disk, temporary);
-      throw new Error(`Could not ${step}: ${systemErrorText(error)}`);
+      throw new Error(`Could not ${step}: ${systemErrorText(error)}`, { cause: error });
     }
   }
 
-  /** The file could not be written. Ends the server, unless the settings allow it to go on. */
-  private mayGoOn(error: unknown): boolean {
+  /** A change could not be written. Ends the server, unless the settings allow it to go on. */
+  private mayGoOn(): boolean {
     const { clock, config, log, shutdown } = this.context;
-    log.warning((error as Error).message);
     if (config.values.clusterConfigSaveBehavior === 'sync') {
       log.warning("Fatal: can't update cluster config file.");
       shutdown.end(1);

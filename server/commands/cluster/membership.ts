@@ -14,6 +14,7 @@ import type { Command } from '../../../datatypes/command/command.js';
 import { emptyDatabases } from '../../../datatypes/keys/databases.js';
 import {
   BUS_PORT_OUT_OF_RANGE,
+  configNotSaved,
   EPOCH_AMONG_OTHERS,
   FORGET_MYSELF,
   FORGET_PRIMARY,
@@ -127,8 +128,11 @@ function deleteAll({ effects, keyspace }: ServerCall, isAsync: boolean): void {
 }
 
 const saveConfig: NodeCommand = (call, cluster) => {
-  cluster.file.save('synced');
-  replyWhenSaved(call, cluster);
+  let failure: Refusal | null = null;
+  cluster.file.saveAgain((reason) => {
+    failure = configNotSaved(reason);
+  });
+  replyWhenSaved(call, cluster, (reply) => (failure === null ? reply.ok() : reply.error(failure)));
 };
 
 const setConfigEpoch: NodeCommand = (call, cluster) => {

@@ -70,7 +70,12 @@ function newNode(servers: readonly ValkeyServer[], index: number, shards: number
 /** Starts a node with what it would have read from its `nodes.conf`. It has no such file. */
 function start(server: ValkeyServer, saved: SavedState | null): void {
   const cluster = clusterOf(server);
-  cluster.file = { load: () => saved, save: () => {}, whenSafe: (work) => work() };
+  cluster.file = {
+    load: () => saved,
+    save: () => {},
+    saveAgain: () => {},
+    whenSafe: (work) => work(),
+  };
   cluster.load();
   cluster.start(() => ({ tcp: server.port, tls: server.engine.listener.portFor(true) }));
 }

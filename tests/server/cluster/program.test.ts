@@ -1,5 +1,5 @@
 /** Programs become a cluster by commands, as `valkey-cli --cluster create` sends them. */
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
@@ -143,3 +143,17 @@ t.test(
     t.match(await node.ask('CLUSTER NODES'), /myself,master .* connected 15495\n/);
   },
 );
+
+t.test('A node goes on when CLUSTER SAVECONFIG fails, and ends without an error', async (t) => {
+  const { ask, program } = await startNode(t);
+  t.match(await ask('CLUSTER SAVECONFIG'), '+OK');
+  const path = join(program.directory, 'nodes.conf');
+  rmSync(path);
+  mkdirSync(path);
+  t.match(
+    await ask('CLUSTER SAVECONFIG'),
+    '-ERR error saving the cluster node config: Is a directory',
+  );
+  program.process.kill();
+  t.equal((await program.ended()).code, 0);
+});
