@@ -180,12 +180,12 @@ export class SlotMigrations {
     effects.propagateBefore(database, [...words, ...message]);
   }
 
-  /** This server's primary says how a move has ended. Returns false if it is not known. */
-  finish(name: string, state: JobEnd, message: string): boolean {
-    const job = this.jobs.find((one) => one.name === name);
-    if (job === undefined) return false;
-    this.imports.get(job)?.end(state, message);
-    return true;
+  /** This server's primary, its append-only file or an administrator says how a move to here has ended. */
+  finish(name: string, state: JobEnd, message: string): void {
+    const one = [...this.imports.values()].find(({ job }) => job.name === name);
+    // Who only follows a move has been told to delete its keys.
+    if (state === 'failed' && one?.job.nodes) one.fail(message);
+    else one?.end(state, message);
   }
 
   /** All data is replaced by a file's, or that of a primary: it tells by itself which slots are on the move. */

@@ -150,3 +150,24 @@ t.test('CLUSTER HELP tells of moves of slots', async (t) => {
   const { first } = await startTwo(t);
   t.match(`${await first.call('CLUSTER', 'HELP')}`, /MIGRATESLOTS.*GETSLOTMIGRATIONS.*CANCELSLOT/);
 });
+
+t.test('An import that CLUSTER SYNCSLOTS FINISH ends as failed leaves no keys', async (t) => {
+  const { clock, first, second } = await startTwo(t, { config: { 'enable-debug-command': 'yes' } });
+  await second.call('SET', 'a', 'moves');
+  await second.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+  await second.call(
+    'CLUSTER',
+    'MIGRATESLOTS',
+    'SLOTSRANGE',
+    SLOT_OF_A,
+    SLOT_OF_A,
+    'NODE',
+    idOf(first),
+  );
+  await clock.advance(1000);
+  t.equal(await first.call('CLUSTER', 'COUNTKEYSINSLOT', SLOT_OF_A), 1);
+  const name = first.engine.slotMigrations?.jobs[0]?.name ?? '';
+  await first.call('CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'failed', 'NAME', name);
+  await clock.advance(1000);
+  t.equal(await first.call('DBSIZE'), 0);
+});
