@@ -1,8 +1,9 @@
 /** What the subcommands of CLUSTER change. Whether there are keys in the way is up to the caller. */
 import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';
-import type { ClusterNode } from './node.js';
+import { type ClusterNode, nameOf, placeOf } from './node.js';
 import { becomePrimary, becomeReplica, stopFailovers } from './roles.js';
+import { logEmptied } from './slot-claims.js';
 import type { ClusterState } from './state.js';
 
 /** Why CLUSTER FORGET is refused. */
@@ -74,7 +75,8 @@ export function finishMove(
   owner: ClusterNode,
   hasKeys: boolean,
 ): void {
-  const { self, settings, slots } = state;
+  const { host, self, slots } = state;
+  host.log('notice', `Assigning slot ${slot} to node ${placeOf(owner)}`);
   const ownPrimary = self.primary ?? self;
   const wasOwn = slots.ownerOf(slot) === ownPrimary;
   const source = slots.importing.get(slot);
@@ -89,12 +91,21 @@ export function finishMove(
   if (isImported && owner === self) {
     slots.arrived.set(slot, source);
     // Only a newer epoch makes others believe that the slot is here now.
-    state.takeNewestEpoch();
+    if (state.takeNewestEpoch())
+      host.log('notice', `ConfigEpoch updated after importing slot ${slot}`);
     broadcastPong(state);
-  } else if (wasOwn && ownPrimary.slotCount === 0 && settings.allowReplicaMigration) {
+  } else if (wasOwn && ownPrimary.slotCount === 0) loseLastSlot(state, owner);
+}
+
+/** The own shard has no slots any more: this node follows the last one, if it may. */
+function loseLastSlot(state: ClusterState, owner: ClusterNode): void {
+  const { host, self, settings } = state;
+  if (settings.allowReplicaMigration) {
+    const role = `a replica of ${placeOf(owner)}`;
+    host.log('notice', `Lost my last slot during slot migration. Reconfiguring myself as ${role}`);
     becomeReplica(state, owner, true);
     broadcastPong(state);
-  }
+  } else if (self.isPrimary) logEmptied(state, owner);
 }
 
 /** CLUSTER REPLICATE. */
@@ -111,12 +122,17 @@ export function replicate(state: ClusterState, primary: ClusterNode): ReplicateR
 
 /** CLUSTER REPLICATE NO ONE: a replica becomes a primary without slots, in a shard of its own. */
 export function stopReplicating(state: ClusterState): void {
-  const { host, self, slots } = state;
+  const { self, slots } = state;
   if (self.isPrimary) return;
   becomePrimary(state);
   slots.closeAll();
-  self.shardId = host.randomId();
+  beginShard(state);
   broadcastPong(state);
+}
+
+function beginShard({ host, self }: ClusterState): void {
+  self.shardId = host.randomId();
+  host.log('notice', `Moving myself to a new shard ${self.shardId}.`);
 }
 
 /** CLUSTER RESET: forgets all nodes and slots. @param isHard - Others will see this node as a new one. */
@@ -128,11 +144,12 @@ export function reset(state: ClusterState, isHard: boolean): void {
   nodes.forgetNobody();
   slots.forget(self);
   slots.closeAll();
-  self.shardId = host.randomId();
+  beginShard(state);
   if (isHard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
     self.configEpoch = 0;
+    host.log('notice', 'configEpoch set to 0 via CLUSTER RESET HARD');
     nodes.rename(self, host.randomId());
     state.host.log('notice', `Node hard reset, now I'm ${self.id}`);
   }
@@ -149,6 +166,7 @@ export function bumpEpoch(state: ClusterState): boolean {
 /** CLUSTER SET-CONFIG-EPOCH: the first epoch of a node that is alone. */
 export function setFirstEpoch(state: ClusterState, epoch: number): void {
   state.self.configEpoch = epoch;
+  state.host.log('notice', `configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
   state.changed('written');
 }
@@ -160,12 +178,16 @@ export function openSlot(
   direction: 'migrating' | 'importing',
   other: ClusterNode,
 ): void {
+  const move =
+    direction === 'migrating' ? `Migrating slot ${slot} to` : `Importing slot ${slot} from`;
+  state.host.log('notice', `${move} node ${nameOf(other)}`);
   state.slots[direction].set(slot, other);
   state.changed('written');
 }
 
 /** CLUSTER SETSLOT STABLE: a slot stays where it is. */
 export function closeSlot(state: ClusterState, slot: number): void {
+  state.host.log('notice', `Marking slot ${slot} stable`);
   state.slots.migrating.delete(slot);
   state.slots.importing.delete(slot);
   state.changed('written');

@@ -17,7 +17,7 @@ import {
   answered,
   checkReachable,
   clearFailed,
-  markFailed,
+  receiveFail,
 } from './failure-detection.js';
 import { type PingType, receiveExtensions, receiveGossip, sendPing } from './gossip.js';
 import {
@@ -41,7 +41,7 @@ import {
   remindReplica,
   startManualFailover,
 } from './manual-failover.js';
-import { type ClusterNode, isInSameShard, isSameSet, Link, nameOf } from './node.js';
+import { type ClusterNode, isInSameShard, isSameSet, Link, nameOf, placeOf } from './node.js';
 import { NodeFlag, type NodePorts, type Packet, type Sender } from './packet.js';
 import { migrateReplica } from './replica-migration.js';
 import { learnRole } from './roles.js';
@@ -134,8 +134,11 @@ export class Cluster {
     if (!outgoing?.isOpen) return;
     const intervalMs = settings.pingIntervalMs || settings.nodeTimeoutMs / 2;
     const isOld = nowMs - node.contact.pongReceivedAtMs > intervalMs;
-    if (mustMeetAgain(state, node)) sendPing(state, outgoing, 'meet');
-    else if (
+    if (mustMeetAgain(state, node)) {
+      const reason = 'because there is no inbound link for it';
+      state.host.log('notice', `Sending MEET packet to node ${nameOf(node)} ${reason}`);
+      sendPing(state, outgoing, 'meet');
+    } else if (
       node.contact.pingSentAtMs === 0 &&
       (isOld || node.contact.pongReceivedAtMs < startedAtMs)
     ) {
@@ -226,7 +229,7 @@ export class Cluster {
     const { state } = this;
     closeLink(state, link);
     if (link.isIncoming) return;
-    state.host.log('notice', `PONG contains mismatching sender ID. About node ${nameOf(node)}`);
+    state.host.log('notice', `PONG contains mismatching sender ID. About node ${placeOf(node)}`);
     node.mark(NodeFlag.withoutAddress, true);
     node.ip = '';
     node.ports = NO_PORTS;
@@ -249,11 +252,12 @@ export class Cluster {
       node.configEpoch = sender.configEpoch;
       state.changed('synced');
       // It has won an election since it failed. Else its replicas would replace it at once.
-      if (node.isFailed) clearFailed(state, node);
+      if (node.isFailed) clearFailed(state, node, 'is reachable again');
       // An election can only be won with an epoch that is newer than all others.
       const { election } = state;
       if (election !== null && election.epoch > 0 && node.configEpoch >= election.epoch) {
-        resetElection(state, `a claim from node ${nameOf(node)} with epoch ${node.configEpoch}`);
+        const claim = `a claim from node ${nameOf(node)} with an equal or higher epoch ${node.configEpoch}`;
+        resetElection(state, claim, 'we cannot win an election in the past');
       }
     }
     node.replicationOffset = sender.replicationOffset;
@@ -262,13 +266,11 @@ export class Cluster {
 
   private receiveOther(node: ClusterNode, packet: Packet, sender: Sender): void {
     const { state } = this;
-    if (packet.type === 'fail') {
-      const failed = state.nodes.get(packet.failedId);
-      if (failed !== undefined && !failed.isMyself && !failed.isFailed) markFailed(state, failed);
-    } else if (packet.type === 'voteRequest') receiveVoteRequest(state, node, sender);
+    if (packet.type === 'fail') receiveFail(state, node, packet.failedId);
+    else if (packet.type === 'voteRequest') receiveVoteRequest(state, node, sender);
     else if (packet.type === 'vote') receiveVote(state, node, sender);
     else if (packet.type === 'manualFailover') receiveManualFailover(state, node);
-    else if (packet.type === 'update') receiveUpdate(state, packet);
+    else if (packet.type === 'update') receiveUpdate(state, node, packet);
     else if (packet.type === 'publish' || packet.type === 'shardPublish') {
       state.host.deliver(packet);
     }
@@ -324,6 +326,7 @@ export class Cluster {
     if (settings.announceIp !== '' || ip === '' || ip === self.ip) return;
     if (!isMeet && self.ip !== '') return;
     self.ip = ip;
+    host.log('notice', `IP address for this node updated to ${ip}`);
     this.state.changed();
   }
 
@@ -333,7 +336,10 @@ export class Cluster {
     if (known !== null) {
       // It does not see that this node knows it: a new link shows that.
       const isOld = state.nowMs - known.contact.addedAtMs > state.handshakeMs;
-      if (isOld && known.contact.outgoing !== null) closeLink(state, known.contact.outgoing);
+      if (!isOld || known.contact.outgoing === null) return;
+      const cause = 'after receiving a MEET packet from this known node';
+      state.host.log('notice', `Freeing outbound link to node ${nameOf(known)} ${cause}`);
+      closeLink(state, known.contact.outgoing);
     } else if (link.node === null && sender.id !== state.self.id) {
       const ip = sender.ip || state.host.peerIp(link);
       const node = startHandshake(state, ip, sender.ports, true);

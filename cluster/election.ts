@@ -43,6 +43,7 @@ export function continueElection(state: ClusterState): void {
     broadcastPong(state, (node) => node.primary === primary);
   }
   const { election } = state;
+  if (election.epoch === 0) logNewRanks(state, election);
   if (election.epoch === 0 && updateStart(state, election)) {
     state.host.log(
       'notice',
@@ -52,24 +53,28 @@ export function continueElection(state: ClusterState): void {
   if (nowMs < election.startsAtMs) {
     explain(state, 'Waiting the delay before I can start a new failover.');
   } else if (nowMs - election.startsAtMs > limitMs) {
-    explain(state, 'Failover attempt expired.');
+    explain(state, 'Failover attempt expired.', election);
   } else if (election.epoch === 0) {
     askForVotes(state, election);
   } else if (election.voters.size >= state.nodes.majority) {
     win(state, primary, election.epoch);
   } else {
-    explain(state, 'Waiting for votes, but majority still not reached.');
+    explain(state, 'Waiting for votes, but majority still not reached.', election);
   }
 }
 
 /** Tells the log why this replica does not become the primary yet: when that changes, and once a second. */
-function explain({ failoverObstacle, host, nowMs }: ClusterState, reason: string): void {
+function explain(state: ClusterState, reason: string, counted: Election | null = null): void {
+  const { failoverObstacle, host, nodes, nowMs } = state;
   const { loggedAtMs, reason: former } = failoverObstacle;
   const periodMs = reason === DATA_TOO_OLD ? LOG_PERIOD_MS * 10 : LOG_PERIOD_MS;
   if (reason === former && nowMs - loggedAtMs < periodMs) return;
   failoverObstacle.reason = reason;
   failoverObstacle.loggedAtMs = nowMs;
   host.log('notice', `Currently unable to failover: ${reason}`);
+  if (counted === null) return;
+  const votes = `Number of votes received so far: ${counted.voters.size}`;
+  host.log('notice', `Needed quorum: ${nodes.majority}. ${votes}`);
 }
 
 function mustReplace({ manualFailover, settings }: ClusterState, primary: ClusterNode): boolean {
@@ -136,6 +141,19 @@ function updateStart(state: ClusterState, election: Election): boolean {
   return true;
 }
 
+/** Tells the log what `updateStart` is about to change. */
+function logNewRanks(state: ClusterState, election: Election): void {
+  if (state.manualFailover !== null) return;
+  const log = (name: string, rank: number, steps: number) => {
+    if (steps === 0) return;
+    const delay = `added ${steps * stepMs(state)} milliseconds of delay`;
+    state.host.log('notice', `${name} rank updated to #${rank}, ${delay}.`);
+  };
+  const [rank, primaryRank] = [rankOf(state), primaryRankOf(state)];
+  log('Replica', rank, (rank - election.rank) * 2);
+  log('Failed primary', primaryRank, primaryRank - election.primaryRank);
+}
+
 /** How many replicas of the same primary should be preferred. */
 function rankOf({ host, self }: ClusterState): number {
   const offset = host.replicationOffset();
@@ -171,19 +189,20 @@ function askForVotes(state: ClusterState, election: Election): void {
   state.currentEpoch++;
   election.epoch = state.currentEpoch;
   state.changed('synced');
-  state.host.log('notice', `Starting a failover election for epoch ${election.epoch}`);
+  const epochs = `epoch ${election.epoch}, node config epoch is ${state.self.epoch}`;
+  state.host.log('notice', `Starting a failover election for ${epochs}`);
   // Others may not have heard yet that the primary has failed.
   const forcesVote = state.manualFailover !== null || isBest(state, election);
   state.broadcast({ type: 'voteRequest', sender: state.sender(forcesVote) });
 }
 
 /** Gives up an election, so that the next one can begin at once. */
-export function resetElection(state: ClusterState, cause: string): void {
+export function resetElection(state: ClusterState, cause: string, reason = ''): void {
   const epoch = state.election?.epoch ?? 0;
   state.election = null;
   if (epoch === 0) return;
   const progress = `Failover election in progress for epoch ${epoch}, but received ${cause}.`;
-  state.host.log('warning', `${progress} Resetting the election.`);
+  state.host.log('warning', `${progress} Resetting the election${reason && ` since ${reason}`}.`);
 }
 
 /** A primary voted for this replica. */
@@ -193,13 +212,18 @@ export function receiveVote({ election }: ClusterState, voter: ClusterNode, send
 }
 
 function win(state: ClusterState, primary: ClusterNode, epoch: number): void {
-  state.host.log('notice', 'Failover election won: I am the new primary.');
+  state.host.log('notice', "Failover election won: I'm the new primary.");
   state.self.configEpoch = epoch;
+  state.host.log('notice', `configEpoch set to ${epoch} after successful failover`);
   replacePrimary(state, primary);
 }
 
 /** Takes all slots of the primary. The own epoch must be a new one. */
 export function replacePrimary(state: ClusterState, primary: ClusterNode): void {
+  state.host.log(
+    'notice',
+    `Setting myself to primary in shard ${state.self.shardId} after failover; my old primary is ${nameOf(primary)}`,
+  );
   state.slots.giveAll(primary, state.self);
   becomePrimary(state);
   settleStrayKeys(state);
@@ -212,28 +236,33 @@ export function receiveVoteRequest(
   replica: ClusterNode,
   sender: Sender,
 ): void {
+  if (!state.self.votes) return;
+  const [name, epoch] = [nameOf(replica), `for epoch ${sender.currentEpoch}`];
+  const deny = (text: string) => state.host.log('warning', `Failover auth denied to ${text}`);
+  const untimely = reasonAgainstTime(state, sender);
+  if (untimely !== '') return deny(`${name}: ${untimely}`);
+  const unfit = reasonAgainstRole(replica, sender);
+  if (unfit !== '') return deny(`${name} ${epoch}: ${unfit}`);
   // A replica with old slots is told so: else it would never learn why it gets no votes.
-  const reason =
-    reasonAgainst(state, replica, sender) ||
-    correctClaim(state, replica, sender.configEpoch, sender.slots);
-  if (reason !== '') {
-    state.host.log('warning', `Failover auth denied to ${nameOf(replica)}: ${reason}`);
-    return;
-  }
+  const outdated = correctClaim(state, replica, sender.configEpoch, sender.slots);
+  if (outdated !== '') return deny(`${name}: ${outdated}`);
   state.lastVoteEpoch = sender.currentEpoch;
   state.changed('synced');
-  state.host.log('notice', `Failover auth granted to ${nameOf(replica)}`);
+  state.host.log('notice', `Failover auth granted to ${name} ${epoch}`);
   state.send(replica, { type: 'vote', sender: state.sender() });
 }
 
-function reasonAgainst(state: ClusterState, replica: ClusterNode, sender: Sender): string {
-  const { currentEpoch, lastVoteEpoch, self } = state;
-  if (!self.votes) return 'I have no vote';
+function reasonAgainstTime(state: ClusterState, sender: Sender): string {
+  const { currentEpoch, lastVoteEpoch } = state;
   if (state.isNew) return 'it is not safe to vote in this moment';
   if (sender.currentEpoch < currentEpoch) {
     return `reqEpoch (${sender.currentEpoch}) < curEpoch(${currentEpoch})`;
   }
   if (lastVoteEpoch >= sender.currentEpoch) return `already voted for epoch ${lastVoteEpoch}`;
+  return '';
+}
+
+function reasonAgainstRole(replica: ClusterNode, sender: Sender): string {
   if (replica.isPrimary) return 'it is a primary node';
   if (replica.primary === null) return "I don't know its primary";
   if (!replica.primary.isFailed && !sender.forcesVote) return 'its primary is up';

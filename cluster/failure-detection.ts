@@ -45,6 +45,14 @@ export function announceFailed(state: ClusterState, node: ClusterNode): void {
   state.broadcast({ type: 'fail', sender: state.sender(), failedId: node.id });
 }
 
+/** Another node says that most agree on a failure. */
+export function receiveFail(state: ClusterState, sender: ClusterNode, failedId: string): void {
+  const failed = state.nodes.get(failedId);
+  if (failed === undefined || failed.isMyself || failed.isFailed) return;
+  state.host.log('notice', `FAIL message received from ${nameOf(sender)} about ${nameOf(failed)}`);
+  markFailed(state, failed);
+}
+
 export function markFailed(state: ClusterState, node: ClusterNode): void {
   node.mark(NodeFlag.suspected, false);
   node.mark(NodeFlag.failed, true);
@@ -66,12 +74,18 @@ export function answered(state: ClusterState, node: ClusterNode): void {
   // A replica may be about to replace it: only if none does, it is welcome with its slots.
   const waitedMs = nowMs - node.contact.failedAtMs;
   if (node.votes && waitedMs <= settings.nodeTimeoutMs * PATIENT_TIMEOUTS) return;
-  clearFailed(state, node);
+  clearFailed(state, node, returnOf(node));
 }
 
-export function clearFailed(state: ClusterState, node: ClusterNode): void {
+function returnOf({ isReplica, votes }: ClusterNode): string {
+  if (votes) return 'is reachable again and nobody is serving its slots after some time';
+  return `${isReplica ? 'replica' : 'primary without slots'} is reachable again`;
+}
+
+/** @param reason - For the log. */
+export function clearFailed(state: ClusterState, node: ClusterNode, reason: string): void {
   node.mark(NodeFlag.failed, false);
   if (state.self.primary === node) state.self.mark(NodeFlag.seesPrimaryFailed, false);
-  state.host.log('notice', `Clear FAIL state for node ${nameOf(node)}: is reachable again.`);
+  state.host.log('notice', `Clear FAIL state for node ${nameOf(node)}: ${reason}.`);
   state.changed();
 }

@@ -51,6 +51,9 @@ export function finishHandshake(
     return null;
   }
   state.nodes.rename(node, sender.id);
+  if (node.has(NodeFlag.meet)) {
+    state.host.log('notice', `Successfully completed handshake with ${nameOf(node)}`);
+  }
   node.mark(NodeFlag.handshake | NodeFlag.meet, false);
   node.mark(sender.flags & ROLES, true);
   state.host.log('verbose', `Handshake with node ${node.id} completed`);
@@ -142,7 +145,10 @@ export function changeAddress(
   node.ports = ports;
   node.mark(NodeFlag.withoutAddress, false);
   if (node.contact.outgoing !== null) closeLink(state, node.contact.outgoing);
-  state.host.log('notice', `Address updated for node ${nameOf(node)}, now ${ip}:${ports.tcp}`);
+  state.host.log(
+    'notice',
+    `Address updated for node ${nameOf(node)}, now ${ip}:${ports.tcp || ports.tls}`,
+  );
   state.changed();
   if (state.self.primary === node) state.host.follow(node, false);
 }

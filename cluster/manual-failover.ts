@@ -66,12 +66,15 @@ export function receiveManualFailover(state: ClusterState, replica: ClusterNode)
 
 /** The primary holds back writes: its offset is where the stream ends. */
 export function learnPausedOffset(
-  { manualFailover, self }: ClusterState,
+  { host, manualFailover, self }: ClusterState,
   node: ClusterNode,
   sender: Sender,
 ): void {
   if (manualFailover === null || self.primary !== node || !sender.pausesWrites) return;
-  manualFailover.primaryOffset ??= sender.replicationOffset;
+  if (manualFailover.primaryOffset !== null) return;
+  const { replicationOffset: offset } = sender;
+  manualFailover.primaryOffset = offset;
+  host.log('notice', `Received replication offset for paused primary manual failover: ${offset}`);
 }
 
 /** Takes the next step, if it is due. */

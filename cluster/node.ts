@@ -156,6 +156,11 @@ export function nameOf({ extensions, id, ip, ports }: ClusterNode): string {
   return `${id} (${extensions.nodename || `${host}:${ports.tcp || ports.tls}`})`;
 }
 
+/** A node and its shard, for the log. */
+export function placeOf(node: ClusterNode): string {
+  return `${nameOf(node)} in shard ${node.shardId}`;
+}
+
 export function isInSameShard(a: ClusterNode, b: ClusterNode): boolean {
   return a.shardId === b.shardId;
 }

@@ -1,6 +1,6 @@
 /** Which spare replica moves to a primary that has lost its last one, or is new and has none. */
 import { broadcastPong } from './gossip.js';
-import { type ClusterNode, nameOf } from './node.js';
+import { type ClusterNode, placeOf } from './node.js';
 import { NodeFlag } from './packet.js';
 import { becomeReplica } from './roles.js';
 import type { ClusterState } from './state.js';
@@ -20,7 +20,7 @@ export function migrateReplica(state: ClusterState): void {
       slotCount > 0 && orphanedAtMs > 0 && nowMs - orphanedAtMs > DELAY_MS,
   );
   if (orphan === undefined || !isSpare(state, primaries)) return;
-  state.host.log('notice', `Migrating to orphaned primary ${nameOf(orphan)}`);
+  state.host.log('notice', `Migrating to orphaned primary ${placeOf(orphan)}`);
   becomeReplica(state, orphan, true);
   broadcastPong(state);
 }

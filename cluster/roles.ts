@@ -4,19 +4,24 @@
  * A replica follows a primary, never a replica. News can be late: packets overtake each other between the two links of
  * a pair. So what is older than the epoch of the slots in question changes nothing.
  */
-import { type ClusterNode, isInSameShard, nameOf } from './node.js';
+import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
 import type { ClusterState } from './state.js';
 
 /** Takes note that another node is a primary. */
 export function seeAsPrimary(state: ClusterState, node: ClusterNode): void {
   if (node.isPrimary) return;
+  logPromotion(state, node);
   // It had a primary with replicas, so it should have some too.
   if (node.primary !== null) node.mark(NodeFlag.wantsReplicas, true);
   state.nodes.setPrimary(node, null);
   node.mark(NodeFlag.replica, false);
   node.mark(NodeFlag.primary, true);
   state.changed();
+}
+
+function logPromotion({ host }: ClusterState, node: ClusterNode): void {
+  host.log('notice', `Reconfiguring node ${nameOf(node)} as primary for shard ${node.shardId}`);
 }
 
 /** Makes this node a replica of another one. It must have given away its slots. */
@@ -42,6 +47,7 @@ export function becomeReplica(
 /** Makes this replica a primary. What slots it has is up to the caller. */
 export function becomePrimary(state: ClusterState): void {
   const { host, nodes, self } = state;
+  logPromotion(state, self);
   stopFailovers(state);
   nodes.setPrimary(self, null);
   self.mark(NodeFlag.replica | NodeFlag.seesPrimaryFailed, false);
@@ -83,10 +89,16 @@ export function learnRole(
   const primary = state.nodes.get(sender.primaryId) ?? null;
   // An answer is newer than all that had come before the question.
   const isNew = askedAtMs > node.contact.saidPrimaryAtMs;
-  if (node.isPrimary && !isNew && isOlder(sender, node, primary)) return false;
+  if (node.isPrimary && !isNew && isOlder(sender, node, primary)) {
+    const known = Math.max(node.epoch, primary?.epoch ?? 0);
+    const epochs = `gossip config epoch: ${sender.configEpoch}, current config epoch: ${known}`;
+    state.host.log('notice', `Ignore stale message from ${placeOf(node)}; ${epochs}`);
+    return false;
+  }
   if (primary !== null) inferPrimary(state, primary, sender);
   if (node.isPrimary) demote(state, node, primary);
   if (primary === null || primary === node || node.primary === primary) return true;
+  state.host.log('notice', `Node ${nameOf(node)} is now a replica of node ${placeOf(primary)}`);
   state.nodes.setPrimary(node, primary);
   // While the shards are the old ones: they show whether this node has the same history as the new primary.
   avoidChain(state);
@@ -117,13 +129,25 @@ function inferPrimary(state: ClusterState, primary: ClusterNode, { configEpoch }
 
 /** A primary has become a replica. Within a shard, its slots are those of the new primary. */
 function demote(state: ClusterState, node: ClusterNode, primary: ClusterNode | null): void {
-  const { slots } = state;
   const heir = primary?.isPrimary && isInSameShard(node, primary) ? primary : null;
-  if (heir === null) slots.giveAll(node, null);
+  if (heir === null) leaveShard(state, node, primary);
   else inherit(state, node, heir);
   node.mark(NodeFlag.primary | NodeFlag.wantsReplicas, false);
   node.mark(NodeFlag.replica, true);
   state.changed('synced');
+}
+
+/** A former primary leaves its slots to nobody. */
+function leaveShard(
+  { host, slots }: ClusterState,
+  node: ClusterNode,
+  primary: ClusterNode | null,
+): void {
+  const log = (message: string) => host.log('notice', `Node ${nameOf(node)} ${message}`);
+  const loss = `removed all ${node.slotCount} slot(s) it used to own`;
+  log(`is no longer primary of shard ${node.shardId}; ${loss}`);
+  if (primary !== null) log(`is now part of shard ${primary.shardId}`);
+  slots.giveAll(node, null);
 }
 
 /** The new primary of a shard gets the slots of the old one, and those on their way to it or from it. */
@@ -131,7 +155,7 @@ function inherit(state: ClusterState, node: ClusterNode, heir: ClusterNode): voi
   const { slots } = state;
   const log = (message: string) => state.host.log('notice', message);
   const name = nameOf(heir);
-  const place = `node ${name} in shard ${heir.shardId}`;
+  const place = `node ${placeOf(heir)}`;
   if (node.slotCount > 0) {
     const loss = `node ${nameOf(node)} lost ${node.slotCount} slot(s)`;
     const cause = `failed over to node ${name} with a config epoch of ${heir.configEpoch}`;

@@ -6,7 +6,7 @@
  */
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
-import { type ClusterNode, hasSlot, isInSameShard, nameOf, slotsIn } from './node.js';
+import { type ClusterNode, hasSlot, isInSameShard, nameOf, placeOf, slotsIn } from './node.js';
 import type { Packet } from './packet.js';
 import { becomeReplica, seeAsPrimary } from './roles.js';
 import type { ClusterState } from './state.js';
@@ -19,6 +19,13 @@ interface Claim {
   readonly slots: Uint8Array;
 }
 
+/** Slots in a row that have come from another shard. */
+interface MovedRange {
+  readonly source: ClusterNode;
+  readonly first: number;
+  last: number;
+}
+
 /** Gives a primary all slots that are its own by now, and acts upon what this node has lost. */
 export function receiveClaim(state: ClusterState, claim: Claim): void {
   const { self, slots } = state;
@@ -26,6 +33,7 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
   if (claimant.isMyself) return;
   const ownPrimary = self.primary ?? self;
   const lost: number[] = [];
+  const moved: MovedRange[] = [];
   let takenCount = 0;
   let takenFromShard = 0;
   const unsettled = slots.unsettledBytes;
@@ -53,23 +61,45 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
       if (owner === self && hasArrivedFrom(state, slot, claimant)) continue;
       if (owner === ownPrimary) takenFromShard++;
       if (owner === self) lost.push(slot);
+      if (owner !== null && !isInSameShard(owner, claimant)) addMoved(moved, owner, slot);
       endMove(state, claimant, slot);
       slots.give(slot, claimant);
       takenCount++;
     }
   }
   if (takenCount > 0) state.changed('written');
+  logMoved(state, moved, claimant);
   const isNewPrimary = takenFromShard > 0 || isNewerEmptyPrimary(state, claim);
   if (isNewPrimary && ownPrimary.slotCount === 0 && mayFollow(state, claimant)) {
+    const role = `a replica of node ${placeOf(claimant)}`;
+    state.host.log('notice', `Configuration change detected. Reconfiguring myself as ${role}`);
     becomeReplica(state, claimant, !isInSameShard(self, claimant));
     broadcastPong(state);
   } else if (lost.length > 0) {
-    if (self.slotCount === 0) {
-      const owner = `node ${nameOf(claimant)} in shard ${claimant.shardId}`;
-      state.host.log('notice', `My last slot was migrated to ${owner}. I am now an empty primary.`);
-    }
+    if (self.slotCount === 0) logEmptied(state, claimant);
     state.host.deleteKeys(lost);
   }
+}
+
+function addMoved(ranges: MovedRange[], source: ClusterNode, slot: number): void {
+  const latest = ranges.at(-1);
+  if (latest?.source === source && latest.last === slot - 1) latest.last = slot;
+  else ranges.push({ source, first: slot, last: slot });
+}
+
+function logMoved({ host }: ClusterState, ranges: readonly MovedRange[], to: ClusterNode): void {
+  for (const { first, last, source } of ranges) {
+    const way = `from node ${placeOf(source)} to node ${placeOf(to)}`;
+    host.log('notice', `Slot range [${first}, ${last}] is migrated ${way}.`);
+  }
+}
+
+/** Tells the log that this node stays a primary although its last slot has gone. */
+export function logEmptied({ host }: ClusterState, owner: ClusterNode): void {
+  host.log(
+    'notice',
+    `My last slot was migrated to node ${placeOf(owner)}. I am now an empty primary.`,
+  );
 }
 
 /**
@@ -122,18 +152,25 @@ function isNewerEmptyPrimary({ self }: ClusterState, { claimant, epoch, slots }:
 
 /** A slot has a new owner. A move of it goes on if that one has only replaced a primary, else it is over. */
 function endMove(state: ClusterState, owner: ClusterNode, slot: number): void {
-  const { self, slots } = state;
-  if (slots.migrating.has(slot) && !isInSameShard(owner, self)) slots.migrating.delete(slot);
+  const { host, self, slots } = state;
+  const target = slots.migrating.get(slot);
+  if (target !== undefined && !isInSameShard(owner, self)) {
+    host.log('notice', `Slot ${slot} is no longer being migrated to node ${placeOf(target)}.`);
+    slots.migrating.delete(slot);
+  }
   const source = slots.importing.get(slot);
   if (source === undefined || source === owner) return;
   if (isInSameShard(source, owner)) {
     slots.importing.set(slot, owner);
-    const place = `node ${nameOf(owner)} in shard ${owner.shardId}`;
-    state.host.log(
+    const place = `node ${placeOf(owner)}`;
+    host.log(
       'verbose',
       `Failover occurred in migration source. Update importing source for slot ${slot} to ${place}.`,
     );
-  } else slots.importing.delete(slot);
+  } else {
+    host.log('notice', `Slot ${slot} is no longer being imported from node ${placeOf(source)}.`);
+    slots.importing.delete(slot);
+  }
 }
 
 /** A primary does not claim a slot that may be on its way to it, or from it to this node. */
@@ -147,7 +184,7 @@ function followMove(state: ClusterState, { claimant, epoch }: Claim, slot: numbe
     (target.isReplica || target.configEpoch < epoch)
   ) {
     slots.migrating.set(slot, claimant);
-    const place = `node ${nameOf(claimant)} in shard ${claimant.shardId}`;
+    const place = `node ${placeOf(claimant)}`;
     state.host.log(
       'verbose',
       `Failover occurred in migration target. Slot ${slot} is now being migrated to ${place}.`,
@@ -156,6 +193,10 @@ function followMove(state: ClusterState, { claimant, epoch }: Claim, slot: numbe
   }
   if (!self.isPrimary || slots.importing.get(slot) !== claimant) return;
   // The source has given it up, and nobody else has told this node that it is the owner.
+  state.host.log(
+    'notice',
+    `Slot ${slot} is no longer being imported from node ${placeOf(claimant)}; Clear my importing source for the slot.`,
+  );
   slots.importing.delete(slot);
   if (slots.ownerOf(slot) !== self) {
     slots.give(slot, self);
@@ -201,11 +242,17 @@ export function correctClaim(
 /** Another node knows a newer owner of slots that this one has claimed. */
 export function receiveUpdate(
   state: ClusterState,
+  sender: ClusterNode,
   packet: Extract<Packet, { readonly type: 'update' }>,
 ): void {
   const { ownerEpoch: epoch, ownerSlots: slots } = packet;
   const owner = state.nodes.get(packet.ownerId);
   if (owner === undefined || owner.isMyself || owner.configEpoch >= epoch) return;
+  state.host.log(
+    'notice',
+    `Processing UPDATE message received from ${placeOf(sender)} about node ${placeOf(owner)}. ` +
+      `old configEpoch ${owner.configEpoch}, new configEpoch ${epoch}`,
+  );
   seeAsPrimary(state, owner);
   owner.configEpoch = epoch;
   state.changed('synced');
@@ -237,6 +284,10 @@ export function resolveCollision(
     return;
   }
   state.takeNewEpoch();
+  host.log(
+    'notice',
+    `configEpoch collision with node ${nameOf(other)}. configEpoch set to ${self.configEpoch}`,
+  );
   broadcastPong(state);
 }
 

@@ -296,6 +296,7 @@ export class SlotExport {
     const { context, job } = this;
     const silentSeconds = context.clock.now() / 1000 - job.acknowledgedAtSeconds;
     if (job.state !== 'failover-granted' && silentSeconds > context.config.values.replTimeout + 1) {
+      context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
       return this.fail('Timed out after too long with no interaction');
     }
     if (job.state === 'waiting-to-snapshot') this.beginSnapshot();
@@ -315,7 +316,7 @@ export class SlotExport {
     }
     if (!this.isPauseOver) return;
     this.context.log.warning(
-      `Slot migration ${this.job}: the target was allowed to take the slots, and never said whether it did. If it did, writes from now on are lost.`,
+      `Write loss risk! During slot migration ${this.job}, new owner did not broadcast ownership before we unpaused ourselves. Any writes we have recorded since unpausing may be lost!`,
     );
     this.fail(
       'Unpaused before migration completed (migration may have succeeded with lost writes)',

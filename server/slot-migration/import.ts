@@ -100,6 +100,9 @@ export class SlotImport implements SlotSource {
     if (message === 'snapshot-eof') {
       // The real server believes so, whatever the snapshot selected last. As a target it would write changes elsewhere.
       if (this.client !== null) this.client.db = this.context.keyspace.databases[0] as Database;
+      this.context.log.notice(
+        `Slot migration ${job} successfully received slot snapshot. Beginning incremental stream...`,
+      );
       this.send('REQUEST-PAUSE');
       job.moveTo('waiting-for-paused');
     } else if (message === 'paused') {
@@ -123,7 +126,9 @@ export class SlotImport implements SlotSource {
     const { debug, cluster } = this.parts;
     if (debug.preventsFailover) return;
     cluster.now.change((state) => takeSlots(state, this.job.ranges));
-    this.context.log.notice(`Slot migration ${this.job}: this node now has the slots.`);
+    this.context.log.notice(
+      `Slot migration ${this.job} completed successfully. This node is now the owner of the slots`,
+    );
     this.end('success', '');
   }
 
@@ -133,6 +138,7 @@ export class SlotImport implements SlotSource {
     if (!job.isInProgress || this.client === null) return;
     const silentMs = context.clock.elapsedMs() - this.heardAtMs;
     if (silentMs > context.config.values.replTimeout * 1000) {
+      context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
       return this.fail('Timed out after too long with no interaction');
     }
     if (job.state === 'failover-granted') this.takeOver();
@@ -184,6 +190,7 @@ export class SlotImport implements SlotSource {
     this.disconnect();
     job.message = message;
     job.moveTo('cleaning-up');
+    this.context.log.notice(`Cleaning up slot migration ${job} after failed`);
     this.parts.deleteKeys(job, () => this.end('failed', message));
   }
 

@@ -39,6 +39,8 @@ export interface JobParts {
   readonly ranges: SlotRanges;
   /** The ids of both nodes; null on a replica, which only follows what its primary imports. */
   readonly nodes: { readonly source: string; readonly target: string } | null;
+  /** The `cluster-announce-human-nodename` of the other node; empty for none. */
+  readonly otherName: string;
 }
 
 export class SlotJob implements JobParts {
@@ -46,6 +48,7 @@ export class SlotJob implements JobParts {
   readonly operation: 'IMPORT' | 'EXPORT';
   readonly ranges: SlotRanges;
   nodes: JobParts['nodes'];
+  readonly otherName: string;
   state: JobState;
   /** Why it ended, in words; empty: there is nothing to say. */
   message = '';
@@ -65,6 +68,7 @@ export class SlotJob implements JobParts {
     this.operation = parts.operation;
     this.ranges = parts.ranges;
     this.nodes = parts.nodes;
+    this.otherName = parts.otherName;
     this.state = state;
     this.createdAtSeconds = this.nowSeconds;
     this.updatedAtSeconds = this.nowSeconds;
@@ -107,11 +111,10 @@ export class SlotJob implements JobParts {
 
   /** For the log. */
   toString(): string {
-    const { name, nodes, operation, ranges } = this;
-    const other =
-      operation === 'EXPORT'
-        ? `target_node_id: ${nodes?.target}`
-        : `source_node_id: ${nodes?.source ?? 'unknown'}`;
+    const { name, nodes, operation, otherName, ranges } = this;
+    const side = operation === 'EXPORT' ? 'target' : 'source';
+    const named = otherName && `, ${side}_node_human_name: ${otherName}`;
+    const other = `${side}_node_id: ${nodes?.[side] ?? 'unknown'}${named}`;
     return `{name: ${name}, operation: ${operation.toLowerCase()}, ${other}, slots: ${ranges}}`;
   }
 }

@@ -105,18 +105,32 @@ export class SlotMigrations {
     return this.exports.get(job)?.unsentBytes ?? 0;
   }
 
-  /** Begins to move slots to other nodes. All may begin: the caller has checked that. */
-  begin(moves: readonly { readonly ranges: SlotRanges; readonly target: ClusterNode }[]): void {
+  /**
+   * Begins to move slots to other nodes. All may begin: the caller has checked that.
+   *
+   * @param askedBy - For the log.
+   */
+  begin(
+    moves: readonly { readonly ranges: SlotRanges; readonly target: ClusterNode }[],
+    askedBy: string,
+  ): void {
     const { context, debug, parts } = this;
     const source = parts.cluster.state.self.id;
     const jobs = moves.map(({ ranges, target }) => {
       const nodes = { source, target: target.id };
       const name = context.secrets.hex(40);
-      return new SlotJob(context, { name, operation: 'EXPORT', ranges, nodes }, 'connecting');
+      const otherName = target.extensions.nodename;
+      return new SlotJob(
+        context,
+        { name, operation: 'EXPORT', ranges, nodes, otherName },
+        'connecting',
+      );
     });
     this.jobs = [...jobs, ...this.jobs];
     for (const job of jobs) {
-      context.log.notice(`Slot migration initiated through CLUSTER MIGRATESLOTS command: ${job}`);
+      context.log.notice(
+        `Slot migration initiated through CLUSTER MIGRATESLOTS command: ${job} (user ${askedBy})`,
+      );
       const ended = () => {
         this.exports.delete(job);
         this.endPause();
@@ -150,7 +164,12 @@ export class SlotMigrations {
     const { cleaner, state } = parts.cluster;
     const nodes = source && { source: source.id, target: state.self.id };
     const first = client === null ? 'occurring-on-primary' : 'waiting-for-ack';
-    const job = new SlotJob(context, { name, operation: 'IMPORT', ranges, nodes }, first);
+    const otherName = source?.extensions.nodename ?? '';
+    const job = new SlotJob(
+      context,
+      { name, operation: 'IMPORT', ranges, nodes, otherName },
+      first,
+    );
     context.log.notice(`New slot import job created: ${job}.`);
     this.jobs = [job, ...this.jobs];
     cleaner.hurry((slot) => ranges.has(slot));

@@ -34,6 +34,11 @@ export function inCluster(
   return command(spec, runInCluster, extras);
 }
 
+/** Who has asked for a change, for the log. */
+export function askedBy({ client, server }: ServerCall): string {
+  return `request from '${server.clients.identify(client)}'`;
+}
+
 /** Whether any database has keys. Those do not count that are being deleted or imported. */
 export function hasKeys({ keyspace }: ServerCall): boolean {
   return keyspace.databases.some((database) => countVisibleKeys(database) > 0);

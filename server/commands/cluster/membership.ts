@@ -34,7 +34,14 @@ import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import { BUS_PORT_DISTANCE } from '../../cluster/own-settings.js';
 import type { ServerCall } from '../../server.js';
-import { ADMINISTRATION, hasKeys, inCluster, type NodeCommand, nodeAt } from './in-cluster.js';
+import {
+  ADMINISTRATION,
+  askedBy,
+  hasKeys,
+  inCluster,
+  type NodeCommand,
+  nodeAt,
+} from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 
 const MAX_PORT = 65_535;
@@ -65,6 +72,7 @@ const forget: NodeCommand = (call, cluster) => {
   const node = nodeAt(call, 2, now.state);
   const refused = now.change((state) => forgetNode(state, node));
   if (refused !== undefined) throw FORGET_REFUSALS[refused];
+  call.server.context.log.notice(`Cluster forget ${id} (user ${askedBy(call)}).`);
   replyWhenSaved(call, cluster);
 };
 
@@ -79,6 +87,7 @@ const meet: NodeCommand = (call, { now }) => {
   const usesTls = call.server.context.config.values.tlsCluster;
   // If there is a handshake with this address already, that one goes on.
   now.meet(shortestForm(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
+  call.server.context.log.notice(`Cluster meet ${ip}:${port} (user ${askedBy(call)}).`);
   call.reply.ok();
 };
 
@@ -94,9 +103,7 @@ const replicate: NodeCommand = (call, cluster) => {
     if (!call.is(2, 'no') || !call.is(3, 'one')) {
       throw wrongSubcommandArity(call.text(1), 'CLUSTER');
     }
-    const { isReplica } = now.state.self;
-    now.change(stopReplicating);
-    if (isReplica) deleteAll(call, call.server.context.config.values.replicaLazyFlush);
+    if (now.state.self.isReplica) leaveShard(call, cluster);
     return replyWhenSaved(call, cluster);
   }
   const primary = nodeAt(call, 2, now.state);
@@ -108,6 +115,13 @@ const replicate: NodeCommand = (call, cluster) => {
   replyWhenSaved(call, cluster);
 };
 
+const leaveShard: NodeCommand = (call, { now }) => {
+  const { config, log } = call.server.context;
+  log.notice(`Stop replication and turning myself into empty primary (${askedBy(call)}).`);
+  now.change(stopReplicating);
+  deleteAll(call, config.values.replicaLazyFlush);
+};
+
 const resetNode: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
@@ -115,6 +129,7 @@ const resetNode: NodeCommand = (call, cluster) => {
   if (call.argc === 3 && !isHard && !call.is(2, 'soft')) throw SYNTAX_ERROR;
   const { isReplica } = now.state.self;
   if (!isReplica && hasKeys(call)) throw RESET_WITH_KEYS;
+  call.server.context.log.notice(`Cluster reset (user ${askedBy(call)}).`);
   now.change((state) => reset(state, isHard));
   if (isReplica) deleteAll(call, call.keyspace.settings.lazyfreeLazyUserFlush);
   replyWhenSaved(call, cluster);

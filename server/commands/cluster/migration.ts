@@ -17,7 +17,7 @@ import { block, integer, text, word } from '../../../protocol/spec.js';
 import type { ServerCall } from '../../server.js';
 import type { SlotMigrations } from '../../slot-migration/migrations.js';
 import type { SlotRanges } from '../../slot-migration/ranges.js';
-import { ADMINISTRATION, inCluster, type NodeCommand } from './in-cluster.js';
+import { ADMINISTRATION, askedBy, inCluster, type NodeCommand } from './in-cluster.js';
 import { replyFields } from './reports.js';
 import { readSlotRanges } from './slot-ranges.js';
 import { checkMayMigrate, syncSlots } from './sync-slots.js';
@@ -44,16 +44,18 @@ const list: NodeCommand = (call) => {
   }
 };
 
-const cancel: NodeCommand = ({ reply, server }) => {
-  if (!server.slotMigrations?.cancel()) throw NO_MIGRATIONS;
-  reply.ok();
+const cancel: NodeCommand = (call) => {
+  const { context, slotMigrations } = call.server;
+  if (!slotMigrations?.cancel()) throw NO_MIGRATIONS;
+  context.log.notice(`Canceled all in progress slot migrations (user ${askedBy(call)})`);
+  call.reply.ok();
 };
 
 const migrate: NodeCommand = (call, { state }) => {
   const { slotMigrations } = call.server;
   checkMayMigrate(state);
   if (slotMigrations === null) return;
-  slotMigrations.begin(readMoves(call, state, slotMigrations));
+  slotMigrations.begin(readMoves(call, state, slotMigrations), askedBy(call));
   call.reply.ok();
 };
 
