@@ -18,14 +18,22 @@ export function checkReachable(state: ClusterState, node: ClusterNode): void {
   markFailedIfAgreed(state, node);
 }
 
+/** Who has said lately that a node does not answer. Older reports are dropped. */
+export function reportersOf(
+  { nowMs, settings }: ClusterState,
+  { reports }: ClusterNode,
+): readonly ClusterNode[] {
+  for (const [reporter, atMs] of reports) {
+    if (nowMs - atMs > settings.nodeTimeoutMs * PATIENT_TIMEOUTS) reports.delete(reporter);
+  }
+  return [...reports.keys()];
+}
+
 /** A node has failed if this one cannot reach it either, and most primaries with slots agree. */
 export function markFailedIfAgreed(state: ClusterState, node: ClusterNode): void {
   if (!node.has(NodeFlag.suspected)) return;
-  const { nodes, nowMs, self, settings } = state;
-  for (const [reporter, atMs] of node.reports) {
-    if (nowMs - atMs > settings.nodeTimeoutMs * PATIENT_TIMEOUTS) node.reports.delete(reporter);
-  }
-  const reports = [...node.reports.keys()].filter(({ votes }) => votes).length;
+  const { nodes, self } = state;
+  const reports = reportersOf(state, node).filter(({ votes }) => votes).length;
   if (reports + (self.votes ? 1 : 0) < nodes.majority) return;
   state.host.log('notice', `Marking node ${nameOf(node)} as failing (quorum reached).`);
   announceFailed(state, node);
@@ -35,6 +43,14 @@ export function markFailedIfAgreed(state: ClusterState, node: ClusterNode): void
 export function announceFailed(state: ClusterState, node: ClusterNode): void {
   markFailed(state, node);
   state.broadcast({ type: 'fail', sender: state.sender(), failedId: node.id });
+}
+
+/** Another node says that most agree on a failure. */
+export function receiveFail(state: ClusterState, sender: ClusterNode, failedId: string): void {
+  const failed = state.nodes.get(failedId);
+  if (failed === undefined || failed.isMyself || failed.isFailed) return;
+  state.host.log('notice', `FAIL message received from ${nameOf(sender)} about ${nameOf(failed)}`);
+  markFailed(state, failed);
 }
 
 export function markFailed(state: ClusterState, node: ClusterNode): void {
@@ -58,12 +74,18 @@ export function answered(state: ClusterState, node: ClusterNode): void {
   // A replica may be about to replace it: only if none does, it is welcome with its slots.
   const waitedMs = nowMs - node.contact.failedAtMs;
   if (node.votes && waitedMs <= settings.nodeTimeoutMs * PATIENT_TIMEOUTS) return;
-  clearFailed(state, node);
+  clearFailed(state, node, returnOf(node));
 }
 
-export function clearFailed(state: ClusterState, node: ClusterNode): void {
+function returnOf({ isReplica, votes }: ClusterNode): string {
+  if (votes) return 'is reachable again and nobody is serving its slots after some time';
+  return `${isReplica ? 'replica' : 'primary without slots'} is reachable again`;
+}
+
+/** @param reason - For the log. */
+export function clearFailed(state: ClusterState, node: ClusterNode, reason: string): void {
   node.mark(NodeFlag.failed, false);
   if (state.self.primary === node) state.self.mark(NodeFlag.seesPrimaryFailed, false);
-  state.host.log('notice', `Clear FAIL state for node ${nameOf(node)}: is reachable again.`);
+  state.host.log('notice', `Clear FAIL state for node ${nameOf(node)}: ${reason}.`);
   state.changed();
 }

@@ -6,9 +6,10 @@
 import { Cluster } from '../../cluster/cluster.js';
 import type { ClusterHost } from '../../cluster/host.js';
 import type { Link } from '../../cluster/node.js';
-import type { NodePorts } from '../../cluster/packet.js';
+import { NodeFlag, type NodePorts } from '../../cluster/packet.js';
 import { restoreState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterState } from '../../cluster/state.js';
+import { slotsWithKeys } from '../../datatypes/keyspace/slot-keys.js';
 import type { ServerContext } from '../context/context.js';
 import type { ShutdownOptions } from '../context/shutdown.js';
 import { Bus } from './bus.js';
@@ -43,7 +44,7 @@ type HostEffects = Pick<
 export class ServerCluster {
   readonly bus: Bus<Link>;
   /** Where the configuration is kept; a test keeps it in memory. */
-  file: Pick<NodesFile, 'load' | 'save' | 'whenSafe'>;
+  file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
   readonly cleaner: SlotCleaner;
   /** Called after events that may have changed owners of slots, or the role of this node. */
   onChanged: () => void = () => {};
@@ -87,6 +88,7 @@ export class ServerCluster {
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),
       resumeWrites: () => effects.resumeWrites(),
+      slotsWithKeys: () => slotsWithKeys(context.keyspace.databases),
       deleteKeys: (slots) => this.cleaner.clean(slots),
       deliver: (packet) => effects.deliver(packet),
       open: (link) => bus.open(link),
@@ -100,7 +102,7 @@ export class ServerCluster {
       ownIp: (link) => bus.ownIp(link),
       save: (safety) => {
         const { self, slots } = this.logic.state;
-        this.cleaner.hurry((slot) => slots.ownerOf(slot) === self);
+        this.cleaner.hurry((slot) => slots.ownerOf(slot) === self || slots.importing.has(slot));
         this.file.save(safety);
       },
       log: (level, message) => context.log[level](message),
@@ -166,6 +168,8 @@ export class ServerCluster {
     const { context } = this;
     this.clientPorts = clientPorts;
     this.now.start(this.isFirstRun);
+    // Keys may have been deleted.
+    context.effects.endBackgroundUnit();
     const tick = () => {
       this.bus.closeLagging();
       this.now.tick();
@@ -202,7 +206,7 @@ export class ServerCluster {
   private end(options: ShutdownOptions): Promise<boolean> {
     if (options.has('failover') && this.state.self.isPrimary) this.effects.appointSuccessor();
     this.context.log.notice('Saving the cluster configuration file before exiting.');
-    this.file.save('synced');
+    this.file.saveAgain();
     return new Promise((resolve) => this.file.whenSafe(() => resolve(true)));
   }
 
@@ -214,13 +218,15 @@ export class ServerCluster {
     const { values } = config;
     const { state } = this.logic;
     const { self, settings } = state;
-    const before = JSON.stringify([self.ip, self.ports, self.extensions]);
+    const describe = () => JSON.stringify([self.ip, self.ports, self.extensions, self.flags]);
+    const before = describe();
     // Without an announced address, the next node that connects tells its own.
     if (settings.announceIp !== values.clusterAnnounceIp) self.ip = values.clusterAnnounceIp;
     Object.assign(settings, settingsOf(values));
     const clientPorts = this.clientPorts();
     self.ports = ownPorts(values, clientPorts);
     self.extensions = ownExtensions(values);
-    if (JSON.stringify([self.ip, self.ports, self.extensions]) !== before) state.changed();
+    self.mark(NodeFlag.neverFailsOver, settings.replicaNoFailover);
+    if (describe() !== before) state.changed();
   }
 }

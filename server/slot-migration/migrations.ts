@@ -105,18 +105,32 @@ export class SlotMigrations {
     return this.exports.get(job)?.unsentBytes ?? 0;
   }
 
-  /** Begins to move slots to other nodes. All may begin: the caller has checked that. */
-  begin(moves: readonly { readonly ranges: SlotRanges; readonly target: ClusterNode }[]): void {
+  /**
+   * Begins to move slots to other nodes. All may begin: the caller has checked that.
+   *
+   * @param askedBy - For the log.
+   */
+  begin(
+    moves: readonly { readonly ranges: SlotRanges; readonly target: ClusterNode }[],
+    askedBy: string,
+  ): void {
     const { context, debug, parts } = this;
     const source = parts.cluster.state.self.id;
     const jobs = moves.map(({ ranges, target }) => {
       const nodes = { source, target: target.id };
       const name = context.secrets.hex(40);
-      return new SlotJob(context, { name, operation: 'EXPORT', ranges, nodes }, 'connecting');
+      const otherName = target.extensions.nodename;
+      return new SlotJob(
+        context,
+        { name, operation: 'EXPORT', ranges, nodes, otherName },
+        'connecting',
+      );
     });
     this.jobs = [...jobs, ...this.jobs];
     for (const job of jobs) {
-      context.log.notice(`Slot migration initiated through CLUSTER MIGRATESLOTS command: ${job}`);
+      context.log.notice(
+        `Slot migration initiated through CLUSTER MIGRATESLOTS command: ${job} (user ${askedBy})`,
+      );
       const ended = () => {
         this.exports.delete(job);
         this.endPause();
@@ -150,7 +164,12 @@ export class SlotMigrations {
     const { cleaner, state } = parts.cluster;
     const nodes = source && { source: source.id, target: state.self.id };
     const first = client === null ? 'occurring-on-primary' : 'waiting-for-ack';
-    const job = new SlotJob(context, { name, operation: 'IMPORT', ranges, nodes }, first);
+    const otherName = source?.extensions.nodename ?? '';
+    const job = new SlotJob(
+      context,
+      { name, operation: 'IMPORT', ranges, nodes, otherName },
+      first,
+    );
     context.log.notice(`New slot import job created: ${job}.`);
     this.jobs = [job, ...this.jobs];
     cleaner.hurry((slot) => ranges.has(slot));
@@ -180,12 +199,12 @@ export class SlotMigrations {
     effects.propagateBefore(database, [...words, ...message]);
   }
 
-  /** This server's primary says how a move has ended. Returns false if it is not known. */
-  finish(name: string, state: JobEnd, message: string): boolean {
-    const job = this.jobs.find((one) => one.name === name);
-    if (job === undefined) return false;
-    this.imports.get(job)?.end(state, message);
-    return true;
+  /** This server's primary, its append-only file or an administrator says how a move to here has ended. */
+  finish(name: string, state: JobEnd, message: string): void {
+    const one = [...this.imports.values()].find(({ job }) => job.name === name);
+    // Who only follows a move has been told to delete its keys.
+    if (state === 'failed' && one?.job.nodes) one.fail(message);
+    else one?.end(state, message);
   }
 
   /** All data is replaced by a file's, or that of a primary: it tells by itself which slots are on the move. */

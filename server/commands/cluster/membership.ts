@@ -1,5 +1,5 @@
 /** CLUSTER MEET, FORGET, REPLICATE and the like: which nodes there are, and what they are. */
-import { isIP } from 'node:net';
+import { isIP, SocketAddress } from 'node:net';
 import {
   type ForgetRefusal,
   forgetNode,
@@ -8,11 +8,13 @@ import {
   reset,
   setFirstEpoch,
   stopReplicating,
+  bumpEpoch as takeNewestEpoch,
 } from '../../../cluster/administration.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { emptyDatabases } from '../../../datatypes/keys/databases.js';
 import {
   BUS_PORT_OUT_OF_RANGE,
+  configNotSaved,
   EPOCH_AMONG_OTHERS,
   FORGET_MYSELF,
   FORGET_PRIMARY,
@@ -32,7 +34,14 @@ import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import { BUS_PORT_DISTANCE } from '../../cluster/own-settings.js';
 import type { ServerCall } from '../../server.js';
-import { ADMINISTRATION, inCluster, type NodeCommand, nodeAt } from './in-cluster.js';
+import {
+  ADMINISTRATION,
+  askedBy,
+  hasKeys,
+  inCluster,
+  type NodeCommand,
+  nodeAt,
+} from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 
 const MAX_PORT = 65_535;
@@ -49,7 +58,7 @@ const REPLICATE_REFUSALS: Readonly<Record<ReplicateRefusal, Refusal>> = {
 
 const bumpEpoch: NodeCommand = (call, cluster) => {
   const { now } = cluster;
-  const isNew = now.change((state) => state.takeNewestEpoch());
+  const isNew = now.change(takeNewestEpoch);
   const text = `${isNew ? 'BUMPED' : 'STILL'} ${now.state.self.configEpoch}`;
   replyWhenSaved(call, cluster, (reply) => reply.simple(text));
 };
@@ -57,11 +66,13 @@ const bumpEpoch: NodeCommand = (call, cluster) => {
 const forget: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   const { nodes, nowMs } = now.state;
+  const id = call.text(2);
   // Others that were told the same have passed it on.
-  if (nodes.forgottenAt(nowMs).has(call.text(2))) return call.reply.ok();
+  if (nodes.get(id) === undefined && nodes.forgottenAt(nowMs).has(id)) return call.reply.ok();
   const node = nodeAt(call, 2, now.state);
   const refused = now.change((state) => forgetNode(state, node));
   if (refused !== undefined) throw FORGET_REFUSALS[refused];
+  call.server.context.log.notice(`Cluster forget ${id} (user ${askedBy(call)}).`);
   replyWhenSaved(call, cluster);
 };
 
@@ -69,36 +80,46 @@ const meet: NodeCommand = (call, { now }) => {
   if (call.argc > 5) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   const ip = call.text(2);
   const port = call.int(3, invalidBasePort(call.text(3)));
-  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_DISTANCE;
   if (port <= 0 || port > MAX_PORT) throw PORT_OUT_OF_RANGE;
+  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_DISTANCE;
   if (bus <= 0 || bus > MAX_PORT) throw BUS_PORT_OUT_OF_RANGE;
-  if (isIP(ip) === 0) throw invalidAddress(ip, call.text(3));
+  if (isIP(ip) === 0 || ip.includes('%')) throw invalidAddress(ip, call.text(3));
   const usesTls = call.server.context.config.values.tlsCluster;
   // If there is a handshake with this address already, that one goes on.
-  now.meet(ip, usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
+  now.meet(shortestForm(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
+  call.server.context.log.notice(`Cluster meet ${ip}:${port} (user ${askedBy(call)}).`);
   call.reply.ok();
 };
 
+/** An IPv6 address can be written in many ways. This is the one in which connections tell it. */
+function shortestForm(address: string): string {
+  return new SocketAddress({ address, family: isIP(address) === 6 ? 'ipv6' : 'ipv4' }).address;
+}
+
 const replicate: NodeCommand = (call, cluster) => {
-  const { keyspace } = call;
   const { now } = cluster;
   if (call.argc > 4) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   if (call.argc === 4) {
     if (!call.is(2, 'no') || !call.is(3, 'one')) {
       throw wrongSubcommandArity(call.text(1), 'CLUSTER');
     }
-    const { isReplica } = now.state.self;
-    now.change(stopReplicating);
-    if (isReplica) deleteAll(call);
+    if (now.state.self.isReplica) leaveShard(call, cluster);
     return replyWhenSaved(call, cluster);
   }
   const primary = nodeAt(call, 2, now.state);
   const { self } = now.state;
   const mayFollow = primary !== self && !primary.isReplica;
-  if (mayFollow && self.isPrimary && keyspace.size > 0) throw REPLICATE_WITH_DATA;
+  if (mayFollow && self.isPrimary && hasKeys(call)) throw REPLICATE_WITH_DATA;
   const refused = now.change((state) => replicateFrom(state, primary));
   if (refused !== undefined) throw REPLICATE_REFUSALS[refused];
   replyWhenSaved(call, cluster);
+};
+
+const leaveShard: NodeCommand = (call, { now }) => {
+  const { config, log } = call.server.context;
+  log.notice(`Stop replication and turning myself into empty primary (${askedBy(call)}).`);
+  now.change(stopReplicating);
+  deleteAll(call, config.values.replicaLazyFlush);
 };
 
 const resetNode: NodeCommand = (call, cluster) => {
@@ -107,21 +128,26 @@ const resetNode: NodeCommand = (call, cluster) => {
   const isHard = call.argc === 3 && call.is(2, 'hard');
   if (call.argc === 3 && !isHard && !call.is(2, 'soft')) throw SYNTAX_ERROR;
   const { isReplica } = now.state.self;
-  if (!isReplica && call.keyspace.size > 0) throw RESET_WITH_KEYS;
+  if (!isReplica && hasKeys(call)) throw RESET_WITH_KEYS;
+  call.server.context.log.notice(`Cluster reset (user ${askedBy(call)}).`);
   now.change((state) => reset(state, isHard));
-  if (isReplica) deleteAll(call);
+  if (isReplica) deleteAll(call, call.keyspace.settings.lazyfreeLazyUserFlush);
   replyWhenSaved(call, cluster);
 };
 
-/** What a replica has belongs to its former primary. */
-function deleteAll({ effects, keyspace }: ServerCall): void {
-  emptyDatabases(effects, keyspace.databases, false);
+/** What a replica has belongs to its former primary. It must not come back with the next start either. */
+function deleteAll({ effects, keyspace }: ServerCall, isAsync: boolean): void {
+  emptyDatabases(effects, keyspace.databases, isAsync);
+  keyspace.observer.flushedAll();
   effects.propagateAs(['FLUSHALL']);
 }
 
 const saveConfig: NodeCommand = (call, cluster) => {
-  cluster.file.save('synced');
-  replyWhenSaved(call, cluster);
+  let failure: Refusal | null = null;
+  cluster.file.saveAgain((reason) => {
+    failure = configNotSaved(reason);
+  });
+  replyWhenSaved(call, cluster, (reply) => (failure === null ? reply.ok() : reply.error(failure)));
 };
 
 const setConfigEpoch: NodeCommand = (call, cluster) => {
