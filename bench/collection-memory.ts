@@ -10,7 +10,7 @@ const LONG = 'v'.repeat(100);
 /** A measurement has this many keys, but no more elements than `MOST_ELEMENTS`. */
 const KEYS = 200_000;
 const MOST_ELEMENTS = 1_000_000;
-/** The requests before the first measurement send about this much. */
+/** Before the first measurement, our server gets this many elements, so that V8 has compiled the code. */
 const FIRST_ELEMENTS = 500_000;
 
 /** Each type, and the command that makes a value of `count` elements. */
@@ -38,18 +38,19 @@ export async function collectionMemory({ memoryKeys }: BenchOptions): Promise<vo
       const shape = { command: words, clients: 10, pipeline: 4, valueBytes: 1, sequential: true };
       const keyCount = Math.ceil(Math.min(KEYS, MOST_ELEMENTS / count) * share);
       const lastKey = `key:${`${keyCount - 1}`.padStart(12, '0')}`;
-      const measure = async (server: MeasuredServer) => {
+      const measure = async (server: MeasuredServer, firstElements: number) => {
         const { resident, used } = await growthOf(
           server,
           keyCount,
           (port, keys, requests) => runLoad(port, { ...shape, requests, keys }),
-          Math.ceil((FIRST_ELEMENTS * share) / count),
+          Math.ceil((firstElements * share) / count),
         );
         const usage = await send(server, ['MEMORY', 'USAGE', lastKey, 'SAMPLES', '0']);
         return { resident, used_memory: used, USAGE: Number(usage.slice(1)) };
       };
       const [ours, real] = await withBoth(
-        async (one, other) => [await measure(one), await measure(other)] as const,
+        async (one, other) =>
+          [await measure(one, FIRST_ELEMENTS), await measure(other, 0)] as const,
       );
       for (const figure of ['resident', 'used_memory', 'USAGE'] as const) {
         const name = `${type} of ${count}, ${figure}`;

@@ -69,9 +69,7 @@ function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly 
     if (node === undefined || node === receiver || node.has(UNCHOSEN_FLAGS)) continue;
     if (node.contact.outgoing !== null || node.slotCount > 0) entries.push(entryOf(state, node));
   }
-  for (const node of list) {
-    if (node.has(NodeFlag.suspected) && node !== receiver) entries.push(entryOf(state, node));
-  }
+  for (const node of state.suspects) if (node !== receiver) entries.push(entryOf(state, node));
   return entries;
 }
 

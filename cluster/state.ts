@@ -109,6 +109,7 @@ export class ClusterState {
   /** The time of the event that is being handled: one that only grows, for durations, and the date. */
   nowMs = 0;
   dateMs = 0;
+  private known = { changes: -1, suspects: [] as readonly ClusterNode[] };
 
   constructor(host: ClusterHost) {
     this.host = host;
@@ -120,6 +121,15 @@ export class ClusterState {
   /** Whether this is a primary that has just started. It may have been replaced meanwhile. */
   get isNew(): boolean {
     return this.self.isPrimary && this.nowMs - this.startedAtMs < STARTING_MS;
+  }
+
+  /** The nodes that do not answer, and have not failed yet. Each ping asks, and mostly nothing has changed since the last. */
+  get suspects(): readonly ClusterNode[] {
+    if (this.known.changes !== this.changes) {
+      const suspects = this.nodes.list.filter((node) => node.has(NodeFlag.suspected));
+      this.known = { changes: this.changes, suspects };
+    }
+    return this.known.suspects;
   }
 
   /** The date of a time that was measured as `nowMs`, in ms since 1970; 0 stays 0: never. */

@@ -2,6 +2,7 @@
 
 import type { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
 import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { writeLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Count } from '../../protocol/bytes/int64.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import {
@@ -125,7 +126,7 @@ export class RdbWriter {
   /** Writes a short Latin-1 text as it is. */
   text(text: string): void {
     const at = this.take(text.length);
-    for (let i = 0; i < text.length; i++) this.bytes[at + i] = text.charCodeAt(i);
+    writeLatin1(text, this.bytes, at);
   }
 
   /** Writes a safe integer in decimal. */

@@ -66,8 +66,13 @@ export function equalsIgnoreCase(
 /** Encodes a text whose characters are all below 256. */
 export function latin1(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  writeLatin1(text, bytes, 0);
   return bytes;
+}
+
+/** As `latin1`, into `bytes` from `at` on. For short texts this is faster than a call of `Buffer.write`. */
+export function writeLatin1(text: string, bytes: Uint8Array, at: number): void {
+  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
 }
 
 /** Encodes a text as UTF-8 and returns one character per byte. Names of unknown encoding are kept in this form. */
