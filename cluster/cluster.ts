@@ -41,7 +41,7 @@ import {
   remindReplica,
   startManualFailover,
 } from './manual-failover.js';
-import { type ClusterNode, isInSameShard, isSameSet, Link, nameOf, placeOf } from './node.js';
+import { type ClusterNode, isInSameShard, Link, nameOf, placeOf } from './node.js';
 import { NodeFlag, type NodePorts, type Packet, type Sender } from './packet.js';
 import { migrateReplica } from './replica-migration.js';
 import { learnRole } from './roles.js';
@@ -53,6 +53,7 @@ import {
   secureArrivals,
   settleStrayKeys,
 } from './slot-claims.js';
+import { isSameSet } from './slot-set.js';
 import { ClusterState, STARTING_MS } from './state.js';
 
 type PingPacket = Extract<Packet, { readonly type: PingType }>;

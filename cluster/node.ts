@@ -164,20 +164,3 @@ export function placeOf(node: ClusterNode): string {
 export function isInSameShard(a: ClusterNode, b: ClusterNode): boolean {
   return a.shardId === b.shardId;
 }
-
-/** Whether a set of slots, as in packets, has this slot. */
-export function hasSlot(slots: Uint8Array, slot: number): boolean {
-  return (((slots[slot >> 3] ?? 0) >> (slot & 7)) & 1) === 1;
-}
-
-/** The slots in a set, in their order. */
-export function* slotsIn(slots: Uint8Array): Generator<number> {
-  for (let byte = 0; byte < slots.length; byte++) {
-    if (slots[byte] === 0) continue;
-    for (let slot = byte * 8; slot < byte * 8 + 8; slot++) if (hasSlot(slots, slot)) yield slot;
-  }
-}
-
-export function isSameSet(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
-}

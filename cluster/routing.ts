@@ -1,5 +1,6 @@
 /** Where a request is to be served: here, elsewhere, or nowhere for now. */
 import type { ClusterNode } from './node.js';
+import { slotRanges } from './slot-set.js';
 import type { ClusterState } from './state.js';
 
 /** What matters of a request with keys. A transaction counts as one request with all keys of its queue. */
@@ -42,9 +43,8 @@ const TRY_AGAIN: Route = { type: 'tryAgain' };
 export function fillServedSlots({ isUp, self, slots }: ClusterState, served: Uint8Array): void {
   served.fill(0);
   if (!isUp) return;
-  for (const slot of slots.slotsOf(self)) {
-    if (!slots.migrating.has(slot) && !slots.importing.has(slot)) served[slot] = 1;
-  }
+  for (const [first, last] of slotRanges(self.slots)) served.fill(1, first, last + 1);
+  for (const slot of [...slots.migrating.keys(), ...slots.importing.keys()]) served[slot] = 0;
 }
 
 export function routeOf(state: ClusterState, request: RoutedRequest): Route {

@@ -6,9 +6,10 @@
  */
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
-import { type ClusterNode, hasSlot, isInSameShard, nameOf, placeOf, slotsIn } from './node.js';
+import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
 import type { Packet } from './packet.js';
 import { becomeReplica, seeAsPrimary } from './roles.js';
+import { hasSlot, slotRanges, slotsIn, without } from './slot-set.js';
 import type { ClusterState } from './state.js';
 
 /** A primary says which slots it has. */
@@ -147,7 +148,7 @@ function mayFollow({ self, settings }: ClusterState, claimant: ClusterNode): boo
 function isNewerEmptyPrimary({ self }: ClusterState, { claimant, epoch, slots }: Claim): boolean {
   if (self.slotCount > 0 || self.primary === claimant || !isInSameShard(self, claimant))
     return false;
-  return self.epoch < epoch && slots.every((byte) => byte === 0);
+  return self.epoch < epoch && slotRanges(slots).length === 0;
 }
 
 /** A slot has a new owner. A move of it goes on if that one has only replaced a primary, else it is over. */
@@ -214,8 +215,7 @@ export function correctClaim(
 ): string {
   const owners = new Set<ClusterNode>();
   let example = '';
-  const others = claimed.map((byte, i) => byte & ~(to.slots[i] ?? 0));
-  for (const slot of slotsIn(others)) {
+  for (const slot of slotsIn(without(claimed, to.slots))) {
     if (state.slots.isFree(slot)) continue;
     const owner = state.slots.ownerOf(slot);
     if (owner === null || owner.configEpoch <= epoch) continue;

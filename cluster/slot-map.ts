@@ -1,6 +1,7 @@
 /** Who owns each slot, and which slots are on the move. */
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
-import { type ClusterNode, slotsIn } from './node.js';
+import type { ClusterNode } from './node.js';
+import { slotsIn } from './slot-set.js';
 
 export class SlotMap {
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
@@ -57,7 +58,7 @@ export class SlotMap {
   }
 
   slotsOf(node: ClusterNode): readonly number[] {
-    return [...slotsIn(node.slots)];
+    return slotsIn(node.slots);
   }
 
   /** Notes whether the owner of a slot still says that it has it. */

@@ -11,6 +11,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import { NodeFlag } from '../packet.js';
 import type { SavedNode, SavedState } from '../saved-state.js';
+import { slotRanges } from '../slot-set.js';
 import { isNodeIdText, isPlainText } from './texts.js';
 
 /** The bus port of a node whose line has none, less its port for clients. */
@@ -70,23 +71,6 @@ function nodeLine(node: SavedNode, open: OpenSlots, address: string, values: str
     `${node.isConnected ? 'connected' : 'disconnected'}${ranges.join('')}` +
     `${flags & NodeFlag.myself ? openSlots(open) : ''}\n`
   );
-}
-
-/** The first and last slot of each range in a set of slots. */
-export function slotRanges(slots: Uint8Array): [first: number, last: number][] {
-  const ranges: [number, number][] = [];
-  let last = -2;
-  for (const [i, byte] of slots.entries()) {
-    if (byte === 0) continue;
-    for (let slot = i * 8; slot < i * 8 + 8; slot++) {
-      if ((byte & (1 << (slot & 7))) === 0) continue;
-      const range = ranges.at(-1);
-      if (range !== undefined && slot === last + 1) range[1] = slot;
-      else ranges.push([slot, slot]);
-      last = slot;
-    }
-  }
-  return ranges;
 }
 
 function openSlots({ migrating, importing }: OpenSlots): string {

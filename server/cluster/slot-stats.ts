@@ -49,7 +49,7 @@ export class SlotStats implements PropagationSink {
   };
   private readonly args = new Arguments();
   /** The owners for which the values hold, and the `ClusterState.changes` of then. */
-  private owners: (ClusterNode | null)[] = [];
+  private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
   private seenChanges = -1;
   /** The slot of the commands in the running transaction or script: -1 before the first one, null for several. */
   private innerSlot: number | null = -1;
@@ -104,7 +104,9 @@ export class SlotStats implements PropagationSink {
   }
 
   /** The slot of the first key; -1 without keys. */
-  private slotOf({ command }: CommandEntry, request: Request): number {
+  private slotOf({ command, onlyKey }: CommandEntry, request: Request): number {
+    const { bytes, ends, starts } = request;
+    if (onlyKey !== 0) return keySlot(bytes, starts[onlyKey], ends[onlyKey]);
     if (!mayHaveKeys(command)) return -1;
     this.args.request = request;
     const [first] = findKeys(command, this.args) ?? [];
@@ -126,12 +128,12 @@ export class SlotStats implements PropagationSink {
   private followOwners(): void {
     const { changes, slots } = this.parts.cluster.state;
     if (changes === this.seenChanges) return;
-    const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.ownerOf(slot));
-    for (const [slot, owner] of owners.entries()) {
-      if (this.seenChanges === -1 || owner === this.owners[slot]) continue;
-      for (const metric of SLOT_METRICS) this.values[metric][slot] = 0;
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      const owner = slots.ownerOf(slot);
+      if (owner === this.owners[slot]) continue;
+      this.owners[slot] = owner;
+      if (this.seenChanges !== -1) for (const metric of SLOT_METRICS) this.values[metric][slot] = 0;
     }
-    this.owners = owners;
     this.seenChanges = changes;
   }
 }

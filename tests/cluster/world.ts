@@ -1,9 +1,10 @@
 /** Some nodes that form a cluster, what may happen to them, and what must hold meanwhile. */
 import { finishMove, replicate } from '../../cluster/administration.js';
 import type { FailoverMode } from '../../cluster/manual-failover.js';
-import { hasSlot, isSameSet, NO_EXTENSIONS } from '../../cluster/node.js';
+import { NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../cluster/saved-state.js';
+import { hasSlot, isSameSet } from '../../cluster/slot-set.js';
 import type { ClusterSettings } from '../../cluster/state.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import { Random } from '../../datatypes/random.js';

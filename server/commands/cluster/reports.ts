@@ -1,7 +1,8 @@
 /** What a node tells of the cluster: the replies of CLUSTER NODES, SLOTS, SHARDS and LINKS. */
-import { describeNode, slotRanges } from '../../../cluster/format/nodes-conf.js';
+import { describeNode } from '../../../cluster/format/nodes-conf.js';
 import type { ClusterNode, Link } from '../../../cluster/node.js';
 import { savedNode, savedState } from '../../../cluster/saved-state.js';
+import { slotRanges } from '../../../cluster/slot-set.js';
 import type { ClusterState } from '../../../cluster/state.js';
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { ServerCluster } from '../../cluster/cluster.js';

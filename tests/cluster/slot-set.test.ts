@@ -1,0 +1,40 @@
+/** Sets of slots agree with plain lists of numbers. */
+import t from 'tap';
+import { slotRanges, slotsIn, without } from '../../cluster/slot-set.js';
+import { seeded } from '../helpers/seeded.js';
+
+function setOf(slots: Iterable<number>): Uint8Array {
+  const set = new Uint8Array(2048);
+  for (const slot of slots) set[slot >> 3] = (set[slot >> 3] ?? 0) | (1 << (slot & 7));
+  return set;
+}
+
+t.test('ranges end within bytes, at their edges, and with the last slot', async (t) => {
+  t.same(slotRanges(setOf([])), []);
+  t.same(slotRanges(new Uint8Array(2048).fill(255)), [[0, 16_383]]);
+  t.same(slotRanges(setOf([0, 2, 3, 7, 8, 15, 24, 16_383])), [
+    [0, 0],
+    [2, 3],
+    [7, 8],
+    [15, 15],
+    [24, 24],
+    [16_383, 16_383],
+  ]);
+});
+
+t.test('a set gives back the slots that it was made of', async (t) => {
+  const random = seeded(t);
+  const someSlots = (longest: number) => {
+    const slots: number[] = [];
+    for (let slot = random.below(longest); slot < 16_384; slot += 1 + random.below(longest)) {
+      for (let left = random.below(longest); left > 0 && slot < 16_384; left--) slots.push(slot++);
+    }
+    return slots;
+  };
+  for (const longest of [2, 9, 40, 3000]) {
+    const [one, other] = [someSlots(longest), new Set(someSlots(longest))];
+    t.equal(slotsIn(setOf(one)).join(), one.join());
+    const rest = one.filter((slot) => !other.has(slot));
+    t.equal(slotsIn(without(setOf(one), setOf(other))).join(), rest.join());
+  }
+});
