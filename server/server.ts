@@ -262,7 +262,11 @@ export class Server {
       this.measureSlots(cluster);
     }
     rebindOnChange(context, listener);
-    pause.onChange = (isPaused) => this.expiryPolicy.hold('pause', isPaused);
+    pause.onChange = (isPaused) => {
+      this.expiryPolicy.hold('pause', isPaused);
+      // What the pause kept out of the replication stream goes with the next flush.
+      if (!isPaused && replication.log !== null) replies.flushSoon();
+    };
     replies.beforeSending = () => aof.flush();
     replies.beforeFlush = () => {
       tracking.sendBroadcasts();

@@ -50,7 +50,7 @@ export class Acknowledgements implements UnitListener {
 
   /** Asks the replicas how far they are: a client waits for them. */
   ask(): void {
-    this.replication.askForAcknowledgements();
+    this.replication.askSoon();
   }
 
   /** Requests propagated since the last unit are writes of the client that is served now. */

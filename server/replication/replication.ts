@@ -20,6 +20,7 @@ import {
 import { StreamLog } from '../../replication/stream-log.js';
 import { StreamSink } from '../../replication/stream-sink.js';
 import type { Clients } from '../clients/clients.js';
+import type { Pause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ConfigValues } from '../config/parameters/table.js';
@@ -42,6 +43,7 @@ const LINE_FEED = Buffer.from('\n');
 export interface ReplicationParts {
   readonly clients: Clients;
   readonly replies: Replies;
+  readonly pause: Pick<Pause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
   readonly memoryUsage: MemoryUsage;
@@ -77,8 +79,8 @@ export class Replication implements ReplicasHost {
   private aloneSinceMs = -1;
   /** Feeds that begin with the next round: the replies of this one come before the stream. */
   private readonly starting: Feed[] = [];
-  /** Whether replicas were asked for acknowledgements since the last round. */
-  private hasAsked = false;
+  /** Whether a client waits for acknowledgements that replicas were not asked for yet. */
+  private isAskWanted = false;
 
   constructor(context: ServerContext, parts: ReplicationParts) {
     this.context = context;
@@ -206,12 +208,22 @@ export class Replication implements ReplicasHost {
     if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.clock.elapsedMs());
   }
 
-  /** Asks all replicas how far they are, once in a round of the event loop. */
+  /** Asks all replicas how far they are. A replica cannot: its stream is that of its primary, byte for byte. */
   askForAcknowledgements(): void {
-    if (this.hasAsked || this.log === null) return;
-    this.hasAsked = true;
+    this.isAskWanted = false;
+    if (this.isReplica || this.log === null) return;
     this.log.append(GETACK, 0, GETACK.length);
     this.parts.replies.flushSoon();
+  }
+
+  /** Asks at the end of this round, once for all who wait. In a pause the offset stands still, so it asks after that. */
+  askSoon(): void {
+    this.isAskWanted = this.feeds.size > 0;
+    this.parts.replies.flushSoon();
+  }
+
+  private get mayAsk(): boolean {
+    return this.parts.pause.scope === null && !this.context.effects.isMidTransaction;
   }
 
   /** Sends a request to all replicas at once, which changes no data. */
@@ -224,7 +236,7 @@ export class Replication implements ReplicasHost {
   /** Sends the stream to all replicas: before the replies of a round, so that nobody reads what is not on its way. */
   feedAll(): void {
     if (this.feeds.size === 0) return;
-    this.hasAsked = false;
+    if (this.isAskWanted && this.mayAsk) this.askForAcknowledgements();
     for (const feed of this.feeds.values()) feed.send();
     if (this.starting.length === 0) return;
     for (const feed of this.starting.splice(0)) feed.isReady = true;
