@@ -4,6 +4,9 @@ import type { Replication } from '../replication/replication.js';
 import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
+/** What the real server shows as the offset of a replica that needs all data. */
+const NO_OFFSET = 1;
+
 export const REPLICATION: InfoSection = {
   name: 'replication',
   title: 'Replication',
@@ -38,6 +41,7 @@ function primaryLines({ context, dataSync, primaryLink, replication }: Server): 
   const secondsSince = (ms: number) => Math.floor((context.clock.elapsedMs() - ms) / 1000);
   const [host, port] = context.config.values.replicaof.split(' ');
   const isUp = state === 'connected';
+  const hasPlace = primaryLink.place !== null;
   const { receivedBytes } = dataSync;
   const totalBytes = Math.max(0, dataSync.totalBytes);
   const percent = totalBytes === 0 ? 0 : (receivedBytes / totalBytes) * 100;
@@ -53,8 +57,8 @@ master_port:${port}\r
 master_link_status:${isUp ? 'up' : 'down'}\r
 master_last_io_seconds_ago:${isUp ? secondsSince(heardAtMs) : -1}\r
 master_sync_in_progress:${state === 'sync' ? 1 : 0}\r
-slave_read_repl_offset:${replication.readOffset}\r
-slave_repl_offset:${replication.offset}\r
+slave_read_repl_offset:${hasPlace ? replication.readOffset : NO_OFFSET}\r
+slave_repl_offset:${hasPlace ? replication.offset : NO_OFFSET}\r
 replicas_repl_buffer_size:${replication.earlyBytes()}\r
 replicas_repl_buffer_peak:${primaryLink.mostKeptBytes}\r
 ${state === 'sync' ? sync : ''}${isUp ? '' : down}slave_priority:${replicaPriority}\r

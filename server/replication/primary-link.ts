@@ -172,6 +172,11 @@ export class PrimaryLink implements FollowingHost {
     return this.hasPlace ? { id: replication.history.id, offset: replication.offset } : null;
   }
 
+  private losePlace(reason: string): void {
+    this.hasPlace = false;
+    this.parts.replication.leaveHistory(reason);
+  }
+
   introduce(): Introduction {
     const { primaryauth, primaryuser, replicaAnnounceIp, replicaAnnouncePort } = this.settings;
     return {
@@ -351,10 +356,7 @@ export class PrimaryLink implements FollowingHost {
       received: () => {
         if (source === socket) this.early = [];
       },
-      replacing: () => {
-        this.hasPlace = false;
-        replication.dropReplicas('all data is replaced');
-      },
+      replacing: () => this.losePlace('all data is replaced'),
       ended: (succeeded) => {
         if (!succeeded) return this.following.fail(this.nowMs);
         replication.adopt(place);

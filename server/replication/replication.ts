@@ -438,6 +438,12 @@ export class Replication implements ReplicasHost {
     this.dropReplicas('all data was replaced');
   }
 
+  /** The data is no longer that of its place in the stream: nobody may go on from there, after a restart neither. */
+  leaveHistory(reason: string): void {
+    this.history.restart(this.newId());
+    this.dropReplicas(reason);
+  }
+
   dropReplicas(reason: string): void {
     for (const replica of this.replicas.all) this.drop(replica, reason);
   }
@@ -449,8 +455,7 @@ export class Replication implements ReplicasHost {
     this.detachSink();
     this.log = null;
     // Changes from now on are in no stream, so this history must not be continued.
-    this.history.restart(this.newId());
-    this.dropReplicas('the replication stream has ended');
+    this.leaveHistory('the replication stream has ended');
   }
 
   /** Why the stream has not all that a replica at this place lacks, for the log; null if it has. */
