@@ -19,6 +19,8 @@ export interface ParserLimits {
   maxBulkBytes: number;
   /** Clients that are not authenticated may only send small requests. */
   authenticated: boolean;
+  /** Whether the bytes are a replication stream, in which an inline request means that they are out of step. */
+  isStream?: boolean;
 }
 
 /** Offsets of arguments are signed 32-bit integers, which limits the size of a request. */
@@ -85,7 +87,7 @@ export class RequestParser {
       if (this.at >= end) return Parsed.needsMore;
       request.clear();
       this.wantedBytes = 0;
-      if (bytes[this.at] !== STAR) return this.parseInline(bytes, end, request);
+      if (bytes[this.at] !== STAR) return this.parseInline(bytes, end, request, limits);
       const outcome = this.parseCount(bytes, end, limits);
       if (outcome !== Parsed.complete) return outcome;
       if (this.argumentsLeft === 0) return Parsed.complete;
@@ -235,7 +237,12 @@ export class RequestParser {
     return Parsed.invalid;
   }
 
-  private parseInline(bytes: Uint8Array, end: number, request: Request): Parsed {
+  private parseInline(
+    bytes: Uint8Array,
+    end: number,
+    request: Request,
+    limits: ParserLimits,
+  ): Parsed {
     const newline = bytes.subarray(this.at, end).indexOf(LF);
     if (newline < 0 || bytes.subarray(this.at, this.at + newline).includes(0)) {
       return end - this.at > INLINE_LIMIT_BYTES
@@ -247,6 +254,9 @@ export class RequestParser {
     const words = splitWords(bytes.subarray(this.at, stop));
     if (words === null) {
       return this.refuse('unbalanced quotes in request', 'unbalanced quotes in inline request');
+    }
+    if (words.length > 0 && limits.isStream) {
+      return this.refuse('Master using the inline protocol. Desync?');
     }
     this.at = lineEnd + 1;
     request.bytes = Uint8Array.from(words.flat());

@@ -167,7 +167,9 @@ export class Clients {
 
   private bulkLimitChanged(): undefined {
     const maxBulkBytes = this.context.config.values.protoMaxBulkLen;
-    for (const client of this.byId.values()) client.limits.maxBulkBytes = maxBulkBytes;
+    for (const client of this.byId.values()) {
+      if (!client.isPrimary) client.limits.maxBulkBytes = maxBulkBytes;
+    }
   }
 
   /** Values of this size and more are sent from where they are stored; with 0, all are copied into the reply. */

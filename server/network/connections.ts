@@ -209,6 +209,8 @@ export class Connections {
     client.login.user = null;
     client.login.isAuthenticated = true;
     client.limits.authenticated = true;
+    client.limits.isStream = true;
+    client.limits.maxBulkBytes = Number.MAX_SAFE_INTEGER;
     const { turns } = this.parts;
     for (const bytes of [early, rest]) {
       if (bytes?.length) turns.receive(client, bytes, bytes.length);

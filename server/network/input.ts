@@ -133,9 +133,9 @@ export class Input {
     const { error, errorKind } = client.input.parser;
     // A client that wants no replies gets none, and stays connected.
     if (error && client.options.replyMode === ReplyMode.on) this.replies.error(client, error);
-    if (logsVerbose) {
+    if (logsVerbose || client.mustObey) {
       const seen = config.values.hideUserDataFromLog ? '*redacted*' : shownBytes(bytes);
-      log.verbose(
+      log[client.mustObey ? 'warning' : 'verbose'](
         `Protocol error (${errorKind}) from client: ${this.clients.describe(client)}. Query buffer: ${seen}`,
       );
     }

@@ -93,6 +93,7 @@ export class PrimaryLink implements FollowingHost {
       if (client === parts.primaryStream.client) this.lost();
     });
     parts.primaryStream.onReceived = () => this.heard();
+    parts.primaryStream.onMalformed = () => this.losePlace('the stream is malformed');
     parts.replication.earlyBytes = () => this.earlyBytes;
     context.cron.every('the link to the primary', () => this.following.tick(this.nowMs), TICK_MS);
   }

@@ -29,6 +29,8 @@ export class PrimaryStream {
   client: Client | null = null;
   /** Called when something came. */
   onReceived: () => void = () => {};
+  /** Called when what came is no request: nobody knows what was lost. */
+  onMalformed: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryStreamParts;
@@ -82,9 +84,14 @@ export class PrimaryStream {
   }
 
   /** A turn of the primary has ended. What it has run is now part of this server's own stream. */
-  endTurn({ closed, input, transaction }: Client): void {
+  endTurn(primary: Client): void {
+    const { closed, closing, input, transaction } = primary;
     this.parts.expiryPolicy.obey(false);
     if (closed) return;
+    if (closing && input.parser.error !== null) {
+      this.onMalformed();
+      return this.parts.clients.closeNow(primary);
+    }
     this.parts.replication.release(input.unservedBytes + (transaction?.openBytes ?? 0));
     if (!this.isAsked) return;
     this.isAsked = false;

@@ -91,7 +91,11 @@ export class Client {
     this.output = new ClientOutput(parts.transport, parts.holder);
     this.stats = new ClientStats(parts.nowMs);
     this.login = new Login(parts.authenticated);
-    this.limits = { maxBulkBytes: parts.maxBulkBytes, authenticated: parts.authenticated };
+    this.limits = {
+      maxBulkBytes: parts.maxBulkBytes,
+      authenticated: parts.authenticated,
+      isStream: false,
+    };
     this.db = parts.db;
   }
 
