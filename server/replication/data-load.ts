@@ -13,7 +13,9 @@ export interface DataLoad {
   take(bytes: Buffer): Buffer | null;
   /** The RDB file that has the data and nothing else; null without one. */
   readonly path: string | null;
-  /** Called when all data has come. Resolves when it is in place. */
+  /** Called when all data has come. Does what takes time and changes nothing: the sync may be given up meanwhile. */
+  prepare(): Promise<void>;
+  /** Called after `prepare`. Resolves when the data is in place. */
   finish(): Promise<void>;
   /** Gives up what was received, and leaves no half of it behind. */
   discard(): void;

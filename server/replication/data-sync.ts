@@ -134,6 +134,7 @@ export class DataSync {
       () => sync.owner.keepAlive(),
     );
     try {
+      await load.prepare();
       while (this.context.effects.isMidTransaction) await sleep(clock, SCRIPT_CHECK_MS);
       if (this.sync !== sync) return;
       await load.finish();

@@ -90,6 +90,8 @@ export class DirectLoad implements DataLoad {
     return over < 0 ? null : this.rest.subarray(this.rest.length - over);
   }
 
+  async prepare(): Promise<void> {}
+
   async finish(): Promise<void> {
     const { beside, context, loading, options } = this;
     loading.summarize(this.loader);

@@ -8,6 +8,8 @@ import type { ServerContext } from '../context/context.js';
 import { LoadFailure, type Loading } from '../persistence/loading.js';
 import type { DataLoad, SyncOptions } from './data-load.js';
 
+const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
+
 export class FileLoad implements DataLoad {
   readonly path: string;
   private readonly context: ServerContext;
@@ -52,24 +54,31 @@ export class FileLoad implements DataLoad {
     return this.tail === mark ? Buffer.alloc(0) : null;
   }
 
-  async finish(): Promise<void> {
-    const { context, file, header, loading, options } = this;
-    const { config, disk, log } = context;
-    const { path } = this;
-    const texts = 'in PRIMARY <-> REPLICA synchronization';
+  async prepare(): Promise<void> {
+    const { context, file, header } = this;
     try {
       if (header.size < 0) file.truncate(this.writtenBytes - MARK_BYTES);
       await file.syncAsync();
       file.close();
-      await disk.renameAsync(this.temporaryPath, path);
-      await disk.syncFolderAsync(dirname(path));
     } catch (error) {
-      const name = config.values.dbfilename;
-      log.warning(
-        `Failed trying to rename the temp DB into ${name} ${texts}: ${systemErrorText(error)}`,
+      context.log.warning(
+        `Failed trying to sync the temp DB to disk ${IN_SYNC}: ${systemErrorText(error)}`,
       );
       throw new LoadFailure();
     }
+  }
+
+  async finish(): Promise<void> {
+    const { context, loading, options, path } = this;
+    const { config, disk, log } = context;
+    const name = config.values.dbfilename;
+    // Nothing else may run until the file is open: a save would put the old data in its place.
+    this.attempt(`Failed trying to rename the temp DB into ${name} ${IN_SYNC}`, () =>
+      disk.rename(this.temporaryPath, path),
+    );
+    this.attempt(`Failed trying to sync DB directory ${name} ${IN_SYNC}`, () =>
+      disk.syncFolder(dirname(path)),
+    );
     options.replacing();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     this.hasReplaced = true;
@@ -79,8 +88,9 @@ export class FileLoad implements DataLoad {
       // The version of the file is not supported: the old data is still there.
       if (error instanceof LoadFailure && error.isHarmless) this.hasReplaced = false;
       throw error;
+    } finally {
+      this.removeUnwanted(path);
     }
-    this.removeUnwanted(path);
   }
 
   /** `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's. */

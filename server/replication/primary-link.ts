@@ -95,7 +95,13 @@ export class PrimaryLink implements FollowingHost {
     parts.primaryStream.onReceived = () => this.heard();
     parts.primaryStream.onMalformed = () => this.losePlace('the stream is malformed');
     parts.replication.earlyBytes = () => this.earlyBytes;
-    context.cron.every('the link to the primary', () => this.following.tick(this.nowMs), TICK_MS);
+    context.cron.every('the link to the primary', () => this.tick(), TICK_MS);
+  }
+
+  private tick(): void {
+    // While the data is put in place nothing is read, so silence says nothing about the primary.
+    if (this.parts.dataSync.isFinishing) this.heard();
+    this.following.tick(this.nowMs);
   }
 
   private heard(): void {
