@@ -42,7 +42,7 @@ const load = command(
     }
     const { scripts } = call.server;
     const code = scripts.args.text(call.request, last);
-    const name = scripts.functions.load(code, last > 2);
+    const name = scripts.functions.load(code, last > 2, !call.mustObey);
     call.effects.dirty++;
     call.reply.latin1(name);
   },
@@ -246,7 +246,7 @@ const restore = command(
     const relaxed = call.server.context.config.values.rdbVersionCheck === 'relaxed';
     const skipsChecksum = call.keyspace.skipsChecksums;
     const sources = readLibraries(call.bytes(2), { relaxed, skipsChecksum });
-    call.server.scripts.functions.restore(sources, policy);
+    call.server.scripts.functions.restore(sources, policy, !call.mustObey);
     call.effects.dirty++;
     call.reply.ok();
   },

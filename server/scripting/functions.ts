@@ -62,14 +62,15 @@ export class Functions {
    *
    * @param source - One character per byte.
    * @param replaces - Whether it may replace a library of the same name.
+   * @param isTimed - Whether its code has a time limit. Not if it was loaded before: by the primary, or before a save.
    * @returns The library's name.
    * @throws {Refusal} When it cannot be loaded. Nothing has changed then.
    */
-  load(source: string, replaces: boolean): string {
+  load(source: string, replaces: boolean, isTimed = true): string {
     const { name, code } = readLibrarySource(source);
     const former = this.byName.get(name);
     if (former !== undefined && !replaces) throw libraryExists(name);
-    const library = this.read(name, source, code);
+    const library = this.read(name, source, code, isTimed);
     this.checkNames([library], former === undefined ? [] : [former]);
     if (former !== undefined) this.remove(former);
     this.add(library);
@@ -80,15 +81,16 @@ export class Functions {
    * FUNCTION RESTORE: loads all libraries, or none.
    *
    * @param sources - One character per byte.
+   * @param isTimed - See `load`.
    * @throws {Refusal} When one of them cannot be loaded. Nothing has changed then.
    */
-  restore(sources: Iterable<string>, policy: RestorePolicy): void {
+  restore(sources: Iterable<string>, policy: RestorePolicy, isTimed = true): void {
     const loaded = new Map<string, Library>();
     const names = new Set<string>();
     for (const source of sources) {
       const { name, code } = readLibrarySource(source);
       if (loaded.has(name)) throw libraryExists(name);
-      const library = this.read(name, source, code);
+      const library = this.read(name, source, code, isTimed);
       checkAmong(library, names);
       loaded.set(name, library);
     }
@@ -113,7 +115,7 @@ export class Functions {
   /** Loads a library from an RDB file. Returns null, or an error message for the log. */
   loadFromFile(code: Uint8Array, replaces: boolean): string | null {
     try {
-      this.load(Buffer.from(code).toString('latin1'), replaces);
+      this.load(Buffer.from(code).toString('latin1'), replaces, false);
       return null;
     } catch (thrown) {
       if (thrown instanceof Refusal) return thrown.message.slice(thrown.code.length + 1);
@@ -124,7 +126,7 @@ export class Functions {
   /** Puts libraries from an RDB file in place of all others. Returns an error message, or null. */
   replaceFromFile(sources: readonly string[]): string | null {
     try {
-      this.restore(sources, 'flush');
+      this.restore(sources, 'flush', false);
       return null;
     } catch (thrown) {
       if (thrown instanceof Refusal) return thrown.message.slice(thrown.code.length + 1);
@@ -154,10 +156,10 @@ export class Functions {
     return same;
   }
 
-  private read(name: string, source: string, code: string): Library {
+  private read(name: string, source: string, code: string, isTimed: boolean): Library {
     let registered: readonly LibraryFunction[];
     try {
-      registered = this.state.load(code);
+      registered = this.state.load(code, isTimed);
     } catch (thrown) {
       throw loadRefusal(thrown);
     }

@@ -96,14 +96,15 @@ export class FunctionState {
   /**
    * Compiles and runs the code of a library. Returns the functions that it registered.
    *
+   * @param isTimed - Whether there is a time limit.
    * @throws {ScriptSyntaxError}
    * @throws {LuaError} When the code fails, or exceeds the time limit.
    */
-  load(code: string): readonly LibraryFunction[] {
+  load(code: string, isTimed = true): readonly LibraryFunction[] {
     const closure = this.compile(code);
     const registered: LibraryFunction[] = [];
     this.registered = registered;
-    this.loadEndsAtMs = this.elapsedMs() + LOAD_LIMIT_MS;
+    this.loadEndsAtMs = isTimed ? this.elapsedMs() + LOAD_LIMIT_MS : Infinity;
     this.useGlobals(this.loadingGlobals);
     try {
       this.engine.start(closure, []);
