@@ -2,7 +2,7 @@
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { ServerContext } from '../context/context.js';
 import { type ClientUsage, describeClient, identifyClient } from './description.js';
-import { ReplyBuffers, type WaitingOutput } from './reply-buffers.js';
+import { ReplyBuffers, type WaitingOutput, withStream } from './reply-buffers.js';
 import { ResumeQueue } from './resume-queue.js';
 import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
 import { memoryOf } from './state/memory.js';
@@ -29,6 +29,8 @@ export class Clients {
   private nextId = 2;
   private readonly arrivalListeners: ((client: Client) => void)[] = [];
   private readonly departureListeners: ((client: Client) => void)[] = [];
+  /** Returns how many bytes of the replication stream a replica was not sent yet. */
+  streamBytesFor: (replica: Client) => number = () => 0;
 
   constructor(context: ServerContext) {
     this.context = context;
@@ -142,10 +144,12 @@ export class Clients {
 
   /** What CLIENT LIST shows of a client beside what the client knows itself. */
   usageOf(client: Client): ClientUsage {
+    const streamBytes = client.isReplica ? this.streamBytesFor(client) : 0;
     return {
       nowMs: this.context.clock.now(),
       argumentBytes: this.argumentBytesOf(client),
-      output: this.waitingOutput(client),
+      output: withStream(this.waitingOutput(client), streamBytes),
+      streamBytes,
     };
   }
 

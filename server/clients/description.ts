@@ -55,6 +55,8 @@ export interface ClientUsage {
   /** Bytes of the arguments of the command that it is running. */
   readonly argumentBytes: number;
   readonly output: WaitingOutput;
+  /** Bytes of the replication stream that wait for it. They are part of `output`. */
+  readonly streamBytes: number;
 }
 
 /**
@@ -87,7 +89,8 @@ export function writeClient(
   line.text(` tot-cmds=${stats.commandsProcessed}`);
 }
 
-function statePart(client: Client, { nowMs, argumentBytes, output }: ClientUsage): string {
+function statePart(client: Client, usage: ClientUsage): string {
+  const { nowMs, argumentBytes, output, streamBytes } = usage;
   const { input, stats, transaction } = client;
   return [
     `age=${secondsBetween(stats.connectedAtMs, nowMs)}`,
@@ -107,7 +110,7 @@ function statePart(client: Client, { nowMs, argumentBytes, output }: ClientUsage
     `obl=${output.bufferedBytes}`,
     `oll=${output.listedBlocks}`,
     `omem=${output.listedBytes}`,
-    `tot-mem=${memoryOf(client) + argumentBytes}`,
+    `tot-mem=${memoryOf(client) + argumentBytes + streamBytes}`,
     `events=${client.output.unsentBytes > 0 ? 'rw' : 'r'}`,
     `cmd=${stats.lastCommand?.spec.name ?? 'NULL'}`,
   ].join(' ');

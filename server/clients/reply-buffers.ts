@@ -25,6 +25,15 @@ export interface WaitingOutput {
   readonly listedBytes: number;
 }
 
+/** The output of a replica, with the bytes of the replication stream that wait for it. */
+export function withStream(output: WaitingOutput, streamBytes: number): WaitingOutput {
+  return {
+    bufferedBytes: output.bufferedBytes,
+    listedBlocks: output.listedBlocks + Math.ceil(streamBytes / REPLY_BLOCK_BYTES),
+    listedBytes: output.listedBytes + streamBytes,
+  };
+}
+
 export class ReplyBuffers {
   /** How long a client's largest reply is remembered, in ms; below 0: for ever. Set by DEBUG REPLYBUFFER. */
   peakResetMs = DEFAULT_PEAK_RESET_MS;

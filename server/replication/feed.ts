@@ -1,6 +1,7 @@
 /** Sends the replication stream to one replica, from its place in the log on, as fast as the network takes it. */
 import type { Place, StreamLog } from '../../replication/stream-log.js';
 import type { Client } from '../clients/state/client.js';
+import type { OutputBufferLimit } from '../config/parameters/composite.js';
 import type { Stats } from '../metrics/stats.js';
 
 /** What the network does not take at once is copied in pieces of this size, so that the log may go on. */
@@ -15,6 +16,8 @@ export class Feed {
   private isWaiting = false;
   /** Whether the replica is ready for the stream. Until then, the log only keeps it. */
   isReady = false;
+  /** Since when it has been beyond the soft limit, on the scale of `Clock.elapsedMs`; null while it is not. */
+  private slowSinceMs: number | null = null;
 
   /** @param stats - Counts what is sent. */
   constructor(client: Client, log: StreamLog, offset: number, stats: Stats) {
@@ -27,6 +30,15 @@ export class Feed {
   /** Bytes of the stream that the replica was not sent. */
   get behindBytes(): number {
     return this.log.end - this.place.offset;
+  }
+
+  /** Whether too much waits. A limit below the size of the backlog counts as that: else a replica could never continue. */
+  isBeyond(limit: OutputBufferLimit, backlogBytes: number, nowMs: number): boolean {
+    const exceeds = (bytes: number) =>
+      bytes > 0 && this.behindBytes > Math.max(bytes, backlogBytes);
+    if (exceeds(limit.hardBytes)) return true;
+    this.slowSinceMs = exceeds(limit.softBytes) ? (this.slowSinceMs ?? nowMs) : null;
+    return Math.floor((nowMs - (this.slowSinceMs ?? nowMs)) / 1000) > limit.softSeconds;
   }
 
   /** Sends what is there. */

@@ -94,7 +94,8 @@ export class Replication implements ReplicasHost {
     const { parts: memory } = parts.memoryUsage;
     // What the log keeps for slow replicas does not count for eviction, whose own deletions go into the log.
     memory.replicationBacklog = () => (this.log ? this.log.memoryBytes - this.log.surplusBytes : 0);
-    memory.replicaBuffers = () => (this.log?.surplusBytes ?? 0) + this.earlyBytes();
+    memory.replicaBuffers = () => this.surplusBytes + this.earlyBytes();
+    parts.clients.streamBytesFor = (client) => this.feeds.get(client)?.behindBytes ?? 0;
     for (const name of ['min-replicas-to-write', 'min-replicas-max-lag'] as const) {
       context.config.onChange(name, () => this.settingChanged());
     }
@@ -102,6 +103,7 @@ export class Replication implements ReplicasHost {
     this.replicas.count(context.clock.elapsedMs());
     parts.rdbSave.onFree = () => this.startSyncs();
     context.cron.every('replicas', () => this.tick(), TICK_MS);
+    context.cron.every('slow replicas', () => this.closeSlowOnes());
   }
 
   get settings(): ConfigValues {
@@ -123,6 +125,11 @@ export class Replication implements ReplicasHost {
   /** As `offset`, with what has come from the primary and was not applied yet. */
   get readOffset(): number {
     return this.log?.written ?? 0;
+  }
+
+  /** Memory of the stream that only slow replicas need, in bytes. */
+  get surplusBytes(): number {
+    return this.log?.surplusBytes ?? 0;
   }
 
   /** CONFIG RESETSTAT. */
@@ -498,7 +505,6 @@ export class Replication implements ReplicasHost {
     for (const replica of this.fullSync.stuckReplicas(this.settings.replTimeout * 1000)) {
       this.drop(replica, 'it takes no more of the data', 'timedout replica (full sync)');
     }
-    this.closeSlowOnes();
     // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
     if (this.isReplica) return;
     if (this.replicas.all.length === 0) {
@@ -517,15 +523,15 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  /** A limit below the size of the backlog counts as that size: else a replica could never continue. */
+  /** `client-output-buffer-limit replica`. */
   private closeSlowOnes(): void {
+    if (this.log === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
-    const { hardBytes } = clientOutputBufferLimit.replica;
-    if (hardBytes === 0) return;
-    for (const { behindBytes, client } of [...this.feeds.values(), ...this.claims.feeds]) {
-      if (behindBytes <= Math.max(hardBytes, replBacklogSize)) continue;
-      this.claims.end(client.id);
-      this.parts.replies.limits.close(client);
+    const nowMs = this.context.clock.elapsedMs();
+    for (const feed of [...this.feeds.values(), ...this.claims.feeds]) {
+      if (!feed.isBeyond(clientOutputBufferLimit.replica, replBacklogSize, nowMs)) continue;
+      this.claims.end(feed.client.id);
+      this.parts.replies.limits.close(feed.client);
     }
   }
 }
