@@ -179,7 +179,7 @@ export class Replicas {
     for (const replica of replicas) {
       replica.servedBy = way;
       replica.streamFrom = offset;
-      replica.isReadingMark = way === 'connections' && !replica.isOld;
+      replica.isReadingMark = way === 'connections';
     }
   }
 
@@ -260,14 +260,17 @@ export class Replicas {
 
   /**
    * Has replicas that come while a file is written for others wait for that. It has all data, and the log keeps what
-   * follows as long as one of the others is there.
+   * follows as long as one of the others is there who wants that.
    */
   private joinFile(): void {
     const waiting = this.all.filter(({ state }) => state === 'wait_bgsave');
-    const first = waiting.find(({ servedBy }) => servedBy === 'file');
+    const served = waiting.filter(({ servedBy }) => servedBy === 'file');
+    const [first] = served;
     if (first === undefined) return;
+    const isStreamKept = served.some(({ terms }) => !terms.wantsDataOnly);
     for (const replica of waiting) {
       const { servedBy, terms } = replica;
+      if (!isStreamKept && !terms.wantsDataOnly) continue;
       const wantsFile = isSame(contentsFor(terms), ALL_CONTENTS) && !terms.isDataChannel;
       if (servedBy === null && wantsFile) this.host.joinSync(replica, first.streamFrom);
     }

@@ -4,11 +4,17 @@ import { type DiskFile, removeQuietly, writeWhole } from '../../persistence/disk
 import { systemErrorText } from '../../persistence/strerror.js';
 import { type DataHeader, MARK_BYTES } from '../../replication/following.js';
 import { filePath, newTemporaryName } from '../config/file-path.js';
+import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
 import { LoadFailure, type Loading } from '../persistence/loading.js';
 import type { DataLoad, SyncOptions } from './data-load.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
+
+/** Whether the RDB file of a full sync is to be deleted after its use. */
+export function deletesSyncFiles({ appendonly, rdbDelSyncFiles, save }: ConfigValues): boolean {
+  return rdbDelSyncFiles && !appendonly && save.length === 0;
+}
 
 export class FileLoad implements DataLoad {
   readonly path: string;
@@ -96,8 +102,7 @@ export class FileLoad implements DataLoad {
   /** `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's. */
   private removeUnwanted(path: string): void {
     const { config, disk, log } = this.context;
-    const { appendonly, rdbDelSyncFiles, save } = config.values;
-    if (!rdbDelSyncFiles || appendonly || save.length > 0) return;
+    if (!deletesSyncFiles(config.values)) return;
     log.notice(
       'Removing the RDB file obtained from the primary. This replica has persistence disabled',
     );

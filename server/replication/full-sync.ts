@@ -1,6 +1,7 @@
 /**
  * Sends all data to replicas that wait for it: a snapshot goes straight to their connections, or through the RDB file.
  */
+import { removeQuietly } from '../../persistence/disk.js';
 import { OLDER_RDB_VERSION, type RdbContents } from '../../persistence/rdb-encoder.js';
 import { MARK_BYTES } from '../../replication/following.js';
 import type { Replica, Replicas, SyncWay } from '../../replication/replicas.js';
@@ -9,6 +10,7 @@ import type { Client } from '../clients/state/client.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
+import { deletesSyncFiles } from './file-load.js';
 import { ConnectionsTarget, type PayloadLink, sendFile } from './payload.js';
 import type { ProcessStop } from './process-stop.js';
 
@@ -22,10 +24,14 @@ export class FullSync {
   private readonly parts: FullSyncParts;
   private readonly replicas: Replicas;
   private readonly processStop: ProcessStop;
-  /** The connections to which all data is being sent. */
+  /** The connections for which a snapshot is being made. */
   private links: PayloadLink[] = [];
   /** How the snapshot for them is used while it is made; null without one. */
   private way: SyncWay | null = null;
+  /** The connections to which the RDB file is being sent. */
+  private readonly fileLinks = new Set<PayloadLink>();
+  /** Whether the RDB file was written for replicas, and it is not yet decided whether it stays. */
+  private hasOwnFile = false;
 
   constructor(
     context: ServerContext,
@@ -46,11 +52,10 @@ export class FullSync {
     const served = () => links.flatMap(({ client }) => replicas.get(client.id) ?? []);
     this.links = links;
     this.way = way;
-    const ended = (isComplete: boolean) => {
+    const snapshotEnded = (isComplete: boolean) => {
       this.links = [];
       this.way = null;
-      if (!isComplete) return replicas.syncFailed(served());
-      for (const replica of served()) replicas.dataSent(replica, context.clock.elapsedMs());
+      if (!isComplete) replicas.syncFailed(served());
     };
     if (way === 'connections') {
       context.log.notice(`Background RDB transfer started by pid ${process.pid} to replicas`);
@@ -60,17 +65,19 @@ export class FullSync {
       rdbSave.sendTo(new ConnectionsTarget(links, mark), contents, (isSent) => {
         if (isSent) this.logTransfer();
         else context.log.warning('Background RDB transfer error');
-        ended(isSent);
+        snapshotEnded(isSent);
+        if (isSent) for (const link of links) this.sent(link);
       });
       if (stops) rdbSave.hurry();
       this.processStop.stopIfWanted();
       return;
     }
     rdbSave.start((isSaved) => {
-      if (!isSaved) return ended(false);
-      this.way = null;
+      snapshotEnded(isSaved);
+      if (!isSaved) return;
+      this.hasOwnFile = true;
       replicas.fileSaved(served());
-      void this.sendFile(links).then(ended);
+      for (const link of links) void this.sendFile(link);
     });
     this.processStop.stopIfWanted();
   }
@@ -85,15 +92,43 @@ export class FullSync {
     this.links.push(link);
   }
 
-  private async sendFile(links: readonly PayloadLink[]): Promise<boolean> {
-    const { values } = this.context.config;
+  /** Each replica gets the file at its own pace, and the next snapshot may begin meanwhile. */
+  private async sendFile(link: PayloadLink): Promise<void> {
+    this.fileLinks.add(link);
     try {
-      await sendFile(filePath(values, values.dbfilename), links);
-      return true;
+      await sendFile(this.path, link);
+      this.sent(link);
     } catch (error) {
-      this.context.unexpected('while the RDB file was sent to replicas', error);
-      return false;
+      this.context.unexpected('while the RDB file was sent to a replica', error);
+      this.parts.clients.closeNow(link.client);
+    } finally {
+      this.fileLinks.delete(link);
     }
+  }
+
+  /** The network has taken all data for a replica. */
+  private sent({ client }: PayloadLink): void {
+    const replica = this.replicas.get(client.id);
+    if (replica === undefined) return;
+    this.replicas.dataSent(replica, this.context.clock.elapsedMs());
+    const { isDataChannel, wantsDataOnly } = replica.terms;
+    // The second connection of a replica is closed by that one.
+    if (wantsDataOnly && !isDataChannel) client.transport?.end();
+  }
+
+  private get path(): string {
+    const { values } = this.context.config;
+    return filePath(values, values.dbfilename);
+  }
+
+  /** `rdb-del-sync-files`: a server that keeps no data on disk deletes the file when its replicas have it. */
+  removeUnwantedFile(): void {
+    if (!this.hasOwnFile || this.way === 'file' || this.fileLinks.size > 0) return;
+    this.hasOwnFile = false;
+    const { config, disk, log } = this.context;
+    if (!deletesSyncFiles(config.values)) return;
+    log.notice('Removing the RDB file used to feed replicas in a persistence-less instance');
+    removeQuietly(disk, this.path);
   }
 
   /** How many of the replicas that get all data are still connected. */
@@ -144,7 +179,7 @@ export class FullSync {
   /** Replicas that have taken none of the data for `timeoutMs`: they would hold up the snapshot for ever. */
   stuckReplicas(timeoutMs: number): readonly Replica[] {
     const nowMs = this.context.clock.elapsedMs();
-    return this.links
+    return [...this.links, ...this.fileLinks]
       .filter(({ takenAtMs, unsentBytes }) => unsentBytes > 0 && nowMs - takenAtMs > timeoutMs)
       .flatMap(({ client }) => this.replicas.get(client.id) ?? []);
   }

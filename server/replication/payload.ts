@@ -112,11 +112,11 @@ export class ConnectionsTarget implements SnapshotTarget {
 }
 
 /** Sends the RDB file, with its length before it. @throws {Error} The error of the file system. */
-export async function sendFile(path: string, links: readonly PayloadLink[]): Promise<void> {
+export async function sendFile(path: string, link: PayloadLink): Promise<void> {
   const file = await open(path);
   try {
     const { size } = await file.stat();
-    await Promise.all(links.map((link) => sendPieces(file, size, link)));
+    await sendPieces(file, size, link);
   } finally {
     await file.close();
   }

@@ -292,13 +292,13 @@ export class Replication implements ReplicasHost {
   private announceData(client: Client, log: StreamLog, offset: number): void {
     const { replies } = this.parts;
     const replica = this.replicas.get(client.id);
-    const feed = new Feed(client, log, offset, this.context.stats);
+    const newFeed = () => new Feed(client, log, offset, this.context.stats);
     if (replica?.terms.isDataChannel) {
       replies.outputOf(client).raw(Buffer.from(this.dataChannelHeader(client, offset)));
-      this.claims.add(feed, log.first === offset);
+      this.claims.add(newFeed(), log.first === offset);
       return;
     }
-    this.feeds.set(client, feed);
+    if (!replica?.terms.wantsDataOnly) this.feeds.set(client, newFeed());
     if (replica?.isOld === false) {
       replies.outputOf(client).simple(`FULLRESYNC ${this.history.id} ${offset}`);
     }
@@ -505,6 +505,7 @@ export class Replication implements ReplicasHost {
     for (const replica of this.fullSync.stuckReplicas(this.settings.replTimeout * 1000)) {
       this.drop(replica, 'it takes no more of the data', 'timedout replica (full sync)');
     }
+    this.fullSync.removeUnwantedFile();
     // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
     if (this.isReplica) return;
     if (this.replicas.all.length === 0) {
