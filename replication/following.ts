@@ -79,7 +79,7 @@ export class Following {
   address: PrimaryAddress | null = null;
   /** When anything last came from the primary, on the scale of `Clock.elapsedMs`. */
   heardAtMs = 0;
-  /** Since when there has been no link that works; -1 when there never was one. */
+  /** Since when there has been no link that works; -1 when there was none since this server became a replica. */
   downSinceMs = -1;
 
   private readonly host: FollowingHost;

@@ -136,9 +136,10 @@ export class Replicas {
 
   /** Replicas that have the stream, and were heard of lately. */
   good(nowMs: number): number {
-    const longestMs = this.host.settings.minReplicasMaxLag * 1000;
+    // The lag counts in whole seconds: replicas acknowledge once a second, so a limit of 1 must leave room for that.
+    const tooLongMs = (this.host.settings.minReplicasMaxLag + 1) * 1000;
     return this.all.filter(
-      ({ heardAtMs, state }) => state === 'online' && nowMs - heardAtMs <= longestMs,
+      ({ heardAtMs, state }) => state === 'online' && nowMs - heardAtMs < tooLongMs,
     ).length;
   }
 
@@ -155,7 +156,8 @@ export class Replicas {
     // While it loads the data from the other connection, it only keeps the stream.
     replica.state = terms.dataChannel === 0 ? 'online' : 'bg_transfer';
     replica.hasLoaded = replica.state === 'online';
-    replica.acknowledged = offset;
+    if (replica.hasLoaded) replica.acknowledged = offset;
+    this.count(nowMs);
     this.host.feed(replica, offset);
   }
 
@@ -210,6 +212,7 @@ export class Replicas {
       return;
     }
     replica.state = 'online';
+    this.count(nowMs);
     if (!replica.isReadingMark) this.host.feed(replica, replica.streamFrom);
   }
 

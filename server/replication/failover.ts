@@ -87,7 +87,7 @@ export class Failover {
     }
     const { replication } = this.parts;
     const candidates = target === null ? replication.replicas.all : [this.replicaAt(target)];
-    const synced = candidates.find((replica) => (replica?.acknowledged ?? -1) >= this.offset);
+    const synced = candidates.find((one) => one?.hasLoaded && one.acknowledged >= this.offset);
     if (synced === undefined) return;
     const { address, port } = replication.addressOf(synced);
     log.notice(`Failover target ${address}:${port} is synced, failing over.`);

@@ -161,6 +161,7 @@ export class PrimaryLink implements FollowingHost {
   promote(): void {
     const { context, parts } = this;
     this.following.stop(this.nowMs);
+    this.following.downSinceMs = -1;
     this.disconnect();
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();

@@ -484,6 +484,7 @@ export class Replication implements ReplicasHost {
     this.feeds.delete(client);
     this.claims.connectionEnded(client.id);
     this.replicas.closed(client.id);
+    this.replicas.count(this.context.clock.elapsedMs());
     this.fullSync.endIfUseless();
     if (!this.parts.clients.isClosed) {
       this.context.log.notice(`Connection with replica ${clientName(client)} lost.`);

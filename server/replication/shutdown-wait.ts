@@ -25,6 +25,8 @@ export class ShutdownWait {
     this.parts = parts;
     // Before the data is saved, which may take long.
     context.shutdown.steps.unshift((options) => this.wait(options));
+    // The process ends before this round does.
+    context.shutdown.cleanups.push(() => parts.replication.feedAll());
     context.shutdown.whenGivenUp.push(() => {
       this.stop();
       parts.pause.end('shutdown');
