@@ -153,10 +153,7 @@ export function notWhileSubscribed(command: string): Refusal {
 
 export const MONITOR_NOT_ALLOWED = refusal('ERR', "MONITOR isn't allowed for DENY BLOCKING client");
 export const KEYS_FROM_MONITOR = refusal('ERR', "Replica can't interact with the keyspace");
-export const NUMLOCAL_OUT_OF_RANGE = refusal(
-  'ERR',
-  'value is out of range, value must between 0 and 1',
-);
+export const NOT_ZERO_OR_ONE = refusal('ERR', 'value is out of range, value must between 0 and 1');
 export const WAITAOF_WITHOUT_AOF = refusal(
   'ERR',
   'WAITAOF cannot be used when numlocal is set but appendonly is disabled.',

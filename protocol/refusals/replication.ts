@@ -13,6 +13,13 @@ export function unknownDataChannel(id: number): Refusal {
   return refusal('ERR', `Unrecognized RDB client id ${id}`);
 }
 
+export function addressTooLong(bytes: number): Refusal {
+  return refusal(
+    'ERR',
+    `REPLCONF ip-address provided by replica instance is too long: ${bytes} bytes`,
+  );
+}
+
 export function unknownFilter(given: string): Refusal {
   return refusal('ERR', `Unsupported rdb-filter-only option: ${given}`);
 }

@@ -8,6 +8,7 @@ import {
 } from '../../protocol/refusals/cluster-commands.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
+  addressTooLong,
   FAILOVER_IN_PROGRESS,
   FAILOVER_OF_REPLICA,
   FAILOVER_TARGET_OFFLINE,
@@ -37,12 +38,14 @@ import { splitWords } from '../config/parameters/quoting.js';
 import type { FailoverOptions } from '../replication/failover.js';
 import { clientName } from '../replication/full-sync.js';
 import type { ServerCall } from '../server.js';
+import { readZeroOrOne } from './wait.js';
 
 const OF_REPLICAS = {
   group: 'server',
   flags: ['admin', 'no_async_loading', 'no_multi', 'noscript'],
 } as const;
 const MAX_PORT = 65_535;
+const LONGEST_ADDRESS = 255;
 
 /** The data must be the first thing that the client gets. */
 function mayFollow({ client, reply, server }: ServerCall): boolean {
@@ -67,10 +70,10 @@ const psync = command(
     summary: 'Makes the connection that of a replica, which continues in the stream if it can.',
   },
   (call: ServerCall) => {
-    const from = firstMissing(call);
-    if (call.argc > 3 && call.is(3, 'failover')) takeOver(call);
+    if (call.argc > 3 && call.is(3, 'failover') && !call.client.isReplica) takeOver(call);
     if (!mayFollow(call)) return;
-    const answer = call.server.replication.follow(call.client, call.text(1), from);
+    const from = firstMissing(call);
+    const answer = call.server.replication.follow(call.client, call.text(1).toLowerCase(), from);
     if (answer !== null) call.reply.simple(answer);
   },
 );
@@ -120,15 +123,15 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
   [
     'listening-port',
     (call, i, terms) => {
-      const port = call.int(i);
-      if (port < 0 || port > MAX_PORT) throw SYNTAX_ERROR;
-      terms.port = port;
+      terms.port = call.int(i);
     },
   ],
   [
     'ip-address',
     (call, i, terms) => {
-      terms.address = call.text(i);
+      const address = call.text(i);
+      if (address.length > LONGEST_ADDRESS) throw addressTooLong(address.length);
+      terms.address = address;
     },
   ],
   [
@@ -146,13 +149,14 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
       const numbers = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(call.text(i));
       if (numbers === null) throw unknownVersionFormat(call.text(i));
       const [major, minor, patch] = numbers.slice(1).map(Number) as [number, number, number];
+      if (Math.max(major, minor, patch) > 0xff) throw unknownVersionFormat(call.text(i));
       terms.version = (major << 16) | (minor << 8) | patch;
     },
   ],
   [
     'rdb-channel',
     (call, i, terms) => {
-      terms.isDataChannel = call.int(i) === 1;
+      terms.isDataChannel = readZeroOrOne(call, i) === 1;
     },
   ],
   [
@@ -176,7 +180,7 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
   [
     'rdb-only',
     (call, i, terms) => {
-      terms.wantsDataOnly = call.int(i) === 1;
+      terms.wantsDataOnly = readZeroOrOne(call, i) === 1;
     },
   ],
   [
@@ -225,6 +229,7 @@ const replconf = command(
 /** Reads `offset [FACK synced]` from argument `i` on. */
 function acknowledge(call: ServerCall, i: number): void {
   const { client, server } = call;
+  if (!client.isReplica) return;
   const synced = i + 2 < call.argc && call.is(i + 1, 'fack') ? call.int(i + 2) : -1;
   const nowMs = server.context.clock.elapsedMs();
   server.replication.replicas.acknowledged(client.id, call.int(i), synced, nowMs);

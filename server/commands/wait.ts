@@ -1,7 +1,7 @@
 /** WAIT and WAITAOF: block a client until its writes have reached replicas or the disk. */
 import { command } from '../../datatypes/command/command.js';
 import { readMilliseconds } from '../../datatypes/command/options.js';
-import { NUMLOCAL_OUT_OF_RANGE, WAITAOF_WITHOUT_AOF } from '../../protocol/refusals/clients.js';
+import { NOT_ZERO_OR_ONE, WAITAOF_WITHOUT_AOF } from '../../protocol/refusals/clients.js';
 import { MUST_BE_POSITIVE } from '../../protocol/refusals/common.js';
 import { WAIT_ON_REPLICA, WAITAOF_ON_REPLICA } from '../../protocol/refusals/replication.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
@@ -24,8 +24,8 @@ const wait = command(
   (call: ServerCall) => {
     const { acknowledgements, context } = call.server;
     if (context.isReplica) throw WAIT_ON_REPLICA;
-    const timeoutMs = readMilliseconds(call, 2);
     const wantedReplicas = Number(call.bigint(1));
+    const timeoutMs = readMilliseconds(call, 2);
     // In a script, those of its caller.
     const { writtenOffset } = call.client.origin.stats;
     const replicas = () => acknowledgements.count(writtenOffset).replicas;
@@ -53,7 +53,7 @@ const waitaof = command(
   (call: ServerCall) => {
     const { acknowledgements } = call.server;
     const { config } = call.server.context;
-    const wantedLocal = readLocal(call);
+    const wantedLocal = readZeroOrOne(call, 1);
     const wantedReplicas = readReplicas(call);
     const timeoutMs = readMilliseconds(call, 3);
     if (call.server.context.isReplica) throw WAITAOF_ON_REPLICA;
@@ -95,10 +95,10 @@ function waitUntil(call: ServerCall, timeoutMs: number, { isEnough, answer }: Co
   });
 }
 
-/** Reads argument 1, which must be 0 or 1. */
-function readLocal(call: ServerCall): number {
-  const wanted = Number(call.bigint(1));
-  if (wanted !== 0 && wanted !== 1) throw NUMLOCAL_OUT_OF_RANGE;
+/** Reads argument `i`, which must be 0 or 1. */
+export function readZeroOrOne(call: ServerCall, i: number): number {
+  const wanted = call.int(i);
+  if (wanted !== 0 && wanted !== 1) throw NOT_ZERO_OR_ONE;
   return wanted;
 }
 
