@@ -111,10 +111,10 @@ export class Following {
     this.address = null;
   }
 
-  private connect(nowMs: number): void {
+  private connect(nowMs: number, verb = 'Connecting'): void {
     const { address, host } = this;
     if (address === null) return;
-    host.notice(`Connecting to PRIMARY ${address.host}:${address.port}`);
+    host.notice(`${verb} to PRIMARY ${address.host}:${address.port}`);
     this.state = 'connecting';
     this.heardAtMs = nowMs;
     this.expected.length = 0;
@@ -134,10 +134,13 @@ export class Following {
   closed(nowMs: number): void {
     if (this.state === 'none') return;
     const { state } = this;
-    if (state === 'connected') this.downSinceMs = nowMs;
+    if (state === 'connected') {
+      this.downSinceMs = nowMs;
+      this.host.notice('Connection with primary lost.');
+    }
     this.state = 'connect';
     // A primary that could answer is likely to be there again at once.
-    if (state === 'connected' || state === 'sync') this.connect(nowMs);
+    if (state === 'connected' || state === 'sync') this.connect(nowMs, 'Reconnecting');
   }
 
   /** All data is loaded, or the primary lets this server go on: the stream follows. */
@@ -282,6 +285,7 @@ export class Following {
     if (word === '+CONTINUE' && place !== null) {
       host.notice('Successful partial resynchronization with primary.');
       if (isId(id) && id !== place.id) host.notice(`Primary replication ID changed to ${id}`);
+      host.notice('PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization.');
       host.goOn(isId(id) ? id : place.id);
       return true;
     }

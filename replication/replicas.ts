@@ -114,6 +114,8 @@ export interface ReplicasHost {
   feed(replica: Replica, offset: number): void;
   /** Closes the connection. */
   drop(replica: Replica, reason: string): void;
+  /** The same for a replica that was silent for too long. */
+  dropSilent(replica: Replica): void;
 }
 
 export class Replicas {
@@ -255,7 +257,7 @@ export class Replicas {
       if (isWaiting) this.host.keepAlive(replica);
       // Who asked by SYNC never acknowledges anything. While data is sent, the host sees whether it is taken.
       const acknowledges = replica.state === 'online' && !replica.isOld;
-      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.drop(replica, 'timeout');
+      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.dropSilent(replica);
     }
     this.startIfDue(nowMs);
     this.count(nowMs);

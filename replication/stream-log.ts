@@ -154,6 +154,16 @@ export class StreamLog {
     return start >= end ? null : { bytes: block.bytes, start, end };
   }
 
+  /** A copy of the last `count` bytes, released or not, as far as they are kept. */
+  latest(count: number): Buffer {
+    const from = this.written - count;
+    const pieces: Uint8Array[] = [];
+    for (let block: Block | null = this.oldest; block !== null; block = block.next) {
+      pieces.push(block.bytes.subarray(Math.max(0, from - block.start), block.used));
+    }
+    return Buffer.concat(pieces);
+  }
+
   /** `repl-backlog-size` has changed: a smaller backlog needs smaller blocks from now on, as only whole ones go. */
   resized(): void {
     this.backlog.first = this.oldest;

@@ -36,7 +36,6 @@ import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
 import type { ReplicaTerms } from '../../replication/replicas.js';
 import { splitWords } from '../config/parameters/quoting.js';
 import type { FailoverOptions } from '../replication/failover.js';
-import { clientName } from '../replication/full-sync.js';
 import type { ServerCall } from '../server.js';
 import { readZeroOrOne } from './wait.js';
 
@@ -56,6 +55,9 @@ function mayFollow({ client, reply, server }: ServerCall): boolean {
   const { parts, readsMark } = server.replication.termsOf(client);
   // The RDB file, which other replicas would get, has all data.
   if (parts !== 'all' && !readsMark) throw FILTERED_WITHOUT_MARK;
+  server.context.log.notice(
+    `Replica ${server.replication.nameOf(client)} asks for synchronization`,
+  );
   return true;
 }
 
@@ -83,7 +85,7 @@ function firstMissing(call: ServerCall): number {
   try {
     return call.int(2);
   } catch (error) {
-    const name = clientName(call.client);
+    const name = call.server.replication.nameOf(call.client);
     call.server.context.log.warning(
       `Replica ${name} asks for synchronization but with a wrong offset`,
     );

@@ -115,6 +115,10 @@ export class DataSync {
     const options: SyncOptions = {
       isSameHistory: owner.isSameHistory,
       replacing: () => {
+        const { size } = context.keyspace;
+        if (size > 0) {
+          context.log.notice(`PRIMARY <-> REPLICA sync: Replacing the ${size} keys of this server`);
+        }
         parts.aof.suspend();
         parts.rdbSave.abort();
         owner.replacing();

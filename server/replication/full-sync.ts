@@ -19,11 +19,18 @@ export interface FullSyncParts {
   readonly rdbSave: RdbSave;
 }
 
+export interface FullSyncOwner {
+  readonly processStop: ProcessStop;
+  readonly replicas: Replicas;
+  nameOf(replica: Client): string;
+}
+
 export class FullSync {
   private readonly context: ServerContext;
   private readonly parts: FullSyncParts;
   private readonly replicas: Replicas;
   private readonly processStop: ProcessStop;
+  private readonly nameOf: (replica: Client) => string;
   /** The connections for which a snapshot is being made. */
   private links: PayloadLink[] = [];
   /** How the snapshot for them is used while it is made; null without one. */
@@ -33,15 +40,12 @@ export class FullSync {
   /** Whether the RDB file was written for replicas, and it is not yet decided whether it stays. */
   private hasOwnFile = false;
 
-  constructor(
-    context: ServerContext,
-    parts: FullSyncParts,
-    { processStop, replicas }: { processStop: ProcessStop; replicas: Replicas },
-  ) {
+  constructor(context: ServerContext, parts: FullSyncParts, owner: FullSyncOwner) {
     this.context = context;
     this.parts = parts;
-    this.replicas = replicas;
-    this.processStop = processStop;
+    this.replicas = owner.replicas;
+    this.processStop = owner.processStop;
+    this.nameOf = (replica) => owner.nameOf(replica);
   }
 
   /** Starts the snapshot. `RdbSave.mayBegin` must hold. */
@@ -50,6 +54,7 @@ export class FullSync {
     const { rdbSave } = parts;
     // Others may join until the file is saved.
     const served = () => links.flatMap(({ client }) => replicas.get(client.id) ?? []);
+    this.logStart(served(), way);
     this.links = links;
     this.way = way;
     const snapshotEnded = (isComplete: boolean) => {
@@ -82,6 +87,12 @@ export class FullSync {
     this.processStop.stopIfWanted();
   }
 
+  private logStart(replicas: readonly Replica[], way: SyncWay): void {
+    const target = way === 'file' ? 'disk' : 'replicas sockets';
+    const kind = replicas.some(({ terms }) => terms.isDataChannel) ? 'dual-channel' : 'normal sync';
+    this.context.log.notice(`Starting BGSAVE for SYNC with target: ${target} using: ${kind}`);
+  }
+
   /** Whether a snapshot goes straight to replicas: nobody can join them any more. */
   get isClosed(): boolean {
     return this.way === 'connections';
@@ -112,6 +123,12 @@ export class FullSync {
     if (replica === undefined) return;
     this.replicas.dataSent(replica, this.context.clock.elapsedMs());
     const { isDataChannel, wantsDataOnly } = replica.terms;
+    const name = this.nameOf(client);
+    this.context.log.notice(
+      wantsDataOnly
+        ? `RDB transfer completed, rdb only replica (${name}) should be disconnected asap`
+        : `Synchronization with replica ${name} succeeded`,
+    );
     // The second connection of a replica is closed by that one.
     if (wantsDataOnly && !isDataChannel) client.transport?.end();
   }
@@ -170,7 +187,7 @@ export class FullSync {
       const shown = config.values.hideUserDataFromLog ? '' : ` '${key}'`;
       const client = this.parts.clients.get(link);
       log.warning(
-        `Can't store key${shown} (db ${database.id}) in RDB version ${version}, as its fields expire: replica ${client && clientName(client)} waits`,
+        `Can't store key${shown} (db ${database.id}) in RDB version ${version}, as its fields expire: replica ${client && this.nameOf(client)} waits`,
       );
     }
     return false;
@@ -183,9 +200,4 @@ export class FullSync {
       .filter(({ takenAtMs, unsentBytes }) => unsentBytes > 0 && nowMs - takenAtMs > timeoutMs)
       .flatMap(({ client }) => this.replicas.get(client.id) ?? []);
   }
-}
-
-/** The address of a replica's connection, for the log. */
-export function clientName({ transport }: Client): string {
-  return transport?.remoteAddress ?? '';
 }

@@ -6,6 +6,7 @@
  */
 import type net from 'node:net';
 import { nextTurn } from '../../datatypes/event-loop.js';
+import { systemErrorText } from '../../persistence/strerror.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import {
   type DataHeader,
@@ -228,7 +229,12 @@ export class PrimaryLink implements FollowingHost {
       ifCurrent('in the dialogue with the primary', () => this.receive(socket, bytes))();
     });
     socket.on('error', (error) => {
-      if (this.socket === socket) this.warning(`Unable to connect to PRIMARY: ${error.message}`);
+      if (this.socket !== socket) return;
+      const what =
+        this.following.state === 'sync'
+          ? 'I/O error trying to sync with PRIMARY'
+          : 'Error condition on socket for SYNC';
+      this.warning(`${what}: ${systemErrorText(error)}`);
     });
     socket.on(
       'close',

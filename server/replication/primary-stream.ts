@@ -10,12 +10,15 @@ import { encodeRequest } from '../../protocol/request-writer.js';
 import type { Clients } from '../clients/clients.js';
 import { HeldClients } from '../clients/held-clients.js';
 import type { Client } from '../clients/state/client.js';
+import { quoted } from '../config/parameters/quoting.js';
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Aof } from '../persistence/aof.js';
 import type { Replication } from './replication.js';
 
 const TICK_MS = 1000;
+/** How much of the stream the log shows after an error. */
+const SHOWN_BYTES = 256;
 
 export interface PrimaryStreamParts {
   readonly clients: Clients;
@@ -111,6 +114,7 @@ export class PrimaryStream {
     log.warning(
       `== CRITICAL == This replica is sending an error to its primary: '-${error.message}' after processing the command '${command}'`,
     );
+    this.logLatestBytes();
     stats.unexpectedErrors++;
     const { propagationErrorBehavior, replicaReadOnly } = config.values;
     if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) return;
@@ -118,6 +122,18 @@ export class PrimaryStream {
       `This replica panicked sending an error to its primary after processing the command '${command}'`,
     );
     shutdown.end(1);
+  }
+
+  /** Shows the end of what came from the primary. */
+  private logLatestBytes(): void {
+    const { config, log } = this.context;
+    const stream = this.parts.replication.log;
+    if (stream === null) return;
+    log.notice(
+      config.values.hideUserDataFromLog
+        ? 'hide-user-data-from-log is on, skip logging backlog content to avoid spilling user data.'
+        : `Latest backlog is: '${quoted(stream.latest(SHOWN_BYTES).toString('latin1'))}'`,
+    );
   }
 
   /** The primary asks how much has been applied. Its request is part of that, so the answer is sent after this turn. */

@@ -8,6 +8,7 @@ import { nextTick } from '../../datatypes/event-loop.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
+import { whyNotContinue } from '../../replication/continuing.js';
 import { History, type HistoryPlace } from '../../replication/history.js';
 import {
   newTerms,
@@ -29,7 +30,7 @@ import type { MemoryUsage } from '../keyspace/memory-usage.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { Feed } from './feed.js';
-import { clientName, FullSync } from './full-sync.js';
+import { FullSync } from './full-sync.js';
 import { PayloadLink } from './payload.js';
 import { ProcessStop } from './process-stop.js';
 import { StreamClaims } from './stream-claims.js';
@@ -150,6 +151,15 @@ export class Replication implements ReplicasHost {
     return { address: terms.address || (client?.transport?.remoteIp ?? ''), port: terms.port };
   }
 
+  /** A replica as the log names it: by the address at which it listens. */
+  nameOf(client: Client): string {
+    const terms = this.terms.get(client);
+    const host = terms?.address || client.transport?.remoteIp;
+    if (!host) return `client id #${client.id}`;
+    if (!terms?.port) return `${host}:<unknown-replica-port>`;
+    return host.includes(':') ? `[${host}]:${terms.port}` : `${host}:${terms.port}`;
+  }
+
   /**
    * PSYNC: the client becomes a replica, and continues if the stream has all that it lacks.
    *
@@ -159,12 +169,15 @@ export class Replication implements ReplicasHost {
   follow(client: Client, id: string, from: number): string | null {
     const { clock, log } = this.context;
     const terms = this.termsOf(client);
-    const reason = this.whyNotContinue({ id, offset: from - 1 }, clientName(client));
+    const name = this.nameOf(client);
+    const reason = whyNotContinue(this, { id, offset: from - 1 }, name);
     if (reason === null) {
       // The stream was not kept for a replica that took too long, but it may still be there.
       if (!this.claims.has(terms.dataChannel)) terms.dataChannel = 0;
       this.syncs.partial++;
-      log.notice(`Partial resynchronization request from ${clientName(client)} accepted.`);
+      log.notice(
+        `Partial resynchronization request from ${name} accepted. Sending ${this.offset - from + 1} bytes of backlog starting from offset ${from}.`,
+      );
       client.isReplica = true;
       this.replicas.continued(client.id, terms, from - 1, clock.elapsedMs());
       this.claims.end(terms.dataChannel);
@@ -183,7 +196,6 @@ export class Replication implements ReplicasHost {
   /** The client becomes a replica that gets all data. @param isOld - Whether it asked by SYNC. */
   copyTo(client: Client, isOld: boolean): void {
     const { clock, log } = this.context;
-    log.notice(`Replica ${clientName(client)} asks for synchronization`);
     this.syncs.full++;
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.gatherPackets();
@@ -295,7 +307,7 @@ export class Replication implements ReplicasHost {
     const newFeed = () => new Feed(client, log, offset, this.context.stats);
     if (replica?.terms.isDataChannel) {
       replies.outputOf(client).raw(Buffer.from(this.dataChannelHeader(client, offset)));
-      this.claims.add(newFeed(), log.first === offset);
+      this.claims.add(newFeed(), this.nameOf(client), log.first === offset);
       return;
     }
     if (!replica?.terms.wantsDataOnly) this.feeds.set(client, newFeed());
@@ -309,7 +321,7 @@ export class Replication implements ReplicasHost {
     const { context, history, parts } = this;
     const database = parts.rdbSave.additions.replicationPlace()?.database ?? 0;
     context.log.notice(
-      `Dual channel replication: Sending to replica ${clientName(client)} RDB end offset ${offset} and client-id ${client.id}`,
+      `Dual channel replication: Sending to replica ${this.nameOf(client)} RDB end offset ${offset} and client-id ${client.id}`,
     );
     return `$ENDOFF:${offset} ${history.id} ${database} ${client.id}\r\n`;
   }
@@ -330,10 +342,19 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  drop(replica: Replica, reason: string, kind = 'replica'): void {
+  drop(replica: Replica, reason: string): void {
+    this.close(replica, (name) => `Disconnecting replica ${name}: ${reason}`);
+  }
+
+  dropSilent(replica: Replica): void {
+    const phase = replica.state === 'online' ? 'streaming' : 'full';
+    this.close(replica, (name) => `Disconnecting timedout replica (${phase} sync): ${name}`);
+  }
+
+  private close(replica: Replica, warning: (name: string) => string): void {
     const client = this.parts.clients.get(replica.link);
     if (client === undefined) return;
-    this.context.log.warning(`Disconnecting ${kind} ${clientName(client)}: ${reason}`);
+    this.context.log.warning(warning(this.nameOf(client)));
     this.parts.clients.closeNow(client);
   }
 
@@ -363,6 +384,10 @@ export class Replication implements ReplicasHost {
   private begin(): StreamLog {
     if (this.log !== null) return this.log;
     this.history.restart(this.newId());
+    const { id, secondId } = this.history;
+    this.context.log.notice(
+      `Replication backlog created, my new replication IDs are '${id}' and '${secondId}'`,
+    );
     const log = this.openLog(this.offset);
     this.attachSink(log);
     return log;
@@ -398,6 +423,10 @@ export class Replication implements ReplicasHost {
     const log = this.log ?? this.openLog(this.offset);
     log.dropHeldBack();
     this.renameHistory(this.newId());
+    const { id, secondEnd, secondId } = this.history;
+    this.context.log.notice(
+      `Setting secondary replication ID to ${secondId}, valid up to offset: ${secondEnd + 1}. New replication ID is ${id}`,
+    );
     this.attachSink(log);
     this.aloneSinceMs = this.context.clock.elapsedMs();
     this.settingChanged();
@@ -465,21 +494,10 @@ export class Replication implements ReplicasHost {
     this.leaveHistory('the replication stream has ended');
   }
 
-  /** Why the stream has not all that a replica at this place lacks, for the log; null if it has. */
-  private whyNotContinue(place: HistoryPlace, name: string): string | null {
-    const { history, log } = this;
-    if (place.id === '?') return `Full resync requested by replica ${name}`;
-    if (!history.includes(place)) {
-      return `Partial resynchronization not accepted: ${name} asked for '${place.id}:${place.offset + 1}', and my replication IDs are '${history.id}' and '${history.secondId}', the second up to ${history.secondEnd + 1}`;
-    }
-    if (log !== null && place.offset >= log.first && place.offset <= log.end) return null;
-    const range = log === null ? 'nothing' : `the range [${log.first + 1}, ${log.end + 1}]`;
-    return `Unable to partial resync with replica ${name} for lack of backlog (Replica request was ${place.id}:${place.offset + 1}, and I can only reply with ${range}).`;
-  }
-
   private forget(client: Client): void {
+    const name = client.isReplica ? this.nameOf(client) : null;
     this.terms.delete(client);
-    if (!client.isReplica) return;
+    if (name === null) return;
     this.feeds.get(client)?.end();
     this.feeds.delete(client);
     this.claims.connectionEnded(client.id);
@@ -487,7 +505,7 @@ export class Replication implements ReplicasHost {
     this.replicas.count(this.context.clock.elapsedMs());
     this.fullSync.endIfUseless();
     if (!this.parts.clients.isClosed) {
-      this.context.log.notice(`Connection with replica ${clientName(client)} lost.`);
+      this.context.log.notice(`Connection with replica ${name} lost.`);
     }
     if (this.replicas.all.length === 0) this.aloneSinceMs = this.context.clock.elapsedMs();
   }
@@ -496,7 +514,7 @@ export class Replication implements ReplicasHost {
     const { log } = this;
     const nowMs = this.context.clock.elapsedMs();
     if (log === null) return this.replicas.count(nowMs);
-    const { replBacklogTtl, replPingReplicaPeriod } = this.settings;
+    const { replPingReplicaPeriod } = this.settings;
     for (const replica of this.replicas.all) {
       const { stats } = this.parts.clients.get(replica.link) ?? {};
       const idleMs = this.context.dateMs - (stats?.lastInteractionAtMs ?? 0);
@@ -504,17 +522,22 @@ export class Replication implements ReplicasHost {
     }
     this.replicas.tick(nowMs);
     for (const replica of this.fullSync.stuckReplicas(this.settings.replTimeout * 1000)) {
-      this.drop(replica, 'it takes no more of the data', 'timedout replica (full sync)');
+      this.dropSilent(replica);
     }
     this.fullSync.removeUnwantedFile();
     // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
     if (this.isReplica) return;
-    if (this.replicas.all.length === 0) {
-      const isOver = replBacklogTtl > 0 && nowMs - this.aloneSinceMs > replBacklogTtl * 1000;
-      if (isOver) this.end();
-      return;
-    }
+    if (this.replicas.all.length === 0) return this.endIfUnused(nowMs);
     if (nowMs - this.pingedAtMs >= replPingReplicaPeriod * 1000) this.ping();
+  }
+
+  private endIfUnused(nowMs: number): void {
+    const { replBacklogTtl } = this.settings;
+    if (replBacklogTtl === 0 || nowMs - this.aloneSinceMs <= replBacklogTtl * 1000) return;
+    this.end();
+    this.context.log.notice(
+      `Replication backlog freed after ${replBacklogTtl} seconds without connected replicas.`,
+    );
   }
 
   /** Adds a PING to the stream of a primary. */

@@ -6,7 +6,6 @@
  */
 import type { ServerContext } from '../context/context.js';
 import type { Feed } from './feed.js';
-import { clientName } from './full-sync.js';
 
 export class StreamClaims {
   /** How long a replica may take to ask for the stream after its second connection has ended. */
@@ -31,14 +30,12 @@ export class StreamClaims {
     return this.byClient.has(client);
   }
 
-  /** A replica is about to get all data. @param isFirst - Whether the log is still empty. */
-  add(feed: Feed, isFirst: boolean): void {
+  /** The replica of this name is about to get all data. @param isFirst - Whether the log is still empty. */
+  add(feed: Feed, name: string, isFirst: boolean): void {
     const { client } = feed;
     this.byClient.set(client.id, feed);
     const backlog = isFirst ? 'no repl-backlog to track' : 'tracking repl-backlog tail';
-    this.debug(
-      `Add rdb replica ${clientName(client)} to waiting psync, with cid ${client.id}, ${backlog}`,
-    );
+    this.debug(`Add rdb replica ${name} to waiting psync, with cid ${client.id}, ${backlog}`);
     if (isFirst) this.debug(`Attach replica rdb client ${client.id} to repl buf block`);
   }
 

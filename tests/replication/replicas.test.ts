@@ -32,6 +32,10 @@ function start(settings: Partial<ReplicasSettings> = {}) {
       asked.push(`drop ${link}: ${reason}`);
       replicas.closed(link);
     },
+    dropSilent({ link }) {
+      asked.push(`drop ${link}: timeout`);
+      replicas.closed(link);
+    },
   });
   return { replicas, taken: () => asked.splice(0) };
 }
@@ -84,6 +88,15 @@ t.test('a replica that comes while the file is written waits for that one', asyn
   t.same(taken(), ['sync 4 by file'], 'that file is older than the stream that is kept');
 });
 
+t.test('no replica joins a file for which the stream is not kept', async (t) => {
+  const { replicas, taken } = start({ replDisklessSync: false });
+  replicas.asked(1, { ...able(), wantsDataOnly: true }, false, 0);
+  replicas.startIfDue(0);
+  replicas.asked(2, able(), false, 10);
+  replicas.startIfDue(10);
+  t.same(taken(), ['sync 1 by file', 'sync 2 by file']);
+});
+
 t.test('a replica that wants the data only is never fed', async (t) => {
   const { replicas, taken } = start({ replDisklessSyncDelay: 0 });
   replicas.asked(1, { ...able(), wantsDataOnly: true }, false, 0);
@@ -123,6 +136,7 @@ t.test('a replica for which the data does not fit waits longer each time', async
     keepAlive() {},
     feed() {},
     drop() {},
+    dropSilent() {},
   });
   let nowMs = 0;
   replicas.asked(1, { ...able(), version: 0 }, false, 0);
@@ -148,6 +162,8 @@ t.test('writes need as many good replicas as the settings say', async (t) => {
   replicas.continued(1, able(), 50, 0);
   replicas.acknowledged(1, 50, -1, 0);
   t.equal(replicas.isShort, false);
-  replicas.tick(10_001);
+  replicas.tick(10_999);
+  t.equal(replicas.isShort, false, 'the lag counts in whole seconds');
+  replicas.tick(11_000);
   t.equal(replicas.isShort, true);
 });
