@@ -43,12 +43,15 @@ export function memoryStats(server: Server): MemoryFields {
   ];
 }
 
-function partFields({ memoryUsage }: Server, { clientsBytes }: MemoryReport): MemoryFields {
+function partFields(
+  { memoryUsage, replication }: Server,
+  { clientsBytes }: MemoryReport,
+): MemoryFields {
   const { parts } = memoryUsage;
   return [
     ['replication.backlog', parts.replicationBacklog()],
-    ['replicas.repl.buffer', parts.replicaBuffers()],
-    ['clients.slaves', parts.replicaBuffers()],
+    ['replicas.repl.buffer', replication.earlyBytes()],
+    ['clients.slaves', replication.surplusBytes],
     ['clients.normal', clientsBytes],
     ['cluster.links', parts.clusterLinks()],
     ['cluster.slot_import', parts.slotImport()],
