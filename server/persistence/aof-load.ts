@@ -329,12 +329,22 @@ export class AofLoader {
     throw new LoadFailure(false);
   }
 
-  /** Logs an error reply. There should be none, because the command succeeded when it was written to the file. */
+  /**
+   * Logs an error reply. There should be none, because the command succeeded when it was written to the file.
+   *
+   * @throws {LoadFailure} With `propagation-error-behavior panic`.
+   */
   private logRefusal(refusal: Refusal, command: string): void {
     const shown = refusal.code === 'ERR' ? textOf(refusal) : `-${refusal.message}`;
     this.context.log.warning(
       `== CRITICAL == This server is sending an error to its AOF-loading-client: '${shown}' after processing the command '${command}'`,
     );
+    this.context.stats.unexpectedErrors++;
+    if (this.context.config.values.propagationErrorBehavior !== 'panic') return;
+    this.context.log.warning(
+      `This server panicked sending an error to its AOF-loading-client after processing the command '${command}'`,
+    );
+    throw new LoadFailure(false);
   }
 
   private badFormat(name: string): LoadFailure {
