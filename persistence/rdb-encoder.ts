@@ -18,6 +18,8 @@ export type AccessField = 'none' | 'idle' | 'frequency';
 
 /** What a replica can read, and wants: the RDB version, and which parts of the data. */
 export interface RdbContents {
+  /** Whether the checksum is left out, as the connection has one of its own. */
+  readonly skipsChecksum?: boolean;
   readonly version: number;
   readonly parts: 'all' | 'functions' | 'none';
 }

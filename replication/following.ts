@@ -53,6 +53,8 @@ export interface FollowingHost {
   send(requests: readonly (readonly string[])[]): void;
   /** Whether to offer the primary a second connection for the data. */
   readonly splitsSync: boolean;
+  /** Whether data that comes with a mark needs no checksum: it is loaded straight from a connection with TLS. */
+  readonly skipsChecksum: boolean;
   /** The primary sends the data over a second connection, which is to be opened. */
   openDataChannel(address: PrimaryAddress): void;
   /** Called before the stream is asked for whose data comes over a second connection. */
@@ -214,7 +216,10 @@ export class Following {
     };
     tell('listening-port', 'listening-port', `${port}`);
     if (address !== '') tell('ip-address', 'ip-address', address);
-    const more = this.host.splitsSync ? ['capa', 'dual-channel'] : [];
+    const more = [
+      ...(this.host.skipsChecksum ? ['capa', 'skip-rdb-checksum'] : []),
+      ...(this.host.splitsSync ? ['capa', 'dual-channel'] : []),
+    ];
     tell('capa', 'capa', 'eof', 'capa', 'psync2', ...more);
     tell('VERSION', 'version', version);
     if (nodeId !== '') tell('SET-CLUSTER-NODE-ID', 'set-cluster-node-id', nodeId);

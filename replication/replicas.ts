@@ -18,6 +18,8 @@ export interface ReplicaTerms {
   readsMark: boolean;
   /** Whether it understands a new replication ID in the reply to PSYNC. */
   readsNewId: boolean;
+  /** Whether it needs no checksum of data that comes straight over its connection, as that has TLS. */
+  skipsChecksum: boolean;
   /** Whether it wants the data only, and not the stream. */
   wantsDataOnly: boolean;
   /** The server's version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it told none, as those before 8.0. */
@@ -38,7 +40,7 @@ export function newTerms(): ReplicaTerms {
   return {
     ...{ port: 0, address: '', readsMark: false, readsNewId: false, wantsDataOnly: false },
     ...{ version: 0, parts: 'all', splitsSync: false, isDataChannel: false, dataChannel: 0 },
-    nodeId: '',
+    ...{ nodeId: '', skipsChecksum: false },
   };
 }
 

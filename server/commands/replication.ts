@@ -143,6 +143,9 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
       if (call.is(i, 'eof')) terms.readsMark = true;
       else if (call.is(i, 'psync2')) terms.readsNewId = true;
       else if (call.is(i, 'dual-channel')) terms.splitsSync = true;
+      else if (call.is(i, 'skip-rdb-checksum')) {
+        terms.skipsChecksum = call.client.transport?.isSecure === true;
+      }
     },
   ],
   [

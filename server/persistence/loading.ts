@@ -30,6 +30,8 @@ export interface LoadRules {
   readonly replaces: boolean;
   /** Whether expired keys are skipped. */
   readonly dropsExpired: boolean;
+  /** Whether the primary was told that it may leave out the checksum. */
+  readonly mayLackChecksum?: boolean;
   /** Where the data goes, in place of the server's databases and function libraries. */
   readonly beside?: LoadedData;
 }
@@ -290,8 +292,12 @@ export class Loading {
         const shown = config.values.hideUserDataFromLog ? '' : `: ${toLatin1(key, 0, key.length)}`;
         log.notice(`rdbLoadObject skipping empty key${shown}`);
       },
-      noChecksum: () =>
-        log.notice('RDB file was saved with checksum disabled: no check performed.'),
+      noChecksum: () => {
+        const outcome = rules.mayLackChecksum
+          ? 'skipped checksum for this transfer'
+          : 'no check performed.';
+        log.notice(`RDB file was saved with checksum disabled: ${outcome}`);
+      },
     };
   }
 

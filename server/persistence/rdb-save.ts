@@ -413,7 +413,7 @@ export class RdbSave {
         contents,
         openSlots: isForReplicas ? this.additions.openSlots() : '',
       },
-      checksum: config.values.rdbchecksum,
+      checksum: config.values.rdbchecksum && !contents.skipsChecksum,
       keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
     };
   }

@@ -84,7 +84,8 @@ export class DataSync {
     this.sync = { header, owner, isDirect, load: null };
   }
 
-  private isDirect(): boolean {
+  /** Whether data that came now would be loaded while it comes. */
+  isDirect(): boolean {
     const { config, keyspace } = this.context;
     const { replDisklessLoad } = config.values;
     if (replDisklessLoad === 'on-empty-db') return keyspace.size === 0;

@@ -40,6 +40,7 @@ export class DirectLoad implements DataLoad {
     loading.begin(Math.max(0, header.size), isBeside && options.isSameHistory);
     this.loader = loading.makeLoader({
       ...{ empties: !isBeside, replaces: false, dropsExpired: false },
+      mayLackChecksum: header.size < 0 && context.config.values.tlsReplication,
       ...(this.beside && { beside: this.beside }),
     });
   }

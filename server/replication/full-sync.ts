@@ -63,16 +63,22 @@ export class FullSync {
       if (!isComplete) replicas.syncFailed(served());
     };
     if (way === 'connections') {
-      context.log.notice(`Background RDB transfer started by pid ${process.pid} to replicas`);
+      const skipsChecksum = served().every(({ terms }) => terms.skipsChecksum);
+      const how = skipsChecksum ? ' while skipping RDB checksum for this transfer' : '';
+      context.log.notice(`Background RDB transfer started by pid ${process.pid} to replicas${how}`);
       const { isWanted: stops } = this.processStop;
       for (const link of links) link.blocks = stops;
       const mark = context.secrets.hex(MARK_BYTES);
-      rdbSave.sendTo(new ConnectionsTarget(links, mark), contents, (isSent) => {
-        if (isSent) this.logTransfer();
-        else context.log.warning('Background RDB transfer error');
-        snapshotEnded(isSent);
-        if (isSent) for (const link of links) this.sent(link);
-      });
+      rdbSave.sendTo(
+        new ConnectionsTarget(links, mark),
+        { ...contents, skipsChecksum },
+        (isSent) => {
+          if (isSent) this.logTransfer();
+          else context.log.warning('Background RDB transfer error');
+          snapshotEnded(isSent);
+          if (isSent) for (const link of links) this.sent(link);
+        },
+      );
       if (stops) rdbSave.hurry();
       this.processStop.stopIfWanted();
       return;

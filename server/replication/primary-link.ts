@@ -314,6 +314,10 @@ export class PrimaryLink implements FollowingHost {
     return this.settings.dualChannelReplicationEnabled;
   }
 
+  get skipsChecksum(): boolean {
+    return this.settings.tlsReplication && this.parts.dataSync.isDirect();
+  }
+
   beforeClaim(): void {
     this.parts.replication.processStop.stopIfWanted();
   }
