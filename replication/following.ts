@@ -53,6 +53,8 @@ export interface FollowingHost {
   send(requests: readonly (readonly string[])[]): void;
   /** Whether to offer the primary a second connection for the data. */
   readonly splitsSync: boolean;
+  /** Whether data that comes with a mark needs no checksum: it is loaded straight from a connection with TLS. */
+  readonly skipsChecksum: boolean;
   /** The primary sends the data over a second connection, which is to be opened. */
   openDataChannel(address: PrimaryAddress): void;
   /** Called before the stream is asked for whose data comes over a second connection. */
@@ -79,7 +81,7 @@ export class Following {
   address: PrimaryAddress | null = null;
   /** When anything last came from the primary, on the scale of `Clock.elapsedMs`. */
   heardAtMs = 0;
-  /** Since when there has been no link that works; -1 when there never was one. */
+  /** Since when there has been no link that works; -1 when there was none since this server became a replica. */
   downSinceMs = -1;
 
   private readonly host: FollowingHost;
@@ -111,10 +113,10 @@ export class Following {
     this.address = null;
   }
 
-  private connect(nowMs: number): void {
+  private connect(nowMs: number, verb = 'Connecting'): void {
     const { address, host } = this;
     if (address === null) return;
-    host.notice(`Connecting to PRIMARY ${address.host}:${address.port}`);
+    host.notice(`${verb} to PRIMARY ${address.host}:${address.port}`);
     this.state = 'connecting';
     this.heardAtMs = nowMs;
     this.expected.length = 0;
@@ -134,10 +136,13 @@ export class Following {
   closed(nowMs: number): void {
     if (this.state === 'none') return;
     const { state } = this;
-    if (state === 'connected') this.downSinceMs = nowMs;
+    if (state === 'connected') {
+      this.downSinceMs = nowMs;
+      this.host.notice('Connection with primary lost.');
+    }
     this.state = 'connect';
     // A primary that could answer is likely to be there again at once.
-    if (state === 'connected' || state === 'sync') this.connect(nowMs);
+    if (state === 'connected' || state === 'sync') this.connect(nowMs, 'Reconnecting');
   }
 
   /** All data is loaded, or the primary lets this server go on: the stream follows. */
@@ -211,7 +216,10 @@ export class Following {
     };
     tell('listening-port', 'listening-port', `${port}`);
     if (address !== '') tell('ip-address', 'ip-address', address);
-    const more = this.host.splitsSync ? ['capa', 'dual-channel'] : [];
+    const more = [
+      ...(this.host.skipsChecksum ? ['capa', 'skip-rdb-checksum'] : []),
+      ...(this.host.splitsSync ? ['capa', 'dual-channel'] : []),
+    ];
     tell('capa', 'capa', 'eof', 'capa', 'psync2', ...more);
     tell('VERSION', 'version', version);
     if (nodeId !== '') tell('SET-CLUSTER-NODE-ID', 'set-cluster-node-id', nodeId);
@@ -282,6 +290,7 @@ export class Following {
     if (word === '+CONTINUE' && place !== null) {
       host.notice('Successful partial resynchronization with primary.');
       if (isId(id) && id !== place.id) host.notice(`Primary replication ID changed to ${id}`);
+      host.notice('PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization.');
       host.goOn(isId(id) ? id : place.id);
       return true;
     }

@@ -18,6 +18,8 @@ export interface ReplicaTerms {
   readsMark: boolean;
   /** Whether it understands a new replication ID in the reply to PSYNC. */
   readsNewId: boolean;
+  /** Whether it needs no checksum of data that comes straight over its connection, as that has TLS. */
+  skipsChecksum: boolean;
   /** Whether it wants the data only, and not the stream. */
   wantsDataOnly: boolean;
   /** The server's version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it told none, as those before 8.0. */
@@ -38,7 +40,7 @@ export function newTerms(): ReplicaTerms {
   return {
     ...{ port: 0, address: '', readsMark: false, readsNewId: false, wantsDataOnly: false },
     ...{ version: 0, parts: 'all', splitsSync: false, isDataChannel: false, dataChannel: 0 },
-    nodeId: '',
+    ...{ nodeId: '', skipsChecksum: false },
   };
 }
 
@@ -114,6 +116,8 @@ export interface ReplicasHost {
   feed(replica: Replica, offset: number): void;
   /** Closes the connection. */
   drop(replica: Replica, reason: string): void;
+  /** The same for a replica that was silent for too long. */
+  dropSilent(replica: Replica): void;
 }
 
 export class Replicas {
@@ -136,9 +140,10 @@ export class Replicas {
 
   /** Replicas that have the stream, and were heard of lately. */
   good(nowMs: number): number {
-    const longestMs = this.host.settings.minReplicasMaxLag * 1000;
+    // The lag counts in whole seconds: replicas acknowledge once a second, so a limit of 1 must leave room for that.
+    const tooLongMs = (this.host.settings.minReplicasMaxLag + 1) * 1000;
     return this.all.filter(
-      ({ heardAtMs, state }) => state === 'online' && nowMs - heardAtMs <= longestMs,
+      ({ heardAtMs, state }) => state === 'online' && nowMs - heardAtMs < tooLongMs,
     ).length;
   }
 
@@ -155,7 +160,8 @@ export class Replicas {
     // While it loads the data from the other connection, it only keeps the stream.
     replica.state = terms.dataChannel === 0 ? 'online' : 'bg_transfer';
     replica.hasLoaded = replica.state === 'online';
-    replica.acknowledged = offset;
+    if (replica.hasLoaded) replica.acknowledged = offset;
+    this.count(nowMs);
     this.host.feed(replica, offset);
   }
 
@@ -179,7 +185,7 @@ export class Replicas {
     for (const replica of replicas) {
       replica.servedBy = way;
       replica.streamFrom = offset;
-      replica.isReadingMark = way === 'connections' && !replica.isOld;
+      replica.isReadingMark = way === 'connections';
     }
   }
 
@@ -210,6 +216,7 @@ export class Replicas {
       return;
     }
     replica.state = 'online';
+    this.count(nowMs);
     if (!replica.isReadingMark) this.host.feed(replica, replica.streamFrom);
   }
 
@@ -252,7 +259,7 @@ export class Replicas {
       if (isWaiting) this.host.keepAlive(replica);
       // Who asked by SYNC never acknowledges anything. While data is sent, the host sees whether it is taken.
       const acknowledges = replica.state === 'online' && !replica.isOld;
-      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.drop(replica, 'timeout');
+      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.dropSilent(replica);
     }
     this.startIfDue(nowMs);
     this.count(nowMs);
@@ -260,14 +267,17 @@ export class Replicas {
 
   /**
    * Has replicas that come while a file is written for others wait for that. It has all data, and the log keeps what
-   * follows as long as one of the others is there.
+   * follows as long as one of the others is there who wants that.
    */
   private joinFile(): void {
     const waiting = this.all.filter(({ state }) => state === 'wait_bgsave');
-    const first = waiting.find(({ servedBy }) => servedBy === 'file');
+    const served = waiting.filter(({ servedBy }) => servedBy === 'file');
+    const [first] = served;
     if (first === undefined) return;
+    const isStreamKept = served.some(({ terms }) => !terms.wantsDataOnly);
     for (const replica of waiting) {
       const { servedBy, terms } = replica;
+      if (!isStreamKept && !terms.wantsDataOnly) continue;
       const wantsFile = isSame(contentsFor(terms), ALL_CONTENTS) && !terms.isDataChannel;
       if (servedBy === null && wantsFile) this.host.joinSync(replica, first.streamFrom);
     }

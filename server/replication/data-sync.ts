@@ -84,7 +84,8 @@ export class DataSync {
     this.sync = { header, owner, isDirect, load: null };
   }
 
-  private isDirect(): boolean {
+  /** Whether data that came now would be loaded while it comes. */
+  isDirect(): boolean {
     const { config, keyspace } = this.context;
     const { replDisklessLoad } = config.values;
     if (replDisklessLoad === 'on-empty-db') return keyspace.size === 0;
@@ -115,6 +116,10 @@ export class DataSync {
     const options: SyncOptions = {
       isSameHistory: owner.isSameHistory,
       replacing: () => {
+        const { size } = context.keyspace;
+        if (size > 0) {
+          context.log.notice(`PRIMARY <-> REPLICA sync: Replacing the ${size} keys of this server`);
+        }
         parts.aof.suspend();
         parts.rdbSave.abort();
         owner.replacing();
@@ -134,6 +139,7 @@ export class DataSync {
       () => sync.owner.keepAlive(),
     );
     try {
+      await load.prepare();
       while (this.context.effects.isMidTransaction) await sleep(clock, SCRIPT_CHECK_MS);
       if (this.sync !== sync) return;
       await load.finish();

@@ -40,6 +40,7 @@ export class DirectLoad implements DataLoad {
     loading.begin(Math.max(0, header.size), isBeside && options.isSameHistory);
     this.loader = loading.makeLoader({
       ...{ empties: !isBeside, replaces: false, dropsExpired: false },
+      mayLackChecksum: header.size < 0 && context.config.values.tlsReplication,
       ...(this.beside && { beside: this.beside }),
     });
   }
@@ -89,6 +90,8 @@ export class DirectLoad implements DataLoad {
     const over = this.takenBytes - this.header.size;
     return over < 0 ? null : this.rest.subarray(this.rest.length - over);
   }
+
+  async prepare(): Promise<void> {}
 
   async finish(): Promise<void> {
     const { beside, context, loading, options } = this;

@@ -6,6 +6,7 @@
  */
 import type net from 'node:net';
 import { nextTurn } from '../../datatypes/event-loop.js';
+import { systemErrorText } from '../../persistence/strerror.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import {
   type DataHeader,
@@ -93,8 +94,15 @@ export class PrimaryLink implements FollowingHost {
       if (client === parts.primaryStream.client) this.lost();
     });
     parts.primaryStream.onReceived = () => this.heard();
+    parts.primaryStream.onMalformed = () => this.losePlace('the stream is malformed');
     parts.replication.earlyBytes = () => this.earlyBytes;
-    context.cron.every('the link to the primary', () => this.following.tick(this.nowMs), TICK_MS);
+    context.cron.every('the link to the primary', () => this.tick(), TICK_MS);
+  }
+
+  private tick(): void {
+    // While the data is put in place nothing is read, so silence says nothing about the primary.
+    if (this.parts.dataSync.isFinishing) this.heard();
+    this.following.tick(this.nowMs);
   }
 
   private heard(): void {
@@ -154,6 +162,7 @@ export class PrimaryLink implements FollowingHost {
   promote(): void {
     const { context, parts } = this;
     this.following.stop(this.nowMs);
+    this.following.downSinceMs = -1;
     this.disconnect();
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();
@@ -170,6 +179,11 @@ export class PrimaryLink implements FollowingHost {
   get place(): HistoryPlace | null {
     const { replication } = this.parts;
     return this.hasPlace ? { id: replication.history.id, offset: replication.offset } : null;
+  }
+
+  private losePlace(reason: string): void {
+    this.hasPlace = false;
+    this.parts.replication.leaveHistory(reason);
   }
 
   introduce(): Introduction {
@@ -215,7 +229,12 @@ export class PrimaryLink implements FollowingHost {
       ifCurrent('in the dialogue with the primary', () => this.receive(socket, bytes))();
     });
     socket.on('error', (error) => {
-      if (this.socket === socket) this.warning(`Unable to connect to PRIMARY: ${error.message}`);
+      if (this.socket !== socket) return;
+      const what =
+        this.following.state === 'sync'
+          ? 'I/O error trying to sync with PRIMARY'
+          : 'Error condition on socket for SYNC';
+      this.warning(`${what}: ${systemErrorText(error)}`);
     });
     socket.on(
       'close',
@@ -295,6 +314,10 @@ export class PrimaryLink implements FollowingHost {
     return this.settings.dualChannelReplicationEnabled;
   }
 
+  get skipsChecksum(): boolean {
+    return this.settings.tlsReplication && this.parts.dataSync.isDirect();
+  }
+
   beforeClaim(): void {
     this.parts.replication.processStop.stopIfWanted();
   }
@@ -351,10 +374,7 @@ export class PrimaryLink implements FollowingHost {
       received: () => {
         if (source === socket) this.early = [];
       },
-      replacing: () => {
-        this.hasPlace = false;
-        replication.dropReplicas('all data is replaced');
-      },
+      replacing: () => this.losePlace('all data is replaced'),
       ended: (succeeded) => {
         if (!succeeded) return this.following.fail(this.nowMs);
         replication.adopt(place);

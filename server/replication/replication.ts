@@ -8,6 +8,7 @@ import { nextTick } from '../../datatypes/event-loop.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
+import { whyNotContinue } from '../../replication/continuing.js';
 import { History, type HistoryPlace } from '../../replication/history.js';
 import {
   newTerms,
@@ -20,6 +21,7 @@ import {
 import { StreamLog } from '../../replication/stream-log.js';
 import { StreamSink } from '../../replication/stream-sink.js';
 import type { Clients } from '../clients/clients.js';
+import type { Pause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ConfigValues } from '../config/parameters/table.js';
@@ -28,7 +30,7 @@ import type { MemoryUsage } from '../keyspace/memory-usage.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { Feed } from './feed.js';
-import { clientName, FullSync } from './full-sync.js';
+import { FullSync } from './full-sync.js';
 import { PayloadLink } from './payload.js';
 import { ProcessStop } from './process-stop.js';
 import { StreamClaims } from './stream-claims.js';
@@ -42,6 +44,7 @@ const LINE_FEED = Buffer.from('\n');
 export interface ReplicationParts {
   readonly clients: Clients;
   readonly replies: Replies;
+  readonly pause: Pick<Pause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
   readonly memoryUsage: MemoryUsage;
@@ -77,8 +80,8 @@ export class Replication implements ReplicasHost {
   private aloneSinceMs = -1;
   /** Feeds that begin with the next round: the replies of this one come before the stream. */
   private readonly starting: Feed[] = [];
-  /** Whether replicas were asked for acknowledgements since the last round. */
-  private hasAsked = false;
+  /** Whether a client waits for acknowledgements that replicas were not asked for yet. */
+  private isAskWanted = false;
 
   constructor(context: ServerContext, parts: ReplicationParts) {
     this.context = context;
@@ -92,7 +95,8 @@ export class Replication implements ReplicasHost {
     const { parts: memory } = parts.memoryUsage;
     // What the log keeps for slow replicas does not count for eviction, whose own deletions go into the log.
     memory.replicationBacklog = () => (this.log ? this.log.memoryBytes - this.log.surplusBytes : 0);
-    memory.replicaBuffers = () => (this.log?.surplusBytes ?? 0) + this.earlyBytes();
+    memory.replicaBuffers = () => this.surplusBytes + this.earlyBytes();
+    parts.clients.streamBytesFor = (client) => this.feeds.get(client)?.behindBytes ?? 0;
     for (const name of ['min-replicas-to-write', 'min-replicas-max-lag'] as const) {
       context.config.onChange(name, () => this.settingChanged());
     }
@@ -100,6 +104,7 @@ export class Replication implements ReplicasHost {
     this.replicas.count(context.clock.elapsedMs());
     parts.rdbSave.onFree = () => this.startSyncs();
     context.cron.every('replicas', () => this.tick(), TICK_MS);
+    context.cron.every('slow replicas', () => this.closeSlowOnes());
   }
 
   get settings(): ConfigValues {
@@ -123,6 +128,11 @@ export class Replication implements ReplicasHost {
     return this.log?.written ?? 0;
   }
 
+  /** Memory of the stream that only slow replicas need, in bytes. */
+  get surplusBytes(): number {
+    return this.log?.surplusBytes ?? 0;
+  }
+
   /** CONFIG RESETSTAT. */
   resetStats(): void {
     Object.assign(this.syncs, { full: 0, partial: 0, refused: 0 });
@@ -141,6 +151,15 @@ export class Replication implements ReplicasHost {
     return { address: terms.address || (client?.transport?.remoteIp ?? ''), port: terms.port };
   }
 
+  /** A replica as the log names it: by the address at which it listens. */
+  nameOf(client: Client): string {
+    const terms = this.terms.get(client);
+    const host = terms?.address || client.transport?.remoteIp;
+    if (!host) return `client id #${client.id}`;
+    if (!terms?.port) return `${host}:<unknown-replica-port>`;
+    return host.includes(':') ? `[${host}]:${terms.port}` : `${host}:${terms.port}`;
+  }
+
   /**
    * PSYNC: the client becomes a replica, and continues if the stream has all that it lacks.
    *
@@ -150,12 +169,15 @@ export class Replication implements ReplicasHost {
   follow(client: Client, id: string, from: number): string | null {
     const { clock, log } = this.context;
     const terms = this.termsOf(client);
-    const reason = this.whyNotContinue({ id, offset: from - 1 }, clientName(client));
+    const name = this.nameOf(client);
+    const reason = whyNotContinue(this, { id, offset: from - 1 }, name);
     if (reason === null) {
       // The stream was not kept for a replica that took too long, but it may still be there.
       if (!this.claims.has(terms.dataChannel)) terms.dataChannel = 0;
       this.syncs.partial++;
-      log.notice(`Partial resynchronization request from ${clientName(client)} accepted.`);
+      log.notice(
+        `Partial resynchronization request from ${name} accepted. Sending ${this.offset - from + 1} bytes of backlog starting from offset ${from}.`,
+      );
       client.isReplica = true;
       this.replicas.continued(client.id, terms, from - 1, clock.elapsedMs());
       this.claims.end(terms.dataChannel);
@@ -174,7 +196,6 @@ export class Replication implements ReplicasHost {
   /** The client becomes a replica that gets all data. @param isOld - Whether it asked by SYNC. */
   copyTo(client: Client, isOld: boolean): void {
     const { clock, log } = this.context;
-    log.notice(`Replica ${clientName(client)} asks for synchronization`);
     this.syncs.full++;
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.gatherPackets();
@@ -206,12 +227,22 @@ export class Replication implements ReplicasHost {
     if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.clock.elapsedMs());
   }
 
-  /** Asks all replicas how far they are, once in a round of the event loop. */
+  /** Asks all replicas how far they are. A replica cannot: its stream is that of its primary, byte for byte. */
   askForAcknowledgements(): void {
-    if (this.hasAsked || this.log === null) return;
-    this.hasAsked = true;
+    this.isAskWanted = false;
+    if (this.isReplica || this.log === null) return;
     this.log.append(GETACK, 0, GETACK.length);
     this.parts.replies.flushSoon();
+  }
+
+  /** Asks at the end of this round, once for all who wait. In a pause the offset stands still, so it asks after that. */
+  askSoon(): void {
+    this.isAskWanted = this.feeds.size > 0;
+    this.parts.replies.flushSoon();
+  }
+
+  private get mayAsk(): boolean {
+    return this.parts.pause.scope === null && !this.context.effects.isMidTransaction;
   }
 
   /** Sends a request to all replicas at once, which changes no data. */
@@ -224,7 +255,7 @@ export class Replication implements ReplicasHost {
   /** Sends the stream to all replicas: before the replies of a round, so that nobody reads what is not on its way. */
   feedAll(): void {
     if (this.feeds.size === 0) return;
-    this.hasAsked = false;
+    if (this.isAskWanted && this.mayAsk) this.askForAcknowledgements();
     for (const feed of this.feeds.values()) feed.send();
     if (this.starting.length === 0) return;
     for (const feed of this.starting.splice(0)) feed.isReady = true;
@@ -273,13 +304,13 @@ export class Replication implements ReplicasHost {
   private announceData(client: Client, log: StreamLog, offset: number): void {
     const { replies } = this.parts;
     const replica = this.replicas.get(client.id);
-    const feed = new Feed(client, log, offset, this.context.stats);
+    const newFeed = () => new Feed(client, log, offset, this.context.stats);
     if (replica?.terms.isDataChannel) {
       replies.outputOf(client).raw(Buffer.from(this.dataChannelHeader(client, offset)));
-      this.claims.add(feed, log.first === offset);
+      this.claims.add(newFeed(), this.nameOf(client), log.first === offset);
       return;
     }
-    this.feeds.set(client, feed);
+    if (!replica?.terms.wantsDataOnly) this.feeds.set(client, newFeed());
     if (replica?.isOld === false) {
       replies.outputOf(client).simple(`FULLRESYNC ${this.history.id} ${offset}`);
     }
@@ -290,7 +321,7 @@ export class Replication implements ReplicasHost {
     const { context, history, parts } = this;
     const database = parts.rdbSave.additions.replicationPlace()?.database ?? 0;
     context.log.notice(
-      `Dual channel replication: Sending to replica ${clientName(client)} RDB end offset ${offset} and client-id ${client.id}`,
+      `Dual channel replication: Sending to replica ${this.nameOf(client)} RDB end offset ${offset} and client-id ${client.id}`,
     );
     return `$ENDOFF:${offset} ${history.id} ${database} ${client.id}\r\n`;
   }
@@ -311,10 +342,19 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  drop(replica: Replica, reason: string, kind = 'replica'): void {
+  drop(replica: Replica, reason: string): void {
+    this.close(replica, (name) => `Disconnecting replica ${name}: ${reason}`);
+  }
+
+  dropSilent(replica: Replica): void {
+    const phase = replica.state === 'online' ? 'streaming' : 'full';
+    this.close(replica, (name) => `Disconnecting timedout replica (${phase} sync): ${name}`);
+  }
+
+  private close(replica: Replica, warning: (name: string) => string): void {
     const client = this.parts.clients.get(replica.link);
     if (client === undefined) return;
-    this.context.log.warning(`Disconnecting ${kind} ${clientName(client)}: ${reason}`);
+    this.context.log.warning(warning(this.nameOf(client)));
     this.parts.clients.closeNow(client);
   }
 
@@ -344,6 +384,10 @@ export class Replication implements ReplicasHost {
   private begin(): StreamLog {
     if (this.log !== null) return this.log;
     this.history.restart(this.newId());
+    const { id, secondId } = this.history;
+    this.context.log.notice(
+      `Replication backlog created, my new replication IDs are '${id}' and '${secondId}'`,
+    );
     const log = this.openLog(this.offset);
     this.attachSink(log);
     return log;
@@ -379,6 +423,10 @@ export class Replication implements ReplicasHost {
     const log = this.log ?? this.openLog(this.offset);
     log.dropHeldBack();
     this.renameHistory(this.newId());
+    const { id, secondEnd, secondId } = this.history;
+    this.context.log.notice(
+      `Setting secondary replication ID to ${secondId}, valid up to offset: ${secondEnd + 1}. New replication ID is ${id}`,
+    );
     this.attachSink(log);
     this.aloneSinceMs = this.context.clock.elapsedMs();
     this.settingChanged();
@@ -426,6 +474,12 @@ export class Replication implements ReplicasHost {
     this.dropReplicas('all data was replaced');
   }
 
+  /** The data is no longer that of its place in the stream: nobody may go on from there, after a restart neither. */
+  leaveHistory(reason: string): void {
+    this.history.restart(this.newId());
+    this.dropReplicas(reason);
+  }
+
   dropReplicas(reason: string): void {
     for (const replica of this.replicas.all) this.drop(replica, reason);
   }
@@ -437,32 +491,21 @@ export class Replication implements ReplicasHost {
     this.detachSink();
     this.log = null;
     // Changes from now on are in no stream, so this history must not be continued.
-    this.history.restart(this.newId());
-    this.dropReplicas('the replication stream has ended');
-  }
-
-  /** Why the stream has not all that a replica at this place lacks, for the log; null if it has. */
-  private whyNotContinue(place: HistoryPlace, name: string): string | null {
-    const { history, log } = this;
-    if (place.id === '?') return `Full resync requested by replica ${name}`;
-    if (!history.includes(place)) {
-      return `Partial resynchronization not accepted: ${name} asked for '${place.id}:${place.offset + 1}', and my replication IDs are '${history.id}' and '${history.secondId}', the second up to ${history.secondEnd + 1}`;
-    }
-    if (log !== null && place.offset >= log.first && place.offset <= log.end) return null;
-    const range = log === null ? 'nothing' : `the range [${log.first + 1}, ${log.end + 1}]`;
-    return `Unable to partial resync with replica ${name} for lack of backlog (Replica request was ${place.id}:${place.offset + 1}, and I can only reply with ${range}).`;
+    this.leaveHistory('the replication stream has ended');
   }
 
   private forget(client: Client): void {
+    const name = client.isReplica ? this.nameOf(client) : null;
     this.terms.delete(client);
-    if (!client.isReplica) return;
+    if (name === null) return;
     this.feeds.get(client)?.end();
     this.feeds.delete(client);
     this.claims.connectionEnded(client.id);
     this.replicas.closed(client.id);
+    this.replicas.count(this.context.clock.elapsedMs());
     this.fullSync.endIfUseless();
     if (!this.parts.clients.isClosed) {
-      this.context.log.notice(`Connection with replica ${clientName(client)} lost.`);
+      this.context.log.notice(`Connection with replica ${name} lost.`);
     }
     if (this.replicas.all.length === 0) this.aloneSinceMs = this.context.clock.elapsedMs();
   }
@@ -471,7 +514,7 @@ export class Replication implements ReplicasHost {
     const { log } = this;
     const nowMs = this.context.clock.elapsedMs();
     if (log === null) return this.replicas.count(nowMs);
-    const { replBacklogTtl, replPingReplicaPeriod } = this.settings;
+    const { replPingReplicaPeriod } = this.settings;
     for (const replica of this.replicas.all) {
       const { stats } = this.parts.clients.get(replica.link) ?? {};
       const idleMs = this.context.dateMs - (stats?.lastInteractionAtMs ?? 0);
@@ -479,17 +522,22 @@ export class Replication implements ReplicasHost {
     }
     this.replicas.tick(nowMs);
     for (const replica of this.fullSync.stuckReplicas(this.settings.replTimeout * 1000)) {
-      this.drop(replica, 'it takes no more of the data', 'timedout replica (full sync)');
+      this.dropSilent(replica);
     }
-    this.closeSlowOnes();
+    this.fullSync.removeUnwantedFile();
     // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
     if (this.isReplica) return;
-    if (this.replicas.all.length === 0) {
-      const isOver = replBacklogTtl > 0 && nowMs - this.aloneSinceMs > replBacklogTtl * 1000;
-      if (isOver) this.end();
-      return;
-    }
+    if (this.replicas.all.length === 0) return this.endIfUnused(nowMs);
     if (nowMs - this.pingedAtMs >= replPingReplicaPeriod * 1000) this.ping();
+  }
+
+  private endIfUnused(nowMs: number): void {
+    const { replBacklogTtl } = this.settings;
+    if (replBacklogTtl === 0 || nowMs - this.aloneSinceMs <= replBacklogTtl * 1000) return;
+    this.end();
+    this.context.log.notice(
+      `Replication backlog freed after ${replBacklogTtl} seconds without connected replicas.`,
+    );
   }
 
   /** Adds a PING to the stream of a primary. */
@@ -500,15 +548,15 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  /** A limit below the size of the backlog counts as that size: else a replica could never continue. */
+  /** `client-output-buffer-limit replica`. */
   private closeSlowOnes(): void {
+    if (this.log === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
-    const { hardBytes } = clientOutputBufferLimit.replica;
-    if (hardBytes === 0) return;
-    for (const { behindBytes, client } of [...this.feeds.values(), ...this.claims.feeds]) {
-      if (behindBytes <= Math.max(hardBytes, replBacklogSize)) continue;
-      this.claims.end(client.id);
-      this.parts.replies.limits.close(client);
+    const nowMs = this.context.clock.elapsedMs();
+    for (const feed of [...this.feeds.values(), ...this.claims.feeds]) {
+      if (!feed.isBeyond(clientOutputBufferLimit.replica, replBacklogSize, nowMs)) continue;
+      this.claims.end(feed.client.id);
+      this.parts.replies.limits.close(feed.client);
     }
   }
 }
