@@ -17,6 +17,7 @@ const VALUE_BYTES = 500;
 const MESSAGES = 100_000;
 const MESSAGES_AT_ONCE = 1000;
 const NODE_TIMEOUT_MS = 2000;
+const LONGEST_WAIT_MS = 30_000;
 /** The highest port for clients that leaves room for the other one. */
 const HIGHEST_PORT = 50_000;
 
@@ -42,7 +43,12 @@ class Node {
   }
 
   async until(request: string, found: RegExp): Promise<void> {
-    while (!found.test(await this.ask(request))) await pause();
+    const untilMs = performance.now() + LONGEST_WAIT_MS;
+    while (!found.test(await this.ask(request))) {
+      if (performance.now() > untilMs)
+        throw new Error(`The reply to ${request} never had ${found}`);
+      await pause();
+    }
   }
 
   /** Runs a subcommand of CLUSTER for the first time. Returns for how long, in ms: to read its reply may take longer. */

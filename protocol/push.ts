@@ -2,6 +2,8 @@
  * Push messages: what the server sends without a request, often to many clients at once. Each message is encoded once
  * per protocol version.
  */
+import { writeLatin1 } from './bytes/bytes.js';
+import { writeInteger } from './bytes/numbers.js';
 import type { RespVersion } from './reply-values.js';
 
 /** A bulk string, an integer, nil, nil in the form of a given version, or an array of bulk strings. */
@@ -55,20 +57,26 @@ function encodePart(bytes: Buffer, at: number, part: PushPart, resp: RespVersion
 }
 
 function nil(bytes: Buffer, at: number, resp: RespVersion): number {
-  return at + bytes.write(resp === 3 ? '_\r\n' : '$-1\r\n', at, 'latin1');
+  if (resp === 2) return header(bytes, at, '$', -1);
+  writeLatin1('_', bytes, at);
+  return endLine(bytes, at + 1);
 }
 
 function header(bytes: Buffer, at: number, mark: string, count: number): number {
-  return at + bytes.write(`${mark}${count}\r\n`, at, 'latin1');
+  writeLatin1(mark, bytes, at);
+  return endLine(bytes, writeInteger(count, bytes, at + 1));
 }
 
 function bulk(bytes: Buffer, at: number, value: Uint8Array): number {
   const start = header(bytes, at, '$', value.length);
   bytes.set(value, start);
-  const end = start + value.length;
-  bytes[end] = CR;
-  bytes[end + 1] = LF;
-  return end + 2;
+  return endLine(bytes, start + value.length);
+}
+
+function endLine(bytes: Buffer, at: number): number {
+  bytes[at] = CR;
+  bytes[at + 1] = LF;
+  return at + 2;
 }
 
 function maxBytes(parts: readonly PushPart[]): number {

@@ -26,6 +26,7 @@ type ClientPorts = Omit<NodePorts, 'bus'>;
 export interface ClusterEffects extends HostEffects {
   /** This primary is about to end: asks a replica that has all data to take its place. */
   appointSuccessor(): void;
+  areWritesPaused(): boolean;
   /** The primary of this replica does not answer on the bus: ends a full sync that has stood still for as long. */
   endStalledSync(): void;
 }
@@ -74,7 +75,7 @@ export class ServerCluster {
         if (this.hasNews) context.background.run(() => this.reportChanges());
       },
     });
-    this.cleaner = new SlotCleaner(context);
+    this.cleaner = new SlotCleaner(context, () => effects.areWritesPaused());
     this.file = new NodesFile(context, () => savedState(this.logic.state));
     this.logic = new Cluster(this.hostWith(effects));
   }

@@ -54,6 +54,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       following.fail(nowMs);
     },
     appointSuccessor: () => appointSuccessor(context, replication),
+    areWritesPaused: () => pause.scope !== null,
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),
     resumeWrites: () => pause.end('failover'),
     deliver({ channel, message, type }) {

@@ -9,6 +9,7 @@ import type { Ref } from '../../datatypes/store/arena.js';
 import type { ServerContext } from '../context/context.js';
 
 const SLICE_MS = 1;
+const PAUSE_CHECK_MS = 10;
 const KEYS_PER_LOOK = 50;
 /** Limits a slice where the clock stands still, in tests. */
 const MOST_LOOKS = 100;
@@ -21,10 +22,13 @@ interface Job {
 
 export class SlotCleaner {
   private readonly context: ServerContext;
+  private readonly isPaused: () => boolean;
   private readonly jobs: Job[] = [];
 
-  constructor(context: ServerContext) {
+  /** @param isPaused - Whether writes are paused. Then no key is deleted: a failover waits for the stream to stand still. */
+  constructor(context: ServerContext, isPaused: () => boolean) {
     this.context = context;
+    this.isPaused = isPaused;
   }
 
   /** Whether keys of this slot are still to be deleted. */
@@ -60,6 +64,10 @@ export class SlotCleaner {
 
   private slice(): void {
     const { clock, isReplica, keyspace } = this.context;
+    if (this.isPaused()) {
+      keyspace.schedule(PAUSE_CHECK_MS, () => this.slice());
+      return;
+    }
     const untilMs = clock.elapsedMs() + SLICE_MS;
     for (let looks = 0; looks < MOST_LOOKS && clock.elapsedMs() < untilMs; looks++) {
       const [job] = this.jobs;

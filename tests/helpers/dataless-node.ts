@@ -30,6 +30,7 @@ export function startDatalessNode(
     pauseWrites: () => {},
     resumeWrites: () => {},
     appointSuccessor: () => {},
+    areWritesPaused: () => false,
     endStalledSync: () => {},
     deliver: ({ message }) => void delivered.push(Buffer.from(message).toString()),
   });

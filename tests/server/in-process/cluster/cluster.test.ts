@@ -168,6 +168,27 @@ t.test('Keys that leave with their slot cause no keyspace events', async (t) => 
   t.same(events, ['{b}2']);
 });
 
+t.test(
+  'Keys of a lost slot stay while writes are paused, so that the stream stands still',
+  async (t) => {
+    const cluster = await startCluster(t, { shards: 2, replicas: 1 });
+    const [first, second, replica] = cluster.nodes;
+    if (first === undefined || second === undefined || replica === undefined) return t.fail();
+    await first.call('SET', 'b', 'moves');
+    await first.call('CLIENT', 'PAUSE', 2000, 'WRITE');
+    const [source, target] = await Promise.all(
+      [first, second].map((node) => node.call('CLUSTER', 'MYID')),
+    );
+    await second.call('CLUSTER', 'SETSLOT', 3300, 'IMPORTING', String(source));
+    await second.call('CLUSTER', 'SETSLOT', 3300, 'NODE', String(target));
+    await cluster.clock.advance(1000);
+    t.equal(await first.call('DBSIZE'), 0, 'they are hidden');
+    t.equal(await replica.call('DBSIZE'), 1);
+    await cluster.clock.advance(2000);
+    t.equal(await replica.call('DBSIZE'), 0);
+  },
+);
+
 t.test('moveSlots() moves slots with their keys', async (t) => {
   const cluster = await startCluster(t, { shards: 2, replicas: 1, config: { requirepass: 'pw' } });
   const [first, second] = cluster.nodes;
