@@ -6,6 +6,8 @@ import type { Database } from './database.js';
 import type { RemovalReason } from './removal-reason.js';
 
 const MOST_EXPIRES_SEEN = 1000;
+/** So many entries are still in the processor's cache when they are deleted. */
+const DELETED_AT_ONCE = 1000;
 
 /** The number of keys in a hash slot. Takes constant time. */
 export function countKeysInSlot(database: Database, slot: number): number {
@@ -20,12 +22,18 @@ export function slotsWithKeys(databases: readonly Database[]): number[] {
   return all.filter((slot) => used.some((database) => countKeysInSlot(database, slot) > 0));
 }
 
-/** The entries of up to `most` keys of a hash slot, whichever are found first. */
-export function entriesInSlot(database: Database, slot: number, most: number): Ref[] {
-  const found: Ref[] = [];
-  keysBySlot(database).visitSome(slot, most, (ref) => found.push(ref));
-  // A few more can have the same hash as the last.
-  return found.slice(0, most);
+/** Visits the entries of up to `most` keys of a hash slot. The visitor must not change the database. */
+export function visitKeysInSlot(
+  database: Database,
+  slot: number,
+  most: number,
+  visit: (ref: Ref, hash: number) => void,
+): void {
+  let left = most;
+  keysBySlot(database).visitSome(slot, most, (ref, hash) => {
+    // A few more can have the same hash as the last.
+    if (left-- > 0) visit(ref, hash);
+  });
 }
 
 /** Whether the keys are in a table by hash slot: with `cluster-enabled`. */
@@ -65,7 +73,7 @@ export function scanKeys(
 }
 
 /**
- * Deletes the keys of a hash slot, or about `most` of them.
+ * Deletes the keys of a hash slot, or `most` of them.
  *
  * @param beforeEach - Called with each entry that is about to go. It must not change the database.
  * @returns How many it deleted.
@@ -77,17 +85,23 @@ export function deleteKeysInSlot(
   beforeEach: (ref: Ref) => void,
   most = Number.POSITIVE_INFINITY,
 ): number {
+  const count = Math.min(most, countKeysInSlot(database, slot));
   const refs: Ref[] = [];
   const hashes: number[] = [];
-  keysBySlot(database).visitSome(slot, most, (ref, hash) => {
+  const add = (ref: Ref, hash: number) => {
     refs.push(ref);
     hashes.push(hash);
-  });
-  for (let i = 0; i < refs.length; i++) {
-    beforeEach(refs[i] as Ref);
-    database.removeEntry(hashes[i] as number, refs[i] as Ref, removal);
+  };
+  for (let left = count; left > 0; left -= refs.length) {
+    refs.length = 0;
+    hashes.length = 0;
+    visitKeysInSlot(database, slot, Math.min(left, DELETED_AT_ONCE), add);
+    for (let i = 0; i < refs.length; i++) {
+      beforeEach(refs[i] as Ref);
+      database.removeEntry(hashes[i] as number, refs[i] as Ref, removal);
+    }
   }
-  return refs.length;
+  return count;
 }
 
 /** How many keys clients may see. */

@@ -7,7 +7,7 @@ import {
   countKeysInSlot,
   countVisibleExpires,
   deleteKeysInSlot,
-  entriesInSlot,
+  visitKeysInSlot,
 } from '../../datatypes/keyspace/slot-keys.js';
 import { slotTag } from '../../datatypes/keyspace/slot-tags.js';
 import { keySlot, SLOT_COUNT } from '../../datatypes/store/slots/slots.js';
@@ -19,9 +19,11 @@ const SLOT = keySlot(Buffer.from('user'));
 const startInCluster = (t: Test) => startKeyspace(t, 1, { clusterEnabled: true });
 
 function namesInSlot(database: Database, most = Number.MAX_SAFE_INTEGER): string[] {
-  return entriesInSlot(database, SLOT, most)
-    .map((ref) => Buffer.from(database.keyspace.entries.key(ref)).toString())
-    .sort();
+  const names: string[] = [];
+  visitKeysInSlot(database, SLOT, most, (ref) => {
+    names.push(Buffer.from(database.keyspace.entries.key(ref)).toString());
+  });
+  return names.sort();
 }
 
 t.test('the keys of a slot are counted and listed', async (t) => {

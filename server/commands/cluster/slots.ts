@@ -9,7 +9,7 @@ import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
 import {
   countKeysInSlot,
   deleteKeysInSlot,
-  entriesInSlot,
+  visitKeysInSlot,
 } from '../../../datatypes/keyspace/slot-keys.js';
 import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
@@ -110,9 +110,9 @@ const countKeys: NodeCommand = (call, { cleaner }) => {
 const getKeys: NodeCommand = (call, { cleaner }) => {
   const [slot, count] = [call.int(2), call.int(3)];
   if (slot < 0 || slot >= SLOT_COUNT || count < 0) throw INVALID_SLOT_OR_COUNT;
-  const found = cleaner.has(slot) ? [] : entriesInSlot(call.db, slot, count);
-  call.reply.array(found.length);
-  for (const ref of found) replyKey(call, ref);
+  const found = cleaner.has(slot) ? 0 : Math.min(count, countKeysInSlot(call.db, slot));
+  call.reply.array(found);
+  visitKeysInSlot(call.db, slot, found, (ref) => replyKey(call, ref));
 };
 
 export const SLOTS_COMMANDS: readonly Command[] = [
