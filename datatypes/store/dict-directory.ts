@@ -434,7 +434,7 @@ export class DictDirectory {
     }
   }
 
-  /** Halves a segment that has become nearly empty, or merges it with its buddy, if the elements fit. */
+  /** Shrinks a segment that has become nearly empty, or merges it with its buddy, if the elements fit. */
   protected shrinkSegment(index: number, segment: Ref): void {
     if (this.arena.keepsDictSizes) return;
     const words = this.arena.words[segment >>> 16]!;
@@ -445,7 +445,8 @@ export class DictDirectory {
     }
     const slots = slotsOf(words, base);
     if (slots === slotsIn(SMALLEST_SEGMENT_BYTES)) return;
-    const bytes = Math.max(blockBytesFor(bytesFor(slots) >>> 1), SMALLEST_SEGMENT_BYTES);
+    // The next power of two that is at most half of its size.
+    const bytes = Math.max(2 ** (30 - Math.clz32(bytesFor(slots))), SMALLEST_SEGMENT_BYTES);
     if (fits(this.arena, slotsIn(bytes), 0, [segment])) this.rebuild(index, 0, bytes, [segment]);
   }
 
