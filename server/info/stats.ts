@@ -89,7 +89,7 @@ tracking_total_prefixes:${tracking.broadcast.prefixCount}\r
 }
 
 function replies({ clients: { replyBuffers }, ioThreads, context: { stats } }: Server): string {
-  return `unexpected_error_replies:${stats.unexpectedErrors}\r
+  return `unexpected_error_replies:${stats.unexpectedErrors + stats.errorRepliesToPeers}\r
 total_error_replies:${stats.errorReplies}\r
 dump_payload_sanitizations:0\r
 total_reads_processed:${stats.readsProcessed}\r

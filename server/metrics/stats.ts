@@ -31,7 +31,10 @@ export class Stats {
   /** Snapshots in the background. The real server forks a child process for each. */
   snapshots = 0;
   errorReplies = 0;
+  /** Exceptions that nobody foresaw. */
   unexpectedErrors = 0;
+  /** Errors for requests of a primary, a replica or the append-only file, none of which expects a reply. */
+  errorRepliesToPeers = 0;
   evictedKeys = 0;
   evictedClients = 0;
   queryBufferLimitDisconnections = 0;

@@ -339,7 +339,7 @@ export class AofLoader {
     this.context.log.warning(
       `== CRITICAL == This server is sending an error to its AOF-loading-client: '${shown}' after processing the command '${command}'`,
     );
-    this.context.stats.unexpectedErrors++;
+    this.context.stats.errorRepliesToPeers++;
     if (this.context.config.values.propagationErrorBehavior !== 'panic') return;
     this.context.log.warning(
       `This server panicked sending an error to its AOF-loading-client after processing the command '${command}'`,

@@ -115,7 +115,7 @@ export class PrimaryStream {
       `== CRITICAL == This replica is sending an error to its primary: '-${error.message}' after processing the command '${command}'`,
     );
     this.logLatestBytes();
-    stats.unexpectedErrors++;
+    stats.errorRepliesToPeers++;
     const { propagationErrorBehavior, replicaReadOnly } = config.values;
     if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) return;
     log.warning(

@@ -366,7 +366,7 @@ export class Replication implements ReplicasHost {
       log.warning(
         `== CRITICAL == This primary is sending an error to its replica: '-${error.message}' after processing the command '${command}'`,
       );
-      stats.unexpectedErrors++;
+      stats.errorRepliesToPeers++;
     }
     const who = clients.identify(client);
     log.warning(`Replica generated a reply to command '${command}', disconnecting it: ${who}`);
