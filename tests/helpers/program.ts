@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { endWithParent } from './end-with-parent.js';
 
-const MAIN = fileURLToPath(new URL('../../server/main.js', import.meta.url));
+/** The bundle, because that is what users run. */
+const MAIN = fileURLToPath(new URL('../../bundle/main.js', import.meta.url));
 
 /** The methods of a tap test that are used here. */
 interface Test {
@@ -41,8 +42,18 @@ export function temporaryFolder(t: Test): string {
   return folder;
 }
 
-/** A port that no program listens on now. */
-export function freePort(): Promise<number> {
+/** The ports that `freePort` has named. Their programs may not listen yet. */
+const namedPorts = new Set<number>();
+
+/** A port that no program listens on now, and that this process has not been given before. */
+export async function freePort(): Promise<number> {
+  let port = await unusedPort();
+  while (namedPorts.has(port)) port = await unusedPort();
+  namedPorts.add(port);
+  return port;
+}
+
+function unusedPort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const probe = net.createServer();
     probe.once('error', reject);

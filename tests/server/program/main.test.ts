@@ -223,6 +223,14 @@ t.test('an unavailable address of bind is an error unless it begins with a minus
   await startProgram(t, [...bind, '-192.0.2.1']).says(READY);
 });
 
+t.test('bind takes the name of a host', async (t) => {
+  const { program, port } = await started(t, ['--bind', 'localhost']);
+  const socket = net.connect(port, 'localhost');
+  await once(socket, 'connect');
+  socket.destroy();
+  t.notMatch(program.stdout(), 'Could not create');
+});
+
 t.test('exits with 1 when there is nothing to listen on', async (t) => {
   const { code, stdout } = await startProgram(t, ['--port', '0']).ended();
   t.equal(code, 1);
