@@ -11,6 +11,8 @@
  *
  * Each rule has a file of its own. This one only decides whom to ask.
  */
+
+import { isSameSet } from '../datatypes/keyspace/slot-set.js';
 import { continueElection, receiveVote, receiveVoteRequest, resetElection } from './election.js';
 import {
   announceFailed,
@@ -53,7 +55,6 @@ import {
   secureArrivals,
   settleStrayKeys,
 } from './slot-claims.js';
-import { isSameSet } from './slot-set.js';
 import { ClusterState, STARTING_MS } from './state.js';
 
 type PingPacket = Extract<Packet, { readonly type: PingType }>;

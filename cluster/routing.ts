@@ -1,6 +1,7 @@
 /** Where a request is to be served: here, elsewhere, or nowhere for now. */
+
+import { slotRanges } from '../datatypes/keyspace/slot-set.js';
 import type { ClusterNode } from './node.js';
-import { slotRanges } from './slot-set.js';
 import type { ClusterState } from './state.js';
 
 /** What matters of a request with keys. A transaction counts as one request with all keys of its queue. */

@@ -1,7 +1,8 @@
 /** What a node keeps over a restart: the content of `nodes.conf` as values. */
+
+import { slotsIn } from '../datatypes/keyspace/slot-set.js';
 import { ClusterNode, isInSameShard } from './node.js';
 import { type Extensions, NodeFlag, type NodePorts } from './packet.js';
-import { slotsIn } from './slot-set.js';
 import { ABILITIES, type ClusterState } from './state.js';
 
 /** These are found out anew after a start. An old mark of a failure could replace a primary that lives. */

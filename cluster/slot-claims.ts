@@ -4,12 +4,13 @@
  * Each primary tells in every packet which slots it has, and the epoch in which it got them. A claim holds against all
  * older ones. Who claims a slot that has a newer owner is told so by an UPDATE.
  */
+
+import { hasSlot, slotRanges, slotsIn, without } from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
 import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
 import type { Packet } from './packet.js';
 import { becomeReplica, seeAsPrimary } from './roles.js';
-import { hasSlot, slotRanges, slotsIn, without } from './slot-set.js';
 import type { ClusterState } from './state.js';
 
 /** A primary says which slots it has. */

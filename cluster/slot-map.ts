@@ -1,7 +1,8 @@
 /** Who owns each slot, and which slots are on the move. */
+
+import { slotsIn } from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { ClusterNode } from './node.js';
-import { slotsIn } from './slot-set.js';
 
 export class SlotMap {
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);

@@ -8,10 +8,10 @@
  * @see `clusterLoadConfig` and `clusterGenNodeDescription` in the real server's `cluster_legacy.c`
  */
 import { isIPv4, isIPv6 } from 'node:net';
+import { slotRanges } from '../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import { NodeFlag } from '../packet.js';
 import type { SavedNode, SavedState } from '../saved-state.js';
-import { slotRanges } from '../slot-set.js';
 import { isNodeIdText, isPlainText } from './texts.js';
 
 /** The bus port of a node whose line has none, less its port for clients. */

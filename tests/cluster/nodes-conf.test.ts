@@ -3,7 +3,7 @@ import t from 'tap';
 import { describeNode, readNodesConf, writeNodesConf } from '../../cluster/format/nodes-conf.js';
 import { NodeFlag } from '../../cluster/packet.js';
 import type { SavedNode } from '../../cluster/saved-state.js';
-import { slotRanges } from '../../cluster/slot-set.js';
+import { slotRanges } from '../../datatypes/keyspace/slot-set.js';
 import { RECORDED, readFixture } from '../helpers/cluster-fixtures.js';
 import { damaged } from '../helpers/damage.js';
 import { oneOf, seeded } from '../helpers/seeded.js';

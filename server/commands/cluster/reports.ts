@@ -2,8 +2,8 @@
 import { describeNode } from '../../../cluster/format/nodes-conf.js';
 import type { ClusterNode, Link } from '../../../cluster/node.js';
 import { savedNode, savedState } from '../../../cluster/saved-state.js';
-import { slotRanges } from '../../../cluster/slot-set.js';
 import type { ClusterState } from '../../../cluster/state.js';
+import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import { hostFor, ipFor, portFor } from '../../cluster/endpoint.js';

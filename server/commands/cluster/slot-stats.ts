@@ -1,7 +1,8 @@
 /** CLUSTER SLOT-STATS: keys, time and traffic of the slots of this node's shard. */
-import { hasSlot } from '../../../cluster/slot-set.js';
+
 import { readSlot } from '../../../datatypes/keys/scan.js';
 import { countKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
+import { hasSlot } from '../../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
   INVALID_STATS_LIMIT,

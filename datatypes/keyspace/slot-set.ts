@@ -1,9 +1,9 @@
 /**
- * Sets of slots, as packets have them: slot s is bit `s & 7` of byte `s >> 3`.
+ * Sets of slots, as packets of the cluster bus have them: slot s is bit `s & 7` of byte `s >> 3`.
  *
  * Each change of the cluster has every node look at the sets of all others, so whole bytes are passed over at once.
  */
-import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import { SLOT_COUNT } from './slots.js';
 
 export function hasSlot(slots: Uint8Array, slot: number): boolean {
   return (((slots[slot >> 3] ?? 0) >> (slot & 7)) & 1) === 1;

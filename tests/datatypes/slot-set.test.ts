@@ -1,6 +1,6 @@
 /** Sets of slots agree with plain lists of numbers. */
 import t from 'tap';
-import { slotRanges, slotsIn, without } from '../../cluster/slot-set.js';
+import { slotRanges, slotsIn, without } from '../../datatypes/keyspace/slot-set.js';
 import { seeded } from '../helpers/seeded.js';
 
 function setOf(slots: Iterable<number>): Uint8Array {
