@@ -1,5 +1,6 @@
 /** `npm run bench`: runs each benchmark on this server and on the real one. */
 import { appendOnly } from './append-only.js';
+import { cache } from './cache.js';
 import { cluster } from './cluster.js';
 import { clusterCost } from './cluster-cost.js';
 import { collectionMemory } from './collection-memory.js';
@@ -30,6 +31,7 @@ const BENCHMARKS = {
   'one-at-a-time': oneAtATime,
   threads,
   'kilobyte-values': kilobyteValues,
+  cache,
   encrypted,
   'memory-per-key': memoryPerKey,
   'collection-memory': collectionMemory,

@@ -423,7 +423,9 @@ export class Dict extends DictDirectory {
       const stop = endOf(words, base);
       const start = homeIn(words, base, from);
       for (let at = start, read = start; at < stop; at += 2) {
-        if (at === read) read = readElements(this.arena, words, at, stop, count);
+        // About two of three slots are in use.
+        if (at === read)
+          read = readElements(this.arena, words, at, stop, Math.ceil((count - seen) * 1.5));
         const ref = words[at + 1]! >>> 0;
         const hash = words[at]! >>> 0;
         if (ref === NONE || hash < from) continue;

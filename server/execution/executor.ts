@@ -23,6 +23,7 @@ import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { ServerEffects } from '../context/effects.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
+import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
@@ -55,6 +56,7 @@ export interface ExecutorParts {
   readonly primaryStream: Pick<PrimaryStream, 'holds' | 'requestFailed'>;
   readonly replication: Pick<Replication, 'refuseReply'>;
   readonly access: Pick<Access, 'isLimited' | 'isSure' | 'refuseQueued'>;
+  readonly maxmemory: Pick<Maxmemory, 'hasRoomFor'>;
   readonly pause: Pick<Pause, 'scope' | 'held' | 'holds'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies' | 'choose'>;
   readonly watchedKeys: Pick<WatchedKeys, 'endTransaction'>;
@@ -86,7 +88,7 @@ export class Executor implements CommandRunner {
   private readonly queued: ClientCall;
   /** The client whose next command need not pass the gate in this turn, if it takes the fast path; else null. */
   private openFor: Client | null = null;
-  /** Whether each command of that client must be checked: its user's rights, or in a cluster the slot of its key. */
+  /** Whether each command of that client must be checked: its user's rights, the slot of its key, `maxmemory`. */
   private isLimited = false;
   /** Whether that client may only read. */
   private isReadOnly = false;
@@ -165,7 +167,10 @@ export class Executor implements CommandRunner {
     if (this.openFor !== client) {
       if (this.timing.isExact || !this.gate.isWideOpen(client)) return false;
       this.openFor = client;
-      this.isLimited = this.access.isLimited(client) || this.parts.redirects !== null;
+      this.isLimited =
+        this.access.isLimited(client) ||
+        this.parts.redirects !== null ||
+        this.context.config.values.maxmemory !== 0;
       this.isReadOnly = this.parts.replicaLimits.isReadOnlyFor(client);
     }
     if (this.isReadOnly && entry.isWrite) return false;
@@ -173,9 +178,9 @@ export class Executor implements CommandRunner {
   }
 
   private isSureToRun(client: Client, request: Request, entry: CommandEntry): boolean {
-    const { redirects } = this.parts;
+    const { maxmemory, redirects } = this.parts;
     const isHere = redirects === null || client.mustObey || redirects.isServedHere(entry, request);
-    return isHere && this.access.isSure(client, entry, request);
+    return isHere && this.access.isSure(client, entry, request) && maxmemory.hasRoomFor(entry);
   }
 
   /** As `admit` and `run`, without all that is not needed on the fast path. */

@@ -115,6 +115,7 @@ export class Gate {
   /**
    * Whether a command that takes the fast path (`CommandEntry.takesFastPath`) may run without `refuse`, and no other
    * part has to know of it. Such commands change none of this: the next one of the same turn need not ask again.
+   * Rights, slots and `maxmemory` differ from request to request: the caller checks those.
    */
   isWideOpen(client: Client): boolean {
     const { context, parts } = this;
@@ -128,8 +129,7 @@ export class Gate {
     if (parts.replicaLimits.isStale || parts.replicaLimits.redirects(client)) return false;
     if (parts.redirects !== null && !parts.redirects.beginTurn(client)) return false;
     if (parts.monitors.count > 0 || parts.tracking.clientCount > 0) return false;
-    if (context.arena.isOutOfMemory || context.arena.hasUnusedPages) return false;
-    return context.config.values.maxmemory === 0;
+    return !context.arena.isOutOfMemory && !context.arena.hasUnusedPages;
   }
 
   private isRefusedWhileLoading(demands: Demands): boolean {

@@ -52,14 +52,15 @@ class Pool {
     if (size === POOL_SIZE && score <= (scores[0] as number)) return;
     for (let i = 0; i < size; i++) if (this.refs[i] === ref) return;
     let index = size;
-    while (index > 0 && (scores[index - 1] as number) > score) index--;
     if (size < POOL_SIZE) {
-      this.move(index, index + 1, size - index);
+      for (; index > 0 && (scores[index - 1] as number) > score; index--)
+        this.copy(index - 1, index);
       this.size++;
     } else {
       // The pool is full: the candidate with the lowest score is dropped.
-      index--;
-      this.move(1, 0, index);
+      for (index = 0; index + 1 < size && (scores[index + 1] as number) <= score; index++) {
+        this.copy(index + 1, index);
+      }
     }
     scores[index] = score;
     this.hashes[index] = hash;
@@ -77,11 +78,12 @@ class Pool {
     return false;
   }
 
-  private move(from: number, to: number, count: number): void {
-    this.scores.copyWithin(to, from, from + count);
-    this.hashes.copyWithin(to, from, from + count);
-    this.refs.copyWithin(to, from, from + count);
-    this.databaseIds.copyWithin(to, from, from + count);
+  private copy(from: number, to: number): void {
+    const { databaseIds, hashes, refs, scores } = this;
+    scores[to] = scores[from] as number;
+    hashes[to] = hashes[from] as number;
+    refs[to] = refs[from] as number;
+    databaseIds[to] = databaseIds[from] as number;
   }
 }
 
@@ -195,25 +197,20 @@ export class Eviction {
   private sampleFrom(database: Database, table: KeyDict): void {
     const wanted = this.settings.maxmemorySamples * EVICTIONS_PER_SAMPLE;
     const count = Math.min(wanted, MOST_SAMPLED, table.size);
-    const { random } = this.keyspace;
-    const refs: Ref[] = [];
-    const hashes: number[] = [];
+    const { keyspace, pool } = this;
+    let sampled = 0;
     const add = (ref: Ref, hash: number) => {
-      if (this.keyspace.isHidden(ref)) return;
-      refs.push(ref);
-      hashes.push(hash);
+      if (keyspace.isHidden(ref)) return;
+      sampled++;
+      pool.add(database.id, hash, ref, this.score(ref));
     };
     // Neighbours in the table have nothing in common but similar hashes, and are found faster than distant keys.
-    table.scan(table.randomCursor(random), count, add);
-    if (refs.length < count) table.scan(0, count - refs.length, add);
-    if (refs.length === 0) {
-      // All of these are hidden. It does not matter that what follows is no random choice.
-      const ref = this.firstVisible(table);
-      if (ref !== NONE) add(ref, database.hashOf(ref));
-    }
-    for (const [i, ref] of refs.entries()) {
-      this.pool.add(database.id, hashes[i] as number, ref, this.score(ref));
-    }
+    table.scan(table.randomCursor(keyspace.random), count, add);
+    if (sampled < count) table.scan(0, count - sampled, add);
+    if (sampled > 0) return;
+    // All of these are hidden. It does not matter that what follows is no random choice.
+    const ref = this.firstVisible(table);
+    if (ref !== NONE) add(ref, database.hashOf(ref));
   }
 
   /** How well the policy likes to evict the key. Higher is better. */

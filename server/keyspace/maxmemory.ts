@@ -58,8 +58,9 @@ export class Maxmemory {
     const { config, effects, keyspace, stats } = context;
     this.eviction = new Eviction(keyspace, config.values);
     this.eviction.onEvicted = (database, ref) => {
-      const key = keyspace.entries.key(ref);
       stats.evictedKeys++;
+      if (!effects.propagates && !effects.hasListeners) return;
+      const key = keyspace.entries.key(ref);
       const command = config.values.lazyfreeLazyEviction ? 'UNLINK' : 'DEL';
       effects.propagateBefore(database, [command, key]);
       effects.changedByServer(database, key);
@@ -105,6 +106,13 @@ export class Maxmemory {
     if (demands.isDenyOom && this.pagesExceed(INTOLERABLE_FRAGMENTATION)) this.defragment();
     if (this.evictToLimit() || !demands.isDenyOom) return null;
     return OUT_OF_MEMORY;
+  }
+
+  /** Whether `refuse` has nothing to do about the limit: no key to evict, no page to empty, no state to update. */
+  hasRoomFor(demands: Demands): boolean {
+    if (this.context.config.values.maxmemory === 0 || this.isIgnored) return true;
+    if (this.outOfMemory || this.overLimit.isExceeded || this.isExceeded()) return false;
+    return !demands.isDenyOom || !this.pagesExceed(INTOLERABLE_FRAGMENTATION);
   }
 
   /** `replica-ignore-maxmemory`: a replica deletes keys when its primary does. */

@@ -5,6 +5,7 @@
  * buffers; and a fixed amount for the server itself. The limit is checked before each command, so the sum must be
  * cheap: whatever is kept outside the arena is counted as it comes and goes (`Arena.outsideBytes`), and a client is
  * measured after each of its turns if there is a limit, and otherwise once a second (see client-cron.ts).
+ * The links of the cluster bus may be thousands, so they are measured ten times a second.
  */
 import os from 'node:os';
 import type { Clients } from '../clients/clients.js';
@@ -67,6 +68,8 @@ export class MemoryUsage {
 
   private readonly context: ServerContext;
   private readonly clients: Clients;
+  /** `parts.clusterLinks`, as last measured. */
+  private clusterLinkBytes = 0;
   private peak = 0;
   private peakMs: number;
 
@@ -74,7 +77,7 @@ export class MemoryUsage {
     this.context = context;
     this.clients = clients;
     this.peakMs = context.startedAtMs;
-    context.cron.every('memory', () => this.updatePeak(this.currentBytes), PEAK_PERIOD_MS);
+    context.cron.every('memory', () => this.note(), PEAK_PERIOD_MS);
     this.updatePeak(this.currentBytes);
   }
 
@@ -86,17 +89,18 @@ export class MemoryUsage {
   /** Used memory in bytes. Measures all clients. */
   get usedBytes(): number {
     this.clients.countMemory();
-    return this.notedBytes;
+    return this.note();
   }
 
   /** Like `usedBytes`, but with clients as last measured: slightly out of date, and cheap. */
-  get notedBytes(): number {
+  private note(): number {
+    this.clusterLinkBytes = this.parts.clusterLinks();
     const bytes = this.currentBytes;
     this.updatePeak(bytes);
     return bytes;
   }
 
-  /** Like `notedBytes`, without updating the peak. */
+  /** Like `note`, with the links of the cluster bus as last measured too. Does not update the peak. */
   get currentBytes(): number {
     const { arena } = this.context;
     return (
@@ -131,7 +135,7 @@ export class MemoryUsage {
 
   /** The memory in use now. Takes the same time however many clients there are. */
   report(): MemoryReport {
-    const { notedBytes: usedBytes } = this;
+    const usedBytes = this.note();
     const { notedBytes } = this.clients;
     const clientsBytes = notedBytes - this.parts.slotImport() - this.parts.slotExport();
     let overheadBytes = this.fixedBytes + notedBytes + this.partBytes;
@@ -153,7 +157,7 @@ export class MemoryUsage {
     return (
       parts.replicationBacklog() +
       parts.replicaBuffers() +
-      parts.clusterLinks() +
+      this.clusterLinkBytes +
       parts.appendOnlyBuffer() +
       parts.scripts() +
       parts.functions()

@@ -119,6 +119,7 @@ function startExecutor(t: Test) {
     primaryStream: { holds: () => false, requestFailed() {} },
     replication: { refuseReply() {} },
     access: { isLimited: () => false, isSure: () => true, refuseQueued: () => null },
+    maxmemory: { hasRoomFor: () => true },
     pause: { scope: null, held: new HeldClients(clients), holds: () => false },
     expiryPolicy: { varies: false, choose() {} },
     watchedKeys: new WatchedKeys(context, clients),

@@ -28,6 +28,17 @@ t.test('commands with the flag denyoom are refused above maxmemory, and others r
   t.equal(await call('GET', 'k'), null);
 });
 
+t.test('maxmemory is checked for each request of a pipeline', async (t) => {
+  const { port, server } = await startServer(t, { listen: true });
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  await wire.send(['PING']);
+  await wire.send(['CONFIG', 'SET', 'maxmemory', `${server.engine.memoryUsage.usedBytes + 5000}`]);
+  const requests = Array.from({ length: 100 }, (_, i) => ['SET', `new:${i}`, 'v'.repeat(100)]);
+  const replies = (await wire.pipeline(requests)).map(String);
+  t.same([replies[0], replies.at(-1)], ['+OK\r\n', `-${OOM}\r\n`]);
+});
+
 t.test('a refused command runs once maxmemory is raised', async (t) => {
   const { call, limit } = await startFull(t, 10, 'noeviction');
   await limit(-1);
@@ -211,7 +222,7 @@ t.test('MEMORY STATS returns a total that is the sum of its parts', async (t) =>
   t.ok(field('peak.allocated') >= field('total.allocated'));
   t.same(flat[flat.indexOf('db.0') + 1], [
     'overhead.hashtable.main',
-    2048,
+    1280,
     'overhead.hashtable.expires',
     0,
   ]);
