@@ -1,6 +1,7 @@
 /** `npm run bench`: runs each benchmark on this server and on the real one. */
 import { appendOnly } from './append-only.js';
 import { cache } from './cache.js';
+import { cacheMemory } from './cache-memory.js';
 import { cluster } from './cluster.js';
 import { clusterCost } from './cluster-cost.js';
 import { collectionMemory } from './collection-memory.js';
@@ -32,6 +33,7 @@ const BENCHMARKS = {
   threads,
   'kilobyte-values': kilobyteValues,
   cache,
+  'cache-memory': cacheMemory,
   encrypted,
   'memory-per-key': memoryPerKey,
   'collection-memory': collectionMemory,

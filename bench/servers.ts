@@ -110,8 +110,17 @@ export class MeasuredServer {
 
   /** The resident memory of the process, in bytes. */
   residentBytes(): number {
+    return this.bytesInStatus('VmRSS');
+  }
+
+  /** The most that `residentBytes` has been. */
+  peakResidentBytes(): number {
+    return this.bytesInStatus('VmHWM');
+  }
+
+  private bytesInStatus(field: string): number {
     const status = readFileSync(`/proc/${this.child.pid}/status`, 'latin1');
-    return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 1024;
+    return Number(new RegExp(`${field}:\\s+(\\d+)`).exec(status)?.[1]) * 1024;
   }
 
   /** A number in INFO; null if the field is missing. */
