@@ -379,19 +379,6 @@ export class Arena extends ArenaMemory {
   }
 
   /**
-   * The live blocks of a page. The arena may be used between steps: if the page then gets another use, what is returned
-   * may be the middle of a block.
-   */
-  *blocksOf(page: number): Generator<Ref> {
-    if (this.pageClass[page] === SINGLE_BLOCK) return;
-    const granules = this.classGranules[this.pageClass[page]!]!;
-    const end = this.pageBump[page]!;
-    for (let granule = 0; granule < end; granule += granules) {
-      if (this.words[page]![granule << 2]! > 0) yield ((page << 16) | granule) >>> 0;
-    }
-  }
-
-  /**
    * Copies a block whose page is being emptied, and returns the copy. The caller must then replace its references to
    * the block, and release it. Returns the block itself when its page is not being emptied, when it has several owners,
    * or when there is no memory.

@@ -243,13 +243,6 @@ export class Dict extends DictDirectory {
     return this.hashOf(ref) === hash && crowd.has(crowd.hashOf(ref), ref);
   }
 
-  /** The hash of the block `ref`, whatever its contents are, if it is an element of the table, or -1. */
-  hashIfElement(ref: Ref): number {
-    if (!this.mayHaveKey(ref)) return -1;
-    const hash = this.hashOf(ref);
-    return this.has(hash, ref) ? hash : -1;
-  }
-
   /** Whether a block that may have any contents could be an element: its key must end within the block and the page. */
   protected mayHaveKey(ref: Ref): boolean {
     const { arena, keyOffset, lengthWord } = this;

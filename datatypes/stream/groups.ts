@@ -49,6 +49,7 @@ export class Groups {
 
   /** Shows all groups with the same object. The groups must not be added or removed meanwhile. */
   *[Symbol.iterator](): Generator<Group, void> {
+    if (this.size === 0) return;
     const group = new Group(this.arena);
     for (const block of this.byName) yield group.open(block);
   }

@@ -21,7 +21,7 @@ export function makeDefragmentation(
   };
   defragmentation.onSlice = (ms) => latency.note('active-defrag-cycle', ms);
   defragmentation.onPagesEmptied = () => garbage.purgeMuch();
-  maxmemory.defragment = () => defragmentation.work();
+  maxmemory.defragment = (bytes) => defragmentation.work(bytes);
   cron.every('defragmentation', () => defragmentation.check(), PERIOD_MS);
   return defragmentation;
 }

@@ -2,9 +2,8 @@
  * Active defragmentation: empties sparsely used pages of the arena, so that their memory can be freed.
  *
  * When many keys are deleted, or values are replaced by ones of other sizes, pages with few blocks remain. A pass
- * selects the pages whose blocks fit elsewhere, and moves the blocks off these pages: first the entries of keys, which
- * are most of all data, then tables, and at last long values and the parts of large collections, as far as it is still
- * worth it. Blocks that a reply or a snapshot refers to are not moved.
+ * selects the pages whose blocks fit elsewhere, and moves the blocks off these pages: first those of the tables, then
+ * key after key its entry and value. Blocks that a reply or a snapshot refers to are not moved.
  *
  * A pass runs in slices between which clients are served. Its share of the CPU time grows with the amount of unused
  * memory.
@@ -33,8 +32,8 @@ export interface DefragmentationSettings {
  */
 export type DefragmentationNeed = 'none' | 'wanted' | 'urgent';
 
-/** Blocks that one step looks at when none of them has to be moved. */
-const BLOCKS_AT_ONCE = 16;
+/** Keys that one step looks at. The processor waits for the memory of all of them at once. */
+const KEYS_AT_ONCE = 20;
 /** Elements of a collection that are moved in one step. */
 const ELEMENTS_AT_ONCE = 64;
 /** A slice that begins late may last so many times `active-defrag-cycle-us`. */
@@ -46,9 +45,13 @@ const PACE_LOST_PERCENT = 6;
 /** So much above `PACE_LOST_PERCENT` it takes the greatest effort. */
 const PACE_LOST_SPAN_PERCENT = 4;
 const MOST_URGENT_EFFORT_PERCENT = 90;
-/** After this time an urgent pass ends its search, as other pages have become sparse. The next one continues it. */
-const URGENT_SEARCH_MS = 500;
-const SHORTEST_SLICE_MS = 0.1;
+/**
+ * How long a write waits for a pass when memory is far too short: so long for each KiB that it brings, within limits.
+ * That is 10 MB a second, so memory grows little during a pass.
+ */
+const WAIT_MS_PER_KIB = 0.1;
+const SHORTEST_WAIT_MS = 0.1;
+const LONGEST_WAIT_MS = 10;
 /** Limits a slice when the clock is a ManualClock, which stands still. */
 const SLICE_STEPS = 4000;
 /** Pages released per step at the end of a pass. */
@@ -88,8 +91,6 @@ export class Defragmentation {
   private startMs = 0;
   /** Whether the pass was started by `start`: it then continues even if `need` returns 'none'. */
   private isForced = false;
-  /** Where the search for values to move continues. */
-  private nextPage = 1;
   /** The pages selected by the current pass. */
   private readonly pages: number[] = [];
   /** Number of selected pages that became empty, and of those that did not. */
@@ -125,7 +126,7 @@ export class Defragmentation {
     this.pastMs = 0;
   }
 
-  /** Starts a pass if enough memory is unused, and updates its share of the CPU time. Called once per second. */
+  /** Starts a pass if enough memory is unused, and updates its share of the CPU time. Called by the cron. */
   check(): void {
     const need = this.need();
     if (need === 'none') return;
@@ -211,10 +212,9 @@ export class Defragmentation {
   private finish(): void {
     const { clock, currentMs, outcome } = this;
     this.stop();
-    // When memory is short, other pages have become sparse meanwhile. A pass that freed nothing is repeated later.
-    if (this.need() === 'urgent') {
-      if (outcome.emptied > 0) this.check();
-    } else if (outcome.left > outcome.emptied) {
+    // When memory is short, other pages have become sparse meanwhile.
+    if (this.need() === 'urgent' && outcome.emptied > 0) this.check();
+    else if (outcome.left > outcome.emptied) {
       this.pausedUntilMs = clock.elapsedMs() + PAUSE_FACTOR * currentMs;
     }
   }
@@ -253,10 +253,14 @@ export class Defragmentation {
     return Math.min(Math.max(usualMs, shareMs), usualMs * LATE_SLICE_FACTOR);
   }
 
-  /** Does a little work at once, so that a client that needs memory waits for it. Starts a pass if there is none. */
-  work(): void {
+  /** Works at once, so that a client that needs `bytes` of memory waits for it. Starts a pass if there is none. */
+  work(bytes: number): void {
+    const ms = Math.min(
+      Math.max((bytes / 1024) * WAIT_MS_PER_KIB, SHORTEST_WAIT_MS),
+      LONGEST_WAIT_MS,
+    );
     if (this.steps === null) this.check();
-    else if (this.workUntil(this.clock.elapsedMs() + SHORTEST_SLICE_MS)) this.finish();
+    else if (this.workUntil(this.clock.elapsedMs() + ms)) this.finish();
   }
 
   /** Returns true when the pass is done, or must end because the system has no memory left. */
@@ -278,9 +282,10 @@ export class Defragmentation {
       }
       yield;
     }
-    if (this.isWorthMoving) yield* this.moveEntries();
-    if (this.isWorthMoving) yield* this.moveTables();
-    if (this.isWorthMoving) yield* this.moveValues();
+    if (this.isWorthMoving) {
+      yield* this.moveTables();
+      for (const database of this.keyspace.databases) yield* this.moveKeys(database);
+    }
     while (this.pages.length > 0) {
       this.releasePages();
       yield;
@@ -306,17 +311,6 @@ export class Defragmentation {
     }
   }
 
-  /** Moves the entries of keys on selected pages, the emptiest page first. */
-  private *moveEntries(): Generator<void> {
-    for (const page of this.pages) {
-      for (const found of this.entriesIn(page, () => true)) {
-        if (found !== null) this.relocateKey(found);
-        yield;
-      }
-      yield;
-    }
-  }
-
   /** Moves the tables in which keys are found. */
   private *moveTables(): Generator<void> {
     for (const database of this.keyspace.databases) {
@@ -328,67 +322,54 @@ export class Defragmentation {
     }
   }
 
-  /**
-   * Moves values that are not in the block of their key. Only the keys lead to them, so all pages are searched for such
-   * keys: by an urgent pass for a while only, as other pages become sparse meanwhile. The next pass continues there.
-   */
-  private *moveValues(): Generator<void> {
-    const { arena, clock, entries } = this.keyspace;
-    const mayHaveToMove = (block: Ref) =>
-      entries.hasExternalValue(block) &&
-      (isCollection(entries.encoding(block)) || arena.isEmptying(entries.value(block) >>> 16));
-    const startMs = clock.elapsedMs();
-    for (let left = arena.bytes.length; left > 0; left--) {
-      if (this.nextPage >= arena.bytes.length) this.nextPage = 1;
-      for (const found of this.entriesIn(this.nextPage++, mayHaveToMove)) {
-        if (found !== null) yield* this.moveValue(found);
-        yield;
+  /** Moves entries with their values. Nothing leads from a block to its owner, so all keys are looked at. */
+  private *moveKeys(database: Database): Generator<void> {
+    const { arena, entries } = this.keyspace;
+    const found: FoundEntry[] = [];
+    const look = (entry: Ref, hash: number) => {
+      const isExternal = entries.hasExternalValue(entry);
+      if (isExternal) arena.readAhead(entries.value(entry));
+      if (isExternal || arena.isEmptying(entry >>> 16)) found.push({ database, hash, entry });
+      else this.keyMisses++;
+    };
+    let cursor = 0;
+    do {
+      found.length = 0;
+      cursor = database.keys.scan(cursor, KEYS_AT_ONCE, look);
+      for (const one of found) {
+        // A snapshot shares the tables: they must not change.
+        if (arena.frozenDicts !== 0) return;
+        if (!database.keys.has(one.hash, one.entry)) continue;
+        const entry = this.relocateKey(one);
+        if (isCollection(entries.encoding(entry)) && !this.moveIfSmall(entry)) {
+          yield* this.moveInSteps({ ...one, entry });
+        }
       }
       yield;
-      const isLong = clock.elapsedMs() - startMs > URGENT_SEARCH_MS;
-      if (isLong && !this.isForced && this.need() === 'urgent') return;
-    }
+    } while (cursor !== 0);
   }
 
-  /**
-   * Finds the entries in a page that are selected, and returns null after each number of other blocks. A block is an
-   * entry if a database's table has it under the key that it seems to have. So entries are found in the order of
-   * memory, which is far faster than in that of the tables.
-   */
-  private *entriesIn(
-    page: number,
-    isSelected: (block: Ref) => boolean,
-  ): Generator<FoundEntry | null> {
-    const { arena, databases } = this.keyspace;
-    let seen = 0;
-    for (const block of arena.blocksOf(page)) {
-      if (++seen % BLOCKS_AT_ONCE === 0) yield null;
-      // A snapshot shares the tables: they must not change.
-      if (arena.frozenDicts !== 0) return;
-      if (!isSelected(block)) continue;
-      for (const database of databases) {
-        const hash = database.keys.size === 0 ? -1 : database.keys.hashIfElement(block);
-        if (hash >= 0) yield { database, hash, entry: block };
-      }
-    }
+  /** How many elements of a collection are moved in one step. */
+  private get elementsAtOnce(): number {
+    return Math.min(ELEMENTS_AT_ONCE, this.settings.activeDefragMaxScanFields);
   }
 
-  /** Moves the blocks of a value. Ends early when the key gets another one. */
-  private *moveValue(found: FoundEntry): Generator<void> {
+  /** Moves the blocks of an entry's collection if one step is enough for that. Returns whether it was. */
+  private moveIfSmall(entry: Ref): boolean {
     const { collections, entries } = this.keyspace;
-    const { database, hash } = found;
-    const entry = this.relocateKey(found);
-    if (!isCollection(entries.encoding(entry))) return;
-    const count = Math.min(ELEMENTS_AT_ONCE, this.settings.activeDefragMaxScanFields);
+    const collection = collections.peek(entries.type(entry), entries.value(entry));
+    if (collection.size > this.elementsAtOnce) return false;
+    const steps = collection.relocate(this.elementsAtOnce);
+    while (steps.next().done === false);
+    return true;
+  }
+
+  /** Moves the blocks of an entry's collection. Ends early when the key gets another value. */
+  private *moveInSteps({ database, hash, entry }: FoundEntry): Generator<void> {
+    const { collections, entries } = this.keyspace;
     const type = entries.type(entry);
     const head = entries.value(entry);
-    const collection = collections.peek(type, head);
-    if (collection.size <= count) {
-      const steps = collection.relocate(count);
-      while (steps.next().done === false);
-      return;
-    }
-    const steps = collections.open(type, head).relocate(count);
+    const steps = collections.open(type, head).relocate(this.elementsAtOnce);
     const isThere = () =>
       database.keys.has(hash, entry) &&
       isCollection(entries.encoding(entry)) &&

@@ -8,7 +8,7 @@ const PERIOD_MS = 10_000;
 /** How often the resident memory is compared with `maxmemory`. */
 const LIMIT_PERIOD_MS = 250;
 /** While the resident memory exceeds `maxmemory`, this share of it is worth a pause of some milliseconds. */
-const WORTHWHILE_SHARE = 0.05;
+const WORTHWHILE_SHARE = 0.02;
 /** Less released memory than this is not worth a pause of some milliseconds. */
 const WORTHWHILE_BYTES = 64 * 1024 * 1024;
 

@@ -19,7 +19,7 @@ import type { MemoryUsage } from './memory-usage.js';
 /** The arena's pages may take up this many times `maxmemory` before they count as fragmented. */
 const MAX_FRAGMENTATION = 1.06;
 /** With pages of so many times the limit, each command that writes first has some of the fragmentation removed. */
-const INTOLERABLE_FRAGMENTATION = 1.1;
+const INTOLERABLE_FRAGMENTATION = 1.08;
 /** A request of this length may need more memory than the arena reserves for any command. */
 const LONG_REQUEST_BYTES = 256 * 1024;
 /** Pause before asking the system for memory again: each attempt costs a full garbage collection. */
@@ -41,7 +41,7 @@ export class Maxmemory {
   /** Whether eviction is off: while loading, or on a replica, whose primary evicts for it. */
   suspended = false;
   /** Called before commands that write while the arena's pages take intolerably more than the limit. */
-  defragment: () => void = () => {};
+  defragment: (requestBytes: number) => void = () => {};
 
   private readonly context: ServerContext;
   private readonly memoryUsage: MemoryUsage;
@@ -103,7 +103,8 @@ export class Maxmemory {
   refuse(client: Client, demands: Demands, request: Request): Refusal | null {
     if (this.mustReserve(request) && !this.reserve(client, demands, request)) return NO_MEMORY;
     if (this.context.config.values.maxmemory === 0 || this.isIgnored) return null;
-    if (demands.isDenyOom && this.pagesExceed(INTOLERABLE_FRAGMENTATION)) this.defragment();
+    if (demands.isDenyOom && this.pagesExceed(INTOLERABLE_FRAGMENTATION))
+      this.defragment(request.mostWireBytes);
     if (this.evictToLimit() || !demands.isDenyOom) return null;
     return OUT_OF_MEMORY;
   }

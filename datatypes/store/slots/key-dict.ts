@@ -13,7 +13,6 @@ export type KeyDict = Readonly<
     | 'slotCount'
     | 'find'
     | 'has'
-    | 'hashIfElement'
     | 'setFindHint'
     | 'prefetch'
     | 'insert'

@@ -130,11 +130,6 @@ export class SlottedDict implements KeyDict {
     return slot >= 0 && this.lent.turnTo(slot).has(hash, ref);
   }
 
-  hashIfElement(ref: Ref): number {
-    const slot = this.slotOf(ref);
-    return slot < 0 ? -1 : this.lent.turnTo(slot).hashIfElement(ref);
-  }
-
   /** The slot of an element, or of a block that may have any contents: -1 if it is in no slot. */
   private slotOf(ref: Ref): number {
     return this.size === 0 ? -1 : this.lent.slotOf(ref, this.slots);

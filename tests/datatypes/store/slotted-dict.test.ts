@@ -198,22 +198,20 @@ t.test('SlottedDict.prefetch finds each key in its slot', async (t) => {
   pair.release();
 });
 
-t.test('SlottedDict.has and hashIfElement accept a block with any contents', async (t) => {
+t.test('SlottedDict.has accepts a block with any contents', async (t) => {
   const pair = new Pair(new Random(12));
   for (let i = 0; i < 3000; i++) pair.put(`key:${i}`);
-  const elements = new Set(pair.model.values());
   const { arena, dict } = pair;
-  for (let page = 1; page < arena.bytes.length; page++) {
-    for (const block of arena.blocksOf(page)) {
-      const hash = dict.hashIfElement(block);
-      if (hash >= 0 !== elements.has(block)) t.fail('a block was mistaken');
-      if (hash >= 0 && !dict.has(hash, block)) t.fail('an element was not found');
-    }
+  const other = arena.allocate(64);
+  const start = (other & 0xffff) << 2;
+  for (const word of [0, -1, 3, 0x7fff_ffff]) {
+    arena.words[other >>> 16]?.fill(word, start + 1, start + 16);
+    t.notOk(dict.has(pair.hash('key:1'), other), `a block of ${word}`);
   }
+  arena.release(other);
   const gone = pair.model.get('key:1') as Ref;
   pair.drop('key:1');
   t.notOk(dict.has(pair.hash('key:1'), gone));
-  t.equal(dict.hashIfElement(gone), -1);
   pair.release();
 });
 

@@ -53,15 +53,16 @@ async function startPass(
       return spentMs;
     },
     defragmentation,
+    nowMs: () => nowMs,
     mostMoved: () => mostMoved,
     relocations,
   };
 }
 
-/** Stores values of 4 MB, and deletes three quarters of them. */
+/** Stores 20,000 values, and deletes half of them. */
 async function fillSparsely(call: Call): Promise<void> {
-  for (let i = 0; i < 4000; i++) await call('SET', `key:${i}`, 'v'.repeat(1000));
-  for (let i = 0; i < 4000; i++) if (i % 4 !== 0) await call('DEL', `key:${i}`);
+  await call('EVAL', "for i = 1, 20000 do server.call('SET', i, ('v'):rep(100)) end", 0);
+  await call('EVAL', "for i = 1, 20000, 2 do server.call('DEL', i) end", 0);
 }
 
 t.test('a slice of defragmentation that begins late is longer, but below 2 ms', async (t) => {
@@ -94,4 +95,14 @@ t.test('defragmentation takes more CPU time when memory is short and much is unu
   defragmentation.need = () => 'urgent';
   defragmentation.check();
   t.equal(defragmentation.effortPercent, 90);
+});
+
+t.test('a write that waits for defragmentation waits the longer the more it brings', async (t) => {
+  const { defragmentation, nowMs } = await startPass(t, fillSparsely);
+  const waitedMs = (bytes: number) => {
+    const beforeMs = nowMs();
+    defragmentation.work(bytes);
+    return Math.round((nowMs() - beforeMs) * 10) / 10;
+  };
+  t.same([waitedMs(50), waitedMs(20 * 1024)], [0.1, 2]);
 });
