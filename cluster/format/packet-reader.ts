@@ -8,7 +8,6 @@
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { type Gossip, NodeFlag, type NodePorts, type Packet, type Sender } from '../packet.js';
 import { readExtensions } from './extensions.js';
-import { NodeNames } from './node-names.js';
 import {
   type BusSettings,
   GOSSIP_BYTES,
@@ -17,6 +16,7 @@ import {
   Header,
   HeaderBit,
   ID_BYTES,
+  IP_BYTES,
   LIGHT,
   LIGHT_HEADER_BYTES,
   MAGIC,
@@ -27,14 +27,13 @@ import {
   UPDATE_BYTES,
   VERSION,
 } from './packet-layout.js';
-import { isNodeId, readIp } from './texts.js';
+import { isNodeId, isPlainText, textLength } from './texts.js';
 
 export class PacketReader {
   /** Why the last packet was refused, for the log. Empty for a type that is well known or new, but of no use here. */
   refusal = '';
 
   private readonly settings: BusSettings;
-  private readonly names = new NodeNames();
 
   constructor(settings: BusSettings) {
     this.settings = settings;
@@ -154,15 +153,13 @@ export class PacketReader {
   }
 
   private readGossip(bytes: Buffer, at: number): Gossip | null {
-    const name = this.names.read(bytes, at);
-    if (name === null) {
-      const hasId = isNodeId(bytes, at);
-      return this.refuse(hasId ? 'gossip with an invalid address' : 'gossip about an invalid id');
-    }
+    if (!isNodeId(bytes, at)) return this.refuse('gossip about an invalid id');
+    const ip = readIp(bytes, at + GossipField.ip);
+    if (ip === null) return this.refuse('gossip with an invalid address');
     const { port, otherPort, busPort } = GossipField;
     return {
-      id: name.id,
-      ip: name.ip,
+      id: toLatin1(bytes, at, at + ID_BYTES),
+      ip,
       ports: this.readPorts(bytes, at + port, at + otherPort, at + busPort),
       flags: bytes.readUInt16BE(at + GossipField.flags),
       pingSentAt: bytes.readUInt32BE(at + GossipField.pingSentAt),
@@ -204,4 +201,10 @@ export class PacketReader {
     const channel = bytes.subarray(channelAt, messageAt);
     return { type, sender, channel, message: bytes.subarray(messageAt) };
   }
+}
+
+/** An IP address or hostname; null when nodes.conf could not hold it. */
+function readIp(bytes: Buffer, at: number): string | null {
+  const ip = toLatin1(bytes, at, at + textLength(bytes, at, at + IP_BYTES));
+  return isPlainText(ip) ? ip : null;
 }

@@ -1,5 +1,4 @@
 /** Writes packets of the bus. What their receiver can read, the cluster's logic has considered. */
-import { writeLatin1 } from '../../protocol/bytes/bytes.js';
 import { NodeFlag, type NodePorts, type Packet, PacketType, type Sender } from '../packet.js';
 import { writeExtensions } from './extensions.js';
 import {
@@ -112,10 +111,10 @@ export class PacketWriter {
     let at = HEADER_BYTES;
     for (const { id, ip, ports, flags, pingSentAt, pongReceivedAt } of gossip) {
       const { port, otherPort, busPort } = GossipField;
-      writeLatin1(id, bytes, at);
+      bytes.write(id, at, 'latin1');
       bytes.writeUInt32BE(pingSentAt, at + GossipField.pingSentAt);
       bytes.writeUInt32BE(pongReceivedAt, at + GossipField.pongReceivedAt);
-      writeLatin1(ip.slice(0, IP_BYTES), bytes, at + GossipField.ip);
+      bytes.write(ip, at + GossipField.ip, IP_BYTES, 'latin1');
       this.writePorts(bytes, ports, at + port, at + otherPort, at + busPort);
       bytes.writeUInt16BE(flags, at + GossipField.flags);
       at += GOSSIP_BYTES;

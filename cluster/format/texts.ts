@@ -1,6 +1,5 @@
 /** Texts that nodes tell each other and keep in nodes.conf. One character stands for one byte. */
-import { toLatin1 } from '../../protocol/bytes/bytes.js';
-import { ID_BYTES, IP_BYTES } from './packet-layout.js';
+import { ID_BYTES } from './packet-layout.js';
 
 const [ZERO, NINE, A, Z] = [0x30, 0x39, 0x61, 0x7a];
 
@@ -30,10 +29,4 @@ const PLAIN_TEXT = /^[^\0-,;<=>?@[\\\]^{|}~\x7f]*$/;
 /** Whether nodes.conf can hold a text as the value of a name. */
 export function isPlainText(text: string): boolean {
   return PLAIN_TEXT.test(text);
-}
-
-/** An IP address or hostname in a packet; null when nodes.conf could not hold it. */
-export function readIp(bytes: Buffer, at: number): string | null {
-  const ip = toLatin1(bytes, at, at + textLength(bytes, at, at + IP_BYTES));
-  return isPlainText(ip) ? ip : null;
 }
