@@ -44,6 +44,8 @@ function strangerOf(node: SavedNode): SavedNode {
 interface Minority {
   readonly process: ModelProcess;
   readonly voters: string;
+  /** Those of them that it can reach. */
+  readonly reachable: readonly string[];
   readonly sinceMs: number;
 }
 
@@ -183,10 +185,12 @@ export class World {
 
   private checkMinority(node: ModelNode): void {
     const { process, state } = node;
-    const reachable = state.nodes.voters.filter((voter) => {
-      const other = this.nodes.find(({ ip }) => ip === voter.ip);
-      return other?.isUp && (other === node || this.bus.areLinked(node.ip, other.ip));
-    });
+    const reachable = state.nodes.voters
+      .filter((voter) => {
+        const other = this.nodes.find(({ ip }) => ip === voter.ip);
+        return other?.isUp && (other === node || this.bus.areLinked(node.ip, other.ip));
+      })
+      .map(({ ip }) => ip);
     if (!state.self.votes || reachable.length >= state.nodes.majority) {
       this.minorities.delete(node);
       return;
@@ -194,8 +198,11 @@ export class World {
     // It takes time to notice that one voter has gone at the very moment when another one has come.
     const voters = state.nodes.voters.map(({ ip }) => ip).join();
     const before = this.minorities.get(node);
-    const minority =
-      before?.voters === voters ? before : { process, voters, sinceMs: this.time.nowMs };
+    const isSame =
+      before?.voters === voters && reachable.every((one) => before.reachable.includes(one));
+    const minority = isSame
+      ? { ...before, reachable }
+      : { process, voters, reachable, sinceMs: this.time.nowMs };
     this.minorities.set(node, minority);
     if (!node.isUp || process.isAsleep || !state.isUp) return;
     // One that starts without a majority must not serve at all.
