@@ -114,6 +114,8 @@ export interface ReplicasHost {
   keepAlive(replica: Replica): void;
   /** Sends the stream from `offset` on, and what will follow. */
   feed(replica: Replica, offset: number): void;
+  /** A replica has all data, and is sent the stream. */
+  loaded(): void;
   /** Closes the connection. */
   drop(replica: Replica, reason: string): void;
   /** The same for a replica that was silent for too long. */
@@ -235,7 +237,10 @@ export class Replicas {
     replica.hasLoaded = true;
     if (offset > replica.acknowledged) replica.acknowledged = offset;
     if (synced > replica.synced) replica.synced = synced;
-    if (replica.state === 'bg_transfer') replica.state = 'online';
+    if (replica.state === 'bg_transfer') {
+      replica.state = 'online';
+      this.host.loaded();
+    }
     if (this.isShort) this.count(nowMs);
     if (!replica.isReadingMark || replica.state !== 'online') return;
     replica.isReadingMark = false;

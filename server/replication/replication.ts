@@ -333,13 +333,17 @@ export class Replication implements ReplicasHost {
   feed(replica: Replica, offset: number): void {
     const client = this.parts.clients.get(replica.link);
     if (client === undefined || this.log === null) return;
-    const gotAllData = this.feeds.has(client) || replica.state === 'bg_transfer';
+    const gotAllData = this.feeds.has(client);
     const feed = this.feeds.get(client) ?? new Feed(client, this.log, offset, this.context.stats);
     this.feeds.set(client, feed);
     this.starting.push(feed);
-    // In a cluster, a replica at offset 0 counts as one without data: it is not shown to clients, and waits to be elected.
-    if (gotAllData && this.log.end === 0) this.ping();
+    if (gotAllData) this.loaded();
     this.parts.replies.flushSoon();
+  }
+
+  loaded(): void {
+    // In a cluster, a replica at offset 0 counts as one without data: clients are not told of it.
+    if (this.log?.end === 0) this.ping();
   }
 
   drop(replica: Replica, reason: string): void {

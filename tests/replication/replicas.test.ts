@@ -28,6 +28,7 @@ function start(settings: Partial<ReplicasSettings> = {}) {
     },
     keepAlive: ({ link }) => asked.push(`alive ${link}`),
     feed: ({ link }, offset) => asked.push(`feed ${link} from ${offset}`),
+    loaded() {},
     drop({ link }, reason) {
       asked.push(`drop ${link}: ${reason}`);
       replicas.closed(link);
@@ -135,6 +136,7 @@ t.test('a replica for which the data does not fit waits longer each time', async
     joinSync() {},
     keepAlive() {},
     feed() {},
+    loaded() {},
     drop() {},
     dropSilent() {},
   });

@@ -87,3 +87,27 @@ t.test('after SHUTDOWN ABORT, or when a later step fails, clients may write agai
   t.match(await again, /Errors trying to SHUTDOWN/);
   t.equal(await field('paused_reason'), 'none');
 });
+
+t.test(
+  'a replica that loads over a second connection does not delay an idle primary',
+  async (t) => {
+    const config = {
+      ...{ 'dual-channel-replication-enabled': 'yes', 'repl-diskless-sync-delay': 0 },
+      ...{ 'repl-ping-replica-period': 3600, 'rdb-key-save-delay': 1_000_000 },
+    };
+    const options = { listen: false, config } as const;
+    const primary = await createServer({ ...options, clock: 'manual' });
+    t.teardown(() => primary.close());
+    await primary.call('MSET', 'a', 1, 'b', 2, 'c', 3);
+    const { clock, network, engine } = primary;
+    const replica = await createServer({ ...options, clock, network });
+    t.teardown(() => replica.close());
+    const { host, port } = network.addressOf(primary);
+    await replica.call('REPLICAOF', host, port);
+    await clock.advance(500);
+    t.match(await primary.call('INFO', 'replication'), /state=bg_transfer/);
+    t.equal(engine.replication.offset, 0, 'there is nothing to wait for');
+    await clock.advance(6000);
+    t.ok(replica.engine.replication.offset > 0, 'the stream begins when it has loaded');
+  },
+);
