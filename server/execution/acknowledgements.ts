@@ -27,6 +27,8 @@ export class Acknowledgements implements UnitListener {
   private readonly replication: Replication;
   /** The replication offset after the last unit. */
   private last = 0;
+  /** The history that it is in. After a time as a replica, the same offset can come again in another one. */
+  private lastId = '';
 
   constructor(context: ServerContext, { aof, clients, replication }: AcknowledgementsParts) {
     this.clients = clients;
@@ -55,9 +57,10 @@ export class Acknowledgements implements UnitListener {
 
   /** Requests propagated since the last unit are writes of the client that is served now. */
   unitEnded(): void {
-    const { offset } = this.replication;
-    if (offset === this.last) return;
+    const { history, offset } = this.replication;
+    if (offset === this.last && history.id === this.lastId) return;
     this.last = offset;
+    this.lastId = history.id;
     const { executing } = this.clients;
     if (executing !== null) executing.stats.writtenOffset = offset;
   }

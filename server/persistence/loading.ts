@@ -240,7 +240,7 @@ export class Loading {
   }
 
   /** The pause after `keys` keys according to the setting `key-load-delay`. ms. */
-  private delayMs(keys: number): number {
+  delayMs(keys: number): number {
     return (Math.max(0, this.context.config.values.keyLoadDelay) * keys) / 1000;
   }
 

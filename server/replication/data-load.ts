@@ -5,6 +5,8 @@ export interface SyncOptions {
   readonly isSameHistory: boolean;
   /** Called before the old data is replaced. */
   replacing(): void;
+  /** Lets no more data come for so many ms. */
+  delay(ms: number): void;
 }
 
 /** One way to load the data. All methods but `discard` throw `LoadFailure`; the reason is logged. */

@@ -115,6 +115,7 @@ export class DataSync {
     const { context, parts } = this;
     const options: SyncOptions = {
       isSameHistory: owner.isSameHistory,
+      delay: (ms) => owner.delay(ms),
       replacing: () => {
         const { size } = context.keyspace;
         if (size > 0) {

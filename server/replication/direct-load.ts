@@ -19,6 +19,7 @@ export class DirectLoad implements DataLoad {
   private readonly beside: LoadedData | undefined;
   /** Bytes taken in, those behind the data too. */
   private takenBytes = 0;
+  private keysWaitedFor = 0;
   /** Whether the data was damaged, which is logged. */
   private isDamaged = false;
   /** What follows the data. */
@@ -51,8 +52,18 @@ export class DirectLoad implements DataLoad {
     this.takenBytes += bytes.length;
     if (loader.isDone) this.rest = Buffer.concat([this.rest, bytes]);
     else this.load(bytes, Math.min(ofData, bytes.length));
-    if (!loader.isDone) return null;
-    return header.size < 0 ? this.afterMark() : this.afterSize();
+    if (loader.isDone) return header.size < 0 ? this.afterMark() : this.afterSize();
+    this.delayIfWanted();
+    return null;
+  }
+
+  /** `key-load-delay`: waits for the keys that were loaded since the last time. */
+  private delayIfWanted(): void {
+    const { keysLoaded } = this.loader;
+    const ms = this.loading.delayMs(keysLoaded - this.keysWaitedFor);
+    if (ms < 1) return;
+    this.keysWaitedFor = keysLoaded;
+    this.options.delay(ms);
   }
 
   /** Loads `bytes[0, end)`; what is behind belongs to the stream. */

@@ -370,6 +370,10 @@ export class PrimaryLink implements FollowingHost {
     dataSync.begin(header, {
       isSameHistory: this.hasPlace && replication.history.id === place.id,
       pause: () => source.pause(),
+      delay: (ms) => {
+        source.pause();
+        this.context.background.later(ms, () => source.resume());
+      },
       keepAlive: () => socket.write('\n'),
       received: () => {
         if (source === socket) this.early = [];

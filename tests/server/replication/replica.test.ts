@@ -357,3 +357,50 @@ t.test('a stream that begins while a slow script runs waits for its end', async 
   await until(() => other.call('GET', 'a'), /1/);
   t.match(await other.call('INFO', 'stats'), /unexpected_error_replies:0/);
 });
+
+t.test('key-load-delay slows down a replica that loads the data while it comes', async (t) => {
+  const config = { 'repl-diskless-sync-delay': 0, rdbcompression: 'no' };
+  const primary = await createServer({ clock: 'manual', listen: false, config });
+  t.teardown(() => primary.close());
+  for (let i = 0; i < 100; i++) await primary.call('SET', i, 'v'.repeat(50_000));
+  const { clock, network } = primary;
+  const slow = { 'repl-diskless-load': 'swapdb', 'key-load-delay': 50_000 };
+  const replica = await createServer({ clock, network, listen: false, config: slow });
+  t.teardown(() => replica.close());
+  const { host, port } = network.addressOf(primary);
+  await replica.call('REPLICAOF', host, port);
+  await clock.advance(2000);
+  t.match(await replica.call('INFO', 'replication'), /master_link_status:down/);
+  await clock.advance(5000);
+  t.equal(await replica.call('DBSIZE'), 100);
+});
+
+t.test('WAIT waits for a write whose offset this server has had in another history', async (t) => {
+  const config = { 'repl-diskless-sync-delay': 0, 'repl-ping-replica-period': 3600 };
+  const options = { listen: false, config } as const;
+  const first = await createServer({ ...options, clock: 'manual' });
+  t.teardown(() => first.close());
+  const { clock, network } = first;
+  const second = await createServer({ ...options, clock, replicaOf: first });
+  t.teardown(() => second.close());
+  const follow = async (replica: typeof first, primary: typeof first) => {
+    const { host, port } = network.addressOf(primary);
+    await replica.call('REPLICAOF', host, port);
+    await clock.advance(2000);
+  };
+  await first.call('SET', 'shared', 1);
+  await clock.advance(2000);
+  await second.call('REPLICAOF', 'NO', 'ONE');
+  await second.call('SET', 'a', 1);
+  const { offset } = second.engine.replication;
+  await follow(second, first);
+  await second.call('REPLICAOF', 'NO', 'ONE');
+  await follow(first, second);
+  network.delay(second, first, 60_000);
+  const client = second.client();
+  await client.call('SET', 'b', 1);
+  t.equal(second.engine.replication.offset, offset);
+  const count = client.call('WAIT', 1, 100);
+  await clock.advance(200);
+  t.equal(await count, 0);
+});
