@@ -69,4 +69,4 @@ export async function inStep(primary: MeasuredServer, replica: MeasuredServer): 
   }
 }
 
-const pause = () => new Promise((resolve) => setTimeout(resolve, 10));
+export const pause = () => new Promise((resolve) => setTimeout(resolve, 10));

@@ -6,7 +6,7 @@ import { connect } from '../tests/helpers/wire.js';
 import { USUAL } from './compare.js';
 import { GET, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
-import { follow, inStep, type Replicated, send, withReplicas } from './replicas.js';
+import { follow, inStep, pause, type Replicated, send, withReplicas } from './replicas.js';
 import { type Measure, ratiosOf, report, title } from './report.js';
 import type { MeasuredServer } from './servers.js';
 
@@ -49,6 +49,7 @@ async function costOfReplicas(
         const set = pairs[name];
         const [first, ...others] = set.replicas as [MeasuredServer, ...MeasuredServer[]];
         for (const replica of set.replicas) await send(replica, ['REPLICAOF', 'NO', 'ONE']);
+        await dropBacklog(set.primary);
         costs.none[name].push(await measure(set));
         await follow(set.primary, first);
         costs.one[name].push(await measure(set));
@@ -69,6 +70,12 @@ async function costOfReplicas(
   report({ name: 'one replica ÷ none', ...quotient(costs.one, costs.none), digits: 2 });
   report({ name: 'three replicas ÷ none', ...quotient(costs.three, costs.none), digits: 2 });
   report({ name: 'the replica', ...costs.replica, digits: 2 });
+}
+
+/** Makes a primary without replicas free its backlog: until then it still writes the stream. */
+async function dropBacklog(primary: MeasuredServer): Promise<void> {
+  await send(primary, ['CONFIG', 'SET', 'repl-backlog-ttl', '1']);
+  while ((await primary.info('replication', 'repl_backlog_active')) === 1) await pause();
 }
 
 /** How many times as large the first values are, for each server. */

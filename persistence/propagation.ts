@@ -48,6 +48,9 @@ const LF = 0x0a;
 const LINE_END_BYTES = 2;
 
 export class Propagation {
+  /** How many requests were propagated or queued so far. */
+  totalCount = 0;
+
   private readonly sinks: PropagationSink[] = [];
   /** The destinations of all sinks, as bits. */
   private wantedDestinations = 0;
@@ -112,6 +115,7 @@ export class Propagation {
       return;
     }
     const end = (ends[argc - 1] as number) + LINE_END_BYTES;
+    this.totalCount++;
     for (const sink of this.sinks) {
       if ((destinations & sink.destination) !== 0) sink.write(database, bytes, wireStart, end);
     }
@@ -198,6 +202,7 @@ export class Propagation {
       one.end = end;
     }
     this.count++;
+    this.totalCount++;
   }
 
   private writeHeader(kind: number, count: number): void {

@@ -1,5 +1,5 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from './bytes/byte-views.js';
+import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from './bytes/byte-views.js';
 import { formatDouble } from './bytes/doubles.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Refusal } from './refusals/refusal.js';
@@ -102,9 +102,9 @@ export class ValueWriter extends ReplyBuffer {
   /** As `bulk`, of a stored value in arena block `block`. Long values are sent without a copy. */
   bulkFrom(block: number, bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
-    if (length < LONG_COPY_BYTES)
-      return this.shortBulk(this.holder.views[block >>> 16] as DataView, start, length);
-    if (length < this.minReferencedBytes) return this.bulk(bytes, start, end);
+    const page = this.holder.views[block >>> 16] as DataView;
+    if (length < LONG_COPY_BYTES) return this.shortBulk(page, start, length);
+    if (length < this.minReferencedBytes) return this.bulk(partOf(page, start, length));
     this.header(Mark.bulk, length);
     this.refer(block, bytes, start, end);
     this.crlf();

@@ -7,6 +7,7 @@ import { Request } from './request.js';
 export type RequestArgument = string | number | bigint | Uint8Array;
 
 const FIRST_BYTES = 1024;
+const LINE_END = Buffer.from('\r\n');
 
 /** Writes requests into one buffer, which is reused, as if they had been read from a connection. */
 export class RequestWriter {
@@ -69,23 +70,19 @@ export class RequestWriter {
   }
 
   private bytes(bytes: Uint8Array): void {
-    const start = this.written.used;
-    this.written.copy(bytes, 0, bytes.length);
-    this.request.push(start, this.written.used);
+    const { written } = this;
+    const start = written.used;
+    written.reserve(bytes.length);
+    // Not `written.copy`: that is fast for sources that it has seen before, and each argument is another.
+    written.bytes.set(bytes, start);
+    written.used += bytes.length;
+    this.request.push(start, written.used);
   }
 }
 
 /** Encodes a request as clients send it: an array of bulk strings. */
 export function encodeRequest(args: readonly RequestArgument[]): Uint8Array {
-  const request = new RequestWriter().write(args);
-  const bytes = Buffer.allocUnsafe(request.wireBytes);
-  let at = bytes.write(`*${request.argc}\r\n`);
-  for (let i = 0; i < request.argc; i++) {
-    const argument = request.argument(i);
-    at += bytes.write(`$${argument.length}\r\n`, at);
-    bytes.set(argument, at);
-    at += argument.length;
-    at += bytes.write('\r\n', at);
-  }
-  return bytes;
+  const words = args.map((arg) => (isBytes(arg) ? arg : Buffer.from(`${arg}`)));
+  const parts = words.flatMap((word) => [Buffer.from(`$${word.length}\r\n`), word, LINE_END]);
+  return Buffer.concat([Buffer.from(`*${args.length}\r\n`), ...parts]);
 }

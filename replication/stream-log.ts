@@ -8,6 +8,7 @@
  * The stream is kept in blocks. A block goes when it is older than the backlog's size and no place needs it any more,
  * so a slow replica keeps the backlog longer. Its memory is then used for the next block.
  */
+import { Copier } from '../protocol/bytes/byte-views.js';
 
 /** A part of the stream: `bytes[0, used)` begin at offset `start`. */
 interface Block {
@@ -43,6 +44,7 @@ const BLOCKS_IN_BACKLOG = 16;
 export class StreamLog {
   private readonly backlogBytes: () => number;
   private readonly places = new Set<Place>();
+  private readonly copier = new Copier();
   private oldest: Block;
   private newest: Block;
   /** Bytes at the end that are not released: they are not yet part of the stream. */
@@ -97,7 +99,7 @@ export class StreamLog {
     for (let from = start; from < end; ) {
       const { newest } = this;
       const count = Math.min(end - from, newest.bytes.length - newest.used);
-      newest.bytes.set(bytes.subarray(from, from + count), newest.used);
+      this.copier.copy(bytes, from, from + count, newest.bytes, newest.used);
       newest.used += count;
       from += count;
       if (newest.used === newest.bytes.length) this.addBlock();

@@ -1,5 +1,5 @@
 /** Makes entries, and reads and changes their values. entry.ts has the layout. */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from '../../protocol/bytes/byte-views.js';
 import { BLOCK_HEADER_BYTES, NONE, type Ref } from './arena.js';
 import { isCollection } from './collection.js';
 import {
@@ -238,11 +238,9 @@ export class Entries extends EntryProperties {
   /** Copies `length` bytes, from `from[start]` on, to offset `at` of the page that `ref` is in. */
   write(ref: Ref, at: number, from: Uint8Array, start: number, length: number): void {
     const page = ref >>> 16;
-    if (length < LONG_COPY_BYTES) {
-      copyWords(this.views.of(from), start, this.arena.views[page]!, at, length);
-    } else {
-      this.arena.bytes[page]!.set(from.subarray(start, start + length), at);
-    }
+    const source = this.views.of(from);
+    if (length < LONG_COPY_BYTES) copyWords(source, start, this.arena.views[page]!, at, length);
+    else this.arena.bytes[page]!.set(partOf(source, start, length), at);
   }
 
   /**

@@ -42,6 +42,24 @@ export class ByteViews {
 /** From this length on, one native copy is faster than a loop: it needs an object for its source. */
 export const LONG_COPY_BYTES = 256;
 
+/** The source for a native copy. `subarray` takes twice as long, as it looks up which class its result is to have. */
+export function partOf(view: DataView, start: number, length: number): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + start, length);
+}
+
+/** Copies between arrays that seldom change, in the way that is fastest for the length. */
+export class Copier {
+  private readonly sources = new ByteViews();
+  private readonly targets = new ByteViews();
+
+  /** Copies `from[start, end)` to `to` from `at` on. The ranges must not overlap. */
+  copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+    const source = this.sources.of(from);
+    if (end - start >= LONG_COPY_BYTES) to.set(partOf(source, start, end - start), at);
+    else copyWords(source, start, this.targets.of(to), at, end - start);
+  }
+}
+
 /** Up to this length a loop over bytes is faster than a native copy, which needs an object for its source. */
 const SHORT_COPY_BYTES = 64;
 

@@ -1,5 +1,5 @@
 /** A buffer that grows as bytes are appended. */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from './byte-views.js';
+import { Copier } from './byte-views.js';
 import { integerLength, writeInteger } from './numbers.js';
 
 /** A buffer larger than this is freed when it is emptied. */
@@ -15,8 +15,7 @@ export class GrowingBytes {
   used = 0;
 
   private readonly smallestBytes: number;
-  private readonly sources = new ByteViews();
-  private readonly targets = new ByteViews();
+  private readonly copier = new Copier();
 
   constructor(smallestBytes: number) {
     this.smallestBytes = smallestBytes;
@@ -41,9 +40,7 @@ export class GrowingBytes {
   copy(source: Uint8Array, start: number, end: number): void {
     const length = end - start;
     this.reserve(length);
-    if (length < LONG_COPY_BYTES) {
-      copyWords(this.sources.of(source), start, this.targets.of(this.bytes), this.used, length);
-    } else this.bytes.set(source.subarray(start, end), this.used);
+    this.copier.copy(source, start, end, this.bytes, this.used);
     this.used += length;
   }
 

@@ -17,8 +17,7 @@ export class OutputLimits {
   }
 
   /**
-   * Closes a client with too many bytes waiting to be sent: at once beyond the hard limit; beyond the soft limit when
-   * that lasted for the seconds it allows.
+   * Closes a client with too many bytes waiting to be sent.
    *
    * @param isCron - Whether nothing was written just now: the log then says "closed", not "scheduled to be closed".
    */
@@ -30,9 +29,7 @@ export class OutputLimits {
       return;
     }
     const bytes = this.clients.waitingOutput(client).listedBytes;
-    const isBeyondHard = limit.hardBytes > 0 && bytes >= limit.hardBytes;
-    if (!isBeyondHard && !this.isBeyondSoft(client, limit, bytes)) return;
-    this.close(client, isCron);
+    if (isBeyondLimit(limit, bytes, client.output, this.context.dateMs)) this.close(client, isCron);
   }
 
   /** Closes a client for whom too much waits. @param isCron - See `check`. */
@@ -45,21 +42,27 @@ export class OutputLimits {
     );
     this.clients.closeNow(client);
   }
+}
 
-  private isBeyondSoft(client: Client, limit: OutputBufferLimit, bytes: number): boolean {
-    if (limit.softBytes === 0 || bytes < limit.softBytes) {
-      client.output.softLimitSinceMs = 0;
-      return false;
-    }
-    const nowMs = this.context.dateMs;
-    if (client.output.softLimitSinceMs === 0) {
-      client.output.softLimitSinceMs = nowMs;
-      return false;
-    }
-    // Whole seconds of the clock, as the real server counts them.
-    const since = Math.floor(client.output.softLimitSinceMs / 1000);
-    return Math.floor(nowMs / 1000) - since > limit.softSeconds;
+/**
+ * Whether too many bytes wait: at once at the hard limit; at the soft limit when that lasted for the seconds it allows.
+ *
+ * @param waiting - Keeps the date at which the soft limit was reached, from call to call; 0 while it is not.
+ */
+export function isBeyondLimit(
+  { hardBytes, softBytes, softSeconds }: OutputBufferLimit,
+  bytes: number,
+  waiting: { softLimitSinceMs: number },
+  dateMs: number,
+): boolean {
+  if (hardBytes > 0 && bytes >= hardBytes) return true;
+  if (softBytes === 0 || bytes < softBytes) {
+    waiting.softLimitSinceMs = 0;
+    return false;
   }
+  waiting.softLimitSinceMs ||= dateMs;
+  // Whole seconds of the clock, as the real server counts them.
+  return Math.floor(dateMs / 1000) - Math.floor(waiting.softLimitSinceMs / 1000) > softSeconds;
 }
 
 /** Null for no limit: for a primary, whose replies are its own replication stream, and for the server's own clients. */

@@ -55,6 +55,11 @@ export class ServerEffects extends KeyChanges implements Effects {
     this.hasWorkAtEnd = true;
   }
 
+  /** How many requests were propagated so far. */
+  get propagatedCount(): number {
+    return this.propagation.totalCount;
+  }
+
   /** Whether no command is running. */
   get isIdle(): boolean {
     return this.depth === 0;

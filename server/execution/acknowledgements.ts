@@ -2,7 +2,7 @@
 
 import type { Clients } from '../clients/clients.js';
 import type { ServerContext } from '../context/context.js';
-import type { UnitListener } from '../context/effects.js';
+import type { ServerEffects, UnitListener } from '../context/effects.js';
 import type { Aof } from '../persistence/aof.js';
 import type { Replication } from '../replication/replication.js';
 
@@ -25,15 +25,15 @@ export class Acknowledgements implements UnitListener {
   private readonly clients: Clients;
   private readonly aof: Aof;
   private readonly replication: Replication;
-  /** The replication offset after the last unit. */
-  private last = 0;
-  /** The history that it is in. After a time as a replica, the same offset can come again in another one. */
-  private lastId = '';
+  private readonly effects: Pick<ServerEffects, 'propagatedCount'>;
+  /** `propagatedCount` after the last unit. */
+  private propagatedCount = 0;
 
   constructor(context: ServerContext, { aof, clients, replication }: AcknowledgementsParts) {
     this.clients = clients;
     this.aof = aof;
     this.replication = replication;
+    this.effects = context.effects;
     context.effects.addUnitListener(this);
   }
 
@@ -57,11 +57,10 @@ export class Acknowledgements implements UnitListener {
 
   /** Requests propagated since the last unit are writes of the client that is served now. */
   unitEnded(): void {
-    const { history, offset } = this.replication;
-    if (offset === this.last && history.id === this.lastId) return;
-    this.last = offset;
-    this.lastId = history.id;
+    const { propagatedCount } = this.effects;
+    if (propagatedCount === this.propagatedCount) return;
+    this.propagatedCount = propagatedCount;
     const { executing } = this.clients;
-    if (executing !== null) executing.stats.writtenOffset = offset;
+    if (executing !== null) executing.stats.writtenOffset = this.replication.offset;
   }
 }

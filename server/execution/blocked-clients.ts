@@ -219,7 +219,7 @@ export class BlockedClients implements UnitListener, DatabaseListener {
   }
 
   unitEnded(): void {
-    if (this.isServing) return;
+    if (this.isServing || (this.answers.length === 0 && this.ready.length === 0)) return;
     this.isServing = true;
     try {
       for (const [blocked, answer] of this.answers.splice(0)) this.answer(blocked, answer);

@@ -217,7 +217,7 @@ export class AofLoader {
     this.rest = [];
     let validBytes = reader.offset;
     let pausedAtBytes = reader.offset;
-    let owedUsec = 0;
+    let pausedAtCount = 0;
     for (let count = 1; ; count++) {
       const read = reader.next();
       if (read === AofRead.invalid) throw this.badFormat(name);
@@ -237,14 +237,14 @@ export class AofLoader {
         this.runRest(call, name);
       }
       if (this.transaction === null) validBytes = reader.offset;
-      owedUsec += Math.max(0, config.values.keyLoadDelay);
-      const isDue = reader.offset - pausedAtBytes >= intervalBytes || owedUsec >= 1000;
+      const delayMs = loading.delayMs(count - pausedAtCount);
+      const isDue = reader.offset - pausedAtBytes >= intervalBytes || delayMs >= 1;
       if (!isDue && count % COMMANDS_PER_LOOK !== 0) continue;
       loading.loadedBytes = this.loadedFilesBytes + reader.offset;
       if (!isDue) continue;
       pausedAtBytes = reader.offset;
-      yield owedUsec / 1000;
-      owedUsec = 0;
+      pausedAtCount = count;
+      yield delayMs;
       clock.refresh();
       keyspace.forgetHashes();
     }

@@ -1,5 +1,6 @@
 /** Sends the replication stream to one replica, from its place in the log on, as fast as the network takes it. */
 import type { Place, StreamLog } from '../../replication/stream-log.js';
+import { isBeyondLimit } from '../clients/output-limits.js';
 import type { Client } from '../clients/state/client.js';
 import type { OutputBufferLimit } from '../config/parameters/composite.js';
 import type { Stats } from '../metrics/stats.js';
@@ -16,8 +17,8 @@ export class Feed {
   private isWaiting = false;
   /** Whether the replica is ready for the stream. Until then, the log only keeps it. */
   isReady = false;
-  /** Since when it has been beyond the soft limit, on the scale of `Clock.elapsedMs`; null while it is not. */
-  private slowSinceMs: number | null = null;
+  /** See `isBeyondLimit`. */
+  softLimitSinceMs = 0;
 
   /** @param stats - Counts what is sent. */
   constructor(client: Client, log: StreamLog, offset: number, stats: Stats) {
@@ -32,13 +33,10 @@ export class Feed {
     return this.log.end - this.place.offset;
   }
 
-  /** Whether too much waits. A limit below the size of the backlog counts as that: else a replica could never continue. */
-  isBeyond(limit: OutputBufferLimit, backlogBytes: number, nowMs: number): boolean {
-    const exceeds = (bytes: number) =>
-      bytes > 0 && this.behindBytes > Math.max(bytes, backlogBytes);
-    if (exceeds(limit.hardBytes)) return true;
-    this.slowSinceMs = exceeds(limit.softBytes) ? (this.slowSinceMs ?? nowMs) : null;
-    return Math.floor((nowMs - (this.slowSinceMs ?? nowMs)) / 1000) > limit.softSeconds;
+  /** Whether too much waits. What fits in the backlog never is: else a replica could never continue. */
+  isBeyond(limit: OutputBufferLimit, backlogBytes: number, dateMs: number): boolean {
+    const { behindBytes } = this;
+    return isBeyondLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
   }
 
   /** Sends what is there. */

@@ -556,9 +556,9 @@ export class Replication implements ReplicasHost {
   private closeSlowOnes(): void {
     if (this.log === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
-    const nowMs = this.context.clock.elapsedMs();
+    const dateMs = this.context.clock.now();
     for (const feed of [...this.feeds.values(), ...this.claims.feeds]) {
-      if (!feed.isBeyond(clientOutputBufferLimit.replica, replBacklogSize, nowMs)) continue;
+      if (!feed.isBeyond(clientOutputBufferLimit.replica, replBacklogSize, dateMs)) continue;
       this.claims.end(feed.client.id);
       this.parts.replies.limits.close(feed.client);
     }
