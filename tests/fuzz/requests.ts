@@ -39,8 +39,10 @@ const KEY_ARGUMENTS = [
   ...['source', 'destination', 'src', 'dst'],
 ];
 
+const FACTS = storedFacts();
+
 const KEY_POOLS = Object.fromEntries(
-  [...storedFacts()].flatMap(([name, { docs }]) =>
+  [...FACTS].flatMap(([name, { docs }]) =>
     KEY_ARGUMENTS.map((argument) => [`${name}.${argument}`, keysFor(`${docs.group}`)]),
   ),
 );
@@ -111,19 +113,21 @@ const MANY = 20_000;
 
 function weights(): ReadonlyMap<string, number> {
   const table = new CommandTable(COMMANDS);
-  const known = [...storedFacts()].filter(
+  const known = [...FACTS].filter(
     ([name]) => table.named(name) !== undefined && !LEFT_OUT.has(name),
   );
   return new Map(known.map(([name, { docs }]) => [name, DATA_GROUPS.has(`${docs.group}`) ? 4 : 1]));
 }
 
+const WEIGHTS = weights();
+
 /** Returns a function that generates a request with each call. */
 export function randomRequests(random: Random): () => Words {
   const generator = new RequestGenerator({
     random,
-    facts: storedFacts(),
+    facts: FACTS,
     pools: POOLS,
-    weights: weights(),
+    weights: WEIGHTS,
     templates: TEMPLATES,
     oddities: mixed(oddities, HARMFUL),
     mutateOneIn: 8,

@@ -4,6 +4,8 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 
 const STEPS = 2000;
+/** Most of a run's objects are then collected young, which takes no time. */
+const HEAP = { maxYoungGenerationSizeMb: 192 };
 
 /** Runs the seeds from `first` on. @param onEnd - Called after each seed with its fault, or null. */
 export async function runReplicas(
@@ -13,7 +15,7 @@ export async function runReplicas(
 ): Promise<void> {
   let started = 0;
   const work = async () => {
-    const worker = new Worker(new URL('./worker.js', import.meta.url));
+    const worker = new Worker(new URL('./worker.js', import.meta.url), { resourceLimits: HEAP });
     while (started < count) {
       worker.postMessage({ seed: first + started++, steps: STEPS });
       const [fault] = await once(worker, 'message');

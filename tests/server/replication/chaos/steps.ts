@@ -59,7 +59,7 @@ const GROUPS = new Set([
   ...['string', 'generic', 'list', 'set', 'sorted-set', 'hash', 'stream', 'bitmap', 'geo'],
   ...['hyperloglog', 'transactions', 'scripting'],
 ]);
-const LEFT_OUT = new Set(['wait', 'waitaof', 'migrate', 'script', 'keys']);
+const LEFT_OUT = new Set(['wait', 'waitaof', 'migrate', 'script', 'keys', 'pfselftest']);
 const NAMES = new Set(
   [...storedFacts()].flatMap(([name, { docs }]) =>
     GROUPS.has(`${docs.group}`) && !LEFT_OUT.has(name) ? [name] : [],
@@ -68,6 +68,7 @@ const NAMES = new Set(
 
 const SETTINGS: readonly (readonly [name: string, values: readonly string[]])[] = [
   ['repl-diskless-load', ['on-empty-db', 'flush-before-load', 'swapdb', 'disabled']],
+  ['hz', ['1', '2', '10']],
   ['appendonly', ['yes', 'no']],
   ['dual-channel-replication-enabled', ['yes', 'yes', 'no']],
   ['repl-diskless-sync', ['yes', 'yes', 'no']],
@@ -92,8 +93,11 @@ function many(command: string, random: Random): Step {
   return { kind: 'request', server: -1, client: 0, words: ['eval', code, '0'] };
 }
 
-/** How often each step comes, and how it is made. */
-const MAKERS: readonly (readonly [weight: number, make: Maker])[] = [
+/** A kind of step: how often it comes in a run, and how it is made. */
+type Kind = readonly [weight: number, make: Maker];
+
+/** Every run has these. */
+const WORK: readonly Kind[] = [
   [
     60,
     // Most writes go to the primary, which is server 0.
@@ -104,11 +108,18 @@ const MAKERS: readonly (readonly [weight: number, make: Maker])[] = [
       words: request(),
     }),
   ],
-  [0.5, (random) => many("'set', 'many:' .. i, i", random)],
-  [0.5, (random) => many("'unlink', 'many:' .. i", random)],
   [8, (random) => ({ kind: 'mark', replicas: 1 + random.below(3) })],
-  [12, (random) => ({ kind: 'advance', ms: 10 ** random.below(4) * (1 + random.below(4)) })],
+  [10, (random) => ({ kind: 'advance', ms: 10 ** random.below(3) * (1 + random.below(4)) })],
   [8, (random) => ({ kind: 'rounds', count: 1 + random.below(4) })],
+  [4, () => ({ kind: 'heal' })],
+];
+
+/**
+ * A run has some of these, as its seed says. With all at once, each would hide the faults of the others: a replica that
+ * is restarted all the time never shows that it has missed a write.
+ */
+const TROUBLES: readonly Kind[] = [
+  [2, (random) => ({ kind: 'advance', ms: 1000 * (1 + random.below(4)) })],
   [
     3,
     (random) => ({
@@ -124,15 +135,14 @@ const MAKERS: readonly (readonly [weight: number, make: Maker])[] = [
       ...{ afterBytes: random.below(oneOf(random, [1, 400, 5000])), oneWay: isOneWay(random) },
     }),
   ],
-  [4, () => ({ kind: 'heal' })],
   [0.3, () => ({ kind: 'flush' })],
   [0.5, (random) => ({ kind: 'save', server: any(random) })],
   [1, (random) => ({ kind: 'promote', server: any(random), isComplete: random.below(3) > 0 })],
-  [1, (random) => ({ kind: 'failover', server: any(random), isForced: random.below(3) === 0 })],
+  [0.5, (random) => ({ kind: 'failover', server: any(random), isForced: random.below(3) === 0 })],
   [2, (random) => ({ kind: 'follow', server: any(random), primary: any(random) })],
-  [0.5, (random) => ({ kind: 'restart', server: any(random) })],
+  [0.3, (random) => ({ kind: 'restart', server: any(random) })],
   [1, (random) => ({ kind: 'interrupt', server: any(random), afterBytes: random.below(5000) })],
-  [0.5, (random) => ({ kind: 'reboot', server: any(random) })],
+  [0.3, (random) => ({ kind: 'reboot', server: any(random) })],
   [
     3,
     (random) => ({
@@ -149,23 +159,36 @@ const MAKERS: readonly (readonly [weight: number, make: Maker])[] = [
   ],
 ];
 
-const TOTAL = MAKERS.reduce((sum, [weight]) => sum + weight, 0);
+/** These take as long as all other steps together. */
+const MANY_KEYS: readonly Kind[] = [
+  [0.5, (random) => many("'set', 'many:' .. i, i", random)],
+  [0.5, (random) => many("'unlink', 'many:' .. i", random)],
+];
+/** One run in so many is a storm, with all kinds of steps. The others have about half of the troubles. */
+const STORM_ONE_IN = 16;
+/** Only in a storm do requests have more arguments. */
+const MOST_WORDS = 1000;
 
 export function makeSteps(random: Random, count: number): Step[] {
+  const isStorm = random.below(STORM_ONE_IN) === 0;
+  const troubles = isStorm ? [...TROUBLES, ...MANY_KEYS] : TROUBLES.filter(() => random.below(2));
+  const kinds = [...WORK, ...troubles];
+  const total = kinds.reduce((sum, [weight]) => sum + weight, 0);
   const next = randomRequests(random);
   const request = () => {
     for (;;) {
       const words = next();
+      if (words.length > MOST_WORDS && !isStorm) continue;
       if (NAMES.has((words[0] ?? '').toLowerCase())) return words;
     }
   };
   return Array.from({ length: count }, () => {
-    let at = random.unit() * TOTAL;
+    let at = random.unit() * total;
     const [, make] =
-      MAKERS.find(([weight]) => {
+      kinds.find(([weight]) => {
         at -= weight;
         return at < 0;
-      }) ?? (MAKERS[0] as (typeof MAKERS)[number]);
+      }) ?? (kinds[0] as Kind);
     return make(random, request);
   });
 }
