@@ -4,7 +4,7 @@
  * Its programs are searched in `$VALKEY_REFERENCE/bin`, then in PATH. `needReference(t)` skips the test if they are
  * missing.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -59,6 +59,28 @@ export function findReference(): Reference | null {
     if (Object.values(found).every(isExecutable)) return found;
   }
   return null;
+}
+
+/** A program of Valkey or Redis. */
+export interface RealVersion {
+  readonly program: string;
+  /** As in `Valkey 8.1.1`. */
+  readonly name: string;
+  /** As in 8.1. Valkey goes on where Redis 7.2 ends. */
+  readonly version: number;
+}
+
+/** Before this version, Redis cannot read the data of Valkey. */
+export const FIRST_REPLICA_VERSION = 7.2;
+
+/** The real server, and the older ones whose paths are in `$OLDER_SERVERS`, separated by colons. */
+export function findRealVersions(): RealVersion[] {
+  const programs = [findReference()?.server ?? '', ...(process.env.OLDER_SERVERS ?? '').split(':')];
+  return programs.filter(isExecutable).map((program) => {
+    const text = execFileSync(program, ['--version'], { encoding: 'utf8' });
+    const [, maker, number = ''] = /^(\w+) server v=(\S+)/.exec(text) ?? [];
+    return { program, name: `${maker} ${number}`, version: Number.parseFloat(number) };
+  });
 }
 
 /** Resolves when the server accepts connections; rejects if it ends before. */

@@ -2,76 +2,24 @@
 import t, { type Test } from 'tap';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';
 import {
-  type ClusterProgram,
   formCluster,
   type Kind,
+  latestMove,
   startClusterNode,
   until,
+  untilState,
 } from '../../helpers/cluster-nodes.js';
+import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
 import { findReference } from '../../helpers/reference.js';
-import { connect, type WireConnection } from '../../helpers/wire.js';
 
 const SLOT = keySlot(Buffer.from('moving'));
-
-/** The fields of the latest move in CLUSTER GETSLOTMIGRATIONS. */
-async function latestMove(node: ClusterProgram): Promise<Record<string, string>> {
-  const lines = (await node.ask('CLUSTER GETSLOTMIGRATIONS')).split('\r\n').slice(2);
-  const words = lines.filter((line) => !/^[$*]/.test(line)).map((line) => line.replace(/^:/, ''));
-  return Object.fromEntries(
-    Array.from({ length: 12 }, (_, i) => [words[i * 2] ?? '', words[i * 2 + 1] ?? '']),
-  );
-}
-
-async function untilState(node: ClusterProgram, state: string): Promise<void> {
-  let move: Record<string, string> = {};
-  const isThere = async () => {
-    move = await latestMove(node);
-    return move.state === state;
-  };
-  await until(`a move is ${state}`, isThere).catch((error) => {
-    throw new Error(`${error}: ${JSON.stringify(move)}\n${node.log()}`);
-  });
-}
-
-/** A client that counts up a key of the moving slot, and follows it from node to node. */
-class Writer {
-  acknowledged = 0;
-  slowestMs = 0;
-  private readonly wires = new Map<number, WireConnection>();
-  private readonly key: string;
-  private port: number;
-  private isOver = false;
-  private readonly done: Promise<void>;
-
-  constructor(t: Test, key: string, port: number) {
-    this.key = key;
-    this.port = port;
-    this.done = this.run().catch(() => {});
-    t.teardown(() => {
-      for (const wire of this.wires.values()) wire.close();
-    });
-  }
-
-  private async run(): Promise<void> {
-    while (!this.isOver) {
-      const wire = this.wires.get(this.port) ?? (await connect(this.port));
-      this.wires.set(this.port, wire);
-      const startMs = performance.now();
-      const reply = `${await wire.send(['INCR', this.key])}`;
-      this.slowestMs = Math.max(this.slowestMs, performance.now() - startMs);
-      if (reply[0] === ':') this.acknowledged++;
-      this.port = Number(/^-MOVED \d+ [^:]+:(\d+)/.exec(reply)?.[1] ?? this.port);
-    }
-  }
-
-  async stop(): Promise<void> {
-    this.isOver = true;
-    await this.done;
-  }
-}
+const DATABASES = { 'cluster-databases': 4 };
 
 async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
-  const [source, target] = [await startClusterNode(t, from), await startClusterNode(t, to)];
+  const [source, target] = [
+    await startClusterNode(t, from, DATABASES),
+    await startClusterNode(t, to, DATABASES),
+  ];
   const nodes = SLOT < 8192 ? [source, target] : [target, source];
   await formCluster(nodes);
   await source.ask('RPUSH {moving}:list a b c');
@@ -89,10 +37,8 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
   const names = ['list', 'hash', 'set', 'zset', 'stream', 'expires', '77'];
   const keys = names.map((name) => `{moving}:${name}`).join(' ');
   const digests = await source.ask(`DEBUG DIGEST-VALUE ${keys}`);
-  const writers = Array.from(
-    { length: 10 },
-    (_, i) => new Writer(t, `{moving}:w${i}`, source.port),
-  );
+  const counters = Array.from({ length: 10 }, (_, i) => `{moving}:w${i}`);
+  const writers = startWriters(t, counters, nodes);
 
   t.match(
     await source.ask(`CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE ${target.id}`),
@@ -100,12 +46,10 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
   );
   await untilState(source, 'success');
   await untilState(target, 'success');
-  await Promise.all(writers.map((writer) => writer.stop()));
+  await untilWritten(writers);
+  t.same(await stopWriters(writers, nodes), []);
 
   t.match(await source.ask('GET {moving}:1'), `-MOVED ${SLOT} 127.0.0.1:${target.port}`);
-  for (const [i, { acknowledged }] of writers.entries()) {
-    t.match(await target.ask(`GET {moving}:w${i}`), `\r\n${acknowledged}\r\n`);
-  }
   t.equal(await target.ask(`DEBUG DIGEST-VALUE ${keys}`), digests);
   await target.ask('SELECT 2');
   t.match(await target.ask('GET {moving}:second'), 'two');
@@ -115,9 +59,6 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
     async () => (await source.ask('DBSIZE')) === ':0\r\n',
   );
   t.match(await target.ask(`CLUSTER COUNTKEYSINSLOT ${SLOT}`), ':5016');
-  t.comment(
-    `slowest write: ${Math.max(...writers.map(({ slowestMs }) => slowestMs)).toFixed()} ms`,
-  );
 }
 
 t.test('ours to ours', (t) => moveUnderLoad(t, 'ours', 'ours'));
