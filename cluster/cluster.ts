@@ -118,7 +118,7 @@ export class Cluster {
   /** Does what is due. To be called ten times a second. */
   tick(): void {
     const { nodes, settings } = this.state;
-    for (const node of [...nodes]) if (!node.isMyself) this.lookAfter(node);
+    for (const node of [...nodes.list]) if (!node.isMyself) this.lookAfter(node);
     if (++this.ticks % TICKS_PER_PING === 0 && !settings.skipsRandomPings) this.pingByChance();
     remindReplica(this.state);
     migrateReplica(this.state);
@@ -150,7 +150,7 @@ export class Cluster {
 
   private pingByChance(): void {
     const { host, nodes } = this.state;
-    const free = [...nodes].filter(
+    const free = nodes.list.filter(
       ({ contact, isInHandshake }) =>
         contact.outgoing?.isOpen && contact.pingSentAtMs === 0 && !isInHandshake,
     );

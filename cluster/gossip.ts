@@ -2,7 +2,7 @@
 import { markFailedIfAgreed } from './failure-detection.js';
 import { changeAddress, removeNode } from './handshake.js';
 import { ClusterNode, type Link, NO_EXTENSIONS, nameOf } from './node.js';
-import { type Extensions, type Gossip, NodeFlag, type Packet } from './packet.js';
+import { type Extensions, type Gossip, NodeFlag, OUT_OF_REACH, type Packet } from './packet.js';
 import type { ClusterState } from './state.js';
 
 /** A ping tells of at least this many nodes, if there are as many. */
@@ -13,6 +13,11 @@ const BELIEVED_FLAGS = NodeFlag.primary | NodeFlag.replica | NodeFlag.neverFails
 /** Nodes that are not chosen by chance: suspected ones are told of in any case, the others never. */
 const UNCHOSEN_FLAGS =
   NodeFlag.myself | NodeFlag.handshake | NodeFlag.withoutAddress | NodeFlag.suspected;
+
+/** The extensions that a node keeps of another one as they are. */
+const DESCRIBING = (Object.keys(NO_EXTENSIONS) as readonly (keyof Extensions)[]).filter(
+  (name) => name !== 'shardId' && name !== 'forgotten',
+);
 
 export type PingType = 'ping' | 'pong' | 'meet';
 
@@ -69,7 +74,8 @@ function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly 
     if (node === undefined || node === receiver || node.has(UNCHOSEN_FLAGS)) continue;
     if (node.contact.outgoing !== null || node.slotCount > 0) entries.push(entryOf(state, node));
   }
-  for (const node of state.suspects) if (node !== receiver) entries.push(entryOf(state, node));
+  for (const node of state.survey.suspects)
+    if (node !== receiver) entries.push(entryOf(state, node));
   return entries;
 }
 
@@ -98,7 +104,8 @@ export function receiveGossip(
 }
 
 function hearOf(state: ClusterState, sender: ClusterNode, node: ClusterNode, entry: Gossip): void {
-  const isOutOfReach = (entry.flags & (NodeFlag.suspected | NodeFlag.failed)) !== 0;
+  const isOutOfReach = (entry.flags & OUT_OF_REACH) !== 0;
+  const wasReported = node.reports.size > 0;
   if (!isOutOfReach) {
     if (node.reports.delete(sender)) logReport(state, sender, node, 'is back online');
     // Somebody reaches it under another address.
@@ -110,6 +117,7 @@ function hearOf(state: ClusterState, sender: ClusterNode, node: ClusterNode, ent
     node.reports.set(sender, state.nowMs);
     markFailedIfAgreed(state, node);
   }
+  if (wasReported !== node.reports.size > 0) state.changes++;
 }
 
 function logReport(
@@ -149,12 +157,11 @@ export function receiveExtensions(
 ): void {
   // All who send any send their shard.
   if (extensions.shardId === '') return;
-  const { forgotten, shardId, ...described } = extensions;
-  const isNews = Object.entries(described).some(
-    ([name, value]) => sender.extensions[name as keyof typeof described] !== value,
-  );
-  sender.extensions = { ...NO_EXTENSIONS, ...described };
-  if (isNews) state.changed();
+  const { forgotten, shardId } = extensions;
+  if (DESCRIBING.some((name) => sender.extensions[name] !== extensions[name])) {
+    sender.extensions = { ...extensions, shardId: '', forgotten: [] };
+    state.changed();
+  }
   learnShard(state, sender, shardId);
   for (const { id, seconds } of forgotten) forgetAsTold(state, sender, id, seconds);
 }

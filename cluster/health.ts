@@ -10,8 +10,8 @@ const LONGEST_RETURN_MS = 5000;
 /** Looks anew whether this node serves clients. */
 export function updateHealth(state: ClusterState): void {
   const { minorityAtMs, nodes, nowMs, self, settings } = state;
-  const reachable = nodes.voters.filter((node) => isReachable(state, node)).length;
-  const hasMajority = reachable >= nodes.majority;
+  const { voters } = nodes;
+  const hasMajority = voters.filter((node) => isReachable(state, node)).length > voters.length / 2;
   // At first nobody has answered yet.
   if (!hasMajority && !state.isNew) state.minorityAtMs = nowMs;
   const reason = hasMajority ? uncovered(state) : 'I am part of a minority partition.';
@@ -59,6 +59,6 @@ export function noticeStandstill(state: ClusterState, forMs: number): void {
 /** Whether each slot has an owner that has not failed. */
 function isCovered({ nodes }: ClusterState): boolean {
   let covered = 0;
-  for (const { isFailed, slotCount } of nodes) if (!isFailed) covered += slotCount;
+  for (const { isFailed, slotCount } of nodes.list) if (!isFailed) covered += slotCount;
   return covered === SLOT_COUNT;
 }

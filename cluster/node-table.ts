@@ -90,6 +90,6 @@ export class NodeTable implements Iterable<ClusterNode> {
 
   /** The replicas of a primary that answer. */
   workingReplicas({ replicas }: ClusterNode): readonly ClusterNode[] {
-    return [...replicas].filter((replica) => !replica.has(NodeFlag.failed | NodeFlag.suspected));
+    return [...replicas].filter((replica) => !replica.isOutOfReach);
   }
 }

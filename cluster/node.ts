@@ -1,6 +1,6 @@
 /** One node of the cluster as this one sees it, and the connections of the bus between the two. */
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
-import { type Extensions, NodeFlag, type NodePorts } from './packet.js';
+import { type Extensions, NodeFlag, type NodePorts, OUT_OF_REACH } from './packet.js';
 
 const SLOT_BYTES = SLOT_COUNT / 8;
 
@@ -128,7 +128,7 @@ export class ClusterNode {
 
   /** Whether it does not answer, in the eyes of this node or of most. */
   get isOutOfReach(): boolean {
-    return this.has(NodeFlag.failed | NodeFlag.suspected);
+    return this.has(OUT_OF_REACH);
   }
 
   get isInHandshake(): boolean {

@@ -43,6 +43,9 @@ export const NodeFlag = {
   seesPrimaryFailed: 8192,
 } as const;
 
+/** The flags of a node that does not answer, in the eyes of one node or of most. */
+export const OUT_OF_REACH = NodeFlag.suspected | NodeFlag.failed;
+
 /** The ports of a node. 0: not served. */
 export interface NodePorts {
   readonly tcp: number;

@@ -7,7 +7,7 @@ import type { ClusterNode } from './node.js';
 export class SlotMap {
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
   /** The copies that `copyOf` has made, until the slots change. */
-  private readonly copies = new WeakMap<ClusterNode, Uint8Array>();
+  private readonly copies = new Map<ClusterNode, Uint8Array>();
   /** Slots whose owner has stopped to claim them: whoever claims one next gets it. */
   private readonly unclaimed = new Set<number>();
   /** Slots of this node that move to another one, and slots of others that move here. */
@@ -29,10 +29,11 @@ export class SlotMap {
 
   give(slot: number, owner: ClusterNode | null): void {
     const former = this.ownerOf(slot);
-    this.unclaimed.delete(slot);
+    // This runs for thousands of slots in a row, and mostly there is nothing to delete.
+    if (this.unclaimed.size > 0) this.unclaimed.delete(slot);
     if (former === owner) return;
-    this.arrived.delete(slot);
-    this.granted.delete(slot);
+    if (this.arrived.size > 0) this.arrived.delete(slot);
+    if (this.granted.size > 0) this.granted.delete(slot);
     if (former !== null) this.mark(former, slot, false);
     if (owner !== null) this.mark(owner, slot, true);
     this.owners[slot] = owner;
@@ -44,7 +45,7 @@ export class SlotMap {
     const others = (node.slots[slot >> 3] ?? 0) & ~bit;
     node.slots[slot >> 3] = isOwn ? others | bit : others;
     node.slotCount += isOwn ? 1 : -1;
-    this.copies.delete(node);
+    if (this.copies.size > 0) this.copies.clear();
   }
 
   /** The slots of a node as they are now: for packets and files, which may wait before they are written. */
@@ -109,6 +110,7 @@ export class SlotMap {
   /** No slot belongs to this node any more, or moves from or to it. */
   forget(node: ClusterNode): void {
     this.giveAll(node, null);
+    this.copies.delete(node);
     for (const moves of [this.migrating, this.importing, this.arrived, this.granted]) {
       for (const [slot, other] of moves) if (other === node) moves.delete(slot);
     }

@@ -1,5 +1,6 @@
 /** What all rules of a node share: its settings, the nodes, the slots, the epochs, and what it says of itself. */
 import type { ClusterHost, Safety } from './host.js';
+import { IdSet } from './id-set.js';
 import { ClusterNode } from './node.js';
 import { NodeTable } from './node-table.js';
 import { NodeFlag, type Packet, type Sender } from './packet.js';
@@ -84,6 +85,29 @@ export interface ManualFailover {
   canStart: boolean;
 }
 
+/** What each packet needs to know of all nodes. It seldom changes. */
+export class Survey {
+  /** The `changes` of the state when it was made. */
+  readonly changes: number;
+  /** The nodes that do not answer, and have not failed yet. */
+  readonly suspects: readonly ClusterNode[];
+  private readonly nodes: readonly ClusterNode[];
+  private ids: IdSet | null = null;
+
+  constructor(nodes: readonly ClusterNode[], changes: number) {
+    this.changes = changes;
+    this.nodes = nodes;
+    this.suspects = nodes.filter((node) => node.has(NodeFlag.suspected));
+  }
+
+  /** The nodes whose health nobody doubts. Gossip that says the same of one of them is no news. */
+  get undoubted(): IdSet {
+    const isUndoubted = (node: ClusterNode) => !node.isOutOfReach && node.reports.size === 0;
+    this.ids ??= new IdSet(this.nodes.filter(isUndoubted).map(({ id }) => id));
+    return this.ids;
+  }
+}
+
 export class ClusterState {
   readonly host: ClusterHost;
   readonly settings: ClusterSettings = { ...DEFAULT_SETTINGS };
@@ -109,7 +133,7 @@ export class ClusterState {
   /** The time of the event that is being handled: one that only grows, for durations, and the date. */
   nowMs = 0;
   dateMs = 0;
-  private known = { changes: -1, suspects: [] as readonly ClusterNode[] };
+  private lastSurvey: Survey | null = null;
 
   constructor(host: ClusterHost) {
     this.host = host;
@@ -123,13 +147,11 @@ export class ClusterState {
     return this.self.isPrimary && this.nowMs - this.startedAtMs < STARTING_MS;
   }
 
-  /** The nodes that do not answer, and have not failed yet. Each ping asks, and mostly nothing has changed since the last. */
-  get suspects(): readonly ClusterNode[] {
-    if (this.known.changes !== this.changes) {
-      const suspects = this.nodes.list.filter((node) => node.has(NodeFlag.suspected));
-      this.known = { changes: this.changes, suspects };
+  get survey(): Survey {
+    if (this.lastSurvey?.changes !== this.changes) {
+      this.lastSurvey = new Survey(this.nodes.list, this.changes);
     }
-    return this.known.suspects;
+    return this.lastSurvey;
   }
 
   /** The date of a time that was measured as `nowMs`, in ms since 1970; 0 stays 0: never. */

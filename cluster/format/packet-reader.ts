@@ -6,7 +6,15 @@
  * be exactly the packet's length before a field of the data is read.
  */
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
-import { type Gossip, NodeFlag, type NodePorts, type Packet, type Sender } from '../packet.js';
+import type { IdSet } from '../id-set.js';
+import {
+  type Gossip,
+  NodeFlag,
+  type NodePorts,
+  OUT_OF_REACH,
+  type Packet,
+  type Sender,
+} from '../packet.js';
 import { readExtensions } from './extensions.js';
 import {
   type BusSettings,
@@ -42,9 +50,11 @@ export class PacketReader {
   /**
    * Reads a whole packet. Slots, channel and message are views of its bytes.
    *
+   * @param undoubted - Nodes that are known to be well. Gossip that says just that of one of them is left out: among a
+   *   thousand nodes, reading it would be most of the work of the bus.
    * @returns Null when it is invalid or of a type that is not used; see `refusal`.
    */
-  read(bytes: Buffer): Packet | null {
+  read(bytes: Buffer, undoubted?: IdSet): Packet | null {
     this.refusal = '';
     if (bytes.length < LIGHT_HEADER_BYTES) return this.refuse('it is too short');
     if (bytes.readUInt32BE(Header.magic) !== MAGIC) return this.refuse('it is no packet');
@@ -53,7 +63,7 @@ export class PacketReader {
     const type = bytes.readUInt16BE(Header.type);
     if (type >= LIGHT) return this.readLight(bytes, type - LIGHT);
     if (bytes.length < HEADER_BYTES) return this.refuse('it is too short');
-    return this.readFull(bytes, type);
+    return this.readFull(bytes, type, undoubted);
   }
 
   private refuse(reason: string): null {
@@ -70,7 +80,7 @@ export class PacketReader {
     return this.readPublish(bytes, name, null, LIGHT_HEADER_BYTES);
   }
 
-  private readFull(bytes: Buffer, type: number): Packet | null {
+  private readFull(bytes: Buffer, type: number, undoubted?: IdSet): Packet | null {
     const name = TYPE_NAMES[type];
     // What newer servers may send, and messages between modules.
     if (name === undefined || name === 'module') return null;
@@ -80,7 +90,7 @@ export class PacketReader {
       case 'ping':
       case 'pong':
       case 'meet':
-        return this.readPing(bytes, name, sender);
+        return this.readPing(bytes, name, sender, undoubted);
       case 'publish':
       case 'shardPublish':
         return this.readPublish(bytes, name, sender, HEADER_BYTES);
@@ -134,7 +144,12 @@ export class PacketReader {
       : { tcp: port, tls: other, bus };
   }
 
-  private readPing(bytes: Buffer, type: 'ping' | 'pong' | 'meet', sender: Sender): Packet | null {
+  private readPing(
+    bytes: Buffer,
+    type: 'ping' | 'pong' | 'meet',
+    sender: Sender,
+    undoubted?: IdSet,
+  ): Packet | null {
     const count = bytes.readUInt16BE(Header.gossipCount);
     const gossipEnd = HEADER_BYTES + count * GOSSIP_BYTES;
     if (gossipEnd > bytes.length) return this.refuse('more gossip than its length allows');
@@ -144,7 +159,10 @@ export class PacketReader {
     const extensions = readExtensions(bytes, gossipEnd, extensionCount);
     if (!extensions) return this.refuse('invalid extensions, or a wrong length');
     const gossip: Gossip[] = [];
+    const view = new DataView(bytes.buffer, bytes.byteOffset, gossipEnd);
     for (let at = HEADER_BYTES; at < gossipEnd; at += GOSSIP_BYTES) {
+      const isWell = (view.getUint16(at + GossipField.flags) & OUT_OF_REACH) === 0;
+      if (isWell && undoubted?.has(view, at)) continue;
       const entry = this.readGossip(bytes, at);
       if (!entry) return null;
       gossip.push(entry);

@@ -47,6 +47,13 @@ export class PacketStream {
     return packet;
   }
 
+  /** Copies what is left of the bytes last added, so that their memory may be used again. */
+  keepRest(): void {
+    const last = this.more.pop();
+    if (last !== undefined) this.more.push(Buffer.from(last));
+    else this.bytes = this.size === 0 ? NO_BYTES : Buffer.from(this.bytes);
+  }
+
   private join(): void {
     this.bytes = Buffer.concat([this.bytes, ...this.more], this.size);
     this.more = [];

@@ -1,4 +1,5 @@
 /** Writes packets of the bus. What their receiver can read, the cluster's logic has considered. */
+import { ByteViews } from '../../protocol/bytes/byte-views.js';
 import { NodeFlag, type NodePorts, type Packet, PacketType, type Sender } from '../packet.js';
 import { writeExtensions } from './extensions.js';
 import {
@@ -29,6 +30,7 @@ type UpdatePacket = Extract<Packet, { readonly type: 'update' }>;
 export class PacketWriter {
   private readonly settings: BusSettings;
   private readonly buffer = Buffer.alloc(BUFFER_BYTES);
+  private readonly views = new ByteViews();
 
   constructor(settings: BusSettings) {
     this.settings = settings;
@@ -81,7 +83,13 @@ export class PacketWriter {
     bytes.set(sender.slots, Header.slots);
     bytes.write(sender.primaryId, Header.primaryId, 'latin1');
     bytes.write(sender.ip, Header.ip, IP_BYTES, 'latin1');
-    this.writePorts(bytes, sender.ports, Header.port, Header.otherPort, Header.busPort);
+    this.writePorts(
+      this.views.of(bytes),
+      sender.ports,
+      Header.port,
+      Header.otherPort,
+      Header.busPort,
+    );
     bytes.writeUInt16BE(sender.flags, Header.flags);
     bytes[Header.state] = sender.seesClusterDown ? 1 : 0;
     bytes[Header.bits] =
@@ -91,15 +99,16 @@ export class PacketWriter {
   }
 
   private writePorts(
-    bytes: Buffer,
+    view: DataView,
     { tcp, tls, bus }: NodePorts,
     portAt: number,
     otherAt: number,
     busAt: number,
   ): void {
-    bytes.writeUInt16BE(this.settings.tlsCluster ? tls : tcp, portAt);
-    bytes.writeUInt16BE(this.settings.tlsCluster ? tcp : tls, otherAt);
-    bytes.writeUInt16BE(bus, busAt);
+    const { tlsCluster } = this.settings;
+    view.setUint16(portAt, tlsCluster ? tls : tcp);
+    view.setUint16(otherAt, tlsCluster ? tcp : tls);
+    view.setUint16(busAt, bus);
   }
 
   private writePing({ type, sender, gossip, extensions }: PingPacket): Buffer {
@@ -108,15 +117,16 @@ export class PacketWriter {
     const extensionsAt = HEADER_BYTES + gossip.length * GOSSIP_BYTES;
     const bytes = this.begin(type, sender, extensionsAt - HEADER_BYTES + extensionBytes.length);
     bytes.writeUInt16BE(gossip.length, Header.gossipCount);
+    const view = this.views.of(bytes);
     let at = HEADER_BYTES;
     for (const { id, ip, ports, flags, pingSentAt, pongReceivedAt } of gossip) {
       const { port, otherPort, busPort } = GossipField;
-      bytes.write(id, at, 'latin1');
-      bytes.writeUInt32BE(pingSentAt, at + GossipField.pingSentAt);
-      bytes.writeUInt32BE(pongReceivedAt, at + GossipField.pongReceivedAt);
-      bytes.write(ip, at + GossipField.ip, IP_BYTES, 'latin1');
-      this.writePorts(bytes, ports, at + port, at + otherPort, at + busPort);
-      bytes.writeUInt16BE(flags, at + GossipField.flags);
+      writeText(view, at, id, ID_BYTES);
+      view.setUint32(at + GossipField.pingSentAt, pingSentAt);
+      view.setUint32(at + GossipField.pongReceivedAt, pongReceivedAt);
+      writeText(view, at + GossipField.ip, ip, IP_BYTES);
+      this.writePorts(view, ports, at + port, at + otherPort, at + busPort);
+      view.setUint16(at + GossipField.flags, flags);
       at += GOSSIP_BYTES;
     }
     // Said in every ping, so that the receiver may send extensions to a node that it does not know yet.
@@ -150,4 +160,10 @@ export class PacketWriter {
     bytes.set(message, channelAt + channel.length);
     return bytes;
   }
+}
+
+/** Writes up to `mostBytes` of a Latin-1 text. For a short one, this loop is faster than `Buffer.write`. */
+function writeText(view: DataView, at: number, text: string, mostBytes: number): void {
+  const length = Math.min(text.length, mostBytes);
+  for (let i = 0; i < length; i++) view.setUint8(at + i, text.charCodeAt(i));
 }

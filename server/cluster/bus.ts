@@ -8,6 +8,7 @@ import type net from 'node:net';
 import { Header, LIGHT, TYPE_NAMES } from '../../cluster/format/packet-layout.js';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
+import type { IdSet } from '../../cluster/id-set.js';
 import type { NodePorts, Packet } from '../../cluster/packet.js';
 import type { ServerContext } from '../context/context.js';
 import type { Address } from '../context/network.js';
@@ -19,6 +20,7 @@ const STRANGER_BYTES = 8 * 1024 * 1024;
 /** The full header, with the lengths of a channel and a message. */
 const PUBLISH_START_BYTES = 2264;
 const BACKLOG = 511;
+const READ_BUFFER_BYTES = 64 * 1024;
 const ANY_TYPE = -2;
 
 /** A connection, as the cluster knows it. */
@@ -35,7 +37,10 @@ export interface BusUser<Link extends BusLink> {
   connected(link: Link): void;
   /** A connection could not be opened, or broke. */
   closed(link: Link): void;
+  /** @param packet - The bytes in it are valid only during the call. */
   received(link: Link, packet: Packet): void;
+  /** See `PacketReader.read`. */
+  undoubted?(): IdSet;
 }
 
 export class Bus<Link extends BusLink> {
@@ -52,11 +57,12 @@ export class Bus<Link extends BusLink> {
   private readonly user: BusUser<Link>;
   private readonly reader: PacketReader;
   private readonly writer: PacketWriter;
+  private readonly readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
   private readonly listeners: net.Server[] = [];
   private readonly sockets = new Map<Link, LinkSocket>();
   /** Incoming connections whose TLS handshake is under way. */
   private readonly handshakes = new Set<net.Socket>();
-  /** The packet last sent, and its bytes: a message goes to many nodes. */
+  /** The message last sent, and its bytes: it goes to many nodes. */
   private last: { readonly packet: Packet; readonly bytes: Buffer } | null = null;
 
   constructor(context: ServerContext, user: BusUser<Link>) {
@@ -102,8 +108,7 @@ export class Bus<Link extends BusLink> {
     this.context.log.verbose(
       `Accepting cluster node connection from ${remoteAddress}:${remotePort}`,
     );
-    this.attach(this.user.accepted(), socket);
-    socket.resume();
+    this.attach(this.user.accepted(), socket).start(this.readBuffer);
   }
 
   /** Connects to the node of a link. `connected` or `closed` tells how it ended. */
@@ -114,13 +119,15 @@ export class Bus<Link extends BusLink> {
     const { background, network } = this.context;
     const socket = network.connect(address, isSecure, () =>
       background.run(() => {
-        if (this.sockets.has(link)) this.user.connected(link);
+        if (!this.sockets.has(link)) return;
+        opening.start(this.readBuffer);
+        this.user.connected(link);
       }),
     );
-    this.attach(link, socket);
+    const opening = this.attach(link, socket);
   }
 
-  private attach(link: Link, socket: net.Socket): void {
+  private attach(link: Link, socket: net.Socket): LinkSocket {
     const { protoMaxBulkLen } = this.context.config.values;
     const owner = {
       run: (work: () => void) => this.context.background.run(work),
@@ -133,13 +140,15 @@ export class Bus<Link extends BusLink> {
         this.user.closed(link);
       },
     };
-    this.sockets.set(link, new LinkSocket(socket, owner));
+    const attached = new LinkSocket(socket, owner);
+    this.sockets.set(link, attached);
+    return attached;
   }
 
   private receive(link: Link, bytes: Buffer): void {
     this.received.count(bytes);
     if (this.ignoredType !== -1 && this.ignores(link, bytes)) return;
-    const packet = this.reader.read(bytes);
+    const packet = this.reader.read(bytes, this.user.undoubted?.());
     if (packet !== null) this.user.received(link, packet);
     else if (this.reader.refusal !== '') {
       const from = this.peerIp(link);
@@ -169,10 +178,11 @@ export class Bus<Link extends BusLink> {
   send(link: Link, packet: Packet): void {
     const socket = this.sockets.get(link);
     if (socket === undefined) return;
-    const bytes = this.bytesOf(packet);
     const isMessage = packet.type === 'publish' || packet.type === 'shardPublish';
+    const bytes = isMessage ? this.bytesOf(packet) : this.writer.write(packet);
     this.sent.count(bytes);
-    socket.send(bytes, isMessage);
+    if (isMessage) socket.sendMessage(bytes);
+    else socket.send(bytes);
   }
 
   private bytesOf(packet: Packet): Buffer {

@@ -70,6 +70,7 @@ export class ServerCluster {
       accepted: () => this.now.accepted(),
       connected: (link) => this.now.connected(link),
       closed: (link) => this.now.closed(link),
+      undoubted: () => this.logic.state.survey.undoubted,
       received: (link, packet) => {
         this.now.received(link, packet);
         if (this.hasNews) context.background.run(() => this.reportChanges());

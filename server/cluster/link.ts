@@ -6,23 +6,27 @@
 import type net from 'node:net';
 import Denque from 'denque';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
+import { bufferOver } from '../../protocol/bytes/bytes.js';
+import { readInto } from '../network/shared-buffer.js';
+import { handleOf, writeAtOnce } from '../network/socket-transport.js';
 
 /** Messages are handed to the socket in parts of about this size, so that a ping does not wait for long. */
 const PART_BYTES = 64 * 1024;
 export const EMPTY_QUEUE_BYTES = 48;
 
 export interface LinkOwner {
-  /** Runs what an event of the socket leads to. */
+  /** Runs what an event of the socket leads to, now or later. */
   run(work: () => void): void;
   /** The length of the longest packet that may come now. */
   mostBytes(): number;
+  /** @param packet - Valid only during the call. */
   received(packet: Buffer): void;
   /** The connection broke, or what came was no packet. Not called after `close`. */
   lost(reason: string): void;
 }
 
 export class LinkSocket {
-  readonly socket: net.Socket;
+  socket: net.Socket;
   /** What the queue of packets takes up, as the real server counts it: with all that the system has not taken yet. */
   queueBytes = EMPTY_QUEUE_BYTES;
 
@@ -30,18 +34,45 @@ export class LinkSocket {
   private readonly stream = new PacketStream();
   private readonly packets: Buffer[] = [];
   private readonly messages = new Denque<Buffer>();
-  private isWriting = false;
+  /** Whether the queue has to wait: for the last write, or until the connection is open. */
+  private isWriting = true;
   private isClosed = false;
+  /** For `writeAtOnce`. */
+  private descriptor = -1;
 
   constructor(socket: net.Socket, owner: LinkOwner) {
     this.socket = socket;
     this.owner = owner;
+    this.watch();
+  }
+
+  private watch(): void {
     let reason = 'the other end has closed it';
-    socket.on('error', (error) => {
+    this.socket.on('error', (error) => {
       reason = error.message;
     });
-    socket.on('close', () => owner.run(() => this.lose(reason)));
-    socket.on('data', (bytes) => owner.run(() => this.receive(bytes)));
+    this.socket.on('close', () => this.owner.run(() => this.lose(reason)));
+  }
+
+  /**
+   * The connection is open: begins to read and write.
+   *
+   * @param buffer - For reading; shared by all connections. A buffer for each packet would keep the garbage collector
+   *   busy.
+   */
+  start(buffer: Buffer): void {
+    if ('encrypted' in this.socket) this.socket.on('data', (bytes) => this.receive(bytes));
+    else {
+      this.socket.removeAllListeners('close');
+      this.socket = readInto(buffer, this.socket, (bytes, end) => {
+        this.receive(bufferOver(bytes).subarray(0, end));
+        return true;
+      });
+      this.descriptor = handleOf(this.socket)?.fd ?? -1;
+      this.watch();
+    }
+    this.socket.resume();
+    this.write();
   }
 
   close(): void {
@@ -57,6 +88,11 @@ export class LinkSocket {
 
   private receive(bytes: Buffer): void {
     this.stream.add(bytes);
+    this.owner.run(() => this.takePackets());
+    this.stream.keepRest();
+  }
+
+  private takePackets(): void {
     for (let packet = this.next(); packet !== null; packet = this.next()) {
       this.owner.received(packet);
     }
@@ -72,11 +108,23 @@ export class LinkSocket {
     }
   }
 
-  /** Sends a packet. @param isMessage - Everything else may overtake it. */
-  send(packet: Buffer, isMessage: boolean): void {
-    if (isMessage) this.messages.push(packet);
-    else this.packets.push(packet);
-    this.queueBytes += packet.length;
+  /** Sends a packet that is no message. Its bytes may change after the call. */
+  send(packet: Buffer): void {
+    const { descriptor, socket } = this;
+    const sent = this.isWriting ? 0 : writeAtOnce(socket, descriptor, packet, 0, packet.length);
+    if (sent === packet.length) return;
+    this.packets.push(Buffer.from(packet.subarray(sent)));
+    this.queued(packet.length - sent);
+  }
+
+  /** Sends a message of Pub/Sub, which everything else may overtake. Its bytes must stay as they are. */
+  sendMessage(packet: Buffer): void {
+    this.messages.push(packet);
+    this.queued(packet.length);
+  }
+
+  private queued(bytes: number): void {
+    this.queueBytes += bytes;
     if (!this.isWriting) this.write();
   }
 

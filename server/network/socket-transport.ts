@@ -27,6 +27,30 @@ export function handleOf(socket: net.Socket | net.Server): SocketHandle | null {
   return handle?.useUserBuffer === undefined ? null : handle;
 }
 
+/**
+ * Writes as much of `bytes[start, end)` as the system takes now, and returns how much that is.
+ *
+ * @param descriptor - Of the socket, which must not have TLS; -1 if it has none.
+ */
+export function writeAtOnce(
+  socket: net.Socket,
+  descriptor: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): number {
+  const { _handle: handle } = socket as unknown as WithHandle;
+  // After the handle is closed, another file may have the same descriptor.
+  if (handle === null || descriptor < 0 || socket.writableLength > 0) return 0;
+  try {
+    // Tests of users may replace `fs` by a mock that returns undefined.
+    return writeSync(descriptor, bytes, start, end - start) || 0;
+  } catch {
+    // The send buffer is full, or the connection is broken: the stream handles both.
+    return 0;
+  }
+}
+
 /** `ip:port`, an IPv6 address in brackets. */
 export function addressText(ip: string | undefined, port: number | undefined): string {
   if (ip === undefined) return '?:0';
@@ -80,16 +104,7 @@ export class SocketTransport implements Transport {
   }
 
   sendSome(bytes: Uint8Array, start: number, end: number): number {
-    const { _handle: handle } = this.socket as unknown as WithHandle;
-    // After the handle is closed, another file may have the same descriptor.
-    if (handle === null || this.fileDescriptor < 0 || this.socket.writableLength > 0) return 0;
-    try {
-      // Tests of users may replace `fs` by a mock that returns undefined.
-      return writeSync(this.fileDescriptor, bytes, start, end - start) || 0;
-    } catch {
-      // The send buffer is full, or the connection is broken: the stream handles both.
-      return 0;
-    }
+    return writeAtOnce(this.socket, this.fileDescriptor, bytes, start, end);
   }
 
   sendAll(parts: readonly ReplyPart[]): void {

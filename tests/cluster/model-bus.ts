@@ -28,7 +28,9 @@ export class Bus {
   readonly random: Random;
   /** Whether some packets take very long. */
   isSlow = false;
-  private readonly cuts = new Set<string>();
+  /** The places that each place cannot reach. */
+  private readonly cuts = new Map<string, readonly string[]>();
+  private readonly ids = new Map<string, DataView>();
 
   constructor(time: Timeline, random: Random) {
     this.time = time;
@@ -37,7 +39,7 @@ export class Bus {
 
   /** Nothing gets from one place to another any more; the other direction stays. */
   cut(from: string, to: string): void {
-    this.cuts.add(`${from} ${to}`);
+    this.cuts.set(from, [...(this.cuts.get(from) ?? []), to]);
   }
 
   heal(): void {
@@ -45,11 +47,18 @@ export class Bus {
   }
 
   reaches(from: string, to: string): boolean {
-    return this.cuts.size === 0 || !this.cuts.has(`${from} ${to}`);
+    return !this.cuts.get(from)?.includes(to);
   }
 
   areLinked(a: string, b: string): boolean {
     return this.reaches(a, b) && this.reaches(b, a);
+  }
+
+  /** An id as it would stand in a packet. */
+  bytesOf(id: string): DataView {
+    const view = this.ids.get(id) ?? new DataView(Uint8Array.from(Buffer.from(id)).buffer);
+    this.ids.set(id, view);
+    return view;
   }
 
   delay(): number {

@@ -2,7 +2,7 @@
 import { Cluster } from '../../cluster/cluster.js';
 import type { ClusterHost, Safety } from '../../cluster/host.js';
 import type { ClusterNode, Link } from '../../cluster/node.js';
-import type { Packet } from '../../cluster/packet.js';
+import { type Gossip, OUT_OF_REACH, type Packet } from '../../cluster/packet.js';
 import { restoreState, type SavedState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterSettings } from '../../cluster/state.js';
 import { type Bus, type BusProcess, Connection } from './model-bus.js';
@@ -122,7 +122,16 @@ export class ModelProcess implements BusProcess, ClusterHost {
   }
 
   received(link: Link, packet: Packet): void {
-    this.hear(link, (cluster) => cluster.received(link, packet));
+    this.hear(link, (cluster) => cluster.received(link, this.newsIn(packet)));
+  }
+
+  /** Leaves out the gossip that the reader of packets would leave out. */
+  private newsIn(packet: Packet): Packet {
+    if (!('gossip' in packet)) return packet;
+    const { undoubted } = this.cluster.state.survey;
+    const isNews = ({ flags, id }: Gossip) =>
+      (flags & OUT_OF_REACH) !== 0 || !undoubted.has(this.bus.bytesOf(id), 0);
+    return { ...packet, gossip: packet.gossip.filter(isNews) };
   }
 
   /** Something happens to a connection, unless the brain has closed it by the time that it can listen. */

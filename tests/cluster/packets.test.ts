@@ -3,6 +3,7 @@ import t from 'tap';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
+import { IdSet } from '../../cluster/id-set.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { Random } from '../../datatypes/random.js';
 import { RECORDED, RECORDED_PACKETS, type RecordedPacket } from '../helpers/cluster-fixtures.js';
@@ -123,6 +124,22 @@ t.test('A message of Pub/Sub without a sender has the light header', async (t) =
   t.same(reader.read(writer.write(light)), light);
 });
 
+t.test('Gossip that an undoubted node is well is left out', async (t) => {
+  const ping = readRecorded(recordedOf('a', 0)[0] as RecordedPacket);
+  if (ping.type !== 'ping') throw new Error(ping.type);
+  const random = seeded(t);
+  const gossip = Array.from({ length: 300 }, () => ({
+    ...{ id: random.hex(40), ip: '10.0.0.1', ports: ping.sender.ports },
+    flags: oneOf(random, [NodeFlag.primary, NodeFlag.suspected, NodeFlag.failed]),
+    ...{ pingSentAt: 1, pongReceivedAt: 2 },
+  }));
+  const known = gossip.filter(() => random.below(2) === 0);
+  const news = gossip.filter((one) => !known.includes(one) || one.flags !== NodeFlag.primary);
+  const bytes = writer.write({ ...ping, gossip });
+  t.same(reader.read(bytes, new IdSet(known.map(({ id }) => id))), { ...ping, gossip: news });
+  t.same(reader.read(bytes, new IdSet([])), { ...ping, gossip });
+});
+
 t.test('With TLS the first port is the TLS port', async (t) => {
   const settings = { tlsCluster: true };
   const packet = readRecorded(recordedOf('b', 5)[0] as RecordedPacket);
@@ -143,8 +160,15 @@ t.test('The stream gives whole packets, however they arrive', async (t) => {
   const taken: Buffer[] = [];
   for (let at = 0; at < all.length; ) {
     const end = at + 1 + random.below(oneOf(random, [20, 10_000]));
-    stream.add(all.subarray(at, end));
-    for (let next = stream.next(1_000_000); next; next = stream.next(1_000_000)) taken.push(next);
+    const part = Buffer.from(all.subarray(at, end));
+    stream.add(part);
+    // Sometimes packets are taken only later.
+    const takes = end >= all.length || random.below(4) > 0;
+    for (let next = takes && stream.next(1e6); next; next = stream.next(1e6)) {
+      taken.push(Buffer.from(next));
+    }
+    stream.keepRest();
+    part.fill(0);
     at = end;
   }
   t.equal(taken.length, RECORDED_PACKETS.length);

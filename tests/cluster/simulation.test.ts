@@ -1,7 +1,7 @@
 /**
  * Clusters whose nodes stop, lose each other, and have wrong dates.
  *
- * SEED=… repeats one run; SIMULATIONS=… asks for that many new ones. The usual runs are always the same.
+ * SEED=… repeats one run; SIMULATIONS=… asks for that many, from SEED on if both are given. The usual runs are always the same.
  */
 import t from 'tap';
 import { assignSlots } from '../../cluster/administration.js';
@@ -10,7 +10,7 @@ import { moveAtomically } from './atomic-move.js';
 import { TIMEOUT_MS, World } from './world.js';
 
 const { SEED, SIMULATIONS } = process.env;
-const USUAL_RUNS = 15;
+const USUAL_RUNS = 500;
 const CHAOS_STEPS = 20;
 const LONGEST_STEP_MS = 8000;
 /** After this time all agree again. */
@@ -123,7 +123,7 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
   const isUsual = SIMULATIONS === undefined;
   const first = Number(SEED ?? (isUsual ? 1 : Date.now() % 1_000_000_000));
   t.comment(`SEED=${first}`);
-  const count = SEED === undefined ? Number(SIMULATIONS ?? USUAL_RUNS) : 1;
+  const count = Number(SIMULATIONS ?? (SEED === undefined ? USUAL_RUNS : 1));
   for (let seed = first; seed < first + count; seed++) {
     const world = new World(seed);
     for (let step = 0; step < CHAOS_STEPS; step++) {

@@ -1,7 +1,7 @@
 /** Some nodes that form a cluster, what may happen to them, and what must hold meanwhile. */
 import { finishMove, replicate } from '../../cluster/administration.js';
 import type { FailoverMode } from '../../cluster/manual-failover.js';
-import { NO_EXTENSIONS } from '../../cluster/node.js';
+import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../cluster/saved-state.js';
 import type { ClusterSettings } from '../../cluster/state.js';
@@ -170,8 +170,8 @@ export class World {
     // It may have a majority for a moment only.
     this.checkMinority(node);
     if (self.isReplica && self.slotCount > 0) this.fault(`replica ${ip} has slots`);
-    const followed = this.nodes.find((other) => other.ip === self.primary?.ip);
-    if (self.primary?.primary && followed?.isUp && followed.state.self.isReplica) {
+    const followed = self.primary?.primary && this.nodes.find(({ ip }) => ip === self.primary?.ip);
+    if (followed?.isUp && followed.state.self.isReplica) {
       this.fault(`${ip} follows a replica`);
     }
     if (self.isPrimary === self.isReplica) this.fault(`${ip} has no role`);
@@ -185,18 +185,16 @@ export class World {
 
   private checkMinority(node: ModelNode): void {
     const { process, state } = node;
-    const reachable = state.nodes.voters
-      .filter((voter) => {
-        const other = this.nodes.find(({ ip }) => ip === voter.ip);
-        return other?.isUp && (other === node || this.bus.areLinked(node.ip, other.ip));
-      })
-      .map(({ ip }) => ip);
-    if (!state.self.votes || reachable.length >= state.nodes.majority) {
+    const all = state.self.votes ? state.nodes.voters : [];
+    const isReachable = ({ ip }: ClusterNode) =>
+      this.bus.processes.get(ip)?.isUp && (ip === node.ip || this.bus.areLinked(node.ip, ip));
+    const reachable = all.filter(isReachable).map(({ ip }) => ip);
+    if (!state.self.votes || reachable.length > all.length / 2) {
       this.minorities.delete(node);
       return;
     }
     // It takes time to notice that one voter has gone at the very moment when another one has come.
-    const voters = state.nodes.voters.map(({ ip }) => ip).join();
+    const voters = all.map(({ ip }) => ip).join();
     const before = this.minorities.get(node);
     const isSame =
       before?.voters === voters && reachable.every((one) => before.reachable.includes(one));

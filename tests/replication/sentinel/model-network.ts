@@ -18,14 +18,13 @@ export class Timeline {
 
   after(delayMs: number, run: () => void): void {
     const event = { atMs: this.nowMs + delayMs, run };
-    let [low, high] = [0, this.events.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.events[middle]?.atMs ?? 0) <= event.atMs) high = middle;
-      else low = middle + 1;
+    const { events } = this;
+    // The next event is the last of the list. Most new ones come soon, so few have to make room.
+    let at = events.length;
+    for (; at > 0 && (events[at - 1] as Event).atMs <= event.atMs; at--) {
+      events[at] = events[at - 1] as Event;
     }
-    // The next event is the last of the list. Of events at the same time, the newest stands first.
-    this.events.splice(low, 0, event);
+    events[at] = event;
   }
 
   advance(ms: number): void {
@@ -57,7 +56,8 @@ const RETRY_MS = 1000;
 
 export class Network {
   readonly places = new Map<string, Place>();
-  private readonly cuts = new Set<string>();
+  /** The places that each place cannot reach. */
+  private readonly cuts = new Map<string, readonly string[]>();
   private readonly connections = new Set<Connection>();
   readonly time: Timeline;
   readonly random: Random;
@@ -70,7 +70,8 @@ export class Network {
   }
 
   cut(a: string, b: string): void {
-    this.cuts.add(`${a} ${b}`).add(`${b} ${a}`);
+    this.cuts.set(a, [...(this.cuts.get(a) ?? []), b]);
+    this.cuts.set(b, [...(this.cuts.get(b) ?? []), a]);
   }
 
   heal(): void {
@@ -79,7 +80,7 @@ export class Network {
 
   reaches(a: string, b: string): boolean {
     if (this.places.get(b)?.isUp !== true) return false;
-    return this.cuts.size === 0 || !this.cuts.has(`${a} ${b}`);
+    return !this.cuts.get(a)?.includes(b);
   }
 
   connect(from: Place, ip: string, ends: ConnectionEnds): Connection {

@@ -69,7 +69,7 @@ class SimpleNode implements BusUser<BusLink> {
   }
 
   received(link: BusLink, packet: Packet): void {
-    this.heard.push(packet);
+    this.heard.push(structuredClone(packet));
     if (packet.type === 'ping' || packet.type === 'meet') this.ping(link, 'pong');
     for (const look of this.waiting) look();
   }

@@ -1,25 +1,22 @@
 /**
  * Servers that replicate from each other, while links break and servers are promoted and restarted, in virtual time.
  *
- * Each seed is one run. The environment variables `SEED`, `COUNT` (of seeds) and `STEPS` select other runs.
- * `npm run fuzz -- replicas` runs many. The steps of a run that fails are shortened, and printed.
+ * Each seed is one run. The environment variables `SEED` and `COUNT` (of seeds) select other runs, as does
+ * `npm run fuzz -- replicas`. The steps of a run that fails are shortened, and printed.
  */
 import t from 'tap';
-import { faultOf } from './trial.js';
+import { runReplicas } from './run-many.js';
 
 const SEED = Number(process.env.SEED ?? 1);
-/** There are three, four or five servers, as the seed says: one run with each. */
-const COUNT = Number(process.env.COUNT ?? 3);
-const STEPS = Number(process.env.STEPS ?? 500);
-/** How many shorter runs are tried when one fails. */
-const ATTEMPTS = Number(process.env.ATTEMPTS ?? 200);
+const COUNT = Number(process.env.COUNT ?? 100);
 
-// A run takes a second, and up to ten on a busy machine. A failing one is repeated many times.
+// A run takes half a second, and up to ten on a busy machine. A failing one is repeated many times.
 t.setTimeout(300_000 + COUNT * 10_000);
 
-t.test(`replicas agree after ${COUNT} runs of ${STEPS} steps, SEED=${SEED}`, async (t) => {
-  for (let seed = SEED; seed < SEED + COUNT; seed++) {
-    const fault = await faultOf(seed, STEPS, ATTEMPTS);
-    if (fault !== null) t.fail(fault);
-  }
+t.test(`replicas agree after each of ${COUNT} runs, SEED=${SEED}`, async (t) => {
+  const faults: string[] = [];
+  await runReplicas(SEED, COUNT, (fault) => {
+    if (fault !== null) faults.push(fault);
+  });
+  t.same(faults, []);
 });
