@@ -21,8 +21,8 @@ const LONGEST_WAIT_MS = 30_000;
 /** The highest port for clients that leaves room for the other one. */
 const HIGHEST_PORT = 50_000;
 
-type Figure = 'moved' | 'paused' | 'listed' | 'deleted' | 'messages' | 'failover' | 'crash';
-type Figures = Readonly<Record<Figure, number>>;
+type Figures = Awaited<ReturnType<typeof measure>>;
+type Figure = keyof Figures;
 
 const busPort = (port: number) => (port > HIGHEST_PORT ? port - 20_000 : port + 10_000);
 const pause = (ms = 1) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -155,26 +155,39 @@ async function passOn(from: Node, to: Node): Promise<number> {
   return (MESSAGES / tookMs) * 1000;
 }
 
-async function measure(contestant: Contestant): Promise<Figures> {
+/** Fills the slot of a hash tag and moves it. Then the target lists its keys, and deletes them. */
+async function moveSlot(nodes: readonly Node[], source: Node, target: Node, tag: string) {
+  const slot = keySlot(Buffer.from(tag));
+  await source.ask(`DEBUG POPULATE ${SLOT_KEYS} ${tag} ${VALUE_BYTES}`);
+  const { longestMs, tookMs } = await underWrites(nodes, `${tag}w`, async () => {
+    await source.ask(`CLUSTER MIGRATESLOTS SLOTSRANGE ${slot} ${slot} NODE ${target.id}`);
+    await source.until(
+      'CLUSTER GETSLOTMIGRATIONS',
+      new RegExp(`${slot}-${slot}(?:(?!slot_ranges)[^])*success`),
+    );
+  });
+  // The source and its replica delete their keys in the background.
+  for (const node of nodes) if (node !== target) await node.until('DBSIZE', /:0/);
+  await target.ask('CONFIG RESETSTAT');
+  return {
+    moved: (SLOT_KEYS * VALUE_BYTES) / 1000 / tookMs,
+    paused: longestMs,
+    listed: await target.timeOf('getkeysinslot', `${slot} ${SLOT_KEYS}`),
+    deleted: await target.timeOf('flushslot', `${slot} SYNC`),
+  };
+}
+
+async function measure(contestant: Contestant) {
   const dir = mkdtempSync(join(tmpdir(), 'valkey-bench-'));
   const nodes: Node[] = [];
   try {
     while (nodes.length <= PRIMARIES) nodes.push(await startNode(contestant, dir));
     await form(nodes);
     const [first, second, third, replica] = nodes as [Node, Node, Node, Node];
-    // A slot of the first node.
-    const tag = ['{a}', '{b}', '{c}'].find(
-      (name) => keySlot(Buffer.from(name.slice(1, 2))) < SLOT_COUNT / PRIMARIES,
-    );
-    const slot = keySlot(Buffer.from(tag?.slice(1, 2) ?? ''));
     const messages = await passOn(second, third);
-    await first.ask(`DEBUG POPULATE ${SLOT_KEYS} ${tag} ${VALUE_BYTES}`);
-    const move = await underWrites(nodes, `${tag}w`, async () => {
-      await first.ask(`CLUSTER MIGRATESLOTS SLOTSRANGE ${slot} ${slot} NODE ${second.id}`);
-      await first.until('CLUSTER GETSLOTMIGRATIONS', /success|failed/);
-    });
-    const listed = await second.timeOf('getkeysinslot', `${slot} ${SLOT_KEYS}`);
-    const deleted = await second.timeOf('flushslot', `${slot} SYNC`);
+    // Both tags are in slots of the first node. V8 compiles the code during the first move.
+    const cold = await moveSlot(nodes, first, second, '{b}');
+    const warm = await moveSlot(nodes, first, second, '{f}');
     // Slot 0 stays with the first shard.
     const handover = await underWrites(nodes, '{06S}', async () => {
       await replica.ask('CLUSTER FAILOVER');
@@ -186,9 +199,8 @@ async function measure(contestant: Contestant): Promise<Figures> {
     await second.until('CLUSTER NODES', new RegExp(`${replica.id} .*master,fail `));
     const crash = await timed(() => first.until('SET {06S} v', /OK/));
     return {
-      moved: (SLOT_KEYS * VALUE_BYTES) / 1000 / move.tookMs,
-      paused: move.longestMs,
-      ...{ listed, deleted, messages, crash },
+      ...{ ...warm, messages, crash },
+      ...{ firstMoved: cold.moved, firstListed: cold.listed, firstDeleted: cold.deleted },
       failover: handover.longestMs,
     };
   } finally {
@@ -216,6 +228,9 @@ export async function cluster({ rounds }: BenchOptions): Promise<void> {
   show('— longest wait of a write, ms', 'paused');
   show('slot listed, ms', 'listed');
   show('— deleted, ms', 'deleted');
+  show('the first slot: moved, MB/s', 'firstMoved');
+  show('— listed, ms', 'firstListed');
+  show('— deleted, ms', 'firstDeleted');
   show('PUBLISH, other node, messages/s', 'messages', 0);
   show('CLUSTER FAILOVER, ms', 'failover');
   show('crash, from FAIL on, ms', 'crash');

@@ -52,7 +52,7 @@ export interface SnapshotTarget extends SnapshotSink {
 }
 
 /** Written buffers, kept for reuse. */
-class BufferPool {
+export class BufferPool {
   private readonly buffers: Uint8Array[] = [];
 
   add({ buffer }: Uint8Array): void {

@@ -175,7 +175,10 @@ export class ServerCluster {
     const tick = () => {
       this.bus.closeLagging();
       this.now.tick();
-      if (this.logic.state.self.primary?.isOutOfReach) this.effects.endStalledSync();
+      const { primary } = this.logic.state.self;
+      if (primary?.isOutOfReach) this.effects.endStalledSync();
+      // PSYNC FAILOVER has promoted this server. Its role in a cluster is not changed that way.
+      if (primary?.ip && !context.isReplica) this.effects.follow(primary, false);
       this.reportChanges();
     };
     context.cron.every('the cluster', tick, TICK_MS, true);

@@ -5,6 +5,7 @@
  * nothing: so it is known how much the other node still lacks.
  */
 import type net from 'node:net';
+import { BufferPool } from '../../persistence/durable-file.js';
 import type { SnapshotSink } from '../../persistence/snapshot.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import type { Stats } from '../metrics/stats.js';
@@ -28,6 +29,8 @@ export class ExportLink implements SnapshotSink {
   private readonly socket: net.Socket;
   private readonly stats: ExportLinkParts['stats'];
   private readonly input = new LineInput();
+  /** The memory of parts of the snapshot that are sent. */
+  private readonly spares = new BufferPool();
   private changes: Uint8Array[] = [];
   private changeBytes = 0;
   private isSendingSoon = false;
@@ -70,7 +73,11 @@ export class ExportLink implements SnapshotSink {
   /** Sends a part of the snapshot. */
   write(bytes: Uint8Array): void {
     this.stats.slotExportBytes += bytes.length;
-    this.socket.write(bytes);
+    this.socket.write(bytes, () => this.spares.add(bytes));
+  }
+
+  takeSpare(): Uint8Array | undefined {
+    return this.spares.take();
   }
 
   /** Sends a request after all changes that came before it. */

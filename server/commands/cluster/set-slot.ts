@@ -52,7 +52,10 @@ export const setSlot: NodeCommand = (call, cluster) => {
   const order = { slot: readSlot(call, 2), action: call.word(3), nodeId };
   const change = checked(order, keyspace, cluster);
   const timeoutMs = readTimeout(call, order.action === 'stable' ? 4 : 5);
-  if (client.isPrimary || !call.mayBlock || replicasOf(server).length === 0) {
+  const tellsReplicas = !client.isPrimary && replicasOf(server).length > 0;
+  if (tellsReplicas) server.context.effects.forcePropagation(Destination.replicas);
+  // A transaction cannot wait for them: they get the request after the change.
+  if (!tellsReplicas || !call.mayBlock) {
     change();
     replyWhenSaved(call, cluster);
   } else {
@@ -115,7 +118,7 @@ function replicasOf({ replication }: Server): readonly Replica[] {
 }
 
 /**
- * Sends the request to the replicas, and makes the change here once all have it. So a replica that takes over knows who
+ * Makes the change here once all replicas have the request. So a replica that takes over knows who
  * has the slot.
  */
 function changeReplicasFirst(
@@ -139,7 +142,6 @@ function changeReplicasFirst(
       blockedClients.acknowledged();
     });
   };
-  context.effects.forcePropagation(Destination.replicas);
   // The request is sent when the command has ended.
   inBackground(() => acknowledgements.ask());
   blockedClients.blockUntilAcknowledged(call, {

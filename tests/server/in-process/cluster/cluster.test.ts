@@ -257,3 +257,35 @@ t.test('Wrong options are refused', async (t) => {
   await t.rejects(createCluster({ config: { nonsense: 1 } }), /no parameter is called "nonsense"/);
   await t.rejects(createCluster({ sharks: 3 } as never), /an option must be one of shards/);
 });
+
+t.test('A replica learns of a SETSLOT in a transaction', async (t) => {
+  const cluster = await startCluster(t, { shards: 3, replicas: 1 });
+  const source = cluster.primaryOf('b');
+  const target = await cluster.primaryOf('c').call('CLUSTER', 'MYID');
+  const client = source.client();
+  await client.call('MULTI');
+  await client.call('CLUSTER', 'SETSLOT', 3300, 'MIGRATING', `${target}`);
+  t.same(await client.call('EXEC'), ['OK']);
+  const [replica] = cluster.replicasOf(source);
+  await replica?.inSync();
+  t.match(await replica?.call('CLUSTER', 'NODES'), `[3300->-${target}]`);
+});
+
+t.test('After PSYNC FAILOVER a replica in a cluster follows its primary again', async (t) => {
+  const cluster = await startCluster(t, { shards: 3, replicas: 1 });
+  const primary = cluster.primaryOf('b');
+  const [replica] = cluster.replicasOf(primary);
+  if (replica === undefined) return t.fail();
+  await replica.inSync();
+  const { history, offset } = replica.engine.replication;
+  const { host, port } = cluster.network.addressOf(replica);
+  const socket = primary.engine.context.network.connect({ host, port }, false, () => {
+    socket.write(`PSYNC ${history.id} ${offset + 1} FAILOVER\r\n`);
+  });
+  await cluster.clock.advance(0);
+  t.match(await replica.call('ROLE'), ['master']);
+  socket.destroy();
+  await primary.call('SET', 'b', 'later');
+  await cluster.clock.advance(10_000);
+  t.same(replica.dump(), { b: 'later' });
+});
