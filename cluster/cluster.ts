@@ -352,7 +352,11 @@ export class Cluster {
     }
   }
 
-  /** Sends a message to the subscribers of other nodes. @param isSharded - Only to those of the own shard. */
+  /**
+   * Sends a message to the subscribers of other nodes. Its bytes may change after the call.
+   *
+   * @param isSharded - Only to those of the own shard.
+   */
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
     const { host, nodes, self } = this.state;
     const type = isSharded ? 'shardPublish' : 'publish';
@@ -363,8 +367,17 @@ export class Cluster {
       if (!outgoing?.isOpen || node.isInHandshake) continue;
       if (isSharded && !isInSameShard(node, self)) continue;
       const readsLight = outgoing.isAnswered && node.has(NodeFlag.readsLightPublish);
-      if (!readsLight) full ??= { ...light, sender: this.state.sender() };
-      host.send(outgoing, readsLight || full === null ? light : full);
+      if (readsLight) host.send(outgoing, light);
+      else {
+        // A full packet may have to wait for the disk, so it has copies.
+        full ??= {
+          type,
+          sender: this.state.sender(),
+          channel: Buffer.from(channel),
+          message: Buffer.from(message),
+        };
+        host.send(outgoing, full);
+      }
     }
   }
 

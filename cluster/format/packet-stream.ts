@@ -6,8 +6,9 @@ const START_BYTES = Header.type + 2;
 const NO_BYTES = Buffer.alloc(0);
 
 export class PacketStream {
-  /** What was received and not taken yet: these bytes, then `more`. */
+  /** What was received and not taken yet: `bytes` from `at` on, then `more`. */
   private bytes: Buffer = NO_BYTES;
+  private at = 0;
   private more: Buffer[] = [];
   private size = 0;
 
@@ -17,7 +18,7 @@ export class PacketStream {
   }
 
   add(bytes: Buffer): void {
-    if (this.size === 0) this.bytes = bytes;
+    if (this.size === 0) this.restartWith(bytes);
     else this.more.push(bytes);
     this.size += bytes.length;
   }
@@ -30,19 +31,19 @@ export class PacketStream {
    */
   next(mostBytes: number): Buffer | null {
     if (this.size < START_BYTES) return null;
-    if (this.bytes.length < START_BYTES) this.join();
-    const { bytes } = this;
-    const length = bytes.readUInt32BE(Header.length);
-    const isLight = bytes.readUInt16BE(Header.type) >= LIGHT;
-    if (bytes.readUInt32BE(Header.magic) !== MAGIC) throw new SyntaxError('This is no packet');
+    if (this.bytes.length - this.at < START_BYTES) this.join();
+    const { at, bytes } = this;
+    const length = bytes.readUInt32BE(at + Header.length);
+    const isLight = bytes.readUInt16BE(at + Header.type) >= LIGHT;
+    if (bytes.readUInt32BE(at + Header.magic) !== MAGIC) throw new SyntaxError('This is no packet');
     if (length < (isLight ? LIGHT_HEADER_BYTES : HEADER_BYTES) || length > mostBytes) {
       throw new SyntaxError(`A packet cannot have ${length} bytes`);
     }
     if (this.size < length) return null;
     // Only now, so that the parts of a long packet are copied once.
-    if (bytes.length < length) this.join();
-    const packet = this.bytes.subarray(0, length);
-    this.bytes = this.bytes.subarray(length);
+    if (bytes.length - at < length) this.join();
+    const packet = this.bytes.subarray(this.at, this.at + length);
+    this.at += length;
     this.size -= length;
     return packet;
   }
@@ -51,11 +52,16 @@ export class PacketStream {
   keepRest(): void {
     const last = this.more.pop();
     if (last !== undefined) this.more.push(Buffer.from(last));
-    else this.bytes = this.size === 0 ? NO_BYTES : Buffer.from(this.bytes);
+    else this.restartWith(this.size === 0 ? NO_BYTES : Buffer.from(this.bytes.subarray(this.at)));
   }
 
   private join(): void {
-    this.bytes = Buffer.concat([this.bytes, ...this.more], this.size);
+    this.restartWith(Buffer.concat([this.bytes.subarray(this.at), ...this.more], this.size));
     this.more = [];
+  }
+
+  private restartWith(bytes: Buffer): void {
+    this.bytes = bytes;
+    this.at = 0;
   }
 }

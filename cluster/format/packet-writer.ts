@@ -40,7 +40,7 @@ export class PacketWriter {
    * Writes a packet. A message of Pub/Sub without a sender gets the light header; a ping has no extensions if all are
    * empty.
    *
-   * @returns Bytes that the next call may overwrite.
+   * @returns Bytes that the next call may overwrite, unless they are a message: that waits in queues.
    */
   write(packet: Packet): Buffer {
     switch (packet.type) {
@@ -63,19 +63,12 @@ export class PacketWriter {
     }
   }
 
-  /** Zeroed memory for a packet, with what both headers have in common. */
-  private allocate(type: number, size: number): Buffer {
-    const bytes = size > BUFFER_BYTES ? Buffer.alloc(size) : this.buffer.subarray(0, size).fill(0);
-    bytes.writeUInt32BE(MAGIC, Header.magic);
-    bytes.writeUInt32BE(size, Header.length);
-    bytes.writeUInt16BE(VERSION, Header.version);
-    bytes.writeUInt16BE(type, Header.type);
-    return bytes;
-  }
-
   /** Writes the full header of a packet with `dataBytes` of data. */
   private begin(type: Packet['type'], sender: Sender, dataBytes: number): Buffer {
-    const bytes = this.allocate(PacketType[type], HEADER_BYTES + dataBytes);
+    const size = HEADER_BYTES + dataBytes;
+    const isOwn = size > BUFFER_BYTES || type === 'publish' || type === 'shardPublish';
+    const bytes = isOwn ? Buffer.alloc(size) : this.buffer.subarray(0, size).fill(0);
+    writeStart(bytes, PacketType[type]);
     writeUint64(bytes, Header.currentEpoch, sender.currentEpoch);
     writeUint64(bytes, Header.configEpoch, sender.configEpoch);
     writeUint64(bytes, Header.replicationOffset, sender.replicationOffset);
@@ -149,9 +142,7 @@ export class PacketWriter {
   private writePublish({ type, sender, channel, message }: PublishPacket): Buffer {
     const dataBytes = PUBLISH_HEAD_BYTES + channel.length + message.length;
     const bytes =
-      sender === null
-        ? this.allocate(PacketType[type] + LIGHT, LIGHT_HEADER_BYTES + dataBytes)
-        : this.begin(type, sender, dataBytes);
+      sender === null ? beginLight(type, dataBytes) : this.begin(type, sender, dataBytes);
     const dataAt = bytes.length - dataBytes;
     const channelAt = dataAt + PUBLISH_HEAD_BYTES;
     bytes.writeUInt32BE(channel.length, dataAt);
@@ -160,6 +151,22 @@ export class PacketWriter {
     bytes.set(message, channelAt + channel.length);
     return bytes;
   }
+}
+
+/** Writes what both headers have in common. */
+function writeStart(bytes: Buffer, type: number): void {
+  bytes.writeUInt32BE(MAGIC, Header.magic);
+  bytes.writeUInt32BE(bytes.length, Header.length);
+  bytes.writeUInt16BE(VERSION, Header.version);
+  bytes.writeUInt16BE(type, Header.type);
+}
+
+/** Writes the light header of a message with `dataBytes` of data, all of which the caller must write. */
+function beginLight(type: PublishPacket['type'], dataBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(LIGHT_HEADER_BYTES + dataBytes);
+  for (let at = 0; at < LIGHT_HEADER_BYTES; at++) bytes[at] = 0;
+  writeStart(bytes, PacketType[type] + LIGHT);
+  return bytes;
 }
 
 /** Writes up to `mostBytes` of a Latin-1 text. For a short one, this loop is faster than `Buffer.write`. */

@@ -186,9 +186,7 @@ export class Bus<Link extends BusLink> {
   }
 
   private bytesOf(packet: Packet): Buffer {
-    if (this.last?.packet !== packet) {
-      this.last = { packet, bytes: Buffer.from(this.writer.write(packet)) };
-    }
+    if (this.last?.packet !== packet) this.last = { packet, bytes: this.writer.write(packet) };
     return this.last.bytes;
   }
 

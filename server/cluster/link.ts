@@ -6,6 +6,7 @@
 import type net from 'node:net';
 import Denque from 'denque';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
+import { nextTurn } from '../../datatypes/event-loop.js';
 import { bufferOver } from '../../protocol/bytes/bytes.js';
 import { readInto } from '../network/shared-buffer.js';
 import { handleOf, writeAtOnce } from '../network/socket-transport.js';
@@ -34,7 +35,7 @@ export class LinkSocket {
   private readonly stream = new PacketStream();
   private readonly packets: Buffer[] = [];
   private readonly messages = new Denque<Buffer>();
-  /** Whether the queue has to wait: for the last write, or until the connection is open. */
+  /** Whether the queue has to wait: for the last write, for the end of the round, or until the connection is open. */
   private isWriting = true;
   private isClosed = false;
   /** For `writeAtOnce`. */
@@ -114,18 +115,20 @@ export class LinkSocket {
     const sent = this.isWriting ? 0 : writeAtOnce(socket, descriptor, packet, 0, packet.length);
     if (sent === packet.length) return;
     this.packets.push(Buffer.from(packet.subarray(sent)));
-    this.queued(packet.length - sent);
+    this.queueBytes += packet.length - sent;
+    if (!this.isWriting) this.write();
   }
 
-  /** Sends a message of Pub/Sub, which everything else may overtake. Its bytes must stay as they are. */
+  /**
+   * Sends a message of Pub/Sub, together with the others of this round of the event loop. Everything else may overtake
+   * it. Its bytes must stay as they are.
+   */
   sendMessage(packet: Buffer): void {
     this.messages.push(packet);
-    this.queued(packet.length);
-  }
-
-  private queued(bytes: number): void {
-    this.queueBytes += bytes;
-    if (!this.isWriting) this.write();
+    this.queueBytes += packet.length;
+    if (this.isWriting) return;
+    this.isWriting = true;
+    nextTurn(() => this.write());
   }
 
   /** Hands some of the queue to the socket, and goes on when the system has taken it. */

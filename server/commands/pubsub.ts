@@ -144,8 +144,7 @@ const sunsubscribe = command(
 function passOn(call: ServerCall, isSharded: boolean): void {
   const { cluster, context } = call.server;
   if (cluster === null) context.effects.forcePropagation(Destination.replicas);
-  // It may have to wait until the request is gone.
-  else cluster.now.publish(Buffer.from(call.bytes(1)), Buffer.from(call.bytes(2)), isSharded);
+  else cluster.now.publish(call.bytes(1), call.bytes(2), isSharded);
 }
 
 const publish = command(
