@@ -24,6 +24,7 @@ import { replication } from './replication.js';
 import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
 import { startUp } from './start-up.js';
+import { tails } from './tails.js';
 import { threads } from './threads.js';
 import { wakingClients } from './waking-clients.js';
 
@@ -39,6 +40,7 @@ const BENCHMARKS = {
   'collection-memory': collectionMemory,
   'growth-cost': growthCost,
   'growth-stall': growthStall,
+  tails,
   'save-load': saveLoad,
   'append-only': appendOnly,
   replication,

@@ -24,22 +24,31 @@ function firstExisting(call: Call, first: number, last: number): number {
   return 0;
 }
 
-/** Removes `count` members from an end of the set of entry `ref`. `reply` replies with them first. */
+/**
+ * Removes `count` members from an end of the set in argument `i`, and replies with each and its score.
+ *
+ * @param set - That of entry `ref`.
+ * @param inPairs - Whether each member and its score are an array.
+ */
 function pop(
   call: Call,
   i: number,
   ref: Ref,
+  set: SortedSet,
   end: End,
   count: number,
-  reply: (set: SortedSet) => void,
+  inPairs: boolean,
 ): void {
-  const { keyspace } = call;
-  const set = openSortedSet(keyspace, ref);
-  reply(set);
-  set.removeRange(end === 'max' ? set.size - count : 0, count);
+  const { reply } = call;
+  const isMax = end === 'max';
+  set.walk(0, count, isMax, (bytes, from, to, score, block) => {
+    if (inPairs) reply.array(2);
+    replyScored(reply, bytes, from, to, score, block);
+  });
+  set.removeRange(isMax ? set.size - count : 0, count);
   writeBack(call.db, ref, set);
   const { size } = set;
-  call.changed(i, EventClass.zset, `zpop${end}`, count);
+  call.changed(i, EventClass.zset, isMax ? 'zpopmax' : 'zpopmin', count);
   if (size === 0) call.removeEmptied(i);
 }
 
@@ -84,15 +93,11 @@ function popSome(call: Call, end: End): void {
   const wanted = counted ? readCount(call, 2) : 1;
   const ref = call.writeAs(1, Type.zset);
   if (ref === NONE || wanted === 0) return reply.emptyArray();
-  const count = Math.min(wanted, openSortedSet(call.keyspace, ref).size);
-  pop(call, 1, ref, end, count, (set) => {
-    const nested = counted && reply.resp === 3;
-    reply.array(nested ? count : count * 2);
-    set.walk(0, count, end === 'max', (bytes, from, to, score, block) => {
-      if (nested) reply.array(2);
-      replyScored(reply, bytes, from, to, score, block);
-    });
-  });
+  const set = openSortedSet(call.keyspace, ref);
+  const count = Math.min(wanted, set.size);
+  const inPairs = counted && reply.resp === 3;
+  reply.array(inPairs ? count : count * 2);
+  pop(call, 1, ref, set, end, count, inPairs);
 }
 
 /** Argument `i` as a count. @throws {Refusal} MUST_BE_POSITIVE when it is negative. */
@@ -132,16 +137,12 @@ function popFirst(call: Call, request: MultiPop): boolean {
   const i = firstExisting(call, firstKeyAt, endKeysAt);
   if (i === 0) return false;
   const ref = call.writeAs(i, Type.zset);
-  const count = Math.min(wanted, openSortedSet(call.keyspace, ref).size);
-  pop(call, i, ref, end, count, (set) => {
-    reply.array(2);
-    reply.bulk(call.buffer, call.start(i), call.end(i));
-    reply.array(count);
-    set.walk(0, count, end === 'max', (bytes, from, to, score, block) => {
-      reply.array(2);
-      replyScored(reply, bytes, from, to, score, block);
-    });
-  });
+  const set = openSortedSet(call.keyspace, ref);
+  const count = Math.min(wanted, set.size);
+  reply.array(2);
+  reply.bulk(call.buffer, call.start(i), call.end(i));
+  reply.array(count);
+  pop(call, i, ref, set, end, count, true);
   if (effects.propagates) {
     effects.propagateAs([`ZPOP${end.toUpperCase()}`, call.bytes(i), String(count)]);
   }
@@ -251,13 +252,10 @@ function popOneOrWait(call: Call, end: End): void {
   const timeoutMs = readTimeout(call, endKeysAt);
   const i = firstExisting(call, 1, endKeysAt);
   if (i === 0) return blockForKeys(call, { firstKeyAt: 1, endKeysAt, type: Type.zset, timeoutMs });
-  pop(call, i, call.writeAs(i, Type.zset), end, 1, (set) => {
-    reply.array(3);
-    reply.bulk(call.buffer, call.start(i), call.end(i));
-    set.walk(0, 1, end === 'max', (bytes, from, to, score, block) => {
-      replyScored(reply, bytes, from, to, score, block);
-    });
-  });
+  const ref = call.writeAs(i, Type.zset);
+  reply.array(3);
+  reply.bulk(call.buffer, call.start(i), call.end(i));
+  pop(call, i, ref, openSortedSet(call.keyspace, ref), end, 1, false);
   if (effects.propagates) effects.propagateAs([`ZPOP${end.toUpperCase()}`, call.bytes(i)]);
 }
 

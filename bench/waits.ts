@@ -1,0 +1,56 @@
+/** How long a client waits for its replies while a server does something else. */
+import { connect } from '../tests/helpers/wire.js';
+import { report } from './report.js';
+import type { Contestant, MeasuredServer } from './servers.js';
+
+/** All in ms. */
+export interface Waits {
+  readonly longestMs: number;
+  /** The 99.9th percentile. */
+  readonly usualMs: number;
+  /** The longest round of the event loop; NaN if it is unknown. */
+  readonly turnMs: number;
+}
+
+/** Sends one request after the other while `work` runs. @param request - Returns the next one. */
+export async function waitsDuring(
+  { isWatched }: Contestant,
+  server: MeasuredServer,
+  request: () => readonly string[],
+  work: () => Promise<unknown>,
+): Promise<Waits> {
+  const wire = await connect(server.port);
+  // Earlier rounds do not count.
+  if (isWatched) await server.longestTurnMs();
+  const waits: number[] = [];
+  let isOver = false;
+  const ask = async () => {
+    while (!isOver) {
+      const sentAtMs = performance.now();
+      await wire.send(request());
+      waits.push(performance.now() - sentAtMs);
+    }
+  };
+  const end = () => {
+    isOver = true;
+  };
+  await Promise.all([ask(), work().finally(end)]);
+  wire.close();
+  waits.sort((a, b) => a - b);
+  return {
+    longestMs: waits.at(-1) ?? Number.NaN,
+    usualMs: waits[Math.floor(waits.length * 0.999)] ?? Number.NaN,
+    turnMs: isWatched ? await server.longestTurnMs() : Number.NaN,
+  };
+}
+
+/** Prints the waits of both servers, with one for each round. */
+export function reportWaits(ours: readonly Waits[], real: readonly Waits[]): void {
+  const show = (name: string, figure: keyof Waits) => {
+    const of = (rounds: readonly Waits[]) => rounds.map((round) => round[figure]);
+    report({ name, ours: of(ours), real: of(real), digits: 2 });
+  };
+  show('99.9 % wait less than, ms', 'usualMs');
+  show('longest wait, ms', 'longestMs');
+  show('longest turn, ms', 'turnMs');
+}
