@@ -29,7 +29,7 @@ export interface Clock {
   nowMicros(): number;
   /** Milliseconds, with fractions, since an arbitrary start. Never goes back: use it for durations. */
   elapsedMs(): number;
-  /** Runs `task` once, after `delayMs`. */
+  /** Runs `task` once, after `delayMs`. In real time that is at least a millisecond, unless it is `NO_PAUSE`. */
   after(delayMs: number, task: () => void): Timer;
   /** Runs `task` repeatedly. `periodMs()` is called before each run and returns the time until it. */
   every(periodMs: () => number, task: () => void): Timer;
@@ -47,6 +47,9 @@ export interface Clock {
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
 }
+
+/** A delay that only lets the event loop look for input. */
+export const NO_PAUSE = -1;
 
 export interface Timer {
   cancel(): void;
@@ -128,7 +131,14 @@ export class SystemClock implements Clock {
   }
 
   after(delayMs: number, task: () => void): Timer {
-    return { cancel: startTimer(task, delayMs, true) };
+    if (delayMs !== NO_PAUSE) return { cancel: startTimer(task, delayMs, true) };
+    let isWanted = true;
+    nextTurn(() => isWanted && task());
+    return {
+      cancel() {
+        isWanted = false;
+      },
+    };
   }
 
   every(periodMs: () => number, task: () => void): Timer {

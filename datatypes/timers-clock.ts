@@ -85,7 +85,7 @@ export class TimersClock implements Clock {
 
   /** A delay of 0 ms only waits for the next iteration of the event loop, so it always uses a real timer. */
   after(delayMs: number, task: () => void): Timer {
-    if (delayMs === 0) return this.system.after(0, task);
+    if (delayMs <= 0) return this.system.after(delayMs, task);
     const { setTimeout } = this.globals;
     const dueAtMs = this.elapsedMs() + delayMs;
     const timeout: Timeout = { dueAtMs, task, setTimeout, clear: () => {} };

@@ -1,11 +1,11 @@
 /** Writes a snapshot in slices, between the commands of clients. */
-import type { Clock, Timer } from '../datatypes/clock.js';
+import { type Clock, NO_PAUSE, type Timer } from '../datatypes/clock.js';
 import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
 import type { Snapshot } from './snapshot.js';
 
-/** Length of a slice while clients send commands, and while they do not. ms. */
-const SLICE_MS = 1;
-const IDLE_SLICE_MS = 3;
+/** A slice is half as long as the pause before it, within these limits: so a busy server gets on too. ms. */
+const SHORTEST_SLICE_MS = 0.5;
+const LONGEST_SLICE_MS = 1;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
 const SLICE_STEPS = 4096;
 /** Longer pauses are divided into pauses of this length. ms. */
@@ -15,7 +15,7 @@ export interface RunParts {
   readonly snapshot: Snapshot;
   readonly clock: Clock;
   readonly schedule: Schedule;
-  /** Number of commands run so far. If it did not change since the last slice, no client is waiting. */
+  /** Number of commands run so far. While it does not change, slices follow each other without a pause. */
   readonly commandsRun: () => number;
   /** Called once, when the sink has received everything. */
   readonly onDone: () => void;
@@ -74,7 +74,9 @@ export class SnapshotRun {
     const isIdle = commands === this.lastCommands;
     this.lastCommands = commands;
     this.steps = 0;
-    this.untilMs = clock.elapsedMs() + (isIdle ? IDLE_SLICE_MS : SLICE_MS);
+    const nowMs = clock.elapsedMs();
+    const wantedMs = (nowMs - this.untilMs) / 2;
+    this.untilMs = nowMs + Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
     if (this.snapshot.step(this.isSliceOver)) {
       this.timer = null;
       onDone();
@@ -83,7 +85,8 @@ export class SnapshotRun {
       sink.whenReady(() => {
         if (!this.isStopped) this.scheduleSlice(0);
       });
-    } else this.pause(Math.ceil(this.snapshot.pauseMs));
+    } else if (this.snapshot.hasKeyDelay) this.pause(Math.ceil(this.snapshot.pauseMs));
+    else this.scheduleSlice(isIdle && !sink.isFull ? NO_PAUSE : 0);
   }
 
   /** Pauses in pieces, since CONFIG SET may turn the delay off meanwhile. */
