@@ -1,8 +1,7 @@
 /** What all rules of a node share: its settings, the nodes, the slots, the epochs, and what it says of itself. */
 import type { ClusterHost, Safety } from './host.js';
-import { IdSet } from './id-set.js';
 import { ClusterNode } from './node.js';
-import { NodeTable } from './node-table.js';
+import { IdSet, NodeTable } from './node-table.js';
 import { NodeFlag, type Packet, type Sender } from './packet.js';
 import { SlotMap } from './slot-map.js';
 

@@ -6,7 +6,7 @@
  * be exactly the packet's length before a field of the data is read.
  */
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
-import type { IdSet } from '../id-set.js';
+import type { IdSet } from '../node-table.js';
 import {
   type Gossip,
   NodeFlag,

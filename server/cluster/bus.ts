@@ -8,7 +8,7 @@ import type net from 'node:net';
 import { Header, LIGHT, TYPE_NAMES } from '../../cluster/format/packet-layout.js';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
-import type { IdSet } from '../../cluster/id-set.js';
+import type { IdSet } from '../../cluster/node-table.js';
 import type { NodePorts, Packet } from '../../cluster/packet.js';
 import type { ServerContext } from '../context/context.js';
 import type { Address } from '../context/network.js';

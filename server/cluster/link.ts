@@ -8,8 +8,7 @@ import Denque from 'denque';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { nextTurn } from '../../datatypes/event-loop.js';
 import { bufferOver } from '../../protocol/bytes/bytes.js';
-import { readInto } from '../network/shared-buffer.js';
-import { handleOf, writeAtOnce } from '../network/socket-transport.js';
+import { descriptorOf, readInto, writeAtOnce } from '../context/sockets.js';
 
 /** Messages are handed to the socket in parts of about this size, so that a ping does not wait for long. */
 const PART_BYTES = 64 * 1024;
@@ -69,7 +68,7 @@ export class LinkSocket {
         this.receive(bufferOver(bytes).subarray(0, end));
         return true;
       });
-      this.descriptor = handleOf(this.socket)?.fd ?? -1;
+      this.descriptor = descriptorOf(this.socket);
       this.watch();
     }
     this.socket.resume();

@@ -1,6 +1,6 @@
 /** A connection in the I/O thread that reads and writes it. */
 import type net from 'node:net';
-import { readInto } from '../network/shared-buffer.js';
+import { readInto } from '../context/sockets.js';
 import { SocketTransport } from '../network/socket-transport.js';
 import { TlsTransport } from '../network/tls-transport.js';
 import { tlsErrorText } from '../tls/error-text.js';

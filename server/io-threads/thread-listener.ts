@@ -8,7 +8,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import net from 'node:net';
-import { handleOf } from '../network/socket-transport.js';
+import { descriptorOf } from '../context/sockets.js';
 import type { SocketToShare } from './link.js';
 
 /** The child has its standard streams and the channel to this thread first. */
@@ -93,7 +93,7 @@ export class ThreadListener {
 
   private report(): void {
     for (const [number, server] of this.servers) {
-      this.parts.listening(number, handleOf(server)?.fd ?? -1);
+      this.parts.listening(number, descriptorOf(server));
     }
   }
 }

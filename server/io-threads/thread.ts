@@ -6,7 +6,7 @@ import {
   receiveMessageOnPort,
   workerData,
 } from 'node:worker_threads';
-import { handleOf } from '../network/socket-transport.js';
+import { descriptorOf } from '../context/sockets.js';
 import { Acceptor } from '../tls/acceptor.js';
 import type { AcceptingTls } from '../tls/tls.js';
 import { type UserNames, userNamesIn } from '../tls/user-names.js';
@@ -111,7 +111,7 @@ class IoThread {
     this.connections[number] = connection;
     const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = accepted;
     const ends = { remoteAddress, remotePort, localAddress, localPort };
-    const descriptor = handleOf(accepted)?.fd ?? -1;
+    const descriptor = descriptorOf(accepted);
     const told: AcceptedConnection = { descriptor, isSecure, ...ends };
     connection.tell(FromThread.accepted, JSON.stringify(told));
     if (isSecure) this.secure(accepted, connection);

@@ -4,52 +4,11 @@
  * Replies are written directly to the file descriptor, which is faster than writing to Node's stream. If the socket's
  * send buffer is full, the rest goes to the stream, and so do all replies until the stream has written everything.
  */
-import { writeSync } from 'node:fs';
 import type net from 'node:net';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
-
-/** Node's private object behind a socket. */
-interface SocketHandle {
-  readonly fd?: number;
-  /** Makes the handle read into a given buffer. */
-  readonly useUserBuffer?: unknown;
-}
-
-export interface WithHandle {
-  _handle: SocketHandle | null;
-}
-
-/** Returns the handle of a socket; null if it is closed, or the runtime has no such handles. */
-export function handleOf(socket: net.Socket | net.Server): SocketHandle | null {
-  const { _handle: handle } = socket as unknown as WithHandle;
-  return handle?.useUserBuffer === undefined ? null : handle;
-}
-
-/**
- * Writes as much of `bytes[start, end)` as the system takes now, and returns how much that is.
- *
- * @param descriptor - Of the socket, which must not have TLS; -1 if it has none.
- */
-export function writeAtOnce(
-  socket: net.Socket,
-  descriptor: number,
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): number {
-  const { _handle: handle } = socket as unknown as WithHandle;
-  // After the handle is closed, another file may have the same descriptor.
-  if (handle === null || descriptor < 0 || socket.writableLength > 0) return 0;
-  try {
-    // Tests of users may replace `fs` by a mock that returns undefined.
-    return writeSync(descriptor, bytes, start, end - start) || 0;
-  } catch {
-    // The send buffer is full, or the connection is broken: the stream handles both.
-    return 0;
-  }
-}
+import { descriptorOf, writeAtOnce } from '../context/sockets.js';
 
 /** `ip:port`, an IPv6 address in brackets. */
 export function addressText(ip: string | undefined, port: number | undefined): string {
@@ -79,7 +38,7 @@ export class SocketTransport implements Transport {
     this.socket = socket;
     this.socketPath = path;
     this.isUnixSocket = path !== '';
-    this.fileDescriptor = handleOf(socket)?.fd ?? -1;
+    this.fileDescriptor = descriptorOf(socket);
     if (this.isUnixSocket) {
       // The real server formats the path `PATH:0` like an IPv6 address with a port.
       this.remoteAddress = `[${path}:0]:0`;

@@ -3,7 +3,7 @@ import t from 'tap';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
-import { IdSet } from '../../cluster/id-set.js';
+import { IdSet } from '../../cluster/node-table.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { Random } from '../../datatypes/random.js';
 import { RECORDED, RECORDED_PACKETS, type RecordedPacket } from '../helpers/cluster-fixtures.js';

@@ -8,7 +8,7 @@ import t from 'tap';
 import { runReplicas } from './run-many.js';
 
 const SEED = Number(process.env.SEED ?? 1);
-const COUNT = Number(process.env.COUNT ?? 100);
+const COUNT = Number(process.env.COUNT ?? 500);
 
 // A run takes half a second, and up to ten on a busy machine. A failing one is repeated many times.
 t.setTimeout(300_000 + COUNT * 10_000);
