@@ -117,6 +117,7 @@ function hearOf(state: ClusterState, sender: ClusterNode, node: ClusterNode, ent
     node.reports.set(sender, state.nowMs);
     markFailedIfAgreed(state, node);
   }
+  // Whether anybody doubts a node is part of the survey.
   if (wasReported !== node.reports.size > 0) state.changes++;
 }
 

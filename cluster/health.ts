@@ -10,8 +10,8 @@ const LONGEST_RETURN_MS = 5000;
 /** Looks anew whether this node serves clients. */
 export function updateHealth(state: ClusterState): void {
   const { minorityAtMs, nodes, nowMs, self, settings } = state;
-  const { voters } = nodes;
-  const hasMajority = voters.filter((node) => isReachable(state, node)).length > voters.length / 2;
+  const reachable = nodes.voters.filter((node) => isReachable(state, node)).length;
+  const hasMajority = reachable >= nodes.majority;
   // At first nobody has answered yet.
   if (!hasMajority && !state.isNew) state.minorityAtMs = nowMs;
   const reason = hasMajority ? uncovered(state) : 'I am part of a minority partition.';

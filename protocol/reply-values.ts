@@ -102,9 +102,9 @@ export class ValueWriter extends ReplyBuffer {
   /** As `bulk`, of a stored value in arena block `block`. Long values are sent without a copy. */
   bulkFrom(block: number, bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
-    const page = this.holder.views[block >>> 16] as DataView;
-    if (length < LONG_COPY_BYTES) return this.shortBulk(page, start, length);
-    if (length < this.minReferencedBytes) return this.bulk(partOf(page, start, length));
+    if (length < LONG_COPY_BYTES)
+      return this.shortBulk(this.holder.views[block >>> 16] as DataView, start, length);
+    if (length < this.minReferencedBytes) return this.bulk(bytes, start, end);
     this.header(Mark.bulk, length);
     this.refer(block, bytes, start, end);
     this.crlf();
@@ -197,7 +197,7 @@ export class ValueWriter extends ReplyBuffer {
     }
     this.room(length + 2);
     const { buffer, at } = this;
-    buffer.set(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end), at);
+    buffer.set(start === 0 && end === bytes.length ? bytes : partOf(bytes, start, length), at);
     this.endLine(at + length);
   }
 

@@ -238,9 +238,11 @@ export class Entries extends EntryProperties {
   /** Copies `length` bytes, from `from[start]` on, to offset `at` of the page that `ref` is in. */
   write(ref: Ref, at: number, from: Uint8Array, start: number, length: number): void {
     const page = ref >>> 16;
-    const source = this.views.of(from);
-    if (length < LONG_COPY_BYTES) copyWords(source, start, this.arena.views[page]!, at, length);
-    else this.arena.bytes[page]!.set(partOf(source, start, length), at);
+    if (length < LONG_COPY_BYTES) {
+      copyWords(this.views.of(from), start, this.arena.views[page]!, at, length);
+    } else {
+      this.arena.bytes[page]!.set(partOf(from, start, length), at);
+    }
   }
 
   /**

@@ -42,9 +42,9 @@ export class ByteViews {
 /** From this length on, one native copy is faster than a loop: it needs an object for its source. */
 export const LONG_COPY_BYTES = 256;
 
-/** The source for a native copy. `subarray` takes twice as long, as it looks up which class its result is to have. */
-export function partOf(view: DataView, start: number, length: number): Uint8Array {
-  return new Uint8Array(view.buffer, view.byteOffset + start, length);
+/** The source for a native copy. `subarray` takes longer, as it looks up which class its result is to have. */
+export function partOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, length);
 }
 
 /** Copies between arrays that seldom change, in the way that is fastest for the length. */
@@ -54,9 +54,8 @@ export class Copier {
 
   /** Copies `from[start, end)` to `to` from `at` on. The ranges must not overlap. */
   copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
-    const source = this.sources.of(from);
-    if (end - start >= LONG_COPY_BYTES) to.set(partOf(source, start, end - start), at);
-    else copyWords(source, start, this.targets.of(to), at, end - start);
+    if (end - start >= LONG_COPY_BYTES) to.set(partOf(from, start, end - start), at);
+    else copyWords(this.sources.of(from), start, this.targets.of(to), at, end - start);
   }
 }
 
@@ -71,7 +70,7 @@ export function copyBytes(
   to: Uint8Array,
   at: number,
 ): void {
-  if (end - start > SHORT_COPY_BYTES) to.set(from.subarray(start, end), at);
+  if (end - start > SHORT_COPY_BYTES) to.set(partOf(from, start, end - start), at);
   else for (let i = start; i < end; i++) to[at + i - start] = from[i] as number;
 }
 
