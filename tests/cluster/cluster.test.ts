@@ -190,6 +190,20 @@ t.test('a slot has an owner after a move that the nodes could not talk about', a
   t.same(world.disagreements, []);
 });
 
+t.test('a report that a node does not answer is taken back by later gossip', async (t) => {
+  const world = new World(1, { primaries: 3, replicas: 0 });
+  world.time.advance(5000);
+  const [first, second, third] = world.nodes;
+  if (!first || !second || !third) return t.fail();
+  world.bus.cut(second.ip, third.ip);
+  world.bus.cut(third.ip, second.ip);
+  world.time.advance(3 * TIMEOUT_MS);
+  t.same([...known(first, third).reports.keys()], [known(first, second)]);
+  world.bus.heal();
+  world.time.advance(2 * TIMEOUT_MS);
+  t.equal(known(first, third).reports.size, 0);
+});
+
 t.test('a node that another one has lost is met again', async (t) => {
   const world = new World(6, { primaries: 2, replicas: 0 });
   world.time.advance(3000);
