@@ -18,12 +18,9 @@ class Rate {
   sample(value: number, divisor: number): void {
     const growth = this.last === null || value < this.last ? 0 : value - this.last;
     this.last = value;
-    const sample = divisor > 0 ? growth / divisor : 0;
-    const isSame = sample === this.samples[this.next];
-    this.samples[this.next] = sample;
+    this.samples[this.next] = divisor > 0 ? growth / divisor : 0;
     this.next = (this.next + 1) % SAMPLES;
-    // On an idle server, zeros replace zeros.
-    if (!isSame) this.mean = this.samples.reduce((sum, one) => sum + one, 0) / SAMPLES;
+    this.mean = this.samples.reduce((sum, one) => sum + one, 0) / SAMPLES;
   }
 
   reset(): void {
