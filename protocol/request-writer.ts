@@ -7,7 +7,6 @@ import { Request } from './request.js';
 export type RequestArgument = string | number | bigint | Uint8Array;
 
 const FIRST_BYTES = 1024;
-const LINE_END = Buffer.from('\r\n');
 
 /** Writes requests into one buffer, which is reused, as if they had been read from a connection. */
 export class RequestWriter {
@@ -82,7 +81,15 @@ export class RequestWriter {
 
 /** Encodes a request as clients send it: an array of bulk strings. */
 export function encodeRequest(args: readonly RequestArgument[]): Uint8Array {
-  const words = args.map((arg) => (isBytes(arg) ? arg : Buffer.from(`${arg}`)));
-  const parts = words.flatMap((word) => [Buffer.from(`$${word.length}\r\n`), word, LINE_END]);
-  return Buffer.concat([Buffer.from(`*${args.length}\r\n`), ...parts]);
+  const request = new RequestWriter().write(args);
+  const bytes = Buffer.allocUnsafe(request.wireBytes);
+  let at = bytes.write(`*${request.argc}\r\n`);
+  for (let i = 0; i < request.argc; i++) {
+    const argument = request.argument(i);
+    at += bytes.write(`$${argument.length}\r\n`, at);
+    bytes.set(argument, at);
+    at += argument.length;
+    at += bytes.write('\r\n', at);
+  }
+  return bytes;
 }

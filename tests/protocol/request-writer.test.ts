@@ -2,7 +2,11 @@
 import fc from 'fast-check';
 import t from 'tap';
 import type { Request } from '../../protocol/request.js';
-import { type RequestArgument, RequestWriter } from '../../protocol/request-writer.js';
+import {
+  encodeRequest,
+  type RequestArgument,
+  RequestWriter,
+} from '../../protocol/request-writer.js';
 
 function argumentsOf(request: Request): string[] {
   return Array.from({ length: request.argc }, (_, i) =>
@@ -41,4 +45,11 @@ t.test('RequestWriter frees the memory of a large request', async (t) => {
   const next = writer.writeCommand('set', ['k', 'v']);
   t.same(argumentsOf(next), ['set', 'k', 'v']);
   t.ok(next.bytes.length < large.length);
+});
+
+t.test('encodeRequest refuses what is no argument, and a request without a name', async (t) => {
+  for (const wrong of [undefined, null, {}]) {
+    t.throws(() => encodeRequest(['SET', 'k', wrong as unknown as string]), TypeError);
+  }
+  t.throws(() => encodeRequest([]), TypeError);
 });
