@@ -104,12 +104,12 @@ export class Cluster {
   /**
    * Begins with what the state holds by now.
    *
-   * @param isFirst - Whether no node of this cluster has ever run: nobody can have replaced this one meanwhile, so it
+   * @param isIrreplaceable - Whether this node is alone, or has never run: nobody can have replaced it meanwhile. So it
    *   serves clients at once, and believes that the others do.
    */
-  start(isFirst = false): void {
+  start(isIrreplaceable = false): void {
     const { host, nowMs, self } = this.state;
-    this.state.startedAtMs = isFirst ? Math.min(0, nowMs - STARTING_MS) : nowMs;
+    this.state.startedAtMs = isIrreplaceable ? Math.min(0, nowMs - STARTING_MS) : nowMs;
     if (self.primary !== null) host.follow(self.primary, false);
     if (self.isPrimary) settleStrayKeys(this.state);
     this.settle();

@@ -45,6 +45,7 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
     ),
     currentEpoch: shares,
     lastVoteEpoch: 0,
+    hasNeverRun: true,
     migrating: new Map(),
     importing: new Map(),
   }));

@@ -32,6 +32,8 @@ export interface SavedState {
   readonly nodes: readonly SavedNode[];
   readonly currentEpoch: number;
   readonly lastVoteEpoch: number;
+  /** True in a state that was made up for a node of a new cluster. No node saves this. */
+  readonly hasNeverRun?: boolean;
   /** Slots on the move, each with the id of the node that it goes to, or comes from. */
   readonly migrating: ReadonlyMap<number, string>;
   readonly importing: ReadonlyMap<number, string>;

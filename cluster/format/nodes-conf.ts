@@ -3,7 +3,7 @@
  *
  * One line for each node: `id ip:port@bus,hostname,name=value… flags primary ping pong epoch link slots…`, then `vars
  * currentEpoch N lastVoteEpoch N`. The reply has the same lines without values. Redis 7.0 has no values in the file
- * either, and older servers no bus port.
+ * either, and older servers no bus port. The variable `hasNeverRun` is our own; the real server skips it.
  *
  * @see `clusterLoadConfig` and `clusterGenNodeDescription` in the real server's `cluster_legacy.c`
  */
@@ -41,11 +41,12 @@ type OpenSlots = Pick<SavedState, 'migrating' | 'importing'>;
 
 /** The text of nodes.conf. Nodes that are still being met are left out. */
 export function writeNodesConf(conf: SavedState): string {
-  const { nodes, currentEpoch, lastVoteEpoch } = conf;
+  const { nodes, currentEpoch, hasNeverRun, lastVoteEpoch } = conf;
   const lines = nodes
     .filter(({ flags }) => (flags & NodeFlag.handshake) === 0)
     .map((node) => nodeLine(node, conf, `${node.ip}:${node.ports.tcp}`, values(node)));
-  return `${lines.join('')}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}\n`;
+  const epochs = `currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}`;
+  return `${lines.join('')}vars ${epochs}${hasNeverRun ? ' hasNeverRun 1' : ''}\n`;
 }
 
 /**
@@ -129,6 +130,7 @@ class Found implements SavedState {
   readonly importing = new Map<number, string>();
   currentEpoch = 0;
   lastVoteEpoch = 0;
+  hasNeverRun = false;
   private readonly usesTls: boolean;
   /** 1 for each slot that has an owner. */
   private readonly owned = new Uint8Array(SLOT_COUNT);
@@ -142,6 +144,7 @@ class Found implements SavedState {
       const value = wholeNumber(words[i + 1]);
       if (words[i] === 'currentEpoch') this.currentEpoch = value;
       if (words[i] === 'lastVoteEpoch') this.lastVoteEpoch = value;
+      if (words[i] === 'hasNeverRun') this.hasNeverRun = value === 1;
     }
   }
 

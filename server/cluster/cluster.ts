@@ -55,7 +55,8 @@ export class ServerCluster {
   private readonly logic: Cluster;
   /** Where clients reach this server; null until `start`. */
   private clientPorts: (() => ClientPorts) | null = null;
-  private isFirstRun = false;
+  /** Whether no other node can have taken its place while it was not running. */
+  private isIrreplaceable = false;
   /** `Config.revision` when the settings were last taken over. */
   private settingsRevision = -1;
   /** The `ClusterState.changes` that `onChanged` was last called for. */
@@ -150,8 +151,9 @@ export class ServerCluster {
     }
     restoreState(logic.state, saved);
     context.log.notice(`Node configuration loaded, I'm ${self.id}`);
-    // Who has run with other nodes has heard from them.
-    this.isFirstRun = saved.nodes.every(({ pongReceivedAtMs }) => pongReceivedAtMs === 0);
+    this.isIrreplaceable = saved.hasNeverRun === true || saved.nodes.length === 1;
+    // From now on it has run, also if it crashes before it hears from anybody.
+    if (saved.hasNeverRun) file.save('synced');
     const { primary } = self;
     if (primary !== null) {
       context.config.override(
@@ -169,7 +171,7 @@ export class ServerCluster {
   start(clientPorts: () => ClientPorts): void {
     const { context } = this;
     this.clientPorts = clientPorts;
-    this.now.start(this.isFirstRun);
+    this.now.start(this.isIrreplaceable);
     // Keys may have been deleted.
     context.effects.endBackgroundUnit();
     const tick = () => {

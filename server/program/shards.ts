@@ -68,11 +68,11 @@ export async function runShards({ args, script }: Invocation): Promise<void> {
     for (const node of nodes) processes.start(node);
     const host = boundIp(values) ?? 'localhost';
     await processes.ready(nodes, host);
-    if (target !== null) {
-      const addresses = nodes.map(({ port }) => ({ host, port }));
-      await joinCluster(addresses, values, target);
-    }
-    say(startMessage(`${ip}:${nodes[0]?.port}`, options, isNew));
+    const first = { host, port: nodes[0]?.port ?? 0 };
+    const isMet = target === null || (await meet(first, values.requirepass, target));
+    // Primaries that start again, or join others, refuse requests for some seconds. They are not asked over TLS.
+    if (isMet && values.port > 0) await processes.serving(nodes, host, values.requirepass);
+    say(startMessage(`${ip}:${first.port}`, options, isNew));
   } catch (error) {
     if (!(error instanceof ShardsRefused || error instanceof FatalConfigError)) throw error;
     process.stderr.write(`${error.message}\n`);
@@ -181,6 +181,18 @@ class Processes {
     }
     this.isReady = true;
   }
+
+  /** Resolves when no node says that the cluster is down. @throws {ShardsRefused} When all have ended before. */
+  async serving(nodes: readonly PlannedNode[], host: string, password: string): Promise<void> {
+    for (const { port } of nodes) {
+      for (;;) {
+        const reply = await ask({ host, port }, password, ['CLUSTER', 'INFO']).catch(() => '');
+        if (!/cluster_state:fail|-LOADING|^$/.test(reply)) break;
+        if (this.running.size === 0) throw new ShardsRefused('The cluster was never ready');
+        await sleep(this.clock, STATE_LOOK_MS);
+      }
+    }
+  }
 }
 
 /** A node of another cluster, and how this machine is seen from there. */
@@ -215,26 +227,12 @@ async function reach({ bus, host, port }: JoinAddress): Promise<Target> {
   return { words, ownIp: localAddress };
 }
 
-/** Has the nodes join another cluster. Resolves when all of them can take slots: that takes some seconds. */
-async function joinCluster(
-  addresses: readonly Address[],
-  { requirepass }: ConfigValues,
-  { words }: Target,
-): Promise<void> {
-  const [first] = addresses;
-  if (first === undefined) return;
-  // The others follow it.
-  const reply = await ask(first, requirepass, ['CLUSTER', 'MEET', ...words]);
-  if (!reply.endsWith('+OK\r\n')) {
-    say(`The nodes run, but could not join the cluster: ${reply.trim()}`);
-    return;
-  }
-  const clock = new SystemClock();
-  for (const address of addresses) {
-    while (!(await ask(address, requirepass, ['CLUSTER', 'INFO'])).includes('cluster_state:ok')) {
-      await sleep(clock, STATE_LOOK_MS);
-    }
-  }
+/** Has the first node meet another cluster. The others follow it. @returns False when it refuses. */
+async function meet(first: Address, password: string, { words }: Target): Promise<boolean> {
+  const reply = await ask(first, password, ['CLUSTER', 'MEET', ...words]);
+  const isMet = reply.endsWith('+OK\r\n');
+  if (!isMet) say(`The nodes run, but could not join the cluster: ${reply.trim()}`);
+  return isMet;
 }
 
 /** Sends one request, after the password if there is one. @returns All that the server sends. */
