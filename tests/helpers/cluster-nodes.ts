@@ -1,9 +1,11 @@
 /** Small clusters of programs: nodes of ours, and of the real server. */
+
 import type { ChildProcess } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { freePort, startProgram } from './program.js';
+import { freePort } from './ports.js';
+import { startProgram } from './program.js';
 import { type RealVersion, startReference } from './reference.js';
+import { until } from './until.js';
 import { connect, type WireConnection } from './wire.js';
 
 export type Kind = 'ours' | 'real' | RealVersion;
@@ -60,20 +62,6 @@ export async function startClusterNode(
   return { kind, port, bus, id, process, ask, connect: open, log };
 }
 
-/** Waits until something holds. @throws {Error} When it does not within `seconds`. */
-export async function until(
-  what: string,
-  holds: () => Promise<boolean>,
-  seconds = 20,
-): Promise<void> {
-  const end = Date.now() + seconds * 1000;
-  while (Date.now() < end) {
-    if (await holds()) return;
-    await sleep(20);
-  }
-  throw new Error(`It never happened: ${what}`);
-}
-
 /** Makes a cluster of primaries: the first one gets the first part of the slots, and so on. */
 export async function formCluster(nodes: readonly ClusterProgram[]): Promise<void> {
   const [first, ...others] = nodes;
@@ -85,8 +73,9 @@ export async function formCluster(nodes: readonly ClusterProgram[]): Promise<voi
   for (const { bus, port } of others) await first?.ask(`CLUSTER MEET 127.0.0.1 ${port} ${bus}`);
   const isWhole = new RegExp(`state:ok[^]*known_nodes:${nodes.length}`);
   for (const node of nodes) {
-    await until('a node sees the whole cluster', async () =>
-      isWhole.test(await node.ask('CLUSTER INFO')),
+    await until(
+      async () => isWhole.test(await node.ask('CLUSTER INFO')),
+      'a node sees the whole cluster',
     );
   }
 }
@@ -94,11 +83,13 @@ export async function formCluster(nodes: readonly ClusterProgram[]): Promise<voi
 /** Has a new node join as the replica of another. Resolves when it has the data. */
 export async function addReplica(primary: ClusterProgram, replica: ClusterProgram): Promise<void> {
   await replica.ask(`CLUSTER MEET 127.0.0.1 ${primary.port} ${primary.bus}`);
-  await until('a replica knows its primary', async () =>
-    (await replica.ask(`CLUSTER REPLICATE ${primary.id}`)).startsWith('+OK'),
+  await until(
+    async () => (await replica.ask(`CLUSTER REPLICATE ${primary.id}`)).startsWith('+OK'),
+    'a replica knows its primary',
   );
-  await until('a replica is in sync', async () =>
-    (await replica.ask('INFO replication')).includes('link_status:up'),
+  await until(
+    async () => (await replica.ask('INFO replication')).includes('link_status:up'),
+    'a replica is in sync',
   );
 }
 
@@ -121,7 +112,7 @@ export async function untilAgreed(nodes: readonly ClusterProgram[]): Promise<voi
     const infos = await Promise.all(nodes.map(({ ask }) => ask('CLUSTER INFO')));
     return new Set(views).size === 1 && infos.every((info) => info.includes('state:ok'));
   };
-  await until('all nodes agree', isAgreed).catch((error) => {
+  await until(isAgreed, 'all nodes agree').catch((error) => {
     throw new Error(`${error}\n${views.join('\n\n')}`);
   });
 }
@@ -159,7 +150,7 @@ export async function untilState(node: ClusterProgram, state: string): Promise<v
     move = await latestMove(node);
     return move.state === state;
   };
-  await until(`a move is ${state}`, isThere).catch((error) => {
+  await until(isThere, `a move is ${state}`).catch((error) => {
     throw new Error(`${error}: ${JSON.stringify(move)}\n${node.log()}`);
   });
 }

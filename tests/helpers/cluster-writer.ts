@@ -1,8 +1,10 @@
 /** A client of a cluster that counts up one key, and follows it from node to node, also when nodes end. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { keySlot } from '../../datatypes/keyspace/slots.js';
-import { type ClusterProgram, ownerOf, until } from './cluster-nodes.js';
+import { type ClusterProgram, ownerOf } from './cluster-nodes.js';
+import { until } from './until.js';
 import { connect, type WireConnection } from './wire.js';
 
 /** The pause before a request is tried again at another node. */
@@ -90,8 +92,9 @@ export function startWriters(
 /** Waits until each writer has made another write: one that is acknowledged, or one that a replica has. */
 export async function untilWritten(writers: readonly Writer[], kind: Count = 'acknowledged') {
   const before = writers.map((writer) => writer[kind]);
-  await until('all have written', async () =>
-    writers.every((writer, i) => writer[kind] > (before[i] ?? 0)),
+  await until(
+    async () => writers.every((writer, i) => writer[kind] > (before[i] ?? 0)),
+    'all have written',
   );
 }
 

@@ -1,7 +1,9 @@
 /** A program that is a cluster by itself: one node with all slots, or some. */
+
 import { setTimeout } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { freePort, startProgram } from './program.js';
+import { freePort } from './ports.js';
+import { startProgram } from './program.js';
 import { startReference } from './reference.js';
 import { connect, type WireConnection } from './wire.js';
 

@@ -1,7 +1,6 @@
 /** Starts the program as a child process in a temporary folder, for tests of its command line. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -40,28 +39,6 @@ export function temporaryFolder(t: Test): string {
   const folder = mkdtempSync(join(tmpdir(), 'valkey-ts-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   return folder;
-}
-
-/** The ports that `freePort` has named. Their programs may not listen yet. */
-const namedPorts = new Set<number>();
-
-/** A port that no program listens on now, and that this process has not been given before. */
-export async function freePort(): Promise<number> {
-  let port = await unusedPort();
-  while (namedPorts.has(port)) port = await unusedPort();
-  namedPorts.add(port);
-  return port;
-}
-
-function unusedPort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = net.createServer();
-    probe.once('error', reject);
-    probe.listen(0, () => {
-      const { port } = probe.address() as net.AddressInfo;
-      probe.close(() => resolve(port));
-    });
-  });
 }
 
 /** The words of a command line that runs the program, before its own arguments. */

@@ -4,12 +4,13 @@
  * Its programs are searched in `$VALKEY_REFERENCE/bin`, then in PATH. `needReference(t)` skips the test if they are
  * missing.
  */
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { endWithParent } from './end-with-parent.js';
-import { freePort } from './program.js';
+import { freePort } from './ports.js';
 import { connect, type WireConnection } from './wire.js';
 
 /** Paths of the real server's programs. */

@@ -1,11 +1,13 @@
 /** Starts Sentinels, ours and real ones, as processes with a configuration file. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Decoder, type Push, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { endWithParent } from './end-with-parent.js';
-import { freePort, programCommand, temporaryFolder } from './program.js';
+import { freePort } from './ports.js';
+import { programCommand, temporaryFolder } from './program.js';
 import { findReference } from './reference.js';
 import { connect, type WireConnection } from './wire.js';
 

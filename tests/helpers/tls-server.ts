@@ -1,4 +1,5 @@
 /** A server that listens with TLS as the program does, inside the test's process, and clients for it. */
+
 import tls, { type ConnectionOptions } from 'node:tls';
 import type { Test } from 'tap';
 import { SystemClock } from '../../datatypes/clock.js';
@@ -9,7 +10,7 @@ import { openPorts } from '../../server/network/open-ports.js';
 import { useIoThreads } from '../../server/program/io-threads.js';
 import { Server } from '../../server/server.js';
 import { Authority, identityOf } from './certificates.js';
-import { freePort } from './program.js';
+import { freePort } from './ports.js';
 import { connect, WireConnection } from './wire.js';
 
 export interface TlsServer {

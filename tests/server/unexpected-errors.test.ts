@@ -1,9 +1,11 @@
 /** Unexpected exceptions affect only the client whose request caused them. Also tests former causes of exceptions. */
+
 import t from 'tap';
 import type { Random } from '../../datatypes/random.js';
 import type { Server } from '../../server/server.js';
 import { BytesClient } from '../helpers/bytes-client.js';
-import { freePort, startProgram } from '../helpers/program.js';
+import { freePort } from '../helpers/ports.js';
+import { startProgram } from '../helpers/program.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { connect } from '../helpers/wire.js';

@@ -1,4 +1,5 @@
 /** The cluster bus over real connections. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import t, { type Test } from 'tap';
@@ -9,7 +10,7 @@ import { Bus, type BusLink, type BusUser } from '../../../server/cluster/bus.js'
 import type { ParameterName } from '../../../server/config/parameters/table.js';
 import { Authority } from '../../helpers/certificates.js';
 import { startContext } from '../../helpers/context.js';
-import { freePort } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
 import { needReference } from '../../helpers/reference.js';
 
 const EXTENSIONS = {

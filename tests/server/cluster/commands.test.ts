@@ -1,6 +1,8 @@
 /** CLUSTER and its subcommands on a node that is alone: replies and errors are those of the real server. */
+
 import t from 'tap';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { findReference, startReference } from '../../helpers/reference.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 

@@ -4,6 +4,7 @@
  *
  * Each state and each victim is tried with one pair of servers. ALL=1 tries them with all pairs.
  */
+
 import t, { type Test } from 'tap';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';
 import {
@@ -14,12 +15,12 @@ import {
   latestMove,
   ownerOf,
   startClusterNode,
-  until,
   untilAgreed,
   untilState,
 } from '../../helpers/cluster-nodes.js';
 import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
 import { findReference } from '../../helpers/reference.js';
+import { until } from '../../helpers/until.js';
 
 /** Its slot is in the first third. */
 const TAG = '{bar}';
@@ -82,9 +83,9 @@ async function crash(
 
   const living = nodes.filter((node) => node !== at(victim));
   for (const node of living) {
-    await until('the move is over', async () => ENDS.has((await latestMove(node)).state));
+    await until(async () => ENDS.has((await latestMove(node)).state), 'the move is over');
   }
-  await until('the keys are in one shard', async () => {
+  await until(async () => {
     const owner = await ownerOf(SLOT, living);
     const shard = await owner?.ask('CLUSTER MYSHARDID');
     for (const { ask } of living) {
@@ -92,7 +93,7 @@ async function crash(
       if ((await ask(`CLUSTER COUNTKEYSINSLOT ${SLOT}`)) !== `:${wanted}\r\n`) return false;
     }
     return true;
-  });
+  }, 'the keys are in one shard');
   await untilWritten(writers);
   await untilAgreed(living);
   t.same(await stopWriters(writers, living, victim === 'source' ? 'safe' : 'acknowledged'), []);

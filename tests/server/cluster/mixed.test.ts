@@ -1,4 +1,5 @@
 /** Our node in a cluster of real ones: the logic and the bus together, without data. */
+
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,8 +8,10 @@ import { assignSlots } from '../../../cluster/administration.js';
 import { NodeFlag } from '../../../cluster/packet.js';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { startDatalessNode } from '../../helpers/dataless-node.js';
-import { freePort, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { temporaryFolder } from '../../helpers/program.js';
 import { findReference, type RunningReference, startReference } from '../../helpers/reference.js';
+import { until } from '../../helpers/until.js';
 
 const TIMEOUT_MS = 1500;
 
@@ -20,14 +23,6 @@ async function startReal(
   const options = ['--cluster-enabled', 'yes', '--cluster-port', `${bus}`];
   const timeout = ['--cluster-node-timeout', `${TIMEOUT_MS}`];
   return { ...(await startReference(t, [...options, ...timeout, ...more])), bus };
-}
-
-async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  for (let i = 0; i < 300; i++) {
-    if (await holds()) return;
-    await sleep(50);
-  }
-  throw new Error(`It never happened: ${what}`);
 }
 
 t.test('Our vote elects a real replica, and real nodes read our nodes.conf', async (t) => {
@@ -63,27 +58,30 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
     await ask(one, `CLUSTER MEET 127.0.0.1 ${port} ${bus}`);
   ours.cluster.now.meet('127.0.0.1', { tcp: one.port, tls: 0, bus: one.bus });
   for (const real of [one, two, replica]) {
-    await until('a real node sees all', async () =>
-      /state:ok[\s\S]*nodes:4/.test(await ask(real, 'CLUSTER INFO')),
+    await until(
+      async () => /state:ok[\s\S]*nodes:4/.test(await ask(real, 'CLUSTER INFO')),
+      'a real node sees all',
     );
   }
-  await until('ours sees all', () => state.isUp && [...state.nodes].length === 4);
+  await until(() => state.isUp && [...state.nodes].length === 4, 'ours sees all');
   const id = (await ask(one, 'CLUSTER MYID')).slice(5, 45);
   await ask(replica, `CLUSTER REPLICATE ${id}`);
-  await until('ours knows the replica', () => state.nodes.get(id)?.replicas.size === 1);
-  await until('the replica is in sync', async () =>
-    (await ask(replica, 'INFO replication')).includes('link_status:up'),
+  await until(() => state.nodes.get(id)?.replicas.size === 1, 'ours knows the replica');
+  await until(
+    async () => (await ask(replica, 'INFO replication')).includes('link_status:up'),
+    'the replica is in sync',
   );
   await ask(one, 'SET foo bar');
   await ask(two, 'PUBLISH news hello');
-  await until('the message came', () => ours.delivered.includes('hello'));
+  await until(() => ours.delivered.includes('hello'), 'the message came');
   await sleep(2000);
 
   one.process.kill('SIGKILL');
-  await until('the replica has taken over', async () =>
-    (await ask(replica, 'ROLE')).includes('master'),
+  await until(
+    async () => (await ask(replica, 'ROLE')).includes('master'),
+    'the replica has taken over',
   );
-  await until('ours knows it', () => state.nodes.get(id)?.slotCount === 0 && state.isUp);
+  await until(() => state.nodes.get(id)?.slotCount === 0 && state.isUp, 'ours knows it');
   t.ok(state.lastVoteEpoch > 0, 'ours has voted');
   t.match(await ask(two, 'CLUSTER NODES'), `:7000@${port},ours.example.com master`);
 
@@ -97,7 +95,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   const again = startOurs().cluster.now.state;
   t.same([again.self.id, again.lastVoteEpoch], [state.self.id, state.lastVoteEpoch]);
   t.ok(again.self.flags & NodeFlag.readsExtensions);
-  await until('ours serves again', () => again.isUp);
+  await until(() => again.isUp, 'ours serves again');
 
   const heir = await startReal(t, ['--dir', heirs]);
   t.match(await ask(heir, 'CLUSTER MYID'), state.self.id);

@@ -1,9 +1,14 @@
 /** Programs become a cluster by commands, as `valkey-cli --cluster create` sends them. */
+
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { freePort, type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { writeNodesConf } from '../../../cluster/format/nodes-conf.js';
+import { newCluster } from '../../../cluster/new-cluster.js';
+import type { SavedState } from '../../../cluster/saved-state.js';
+import { freePort } from '../../helpers/ports.js';
+import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 interface Node {
@@ -28,16 +33,8 @@ async function startNode(t: Test, more: Readonly<Record<string, string>> = {}): 
   return { port, bus, program, ask: async (request) => `${await wire.send(request.split(' '))}` };
 }
 
-/** Asks again and again until the reply matches. */
-async function until({ ask }: Node, request: string, reply: RegExp): Promise<void> {
-  let last = '';
-  for (let i = 0; i < 300; i++) {
-    last = await ask(request);
-    if (reply.test(last)) return;
-    await sleep(50);
-  }
-  throw new Error(`${request} never replied ${reply}, but ${last}`);
-}
+const untilSays = ({ ask }: Node, request: string, reply: RegExp) =>
+  untilReply(() => ask(request), reply);
 
 t.test(
   'Programs are a cluster, and a replica takes over when it is told to, or its primary ends',
@@ -53,12 +50,12 @@ t.test(
       t.match(await first.ask(`CLUSTER MEET 127.0.0.1 ${port} ${bus}`), '+OK');
     }
     const id = (await first.ask('CLUSTER MYID')).slice(5, 45);
-    await until(replica, 'CLUSTER NODES', new RegExp(`${id}.*connected 0-`));
-    await until(replica, 'CLUSTER NODES', /connected 8192-/);
+    await untilSays(replica, 'CLUSTER NODES', new RegExp(`${id}.*connected 0-`));
+    await untilSays(replica, 'CLUSTER NODES', /connected 8192-/);
     t.match(await replica.ask(`CLUSTER REPLICATE ${id}`), '+OK');
-    await until(replica, 'CLUSTER INFO', /state:ok/);
-    await until(first, 'CLUSTER INFO', /state:ok/);
-    await until(first, 'CLUSTER SLOTS', new RegExp(`:${replica.port}\r`));
+    await untilSays(replica, 'CLUSTER INFO', /state:ok/);
+    await untilSays(first, 'CLUSTER INFO', /state:ok/);
+    await untilSays(first, 'CLUSTER SLOTS', new RegExp(`:${replica.port}\r`));
     t.match(await first.ask('SET bar value'), '+OK');
     t.match(await first.ask('WAIT 1 1000'), ':1');
 
@@ -77,15 +74,15 @@ t.test(
     t.teardown(() => waiting.close());
     const sentAway = waiting.send(['BLPOP', 'list{bar}', '0']);
     t.match(await replica.ask('CLUSTER FAILOVER'), '+OK');
-    await until(replica, 'CLUSTER NODES', /myself,master .* 0-8191/);
-    await until(first, 'CLUSTER NODES', /myself,slave/);
+    await untilSays(replica, 'CLUSTER NODES', /myself,master .* 0-8191/);
+    await untilSays(first, 'CLUSTER NODES', /myself,slave/);
     t.match(await replica.ask('GET bar'), 'value');
     t.match(`${await sentAway}`, `-MOVED 5061 127.0.0.1:${replica.port}`);
 
     t.match(await replica.ask('SHUTDOWN SAFE'), /^-ERR Errors trying to SHUTDOWN/);
-    await until(replica, 'INFO replication', /state=online/);
+    await untilSays(replica, 'INFO replication', /state=online/);
     replica.ask('SHUTDOWN FAILOVER').catch(() => {});
-    await until(first, 'CLUSTER NODES', /myself,master .* 0-8191/);
+    await untilSays(first, 'CLUSTER NODES', /myself,master .* 0-8191/);
     t.match(await first.ask('GET bar'), 'value');
   },
 );
@@ -112,17 +109,17 @@ t.test('A replica that starts again goes on where it was', async (t) => {
   t.match(await primary.ask('CONFIG SET repl-diskless-sync-delay 0'), '+OK');
   t.match(await primary.ask('CLUSTER ADDSLOTSRANGE 0 16383'), '+OK');
   t.match(await primary.ask(`CLUSTER MEET 127.0.0.1 ${replica.port} ${replica.bus}`), '+OK');
-  await until(replica, 'CLUSTER NODES', /connected 0-16383/);
+  await untilSays(replica, 'CLUSTER NODES', /connected 0-16383/);
   const id = (await primary.ask('CLUSTER MYID')).slice(5, 45);
   t.match(await replica.ask(`CLUSTER REPLICATE ${id}`), '+OK');
-  await until(replica, 'INFO replication', /master_link_status:up/);
+  await untilSays(replica, 'INFO replication', /master_link_status:up/);
   t.match(await replica.ask('SAVE'), '+OK');
   replica.program.process.kill('SIGKILL');
   await replica.program.ended();
   const ports = ['--port', `${replica.port}`, '--cluster-port', `${replica.bus}`];
   const { directory } = replica.program;
   startProgram(t, [...ports, '--cluster-enabled', 'yes', '--dir', directory]);
-  await until(primary, 'INFO stats', /sync_partial_ok:1/);
+  await untilSays(primary, 'INFO stats', /sync_partial_ok:1/);
 });
 
 t.test(
@@ -157,3 +154,23 @@ t.test('A node goes on when CLUSTER SAVECONFIG fails, and ends without an error'
   program.process.kill();
   t.equal((await program.ended()).code, 0);
 });
+
+t.test(
+  'A primary serves at once only the first time, even if nobody ever answered it',
+  async (t) => {
+    const dir = temporaryFolder(t);
+    const nodes = [1, 2, 3].map((i) => {
+      const id = `${i}`.repeat(40);
+      return { id, shardId: id, ip: '127.0.0.1', ports: { tcp: i, tls: 0, bus: i }, primaryId: '' };
+    });
+    const path = join(dir, 'nodes.conf');
+    writeFileSync(path, writeNodesConf(newCluster(nodes)[0] as SavedState));
+    const settings = { dir, 'cluster-node-timeout': '600000' };
+    const first = await startNode(t, settings);
+    t.match(await first.ask('SET b 1'), '+OK');
+    t.match(await first.ask('CLUSTER SAVECONFIG'), '+OK');
+    first.program.process.kill('SIGKILL');
+    await first.program.ended();
+    t.match(await (await startNode(t, settings)).ask('SET b 2'), '-CLUSTERDOWN');
+  },
+);

@@ -1,4 +1,5 @@
 /** Clusters of our nodes and those of each version of the real server, while clients write. No write may be lost. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -10,7 +11,6 @@ import {
   type Kind,
   ownerOf,
   startClusterNode,
-  until,
   untilAgreed,
 } from '../../helpers/cluster-nodes.js';
 import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
@@ -21,6 +21,7 @@ import {
   type RealVersion,
   startReference,
 } from '../../helpers/reference.js';
+import { until } from '../../helpers/until.js';
 
 /** Its slot is in the first third. */
 const TAG = '{bar}';
@@ -40,7 +41,7 @@ async function failOver(t: Test, primaryKind: Kind, replicaKind: Kind, real: Kin
   await untilAgreed(nodes);
   const writers = startWriters(t, [`${TAG}a`, `${TAG}b`], nodes, { waits: true });
   const takesOver = async (node: ClusterProgram, living: readonly ClusterProgram[]) => {
-    await until('a replica has taken over', async () => (await ownerOf(SLOT, living)) === node);
+    await until(async () => (await ownerOf(SLOT, living)) === node, 'a replica has taken over');
     await untilWritten(writers);
   };
 
@@ -56,9 +57,9 @@ async function failOver(t: Test, primaryKind: Kind, replicaKind: Kind, real: Kin
   await untilWritten(later, 'safe');
   await untilAgreed(nodes);
   primary.process.kill('SIGKILL');
-  await until('the replica has taken over', async () => {
+  await until(async () => {
     return (await ownerOf(SLOT, nodes.slice(1))) === replica;
-  });
+  }, 'the replica has taken over');
   await untilWritten(later);
   t.same(await stopWriters(later, nodes.slice(1), 'safe'), [], 'after a crash');
 }

@@ -1,4 +1,5 @@
 /** CLUSTER MIGRATESLOTS: slots move while clients write to them, between nodes of ours and of the real server. */
+
 import t, { type Test } from 'tap';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';
 import {
@@ -6,11 +7,11 @@ import {
   type Kind,
   latestMove,
   startClusterNode,
-  until,
   untilState,
 } from '../../helpers/cluster-nodes.js';
 import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
 import { findReference } from '../../helpers/reference.js';
+import { until } from '../../helpers/until.js';
 
 const SLOT = keySlot(Buffer.from('moving'));
 const DATABASES = { 'cluster-databases': 4 };
@@ -55,8 +56,8 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
   t.match(await target.ask('GET {moving}:second'), 'two');
   await target.ask('SELECT 0');
   await until(
-    'the source has deleted the keys',
     async () => (await source.ask('DBSIZE')) === ':0\r\n',
+    'the source has deleted the keys',
   );
   t.match(await target.ask(`CLUSTER COUNTKEYSINSLOT ${SLOT}`), ':5016');
 }
@@ -142,8 +143,9 @@ t.test('a move is cancelled, succeeds, and fails when the source is killed', asy
   await source.ask('DEBUG SLOTMIGRATION PREVENT-PAUSE 1');
   await begin();
   await untilState(source, 'waiting-to-pause');
-  await until('the target has the keys', async () =>
-    (await target.ask(`CLUSTER COUNTKEYSINSLOT ${SLOT}`)).startsWith(':1000'),
+  await until(
+    async () => (await target.ask(`CLUSTER COUNTKEYSINSLOT ${SLOT}`)).startsWith(':1000'),
+    'the target has the keys',
   );
   for (const request of ['DBSIZE', 'KEYS *', 'RANDOMKEY', 'SCAN 0', 'INFO keyspace']) {
     t.notMatch(await target.ask(request), /moving|1000/, `${request} does not show them`);

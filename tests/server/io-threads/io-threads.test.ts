@@ -1,15 +1,16 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
 import { openPorts } from '../../../server/network/open-ports.js';
 import { useIoThreads } from '../../../server/program/io-threads.js';
 import type { Server } from '../../../server/server.js';
 import { identityOf, noOpenssl } from '../../helpers/certificates.js';
-import { freePort, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { temporaryFolder } from '../../helpers/program.js';
 import { makeServer, startTlsServer } from '../../helpers/tls-server.js';
+import { until } from '../../helpers/until.js';
 import { closingOf, connect, WireConnection } from '../../helpers/wire.js';
 
 interface Started {
@@ -65,15 +66,6 @@ function threadsOf(server: Server): Thread[] {
 
 const infoOf = async (wire: WireConnection, section: string) =>
   `${await wire.send(['INFO', section])}`;
-
-/** Waits until `isTrue` is: what is closed here is closed there a little later. */
-async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 500; tries++) {
-    if (await isTrue()) return;
-    await setTimeout(10);
-  }
-  throw new Error('It never became true');
-}
 
 t.test('io-threads counts the engine, and the others have the clients', async (t) => {
   const { join, inThreads } = await start(t, { 'io-threads': '3' });

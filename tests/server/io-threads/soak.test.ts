@@ -4,11 +4,13 @@
  *
  * The environment variables `SEED` and `COUNT` select another run.
  */
+
 import net from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
 import type { Random } from '../../../datatypes/random.js';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
 import { connect, encodeRequest } from '../../helpers/wire.js';
 

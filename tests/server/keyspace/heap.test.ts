@@ -1,6 +1,8 @@
 /** Values are kept outside the JavaScript heap, whatever their type and number. */
+
 import t from 'tap';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { connect } from '../../helpers/wire.js';
 
 const KEYS_OF_A_TYPE = 50_000;

@@ -1,10 +1,12 @@
 /** Sends invalid requests to the real server and ours, and runs the fuzzer of valkey-benchmark against ours. */
+
 import { spawn } from 'node:child_process';
 import net from 'node:net';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { findReference, needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { connect } from '../../helpers/wire.js';

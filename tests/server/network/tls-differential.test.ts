@@ -1,8 +1,9 @@
 /** TLS is configured, refused, logged and shown in INFO as by the real server. */
+
 import { writeFileSync } from 'node:fs';
 import t from 'tap';
 import { Authority, noOpenssl, openssl } from '../../helpers/certificates.js';
-import { freePort } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
 import { needReference } from '../../helpers/reference.js';
 import { startTlsServer } from '../../helpers/tls-server.js';
 import type { WireConnection } from '../../helpers/wire.js';

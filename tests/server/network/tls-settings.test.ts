@@ -13,6 +13,7 @@ import {
   startTlsServer,
   type TlsServer,
 } from '../../helpers/tls-server.js';
+import { until } from '../../helpers/until.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
 const skip = noOpenssl;
@@ -177,8 +178,11 @@ t.test('clients resume sessions as the settings allow', { skip }, async (t) => {
 
   await set('tls-session-cache-timeout', '1');
   const short = await begin(tickets);
-  await new Promise((resolve) => setTimeout(resolve, 2100));
-  t.notOk(await isResumed(tickets, short.session), 'it is too old');
+  // OpenSSL reads the system's clock. With the timeout before, this would wait in vain.
+  await t.resolves(
+    until(async () => !(await isResumed(tickets, short.session))),
+    'it gets too old',
+  );
 
   await set('tls-session-caching', 'no', 'tls-session-cache-timeout', '300');
   t.notOk(await isResumed(tickets, (await begin(tickets)).session));

@@ -1,4 +1,5 @@
 /** Clients with TLS get what all others get, and those who fail to connect disturb nobody. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -7,7 +8,7 @@ import t, { type Test } from 'tap';
 import { createServer } from '../../../server/index.js';
 import { Acceptor } from '../../../server/tls/acceptor.js';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
-import { freePort } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
 import { connectSecure, startTlsServer, type TlsServer } from '../../helpers/tls-server.js';
 import { closingOf, connect } from '../../helpers/wire.js';
 

@@ -1,4 +1,5 @@
 /** The append-only file of a running server: writing, rewriting, and loading it even after a crash. */
+
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -6,7 +7,8 @@ import { Propagation } from '../../../persistence/propagation.js';
 import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { dataDigest } from '../../../server/commands/debug/digest.js';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
-import { freePort, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
 import { refusalOf } from '../../helpers/server.js';
 import { makeVariedData } from '../../helpers/varied-data.js';

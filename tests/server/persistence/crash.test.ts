@@ -5,10 +5,13 @@
  * The history is known from the replies of RPUSH: each is a position in a list that all clients share. The environment
  * variables `SEED` and `ROUNDS` select another run.
  */
+
 import { setTimeout } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { freePort, type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
+import { until } from '../../helpers/until.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 10);
@@ -75,11 +78,6 @@ class Writer {
 async function list(wire: WireConnection, name: string): Promise<string[]> {
   const reply = (await wire.send(['LRANGE', name, '0', '-1'])).toString('latin1');
   return reply.split('\r\n').filter((_, i) => i > 0 && i % 2 === 0);
-}
-
-/** Resolves when `holds` returns true. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await setTimeout(5);
 }
 
 /** Starts and kills servers on the same folder, one after the other, and checks the data of each. */

@@ -1,4 +1,5 @@
 /** SAVE, BGSAVE, save points and loading of RDB files. */
+
 import {
   existsSync,
   mkdirSync,
@@ -9,7 +10,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { freePort, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { refusalOf, type StartedServer, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 

@@ -1,4 +1,5 @@
 /** The program as scripts and service managers see it: arguments, signals, exit codes, log. */
+
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -8,7 +9,9 @@ import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
 import { backlogLimit } from '../../../server/config/startup-checks.js';
 import { createServer } from '../../../server/index.js';
-import { freePort, type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const READY = 'Ready to accept connections tcp';
@@ -36,11 +39,6 @@ async function endBy(program: Program, signal: NodeJS.Signals): Promise<string[]
   program.process.kill(signal);
   const { stdout } = await program.ended();
   return messages(stdout.slice(before));
-}
-
-/** Resolves when `holds` returns true. If that never happens, the test runs into its time limit. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await setTimeout(10);
 }
 
 t.test('--version prints a line in the format that tools parse', async (t) => {

@@ -1,4 +1,5 @@
 /** The program and the library run in Bun and Deno. Skipped when those are not on PATH. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import t from 'tap';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
-import { freePort, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connectSecure } from '../../helpers/tls-server.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));

@@ -1,32 +1,16 @@
 /** `--shards`: one command starts a whole cluster. */
+
 import { execFile } from 'node:child_process';
-import net from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import t, { type Test } from 'tap';
-import { freePort, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { freePort, freePorts } from '../../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { findReference } from '../../helpers/reference.js';
+import { until, untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const READY = 'Ready: a cluster';
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = net.createServer();
-    probe.once('error', () => resolve(false));
-    probe.listen(port, () => probe.close(() => resolve(true)));
-  });
-}
-
-/** The first of some free ports that follow each other. */
-async function freePorts(count: number): Promise<number> {
-  for (;;) {
-    const first = await freePort();
-    const ports = Array.from({ length: count }, (_, i) => first + i);
-    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return first;
-  }
-}
 
 async function settingsFor(nodes: number): Promise<string[]> {
   const [port, bus] = [await freePorts(nodes), await freePorts(nodes)];
@@ -63,6 +47,7 @@ t.test('a cluster is ready at once, and goes on where it was stopped', async (t)
   t.match(await first.ended(), { code: 0, signal: null });
 
   await startProgram(t, words).says(READY);
+  for (const at of [port, port + 1]) t.match(await ask(at, 'CLUSTER', 'INFO'), 'cluster_state:ok');
   const again = clientOf(t, settings);
   t.same(await Promise.all(keys.map((key) => again.get(key))), keys);
   const third = startProgram(t, ['--shards', '3', ...words.slice(2)]);
@@ -80,12 +65,9 @@ t.test('a node that crashes starts again', async (t) => {
   process.kill(Number(pid), 'SIGKILL');
   client.disconnect();
   await program.says(`The node at port ${port} has crashed, and starts again.`);
-  let value = '';
-  for (let i = 0; i < 500 && !value.endsWith('v\r\n'); i++) {
-    value = await ask(port, 'GET', 'b').catch(() => '');
-    await sleep(20);
-  }
-  t.equal(value, '$1\r\nv\r\n');
+  const get = () => ask(port, 'GET', 'b').catch(() => '');
+  await untilReply(get, /^\$/);
+  t.equal(await get(), '$1\r\nv\r\n');
 });
 
 t.test('nodes join another cluster, and get slots from valkey-cli', async (t) => {
@@ -97,12 +79,10 @@ t.test('nodes join another cluster, and get slots from valkey-cli', async (t) =>
   const program = startProgram(t, ['--shards', '2', '--join', target, ...own]);
   await program.says('The new nodes have no slots yet');
   const [newPort, at] = [Number(own[1]), `127.0.0.1:${port}`];
-  let nodes = '';
-  while (!/connected 0-16383\n/.test(nodes) || nodes.split('master').length < 4) {
-    await sleep(20);
-    nodes = await ask(newPort, 'CLUSTER', 'NODES');
-  }
-  t.match(nodes, new RegExp(`127.0.0.1:${newPort + 1}@`));
+  const nodes = () => ask(newPort, 'CLUSTER', 'NODES');
+  await untilReply(nodes, /connected 0-16383\n/);
+  await until(async () => (await nodes()).split('master').length >= 4);
+  t.match(await nodes(), new RegExp(`127.0.0.1:${newPort + 1}@`));
   const reference = findReference();
   if (reference === null) return;
   const run = async (...words: string[]) => {

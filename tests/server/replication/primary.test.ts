@@ -1,4 +1,5 @@
 /** Real servers follow this one. */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -7,10 +8,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { RawReplica } from '../../helpers/raw-replica.js';
 import { findReference, needReference, type RunningReference } from '../../helpers/reference.js';
 import { startServer } from '../../helpers/server.js';
+import { untilReply } from '../../helpers/until.js';
 import { closingOf, connect, encodeRequest } from '../../helpers/wire.js';
 
 const CONFIG = { 'repl-diskless-sync-delay': 0, 'enable-debug-command': 'yes' };
@@ -18,13 +21,6 @@ const CONFIG = { 'repl-diskless-sync-delay': 0, 'enable-debug-command': 'yes' };
 const LIBRARY = "#!lua name=l\nserver.register_function('f', function() return 1 end)";
 /** In RDB: a string, the key `a`, and the integer 1. */
 const KEY_A = '\x00\x01a\xc0\x01';
-
-/** Asks until the reply is as wanted. The test's own time limit ends a wait in vain. */
-async function until(ask: () => Promise<unknown>, wanted: RegExp): Promise<void> {
-  while (!wanted.test(String(await ask()))) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 /** Connects as a replica does, and sends PSYNC without reading what follows. */
 async function askToFollow(t: Test, port: number, terms: string): Promise<net.Socket> {
@@ -41,14 +37,15 @@ async function follow(t: Test, server: ValkeyServer): Promise<RunningReference |
   const replica = await needReference(t, [
     ...['--replicaof', '127.0.0.1', `${server.port}`, '--enable-debug-command', 'yes'],
   ]);
-  if (replica !== null) await until(() => replica.wire.send(['INFO', 'replication']), /status:up/);
+  if (replica !== null)
+    await untilReply(() => replica.wire.send(['INFO', 'replication']), /status:up/);
   return replica;
 }
 
 async function digests(server: ValkeyServer, replica: RunningReference) {
   // WAIT asks for what its own client has written.
   await server.call('INCR', 'writes');
-  await until(() => server.call('WAIT', 1, 100), /1/);
+  await untilReply(() => server.call('WAIT', 1, 100), /1/);
   const digest = `${await replica.wire.send(['DEBUG', 'DIGEST'])}`.trim().slice(1);
   return [digest, await server.call('DEBUG', 'DIGEST')];
 }
@@ -59,7 +56,7 @@ t.test('an empty stream begins with a PING, so that no replica stays at offset 0
   t.teardown(() => server.close());
   const replica = await RawReplica.follow(server.port);
   t.teardown(() => replica.close());
-  await until(() => server.call('INFO', 'replication'), /state=online/);
+  await untilReply(() => server.call('INFO', 'replication'), /state=online/);
   await server.call('SET', 'k', 'v');
   await replica.until(/SET/);
   t.match(replica.text, /^\*1\r\n\$4\r\nping\r\n/);
@@ -150,7 +147,7 @@ t.test('time goes on while a replica does not read the data, until it is dropped
   const { call, clock, port } = await startServer(t, { listen: true, config });
   for (let i = 0; i < 100; i++) await call('SET', `key:${i}`, Buffer.alloc(200_000, i));
   (await askToFollow(t, port, 'version 9.1.2')).pause();
-  await until(() => call('INFO', 'replication'), /connected_slaves:1/);
+  await untilReply(() => call('INFO', 'replication'), /connected_slaves:1/);
   await clock.advance(10_000);
   t.match(await call('INFO', 'replication'), /state=wait_bgsave/);
   await clock.advance(60_000);
@@ -170,7 +167,7 @@ t.test('with enough good replicas, writes are accepted again', async (t) => {
   const server = await createServer({ config: { ...CONFIG, 'min-replicas-to-write': 1 } });
   t.teardown(() => server.close());
   if ((await follow(t, server)) === null) return;
-  await until(() => server.call('SET', 'a', 1).catch(String), /OK/);
+  await untilReply(() => server.call('SET', 'a', 1).catch(String), /OK/);
 });
 
 t.test('the replication offset counts writes before there are replicas, for WAITAOF', async (t) => {
@@ -216,7 +213,7 @@ for (const way of ['yes', 'no']) {
       ];
       const isSaving = async () => /rdb_bgsave_in_progress:1/.test(`${await call('INFO')}`);
       const count = async (n: number) =>
-        until(() => call('INFO', 'replication'), new RegExp(`connected_slaves:${n}`));
+        untilReply(() => call('INFO', 'replication'), new RegExp(`connected_slaves:${n}`));
       await count(2);
       await clock.advance(1000);
       t.equal(await isSaving(), true);
@@ -234,15 +231,15 @@ t.test('a replica that loads the data for long shows by line feeds that it is th
   const { call, clock, port } = await startServer(t, { listen: true, config: CONFIG });
   const replica = await askToFollow(t, port, 'version 9.1.2');
   replica.resume();
-  await until(() => call('INFO', 'replication'), /connected_slaves:1/);
+  await untilReply(() => call('INFO', 'replication'), /connected_slaves:1/);
   await clock.advance(1000);
-  await until(() => call('INFO', 'replication'), /state=online/);
+  await untilReply(() => call('INFO', 'replication'), /state=online/);
   const received = async () =>
     Number(/tot-net-in=(\d+)/.exec(`${await call('CLIENT', 'LIST', 'TYPE', 'replica')}`)?.[1]);
   for (let i = 0; i < 4; i++) {
     const before = await received();
     replica.write('\n');
-    await until(async () => (await received()) > before, /true/);
+    await untilReply(async () => (await received()) > before, /true/);
     await clock.advance(40_000);
   }
   t.match(await call('INFO', 'replication'), /connected_slaves:1/);
@@ -254,11 +251,11 @@ t.test('repl-disable-tcp-nodelay: all data and what follows go out in fewer pack
   const { call, port } = await startServer(t, { listen: true, config: CONFIG });
   const settings = t.capture(net.Socket.prototype, 'setNoDelay', net.Socket.prototype.setNoDelay);
   await askToFollow(t, port, 'version 9.1.2');
-  await until(() => call('INFO', 'replication'), /connected_slaves:1/);
+  await untilReply(() => call('INFO', 'replication'), /connected_slaves:1/);
   t.same(settings(), []);
   await call('CONFIG', 'SET', 'repl-disable-tcp-nodelay', 'yes');
   await askToFollow(t, port, 'version 9.1.2');
-  await until(() => call('INFO', 'replication'), /connected_slaves:2/);
+  await untilReply(() => call('INFO', 'replication'), /connected_slaves:2/);
   t.match(settings(), [{ args: [false] }]);
 });
 
@@ -274,7 +271,7 @@ t.test('the stream is kept for a replica that got all data over another connecti
     const line = `${(await once(channel, 'data'))[0]}`;
     t.match(await info(), /replicas_waiting_psync:1/);
     channel.destroy();
-    await until(info, /connected_slaves:0/);
+    await untilReply(info, /connected_slaves:0/);
     return /\$ENDOFF:(\d+) (\w+) -?\d+ (\d+)/.exec(line)?.slice(1) ?? [];
   };
   const claim = async (client = '') =>
@@ -309,7 +306,7 @@ t.test('DEBUG PAUSE-AFTER-FORK stops a primary when it has sent all data', async
     data += bytes.toString('latin1');
   });
   await program.says('Process is about to stop.');
-  await until(async () => /\$EOF:(.{40})\r\n.*\1$/s.test(data), /true/);
+  await untilReply(async () => /\$EOF:(.{40})\r\n.*\1$/s.test(data), /true/);
   t.notMatch(program.stdout(), 'Process has been continued.');
   program.process.kill('SIGCONT');
   await program.says('Process has been continued.');
@@ -330,10 +327,10 @@ t.test('a replica that comes while the RDB file is written gets that file', asyn
   t.teardown(() => server.close());
   await server.call('DEBUG', 'POPULATE', 100);
   const first = RawReplica.follow(server.port);
-  await until(() => server.call('INFO', 'persistence'), /rdb_bgsave_in_progress:1/);
+  await untilReply(() => server.call('INFO', 'persistence'), /rdb_bgsave_in_progress:1/);
   await server.call('SET', 'a', 1);
   const second = RawReplica.follow(server.port);
-  await until(() => server.call('INFO', 'replication'), /connected_slaves:2/);
+  await untilReply(() => server.call('INFO', 'replication'), /connected_slaves:2/);
   await server.call('SET', 'a', 2);
   for (const replica of [await first, await second]) {
     t.teardown(() => replica.close());

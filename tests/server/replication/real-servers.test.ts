@@ -1,4 +1,5 @@
 /** Each version of the real server, and Redis, is our primary and our replica, while clients write. */
+
 import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { Random } from '../../../datatypes/random.js';
@@ -10,6 +11,7 @@ import {
   startReference,
 } from '../../helpers/reference.js';
 import { folder } from '../../helpers/replicas.js';
+import { until } from '../../helpers/until.js';
 import { makeVariedData } from '../../helpers/varied-data.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
@@ -36,10 +38,6 @@ const WAYS: readonly (readonly [name: string, since: number, settings: Settings]
 const ask = async ({ wire }: Member, ...words: string[]) => `${await wire.send(words)}`;
 const fieldOf = async (member: Member, name: string) =>
   (await ask(member, 'INFO')).split(`\n${name}:`)[1]?.split('\r')[0];
-
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 20));
-}
 
 const startOurs: Starter = async (t, settings) => {
   const config = { ...USUAL, dir: folder(t), ...settings };

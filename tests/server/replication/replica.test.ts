@@ -1,4 +1,5 @@
 /** This server follows others: a real one, or its own kind. */
+
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import net, { type AddressInfo } from 'node:net';
@@ -6,18 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { needReference, type RunningReference } from '../../helpers/reference.js';
+import { untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const CONFIG = { 'repl-diskless-sync-delay': 0, 'enable-debug-command': 'yes' };
-
-/** Asks until the reply is as wanted. The test's own time limit ends a wait in vain. */
-async function until(ask: () => Promise<unknown>, wanted: RegExp): Promise<void> {
-  while (!wanted.test(String(await ask()))) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 /** A folder of its own for each server. */
 function folder(t: Test): string {
@@ -38,19 +34,19 @@ const field = async (server: ValkeyServer, name: string) =>
 
 async function follow(replica: ValkeyServer, port: number): Promise<void> {
   await replica.call('REPLICAOF', '127.0.0.1', port);
-  await until(() => infoOf(replica), /master_link_status:up/);
+  await untilReply(() => infoOf(replica), /master_link_status:up/);
 }
 
 /** Waits until the replica has applied all that its primary has sent. */
 async function inStep(primary: ValkeyServer, replica: ValkeyServer): Promise<void> {
   // A PING to the replicas may come on top.
   const offset = Number(await field(primary, 'master_repl_offset'));
-  await until(async () => Number(await field(replica, 'slave_repl_offset')) >= offset, /true/);
+  await untilReply(async () => Number(await field(replica, 'slave_repl_offset')) >= offset, /true/);
 }
 
 async function sameData(real: RunningReference, replica: ValkeyServer): Promise<boolean> {
   await real.wire.send(['INCR', 'writes']);
-  await until(() => real.wire.send(['WAIT', '1', '100']), /1/);
+  await untilReply(() => real.wire.send(['WAIT', '1', '100']), /1/);
   const theirs = `${await real.wire.send(['DEBUG', 'DIGEST'])}`.trim().slice(1);
   return theirs === (await replica.call('DEBUG', 'DIGEST'));
 }
@@ -129,7 +125,7 @@ t.test(
     const replica = await start(t);
     await follow(replica, primary.port);
     const reader = replica.client().call('XREAD', 'BLOCK', 0, 'STREAMS', 's', '0-0');
-    await until(() => replica.call('INFO', 'clients'), /blocked_clients:1/);
+    await untilReply(() => replica.call('INFO', 'clients'), /blocked_clients:1/);
     await primary.call('XADD', 's', '1-1', 'f', 'v');
     t.same(await reader, [['s', [['1-1', ['f', 'v']]]]]);
     await primary.call('SET', 'a', 1);
@@ -145,15 +141,15 @@ t.test('the stream waits for the end of a slow script', async (t) => {
   await follow(replica, primary.port);
   const script = replica.client().call('EVAL', 'while true do end', 0);
   const other = replica.client();
-  await until(() => other.call('GET', 'a').catch(String), /BUSY/);
+  await untilReply(() => other.call('GET', 'a').catch(String), /BUSY/);
   await primary.call('SET', 'a', 1);
   await primary.call('INCR', 'a');
   await primary.call('CLIENT', 'KILL', 'TYPE', 'replica');
   await primary.call('INCR', 'a');
-  await until(() => infoOf(primary), /connected_slaves:1/);
+  await untilReply(() => infoOf(primary), /connected_slaves:1/);
   t.equal(await other.call('SCRIPT', 'KILL'), 'OK');
   await t.rejects(script, /Script killed/);
-  await until(() => replica.call('GET', 'a'), /3/);
+  await untilReply(() => replica.call('GET', 'a'), /3/);
   t.match(await replica.call('INFO', 'stats'), /unexpected_error_replies:0/);
 });
 
@@ -165,13 +161,13 @@ t.test('after a cut and after a promotion a chain goes on without a full sync', 
   await first.call('INCR', 'a');
   await first.call('CLIENT', 'KILL', 'TYPE', 'replica');
   await first.call('INCR', 'a');
-  await until(() => third.call('GET', 'a'), /3/);
+  await untilReply(() => third.call('GET', 'a'), /3/);
 
   await second.call('REPLICAOF', 'NO', 'ONE');
   await second.call('INCR', 'a');
   await follow(first, second.port);
-  await until(() => first.call('GET', 'a'), /4/);
-  await until(() => third.call('GET', 'a'), /4/);
+  await untilReply(() => first.call('GET', 'a'), /4/);
+  await untilReply(() => third.call('GET', 'a'), /4/);
   for (const server of [first, third]) await inStep(second, server);
   const ids = await Promise.all([first, second, third].map((one) => field(one, 'master_replid')));
   t.equal(new Set(ids).size, 1);
@@ -194,7 +190,7 @@ t.test('a transaction that was cut off is applied once, and as a whole', async (
   ]);
   await replica.call('CLIENT', 'KILL', 'TYPE', 'primary');
   await done;
-  await until(() => replica.call('GET', 'n'), /10/);
+  await untilReply(() => replica.call('GET', 'n'), /10/);
   t.equal(await replica.call('DBSIZE'), 11);
   await inStep(primary, replica);
 });
@@ -216,7 +212,7 @@ t.test('a cut while all data comes leaves the old data as it was', async (t) => 
   t.match(program.stdout(), /Internal error in RDB reading offset \d+ -> Unexpected EOF/);
   t.equal(`${await replica.send(['KEYS', '*'])}`, '*1\r\n$3\r\nold\r\n');
   await primary.call('CONFIG', 'SET', 'rdb-key-save-delay', 0);
-  await until(() => replica.send(['DBSIZE']), /:1000/);
+  await untilReply(() => replica.send(['DBSIZE']), /:1000/);
 });
 
 t.test('a replica connects from bind-source-addr, if this machine has that address', async (t) => {
@@ -227,7 +223,7 @@ t.test('a replica connects from bind-source-addr, if this machine has that addre
   // An address for documentation, which no machine has.
   await replica.call('CONFIG', 'SET', 'bind-source-addr', '192.0.2.1');
   await primary.call('CLIENT', 'KILL', 'TYPE', 'replica');
-  await until(() => infoOf(primary), /slave0:ip=127\.0\.0\.1,/);
+  await untilReply(() => infoOf(primary), /slave0:ip=127\.0\.0\.1,/);
 });
 
 t.test('with an append-only file, too, a replica goes on where it was closed', async (t) => {
@@ -238,7 +234,7 @@ t.test('with an append-only file, too, a replica goes on where it was closed', a
   const config = { appendonly: 'yes', replicaof: `127.0.0.1 ${primary.port}` };
   const startReplica = async (from: string) => {
     const replica = await start(t, { ...config, dir: from });
-    await until(() => infoOf(replica), /master_link_status:up/);
+    await untilReply(() => infoOf(replica), /master_link_status:up/);
     await inStep(primary, replica);
     return replica;
   };
@@ -273,7 +269,7 @@ t.test('with an append-only file, the replicas of a restarted primary go on', as
   const second = await start(t, config);
   await second.call('INCR', 'n');
   await follow(replica, second.port);
-  await until(() => replica.call('GET', 'n'), /2/);
+  await untilReply(() => replica.call('GET', 'n'), /2/);
   t.match(await second.call('INFO', 'stats'), /sync_full:0\r\nsync_partial_ok:1/);
 });
 
@@ -312,11 +308,11 @@ t.test(
     await primary.call('DEBUG', 'POPULATE', 1000);
     const replica = await start(t, config);
     await replica.call('REPLICAOF', '127.0.0.1', primary.port);
-    await until(() => infoOf(primary), /state=bg_transfer/);
+    await untilReply(() => infoOf(primary), /state=bg_transfer/);
     for (let i = 0; i < 5; i++) await primary.call('SET', 'a', 'x'.repeat(1_000_000));
     const memory = async (server: ValkeyServer, name: string) =>
       Number(new RegExp(`${name}:(\\d+)`).exec(`${await server.call('INFO', 'memory')}`)?.[1]);
-    await until(
+    await untilReply(
       async () => (await memory(replica, 'mem_replicas_repl_buffer')) > 5_000_000,
       /true/,
     );
@@ -331,7 +327,7 @@ t.test(
 t.test('a stream that begins while a slow script runs waits for its end', async (t) => {
   const replica = await start(t, { 'busy-reply-threshold': 10 });
   const other = replica.client();
-  const isBusy = () => until(() => other.call('GET', 'a').catch(String), /BUSY/);
+  const isBusy = () => untilReply(() => other.call('GET', 'a').catch(String), /BUSY/);
   // A primary that sends the first request together with its answer.
   const answer = async (text: string) => {
     if (text.includes('PSYNC')) return '+CONTINUE\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n';
@@ -351,10 +347,10 @@ t.test('a stream that begins while a slow script runs waits for its end', async 
   const { port } = primary.address() as AddressInfo;
   await replica.call('REPLICAOF', '127.0.0.1', port);
   const script = replica.client().call('EVAL', 'while true do end', 0);
-  await until(async () => replica.engine.primaryLink.following.state, /connected/);
+  await untilReply(async () => replica.engine.primaryLink.following.state, /connected/);
   t.equal(await other.call('SCRIPT', 'KILL'), 'OK');
   await t.rejects(script, /Script killed/);
-  await until(() => other.call('GET', 'a'), /1/);
+  await untilReply(() => other.call('GET', 'a'), /1/);
   t.match(await other.call('INFO', 'stats'), /unexpected_error_replies:0/);
 });
 

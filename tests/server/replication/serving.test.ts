@@ -1,10 +1,12 @@
 /** What a primary does for replicas that are slow or want only the data, and for clients that wait for them. */
+
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { RawReplica } from '../../helpers/raw-replica.js';
 import {
   advanceUntil,

@@ -2,8 +2,10 @@
  * Hostile scripts, sent to a server in its own process. Each is killed or refused, other clients are answered in the
  * meantime, and the next script finds its environment unchanged.
  */
+
 import t, { type Test } from 'tap';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 /** Two connections to one server. Scripts run on the first. */

@@ -1,8 +1,9 @@
 /** Our Sentinel and the real one get the same requests, in both versions of the protocol, and reply the same. */
+
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { freePort } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
 import { findReference } from '../../helpers/reference.js';
 import { eventually, startSentinel } from '../../helpers/sentinels.js';
 

@@ -1,6 +1,8 @@
 /** Our Sentinel and two real ones watch real servers together. Each way, one failover happens, and all agree. */
+
 import t, { type Test } from 'tap';
-import { freePort, startProgram } from '../../helpers/program.js';
+import { freePort } from '../../helpers/ports.js';
+import { startProgram } from '../../helpers/program.js';
 import { needReference, startReference } from '../../helpers/reference.js';
 import { eventually, type SentinelProcess, startSentinel } from '../../helpers/sentinels.js';
 import { connect } from '../../helpers/wire.js';

@@ -6,6 +6,7 @@
  * takes over is the one with the most of the stream, and no other replica has lost its place in it. So the primary is
  * replaced only while both replicas have its history. A primary that comes back has all writes that it had replied to.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,13 +15,12 @@ import { Random } from '../../../../datatypes/random.js';
 import { traceOf } from '../../../../protocol/thrown.js';
 import { findReference } from '../../../helpers/reference.js';
 import { oneOf } from '../../../helpers/seeded.js';
+import { until } from '../../../helpers/until.js';
 import { connect } from '../../../helpers/wire.js';
 import { ServerProcess } from './server-process.js';
 
 const DURATION_MS = 60_000;
 const WRITERS = 3;
-/** How long a server may take for a full sync, on a busy machine. */
-const PATIENCE_MS = 60_000;
 const KEYS = 50;
 
 class Crashes {
@@ -168,9 +168,9 @@ class Crashes {
     this.note(`${primary.port} hands over to ${next.port}`);
     const reply = await primary.call('FAILOVER', 'TO', '127.0.0.1', next.port, 'TIMEOUT', 2000);
     if (reply !== '+OK\r\n') return;
-    await until('the end of the failover', async () => {
+    await until(async () => {
       return (await primary.info('replication', 'master_failover_state')) === 'no-failover';
-    });
+    }, 'the end of the failover');
     if ((await primary.info('replication', 'role')) === 'master') return;
     this.primary = next;
     await this.check();
@@ -193,19 +193,11 @@ class Crashes {
     this.note('all is calm');
     for (const one of this.replicas) await one.call('REPLICAOF', '127.0.0.1', this.primary.port);
     await this.check();
-    await until('the same data everywhere', async () => {
+    await until(async () => {
       if (!(await this.allFollow())) return false;
       const digests = await Promise.all(this.servers.map((one) => one.call('DEBUG', 'DIGEST')));
       return new Set(digests).size === 1;
-    });
-  }
-}
-
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + PATIENCE_MS;
-  while (!(await holds())) {
-    if (performance.now() > endMs) throw new Error(`Waited in vain for ${what}`);
-    await setTimeout(50);
+    }, 'the same data everywhere');
   }
 }
 

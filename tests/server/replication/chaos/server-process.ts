@@ -1,9 +1,11 @@
 /** A server as a process of its own, which can be killed and started again on the same files. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { endWithParent } from '../../../helpers/end-with-parent.js';
-import { freePort, programCommand } from '../../../helpers/program.js';
+import { freePort } from '../../../helpers/ports.js';
+import { programCommand } from '../../../helpers/program.js';
 import { connect, type WireConnection } from '../../../helpers/wire.js';
 
 /** The append-only file has each write before its reply. A killed process loses nothing of it, even without `fsync`. */
