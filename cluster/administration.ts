@@ -1,9 +1,11 @@
 /** What the subcommands of CLUSTER change. Whether there are keys in the way is up to the caller. */
+import type { SlotPair } from '../datatypes/keyspace/slot-set.js';
 import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';
 import { type ClusterNode, nameOf, placeOf } from './node.js';
 import { becomePrimary, becomeReplica, stopFailovers } from './roles.js';
 import { logEmptied } from './slot-claims.js';
+import { deleteRange } from './slot-map.js';
 import type { ClusterState } from './state.js';
 
 /** Why CLUSTER FORGET is refused. */
@@ -21,15 +23,19 @@ export function forgetNode(state: ClusterState, node: ClusterNode): ForgetRefusa
   return undefined;
 }
 
-/** CLUSTER ADDSLOTS and DELSLOTS. @param owner - Null: nobody has them any more. */
+/**
+ * CLUSTER ADDSLOTS and DELSLOTS.
+ *
+ * @param owner - Null: nobody has them any more.
+ */
 export function assignSlots(
   state: ClusterState,
-  slots: readonly number[],
+  ranges: readonly SlotPair[],
   owner: ClusterNode | null,
 ): void {
-  for (const slot of slots) {
-    state.slots.importing.delete(slot);
-    state.slots.give(slot, owner);
+  for (const [first, last] of ranges) {
+    deleteRange(state.slots.importing, first, last);
+    state.slots.giveRange(first, last, owner);
   }
   state.changed('written');
 }

@@ -54,10 +54,10 @@ export function broadcastPong(
 
 function ownExtensions(state: ClusterState): Extensions {
   const { nodes, nowMs, self } = state;
-  const forgotten = [...nodes.forgottenAt(nowMs)].map(([id, untilMs]) => ({
-    id,
-    seconds: Math.ceil((untilMs - nowMs) / 1000),
-  }));
+  const forgotten: Extensions['forgotten'][number][] = [];
+  for (const [id, untilMs] of nodes.forgottenAt(nowMs)) {
+    forgotten.push({ id, seconds: Math.ceil((untilMs - nowMs) / 1000) });
+  }
   return { ...self.extensions, shardId: self.shardId, forgotten };
 }
 

@@ -10,8 +10,7 @@ const LONGEST_RETURN_MS = 5000;
 /** Looks anew whether this node serves clients. */
 export function updateHealth(state: ClusterState): void {
   const { minorityAtMs, nodes, nowMs, self, settings } = state;
-  const reachable = nodes.voters.filter((node) => isReachable(state, node)).length;
-  const hasMajority = reachable >= nodes.majority;
+  const hasMajority = nodes.isMajority((node) => isReachable(state, node));
   // At first nobody has answered yet.
   if (!hasMajority && !state.isNew) state.minorityAtMs = nowMs;
   const reason = hasMajority ? uncovered(state) : 'I am part of a minority partition.';

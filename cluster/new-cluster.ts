@@ -1,4 +1,5 @@
 /** A cluster that is complete from the start: all its nodes know each other, the slots, and who follows whom. */
+import { markSlots, noSlots } from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import { NO_EXTENSIONS } from './node.js';
 import { NodeFlag, type NodePorts } from './packet.js';
@@ -53,11 +54,9 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
 
 /** The slots of one of `count` primaries, as in packets: none if there are fewer. */
 function shareOf(index: number, count: number): Uint8Array {
-  const slots = new Uint8Array(SLOT_COUNT / 8);
+  const slots = noSlots();
   if (index >= count) return slots;
   const startOf = (i: number) => Math.round((i * SLOT_COUNT) / count);
-  for (let slot = startOf(index); slot < startOf(index + 1); slot++) {
-    slots[slot >> 3] = (slots[slot >> 3] ?? 0) | (1 << (slot & 7));
-  }
+  markSlots(slots, startOf(index), startOf(index + 1) - 1, true);
   return slots;
 }

@@ -88,6 +88,13 @@ export class NodeTable implements Iterable<ClusterNode> {
     return Math.floor(this.voters.length / 2) + 1;
   }
 
+  /** Whether something is true of more than half of the voters. */
+  isMajority(isTrueOf: (voter: ClusterNode) => boolean): boolean {
+    let lead = 0;
+    for (const node of this.list) if (node.votes) lead += isTrueOf(node) ? 1 : -1;
+    return lead > 0;
+  }
+
   /** The replicas of a primary that answer. */
   workingReplicas({ replicas }: ClusterNode): readonly ClusterNode[] {
     return [...replicas].filter((replica) => !replica.isOutOfReach);

@@ -1,8 +1,6 @@
 /** One node of the cluster as this one sees it, and the connections of the bus between the two. */
-import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import { noSlots } from '../datatypes/keyspace/slot-set.js';
 import { type Extensions, NodeFlag, type NodePorts, OUT_OF_REACH } from './packet.js';
-
-const SLOT_BYTES = SLOT_COUNT / 8;
 
 export const NO_EXTENSIONS: Extensions = {
   hostname: '',
@@ -90,7 +88,7 @@ export class ClusterNode {
   /** By id, so that all nodes report them in the same order. */
   readonly replicas = new Set<ClusterNode>();
   /** Slot s is bit `s & 7` of byte `s >> 3`. Only `SlotMap` changes them. */
-  readonly slots = new Uint8Array(SLOT_BYTES);
+  readonly slots = noSlots();
   slotCount = 0;
 
   readonly contact: Contact;

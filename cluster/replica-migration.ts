@@ -12,7 +12,7 @@ const DELAY_MS = 5000;
 export function migrateReplica(state: ClusterState): void {
   const { nodes, nowMs, self, settings } = state;
   if (!self.isReplica || !settings.allowReplicaMigration) return;
-  const primaries = [...nodes].filter(({ isPrimary }) => isPrimary);
+  const primaries = nodes.list.filter(({ isPrimary }) => isPrimary);
   for (const primary of primaries) noteOrphaned(state, primary);
   if (self.primary === null || !state.isUp) return;
   const orphan = primaries.find(
@@ -26,10 +26,8 @@ export function migrateReplica(state: ClusterState): void {
 }
 
 function noteOrphaned({ nowMs }: ClusterState, primary: ClusterNode): void {
-  const isOrphaned =
-    !primary.isFailed &&
-    primary.has(NodeFlag.wantsReplicas) &&
-    [...primary.replicas].every(({ isFailed }) => isFailed);
+  let isOrphaned = !primary.isFailed && primary.has(NodeFlag.wantsReplicas);
+  for (const { isFailed } of primary.replicas) isOrphaned &&= isFailed;
   if (!isOrphaned) primary.orphanedAtMs = 0;
   else if (primary.orphanedAtMs === 0) primary.orphanedAtMs = nowMs;
 }

@@ -1,6 +1,6 @@
 /** What a node keeps over a restart: the content of `nodes.conf` as values. */
 
-import { slotsIn } from '../datatypes/keyspace/slot-set.js';
+import { slotRanges } from '../datatypes/keyspace/slot-set.js';
 import { ClusterNode, isInSameShard } from './node.js';
 import { type Extensions, NodeFlag, type NodePorts } from './packet.js';
 import { ABILITIES, type ClusterState } from './state.js';
@@ -88,7 +88,7 @@ export function restoreState(state: ClusterState, saved: SavedState): void {
     node.ports = ports;
     node.extensions = { ...extensions, shardId: '' };
     if (node.isPrimary) node.configEpoch = rest.configEpoch;
-    for (const slot of slotsIn(rest.slots)) slots.give(slot, node);
+    for (const [first, last] of slotRanges(rest.slots)) slots.giveRange(first, last, node);
   }
   for (const { id, primaryId } of saved.nodes) {
     const [node, primary] = [nodes.get(id), nodes.get(primaryId)];

@@ -5,8 +5,14 @@
  * older ones. Who claims a slot that has a newer owner is told so by an UPDATE.
  */
 
-import { hasSlot, slotRanges, slotsIn, without } from '../datatypes/keyspace/slot-set.js';
-import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import {
+  hasSlot,
+  markSlots,
+  noSlots,
+  slotRanges,
+  slotsIn,
+  without,
+} from '../datatypes/keyspace/slot-set.js';
 import { broadcastPong } from './gossip.js';
 import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
 import type { Packet } from './packet.js';
@@ -31,62 +37,55 @@ interface MovedRange {
 /** Gives a primary all slots that are its own by now, and acts upon what this node has lost. */
 export function receiveClaim(state: ClusterState, claim: Claim): void {
   const { self, slots } = state;
-  const { claimant, epoch } = claim;
+  const { claimant } = claim;
   if (claimant.isMyself) return;
   const ownPrimary = self.primary ?? self;
-  const lost: number[] = [];
+  const lost = noSlots();
   const moved: MovedRange[] = [];
-  let takenCount = 0;
-  let takenFromShard = 0;
-  const unsettled = slots.unsettledBytes;
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    const byte = slot >> 3;
-    // Mostly the claim says what is known: eight slots are passed over at once.
-    if (claim.slots[byte] === claimant.slots[byte] && !unsettled.has(byte)) {
-      slot |= 7;
-      continue;
-    }
-    const owner = slots.ownerOf(slot);
-    if (!hasSlot(claim.slots, slot)) {
-      if (owner === claimant) slots.confirm(slot, false);
-      followMove(state, claim, slot);
-      continue;
-    }
-    if (owner === claimant) {
-      slots.confirm(slot, true);
-    } else if (
-      owner === null ||
-      slots.isFree(slot) ||
-      owner.configEpoch < epoch ||
-      slots.granted.get(slot) === claimant
-    ) {
-      if (owner === self && hasArrivedFrom(state, slot, claimant)) continue;
-      if (owner === ownPrimary) takenFromShard++;
-      if (owner === self) lost.push(slot);
-      if (owner !== null && !isInSameShard(owner, claimant)) addMoved(moved, owner, slot);
-      endMove(state, claimant, slot);
-      slots.give(slot, claimant);
-      takenCount++;
+  let isAnyTaken = false;
+  let isTakenFromShard = false;
+  for (const [first, last] of slots.rangesToSettle(claimant, claim.slots)) {
+    const owner = slots.ownerOf(first);
+    const isClaimed = hasSlot(claim.slots, first);
+    if (owner === claimant) slots.confirm(first, last, isClaimed);
+    if (!isClaimed) followMove(state, claim, first);
+    else if (owner !== claimant && holds(state, claim, first)) {
+      isAnyTaken = true;
+      isTakenFromShard ||= owner === ownPrimary;
+      if (owner === self) markSlots(lost, first, last, true);
+      if (owner !== null && !isInSameShard(owner, claimant))
+        addMoved(moved, { source: owner, first, last });
+      endMove(state, claimant, first);
+      slots.giveRange(first, last, claimant);
     }
   }
-  if (takenCount > 0) state.changed('written');
+  if (isAnyTaken) state.changed('written');
   logMoved(state, moved, claimant);
-  const isNewPrimary = takenFromShard > 0 || isNewerEmptyPrimary(state, claim);
+  const isNewPrimary = isTakenFromShard || isNewerEmptyPrimary(state, claim);
   if (isNewPrimary && ownPrimary.slotCount === 0 && mayFollow(state, claimant)) {
     const role = `a replica of node ${placeOf(claimant)}`;
     state.host.log('notice', `Configuration change detected. Reconfiguring myself as ${role}`);
     becomeReplica(state, claimant, !isInSameShard(self, claimant));
     broadcastPong(state);
-  } else if (lost.length > 0) {
+  } else if (isTakenFromShard && ownPrimary === self) {
     if (self.slotCount === 0) logEmptied(state, claimant);
-    state.host.deleteKeys(lost);
+    state.host.deleteKeys(slotsIn(lost));
   }
 }
 
-function addMoved(ranges: MovedRange[], source: ClusterNode, slot: number): void {
+/** Whether a claim holds for a slot that its node does not have yet. */
+function holds(state: ClusterState, { claimant, epoch }: Claim, slot: number): boolean {
+  const { slots } = state;
+  const owner = slots.ownerOf(slot);
+  if (owner === null) return true;
+  if (owner.isMyself && hasArrivedFrom(state, slot, claimant)) return false;
+  return slots.isFree(slot) || owner.configEpoch < epoch || slots.granted.get(slot) === claimant;
+}
+
+function addMoved(ranges: MovedRange[], next: MovedRange): void {
   const latest = ranges.at(-1);
-  if (latest?.source === source && latest.last === slot - 1) latest.last = slot;
-  else ranges.push({ source, first: slot, last: slot });
+  if (latest?.source === next.source && latest.last === next.first - 1) latest.last = next.last;
+  else ranges.push(next);
 }
 
 function logMoved({ host }: ClusterState, ranges: readonly MovedRange[], to: ClusterNode): void {

@@ -1,11 +1,26 @@
-/** Who owns each slot, and which slots are on the move. */
-
-import { slotsIn } from '../datatypes/keyspace/slot-set.js';
+/**
+ * Who owns each slot, and which slots are on the move.
+ *
+ * A failover changes thousands of slots, in code that V8 has not compiled yet, while writes wait. So the work is done for
+ * whole ranges at once.
+ */
+import {
+  endOfRun,
+  hasSlot,
+  inOnlyOne,
+  markSlots,
+  noSlots,
+  type SlotPair,
+  slotRanges,
+  slotsIn,
+} from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { ClusterNode } from './node.js';
 
 export class SlotMap {
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
+  /** The slots that have an owner, as in packets. Only this class changes them. */
+  readonly owned = noSlots();
   /** The copies that `copyOf` has made, until the slots change. */
   private readonly copies = new Map<ClusterNode, Uint8Array>();
   /** Slots whose owner has stopped to claim them: whoever claims one next gets it. */
@@ -28,24 +43,31 @@ export class SlotMap {
   }
 
   give(slot: number, owner: ClusterNode | null): void {
-    const former = this.ownerOf(slot);
-    // This runs for thousands of slots in a row, and mostly there is nothing to delete.
-    if (this.unclaimed.size > 0) this.unclaimed.delete(slot);
-    if (former === owner) return;
-    if (this.arrived.size > 0) this.arrived.delete(slot);
-    if (this.granted.size > 0) this.granted.delete(slot);
-    if (former !== null) this.mark(former, slot, false);
-    if (owner !== null) this.mark(owner, slot, true);
-    this.owners[slot] = owner;
-    if (owner?.slotCount === 1) this.gotFirstSlot(owner);
+    this.giveRun(slot, slot, owner);
   }
 
-  private mark(node: ClusterNode, slot: number, isOwn: boolean): void {
-    const bit = 1 << (slot & 7);
-    const others = (node.slots[slot >> 3] ?? 0) & ~bit;
-    node.slots[slot >> 3] = isOwn ? others | bit : others;
-    node.slotCount += isOwn ? 1 : -1;
+  giveRange(first: number, last: number, owner: ClusterNode | null): void {
+    for (let from = first; from <= last; ) {
+      const end = this.endOfOwner(from, last + 1);
+      this.giveRun(from, end - 1, owner);
+      from = end;
+    }
+  }
+
+  /** Gives away slots that all have the same owner, or none. */
+  private giveRun(first: number, last: number, owner: ClusterNode | null): void {
+    const former = this.ownerOf(first);
+    deleteRange(this.unclaimed, first, last);
+    if (former === owner) return;
+    deleteRange(this.arrived, first, last);
+    deleteRange(this.granted, first, last);
+    const isFirst = owner?.slotCount === 0;
+    if (former !== null) mark(former, first, last, false);
+    if (owner !== null) mark(owner, first, last, true);
+    markSlots(this.owned, first, last, owner !== null);
+    this.owners.fill(owner, first, last + 1);
     if (this.copies.size > 0) this.copies.clear();
+    if (isFirst) this.gotFirstSlot(owner);
   }
 
   /** The slots of a node as they are now: for packets and files, which may wait before they are written. */
@@ -56,33 +78,65 @@ export class SlotMap {
   }
 
   giveAll(from: ClusterNode, to: ClusterNode | null): void {
-    for (const slot of this.slotsOf(from)) this.give(slot, to);
+    for (const [first, last] of slotRanges(from.slots)) this.giveRange(first, last, to);
   }
 
   slotsOf(node: ClusterNode): readonly number[] {
     return slotsIn(node.slots);
   }
 
-  /** Notes whether the owner of a slot still says that it has it. */
-  confirm(slot: number, isClaimed: boolean): void {
-    if (isClaimed) this.unclaimed.delete(slot);
-    else this.unclaimed.add(slot);
+  /** Notes whether the owner of the slots from `first` to `last` still says that it has them. */
+  confirm(first: number, last: number, isClaimed: boolean): void {
+    if (isClaimed) deleteRange(this.unclaimed, first, last);
+    else for (let slot = first; slot <= last; slot++) this.unclaimed.add(slot);
   }
 
   /** The slots of a node without those that it has stopped to claim, as in packets. */
   claimedBy(node: ClusterNode): Uint8Array {
     const slots = node.slots.slice();
     for (const slot of this.unclaimed) {
-      if (this.ownerOf(slot) === node)
-        slots[slot >> 3] = (slots[slot >> 3] ?? 0) & ~(1 << (slot & 7));
+      markSlots(slots, slot, slot, false);
     }
     return slots;
   }
 
-  /** The bytes, as in packets, of slots that are on the move, or whose owner has stopped to claim them. */
-  get unsettledBytes(): ReadonlySet<number> {
-    const slots = [...this.migrating.keys(), ...this.importing.keys(), ...this.unclaimed];
-    return new Set(slots.map((slot) => slot >> 3));
+  /**
+   * The slots for which a node's claim can change something, as ranges in their order. What is known of the first slot
+   * of a range holds for all: a slot that is on the move, or that its owner has stopped to claim, is a range by itself.
+   */
+  rangesToSettle(node: ClusterNode, claimed: Uint8Array): SlotPair[] {
+    const open = inOnlyOne(claimed, node.slots);
+    const single = noSlots();
+    for (const slots of [
+      this.migrating,
+      this.importing,
+      this.arrived,
+      this.granted,
+      this.unclaimed,
+    ]) {
+      for (const slot of slots.keys()) {
+        markSlots(single, slot, slot, true);
+        markSlots(open, slot, slot, true);
+      }
+    }
+    const ranges: SlotPair[] = [];
+    for (const [start, last] of slotRanges(open)) {
+      for (let first = start; first <= last; ) {
+        const isSingle = hasSlot(single, first);
+        const end = isSingle
+          ? first + 1
+          : endOfRun(single, first, false, this.endOfOwner(first, last + 1));
+        ranges.push([first, end - 1]);
+        first = end;
+      }
+    }
+    return ranges;
+  }
+
+  /** The first slot after `slot` that has another owner, or `stop` if there is none before that. */
+  private endOfOwner(slot: number, stop: number): number {
+    const owner = this.ownerOf(slot);
+    return endOfRun(owner?.slots ?? this.owned, slot, owner !== null, stop);
   }
 
   /** Whether anybody may have this slot, whatever the epoch. */
@@ -120,4 +174,18 @@ export class SlotMap {
     this.migrating.clear();
     this.importing.clear();
   }
+}
+
+function mark(node: ClusterNode, first: number, last: number, isOwn: boolean): void {
+  markSlots(node.slots, first, last, isOwn);
+  node.slotCount += (last - first + 1) * (isOwn ? 1 : -1);
+}
+
+/** Forgets what is noted of the slots from `first` to `last`. */
+export function deleteRange(
+  slots: Set<number> | Map<number, unknown>,
+  first: number,
+  last: number,
+): void {
+  for (let slot = first; slot <= last && slots.size > 0; slot++) slots.delete(slot);
 }

@@ -8,7 +8,7 @@
  * @see `clusterLoadConfig` and `clusterGenNodeDescription` in the real server's `cluster_legacy.c`
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import { slotRanges } from '../../datatypes/keyspace/slot-set.js';
+import { endOfRun, markSlots, noSlots, slotRanges } from '../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import { NodeFlag } from '../packet.js';
 import type { SavedNode, SavedState } from '../saved-state.js';
@@ -132,8 +132,8 @@ class Found implements SavedState {
   lastVoteEpoch = 0;
   hasNeverRun = false;
   private readonly usesTls: boolean;
-  /** 1 for each slot that has an owner. */
-  private readonly owned = new Uint8Array(SLOT_COUNT);
+  /** The slots that have an owner. */
+  private readonly owned = noSlots();
 
   constructor(usesTls: boolean) {
     this.usesTls = usesTls;
@@ -169,7 +169,7 @@ class Found implements SavedState {
 
   /** Reads ranges, and slots on the move as `[slot->-id]` and `[slot-<-id]`. */
   private readSlots(words: readonly string[]): Uint8Array {
-    const slots = new Uint8Array(SLOT_COUNT / 8);
+    const slots = noSlots();
     for (const word of words) {
       if (word.startsWith('[')) {
         const [, slot, sign, id] = /^\[(\d+)-([<>])-(\w+)\]$/.exec(word) ?? [];
@@ -183,12 +183,10 @@ class Found implements SavedState {
     const [from, to = from, ...rest] = word.split('-');
     const [first, last] = [slotNumber(from), slotNumber(to)];
     if (rest.length > 0 || first > last) throw new SyntaxError(`${word} is no range`);
-    const taken = this.owned.subarray(first, last + 1).indexOf(1);
-    if (taken >= 0) throw new SyntaxError(`slot ${first + taken} has another owner`);
-    this.owned.fill(1, first, last + 1);
-    for (let slot = first; slot <= last; slot++) {
-      slots[slot >> 3] = (slots[slot >> 3] ?? 0) | (1 << (slot & 7));
-    }
+    const taken = endOfRun(this.owned, first, false, last + 1);
+    if (taken <= last) throw new SyntaxError(`slot ${taken} has another owner`);
+    markSlots(this.owned, first, last, true);
+    markSlots(slots, first, last, true);
   }
 }
 
@@ -203,7 +201,8 @@ const slotNumber = (word: string | undefined) => wholeNumber(word, SLOT_COUNT - 
 
 function nodeId(word: string | undefined): string {
   if (word === undefined || !isNodeIdText(word)) throw new SyntaxError(`${word} is no id`);
-  return word;
+  // A copy: a part of a text keeps all of it in memory, and is slower to read and to compare.
+  return Buffer.from(word, 'latin1').toString('latin1');
 }
 
 function flagOf(word: string): number {

@@ -5,6 +5,30 @@
  */
 import { SLOT_COUNT } from './slots.js';
 
+/** Neighbouring slots, with both ends. */
+export type SlotPair = readonly [first: number, last: number];
+
+export function noSlots(): Uint8Array {
+  return new Uint8Array(SLOT_COUNT / 8);
+}
+
+/** Adds the slots from `first` to `last` to a set, or takes them out of it. */
+export function markSlots(slots: Uint8Array, first: number, last: number, isIn: boolean): void {
+  const firstByte = first >> 3;
+  const lastByte = last >> 3;
+  const fromFirst = 0xff << (first & 7);
+  const upToLast = 0xff >> (7 - (last & 7));
+  if (firstByte === lastByte) return markBits(slots, firstByte, fromFirst & upToLast, isIn);
+  markBits(slots, firstByte, fromFirst, isIn);
+  slots.fill(isIn ? 0xff : 0, firstByte + 1, lastByte);
+  markBits(slots, lastByte, upToLast, isIn);
+}
+
+function markBits(slots: Uint8Array, byte: number, bits: number, isIn: boolean): void {
+  const others = (slots[byte] ?? 0) & ~bits;
+  slots[byte] = isIn ? others | bits : others;
+}
+
 export function hasSlot(slots: Uint8Array, slot: number): boolean {
   return (((slots[slot >> 3] ?? 0) >> (slot & 7)) & 1) === 1;
 }
@@ -20,13 +44,20 @@ export function without(slots: Uint8Array, others: Uint8Array): Uint8Array {
   return rest;
 }
 
+/** The slots that are in only one of two sets. */
+export function inOnlyOne(a: Uint8Array, b: Uint8Array): Uint8Array {
+  const slots = noSlots();
+  for (let i = 0; i < slots.length; i++) slots[i] = (a[i] ?? 0) ^ (b[i] ?? 0);
+  return slots;
+}
+
 /** The first and last slot of each range in a set, in their order. */
-export function slotRanges(slots: Uint8Array): [first: number, last: number][] {
-  const ranges: [number, number][] = [];
-  for (let first = endOfRun(slots, 0, 0); first < SLOT_COUNT; ) {
-    const end = endOfRun(slots, first, 0xff);
+export function slotRanges(slots: Uint8Array): SlotPair[] {
+  const ranges: SlotPair[] = [];
+  for (let first = endOfRun(slots, 0, false); first < SLOT_COUNT; ) {
+    const end = endOfRun(slots, first, true);
     ranges.push([first, end - 1]);
-    first = endOfRun(slots, end, 0);
+    first = endOfRun(slots, end, false);
   }
   return ranges;
 }
@@ -40,13 +71,23 @@ export function slotsIn(slots: Uint8Array): number[] {
   return all;
 }
 
-/** The first slot from `from` on whose bit differs from those of `run`, 0 or 0xff; else `SLOT_COUNT`. */
-function endOfRun(slots: Uint8Array, from: number, run: number): number {
+/**
+ * Where a run of slots ends that are in a set, or that are not in it.
+ *
+ * @returns The first slot from `from` on that is otherwise, or `stop` if there is none before that.
+ */
+export function endOfRun(
+  slots: Uint8Array,
+  from: number,
+  isIn: boolean,
+  stop = SLOT_COUNT,
+): number {
+  const run = isIn ? 0xff : 0;
   let mask = (0xff << (from & 7)) & 0xff;
-  for (let byte = from >> 3; byte < slots.length; byte++) {
+  for (let byte = from >> 3; byte * 8 < stop; byte++) {
     const different = ((slots[byte] ?? 0) ^ run) & mask;
-    if (different !== 0) return byte * 8 + 31 - Math.clz32(different & -different);
+    if (different !== 0) return Math.min(byte * 8 + 31 - Math.clz32(different & -different), stop);
     mask = 0xff;
   }
-  return SLOT_COUNT;
+  return stop;
 }

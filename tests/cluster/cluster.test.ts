@@ -39,7 +39,7 @@ t.test('strangers that meet one node get to know all, and take epochs of their o
     change(node, (state) =>
       assignSlots(
         state,
-        slots.filter((slot) => slot % 3 === i),
+        slots.filter((slot) => slot % 3 === i).map((slot) => [slot, slot]),
         state.self,
       ),
     );
@@ -119,7 +119,7 @@ t.test('requests are served here, or sent to the owner of their slot', async (t)
   t.equal(route(replica), `moved ${first.ip}`);
   t.equal(route(replica, { allowsReplicas: true }), 'here');
   t.equal(route(replica, { allowsReplicas: true, writes: true }), `moved ${first.ip}`);
-  change(first, (state) => assignSlots(state, [1], null));
+  change(first, (state) => assignSlots(state, [[1, 1]], null));
   t.equal(route(first, { slot: 1 }), 'slotNotServed');
 });
 

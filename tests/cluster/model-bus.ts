@@ -47,7 +47,7 @@ export class Bus {
   }
 
   reaches(from: string, to: string): boolean {
-    return !this.cuts.get(from)?.includes(to);
+    return this.cuts.size === 0 || !this.cuts.get(from)?.includes(to);
   }
 
   areLinked(a: string, b: string): boolean {

@@ -91,11 +91,13 @@ t.test(
     const [first, second, third] = world.nodes;
     if (!first || !second || !third) return t.fail();
     // The third shard has only its first slot left.
-    const [last, ...others] = third.state.slots.slotsOf(third.state.self);
+    const [last] = third.state.slots.slotsOf(third.state.self);
     if (last === undefined) return t.fail();
     for (const { process, state } of world.nodes) {
       const heir = state.nodes.get(second.state.self.id) ?? null;
-      process.do((cluster) => cluster.change(() => assignSlots(state, others, heir)));
+      process.do((cluster) =>
+        cluster.change(() => assignSlots(state, [[last + 1, last + SLOT_COUNT / 4 - 1]], heir)),
+      );
     }
     world.moveSlot(first, last, 10);
     world.time.advance(5000);

@@ -56,7 +56,7 @@ export class World {
   readonly nodes: readonly ModelNode[];
   private readonly settings: Partial<ClusterSettings>;
   readonly faults = new Set<string>();
-  readonly trace: string[] = [];
+  private readonly notes: { readonly atMs: number; readonly message: string }[] = [];
   /** Whether nodes have taken epochs without asking others: then two may have the same for a while. */
   takesEpochsAlone = false;
   /** For whom each node voted in each epoch, and which primary has each epoch. */
@@ -133,7 +133,12 @@ export class World {
   }
 
   note(message: string): void {
-    this.trace.push(`${((this.time.nowMs - START_MS) / 1000).toFixed(3)} ${message}`);
+    this.notes.push({ atMs: this.time.nowMs - START_MS, message });
+  }
+
+  /** What has happened so far, a line each. */
+  get trace(): readonly string[] {
+    return this.notes.map(({ atMs, message }) => `${(atMs / 1000).toFixed(3)} ${message}`);
   }
 
   fault(message: string): void {
@@ -185,14 +190,19 @@ export class World {
 
   private checkMinority(node: ModelNode): void {
     const { process, state } = node;
-    const all = state.self.votes ? state.nodes.voters : [];
     const isReachable = ({ ip }: ClusterNode) =>
-      this.bus.processes.get(ip)?.isUp && (ip === node.ip || this.bus.areLinked(node.ip, ip));
-    const reachable = all.filter(isReachable).map(({ ip }) => ip);
-    if (!state.self.votes || reachable.length > all.length / 2) {
+      (ip === node.ip || this.bus.areLinked(node.ip, ip)) &&
+      this.bus.processes.get(ip)?.isUp === true;
+    let lead = 0;
+    if (state.self.votes) {
+      for (const one of state.nodes.list) if (one.votes) lead += isReachable(one) ? 1 : -1;
+    }
+    if (!state.self.votes || lead > 0) {
       this.minorities.delete(node);
       return;
     }
+    const all = state.nodes.voters;
+    const reachable = all.filter(isReachable).map(({ ip }) => ip);
     // It takes time to notice that one voter has gone at the very moment when another one has come.
     const voters = all.map(({ ip }) => ip).join();
     const before = this.minorities.get(node);

@@ -1,6 +1,13 @@
 /** Sets of slots agree with plain lists of numbers. */
 import t from 'tap';
-import { slotRanges, slotsIn, without } from '../../datatypes/keyspace/slot-set.js';
+import {
+  endOfRun,
+  markSlots,
+  noSlots,
+  slotRanges,
+  slotsIn,
+  without,
+} from '../../datatypes/keyspace/slot-set.js';
 import { seeded } from '../helpers/seeded.js';
 
 function setOf(slots: Iterable<number>): Uint8Array {
@@ -37,4 +44,20 @@ t.test('a set gives back the slots that it was made of', async (t) => {
     const rest = one.filter((slot) => !other.has(slot));
     t.equal(slotsIn(without(setOf(one), setOf(other))).join(), rest.join());
   }
+});
+
+t.test('ranges are added and taken out, and runs end where they should', async (t) => {
+  const random = seeded(t);
+  const slots = noSlots();
+  const model = new Array<boolean>(16_384).fill(false);
+  for (let i = 0; i < 300; i++) {
+    const first = random.below(16_384);
+    const last = Math.min(first + random.below(i % 3 === 0 ? 3000 : 20), 16_383);
+    const isIn = random.below(2) === 1;
+    const other = model.slice(0, last + 1).indexOf(!isIn, first);
+    t.equal(endOfRun(slots, first, isIn, last + 1), other < 0 ? last + 1 : other);
+    markSlots(slots, first, last, isIn);
+    model.fill(isIn, first, last + 1);
+  }
+  t.equal(slotsIn(slots).join(), model.flatMap((isIn, slot) => (isIn ? slot : [])).join());
 });

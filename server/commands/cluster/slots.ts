@@ -11,6 +11,13 @@ import {
   deleteKeysInSlot,
   visitKeysInSlot,
 } from '../../../datatypes/keyspace/slot-keys.js';
+import {
+  endOfRun,
+  markSlots,
+  noSlots,
+  type SlotPair,
+  slotRanges,
+} from '../../../datatypes/keyspace/slot-set.js';
 import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
   FLUSHSLOTS_WITH_KEYS,
@@ -33,18 +40,19 @@ import { ADMINISTRATION, hasKeys, inCluster, type NodeCommand } from './in-clust
 import { replyWhenSaved } from './saved-reply.js';
 import { setSlot } from './set-slot.js';
 
-/** The slots in argument 2 and all that follow. */
-function listedSlots(call: ServerCall): number[] {
-  return Array.from({ length: call.argc - 2 }, (_, i) => readSlot(call, i + 2));
+/** The slots in argument 2 and all that follow, each as a range. */
+function listedSlots(call: ServerCall): SlotPair[] {
+  const slots = Array.from({ length: call.argc - 2 }, (_, i) => readSlot(call, i + 2));
+  return slots.map((slot) => [slot, slot]);
 }
 
 /** The slots in ranges: each has a first and a last slot. A range is read when the one before it was checked. */
-function* slotsInRanges(call: ServerCall): Generator<number> {
+function* slotsInRanges(call: ServerCall): Generator<SlotPair> {
   if (call.argc % 2 === 1) throw wrongArity(`cluster|${call.word(1)}`);
   for (let i = 2; i < call.argc; i += 2) {
     const [first, last] = [readSlot(call, i), readSlot(call, i + 1)];
     if (first > last) throw wrongRange(first, last);
-    for (let slot = first; slot <= last; slot++) yield slot;
+    yield [first, last];
   }
 }
 
@@ -52,19 +60,19 @@ function* slotsInRanges(call: ServerCall): Generator<number> {
 function assign(
   call: ServerCall,
   cluster: ServerCluster,
-  slots: Iterable<number>,
+  ranges: Iterable<SlotPair>,
   isAdding: boolean,
 ): void {
   const { now } = cluster;
-  const seen = new Set<number>();
-  for (const slot of slots) {
-    const isOwned = now.state.slots.ownerOf(slot) !== null;
-    if (isAdding && isOwned) throw slotIsBusy(slot);
-    if (!isAdding && !isOwned) throw slotIsUnassigned(slot);
-    if (seen.has(slot)) throw slotIsRepeated(slot);
-    seen.add(slot);
+  const seen = noSlots();
+  for (const [first, last] of ranges) {
+    const unfit = endOfRun(now.state.slots.owned, first, !isAdding, last + 1);
+    const repeated = endOfRun(seen, first, false, unfit);
+    if (repeated < unfit) throw slotIsRepeated(repeated);
+    if (unfit <= last) throw isAdding ? slotIsBusy(unfit) : slotIsUnassigned(unfit);
+    markSlots(seen, first, last, true);
   }
-  now.change((state) => assignSlots(state, [...seen], isAdding ? state.self : null));
+  now.change((state) => assignSlots(state, slotRanges(seen), isAdding ? state.self : null));
   replyWhenSaved(call, cluster);
 }
 
@@ -77,7 +85,7 @@ const deleteSlotRanges: NodeCommand = (call, cluster) =>
 
 const forgetSlots: NodeCommand = (call, cluster) => {
   if (hasKeys(call)) throw FLUSHSLOTS_WITH_KEYS;
-  cluster.now.change((state) => assignSlots(state, state.slots.slotsOf(state.self), null));
+  cluster.now.change((state) => assignSlots(state, slotRanges(state.self.slots), null));
   replyWhenSaved(call, cluster);
 };
 

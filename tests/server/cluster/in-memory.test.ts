@@ -29,12 +29,13 @@ async function startNodes(t: Test) {
       { dir: temporaryFolder(t) },
       { clock, network, seed },
     );
-    const slots = Array.from({ length: 5461 }, (_, i) => (seed - 1) * 5461 + i);
-    node.cluster.now.change((state) => assignSlots(state, slots, state.self));
+    node.cluster.now.change((state) =>
+      assignSlots(state, [[(seed - 1) * 5461, seed * 5461 - 1]], state.self),
+    );
     return { ...node, address };
   });
   const [first, second, third] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]];
-  second.cluster.now.change((state) => assignSlots(state, [16_383], state.self));
+  second.cluster.now.change((state) => assignSlots(state, [[16_383, 16_383]], state.self));
   for (const { address } of [second, third]) {
     first.cluster.now.meet(address.host, { tcp: 7000, tls: 0, bus: address.port });
   }

@@ -47,13 +47,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   const { state } = ours.cluster.now;
   await ask(one, 'CLUSTER ADDSLOTSRANGE 0 5460');
   await ask(two, 'CLUSTER ADDSLOTSRANGE 5461 10922');
-  ours.cluster.now.change((state) =>
-    assignSlots(
-      state,
-      Array.from({ length: 5461 }, (_, i) => 10_923 + i),
-      state.self,
-    ),
-  );
+  ours.cluster.now.change((state) => assignSlots(state, [[10_923, 16_383]], state.self));
   for (const { port, bus } of [two, replica])
     await ask(one, `CLUSTER MEET 127.0.0.1 ${port} ${bus}`);
   ours.cluster.now.meet('127.0.0.1', { tcp: one.port, tls: 0, bus: one.bus });
