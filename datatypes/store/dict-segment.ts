@@ -67,6 +67,13 @@ export const isTooFull = (words: Int32Array, base: number) =>
 export const isSparse = (words: Int32Array, base: number) =>
   words[base + COUNT]! * 8 < words[base + SHAPE]! >>> SLOTS_SHIFT;
 
+/**
+ * Whether a segment should try to shrink after a removal. One of many tries only now and then: if elements go in the
+ * order of SCAN, the rest crowds at its end, and it takes a look at all slots to see that it does not fit anywhere.
+ */
+export const shouldShrink = (words: Int32Array, base: number) =>
+  isSparse(words, base) && (depthOf(words, base) === 0 || countOf(words, base) % 32 === 0);
+
 /** Makes an empty segment of a new block of `bytes` bytes. */
 export function initialize(words: Int32Array, base: number, bytes: number, depth: number): void {
   words.fill(0, base + 1, base + (bytes >>> 2));

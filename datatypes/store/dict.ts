@@ -41,12 +41,12 @@ import {
   findSlot,
   homeIn,
   homeOf,
-  isSparse,
   isTooFull,
   place,
   readElements,
   removeAll,
   removeAt,
+  shouldShrink,
   slotAt,
   slotsOf,
 } from './dict-segment.js';
@@ -337,7 +337,7 @@ export class Dict extends DictDirectory {
     this.noteRemoval();
     removeAt(words, base, at);
     this.addToSize(-1);
-    if (isSparse(words, base)) this.shrink(index, segment);
+    if (shouldShrink(words, base)) this.shrink(index, segment);
     return true;
   }
 
