@@ -10,7 +10,7 @@ import { moveAtomically } from './atomic-move.js';
 import { TIMEOUT_MS, World } from './world.js';
 
 const { SEED, SIMULATIONS } = process.env;
-const USUAL_RUNS = 500;
+const USUAL_RUNS = 5000;
 const CHAOS_STEPS = 20;
 const LONGEST_STEP_MS = 8000;
 /** After this time all agree again. */
