@@ -79,6 +79,10 @@ export class Keyspace extends KeyspaceMemory {
   schedule: Schedule;
 
   private readonly owned = new Map<new () => object, object>();
+  private readonly lastOwned: { maker: unknown; instance: unknown } = {
+    maker: null,
+    instance: null,
+  };
 
   constructor(parts: KeyspaceParts) {
     super(parts.arena);
@@ -118,11 +122,15 @@ export class Keyspace extends KeyspaceMemory {
 
   /** This keyspace's only instance of class `maker`, made at first use: for scratch buffers that commands share. */
   singleton<T extends object>(maker: new () => T): T {
+    // Most requests need the same one as the request before.
+    if (maker === this.lastOwned.maker) return this.lastOwned.instance as T;
     let instance = this.owned.get(maker);
     if (instance === undefined) {
       instance = new maker();
       this.owned.set(maker, instance);
     }
+    this.lastOwned.maker = maker;
+    this.lastOwned.instance = instance;
     return instance as T;
   }
 

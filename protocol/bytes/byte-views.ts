@@ -10,8 +10,12 @@ export interface ViewedBytes extends Uint8Array {
 
 /** Makes scratch memory with its view. */
 export function scratchBytes(length: number): Uint8Array {
-  const bytes: ViewedBytes = new Uint8Array(length);
-  bytes.view = new DataView(bytes.buffer);
+  return withView(new Uint8Array(length));
+}
+
+/** Gives an array its view, and returns it. */
+export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes {
+  bytes.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return bytes;
 }
 
@@ -42,8 +46,13 @@ export class ByteViews {
 /** From this length on, one native copy is faster than a loop: it needs an object for its source. */
 export const LONG_COPY_BYTES = 256;
 
-/** The source for a native copy. `subarray` takes longer, as it looks up which class its result is to have. */
-export function partOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
+/**
+ * The source for a native copy. `subarray` takes longer, as it looks up which class its result is to have. And a view
+ * tells its buffer sooner than an array does, which calls into C++ for that.
+ */
+export function partOf(bytes: ViewedBytes, start: number, length: number): Uint8Array {
+  const { view } = bytes;
+  if (view !== undefined) return new Uint8Array(view.buffer, view.byteOffset + start, length);
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, length);
 }
 

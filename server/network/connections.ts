@@ -1,6 +1,7 @@
 /** Accepted connections: who is let in, and how requests are read, with one shared buffer unless TLS is used. */
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { withView } from '../../protocol/bytes/byte-views.js';
 import { MAX_CLIENTS, PROTECTED_MODE } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Authentication } from '../clients/authentication.js';
@@ -80,7 +81,7 @@ export class Connections {
 
   private readonly context: ServerContext;
   private readonly parts: ConnectionsParts;
-  private readonly readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+  private readonly readBuffer = withView(Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
   /** Number of open connections, those in `handshakes` among them. */
   private count = 0;
   /** Connections whose TLS handshake is under way. */

@@ -41,6 +41,10 @@ export function textBytes(length: number): number {
 }
 
 export function writeBackLength(bytes: Uint8Array, at: number, size: number): void {
+  if (size < 128) {
+    bytes[at] = size;
+    return;
+  }
   const last = at + backLengthBytes(size) - 1;
   let rest = size;
   for (let i = last; i >= at; i--) {

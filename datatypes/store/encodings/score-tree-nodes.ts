@@ -29,11 +29,15 @@ const COUNT_BYTE = 4;
 const FIRST_SLOT_BYTE = 8;
 const LEAF_SLOT_BYTES = 12;
 const INNER_SLOT_BYTES = 20;
+const INNER_SLOT_WORDS = INNER_SLOT_BYTES / 4;
 
 // The parts of a slot.
 const ELEMENT_BYTE = 8;
 const CHILD_BYTE = 12;
 const BELOW_BYTE = 16;
+
+/** From this many words on, a native copy is faster than a loop. */
+const LONG_MOVE_WORDS = 40;
 
 const slotBytes = (level: number) => (level === 0 ? LEAF_SLOT_BYTES : INNER_SLOT_BYTES);
 
@@ -55,6 +59,9 @@ const slotByte = (node: Ref, slot: number, level: number) =>
 const innerSlotByte = (node: Ref, slot: number) =>
   byteOf(node) + FIRST_SLOT_BYTE + slot * INNER_SLOT_BYTES;
 
+/** The word with the number of elements below a slot of an inner node. */
+const belowWord = (node: Ref, slot: number) => (innerSlotByte(node, slot) + BELOW_BYTE) >>> 2;
+
 export abstract class ScoreTreeNodes {
   protected readonly arena: Arena;
   /** The array with the tree's state. */
@@ -63,6 +70,8 @@ export abstract class ScoreTreeNodes {
   private stateAt = 0;
   /** Nodes that were allocated for the current insertion. */
   private readonly reserved: Ref[] = [];
+  /** A result of `slotOfRank`: the element's rank among those of the slot's child. */
+  protected rankInChild = 0;
 
   constructor(arena: Arena) {
     this.arena = arena;
@@ -190,13 +199,13 @@ export abstract class ScoreTreeNodes {
     toSlot: number,
     count: number,
   ): void {
-    // At most two hundred words: loops are faster than native copies.
     const source = slotByte(from, fromSlot, level) >>> 2;
     const target = slotByte(to, toSlot, level) >>> 2;
     const own = this.arena.words[from >>> 16]!;
     const other = this.arena.words[to >>> 16]!;
     const words = (count * slotBytes(level)) >> 2;
-    if (from === to && target > source) {
+    if (own === other && words >= LONG_MOVE_WORDS) own.copyWithin(target, source, source + words);
+    else if (from === to && target > source) {
       for (let i = words - 1; i >= 0; i--) own[target + i] = own[source + i]!;
     } else for (let i = 0; i < words; i++) other[target + i] = own[source + i]!;
   }
@@ -204,15 +213,10 @@ export abstract class ScoreTreeNodes {
   /** Writes all values of a slot for its child. */
   protected summarize(level: number, node: Ref, slot: number, child: Ref): void {
     const slots = this.slotCount(child);
-    let count = slots;
-    if (level > 1) {
-      count = 0;
-      for (let i = 0; i < slots; i++) count += this.countAt(child, i);
-    }
+    const count = level > 1 ? this.countBefore(child, slots) : slots;
     this.summarizeFirst(level, node, slot, child);
     this.setChild(node, slot, child);
-    const at = innerSlotByte(node, slot) + BELOW_BYTE;
-    this.arena.views[node >>> 16]!.setUint32(at, count, true);
+    this.arena.words[node >>> 16]![belowWord(node, slot)] = count;
   }
 
   /** Writes the first score and element of a child to its slot. */
@@ -222,9 +226,7 @@ export abstract class ScoreTreeNodes {
   }
 
   protected addToCount(node: Ref, slot: number, change: number): void {
-    const at = innerSlotByte(node, slot) + BELOW_BYTE;
-    const view = this.arena.views[node >>> 16]!;
-    view.setUint32(at, view.getUint32(at, true) + change, true);
+    this.arena.words[node >>> 16]![belowWord(node, slot)]! += change;
   }
 
   /** Writes the score and element of a slot. */
@@ -279,8 +281,30 @@ export abstract class ScoreTreeNodes {
     this.arena.views[node >>> 16]!.setUint32(at, child, true);
   }
 
+  /** The number of elements below the slots of an inner node that come before `slot`. */
+  protected countBefore(node: Ref, slot: number): number {
+    const words = this.arena.words[node >>> 16]!;
+    const stop = belowWord(node, slot);
+    let count = 0;
+    for (let at = belowWord(node, 0); at < stop; at += INNER_SLOT_WORDS) count += words[at]! >>> 0;
+    return count;
+  }
+
+  /** The slot of an inner node below which its element of `rank` is. Also sets `rankInChild`. */
+  protected slotOfRank(node: Ref, rank: number): number {
+    const words = this.arena.words[node >>> 16]!;
+    let left = rank;
+    let slot = 0;
+    for (let at = belowWord(node, 0); left >= words[at]! >>> 0; at += INNER_SLOT_WORDS) {
+      left -= words[at]! >>> 0;
+      slot++;
+    }
+    this.rankInChild = left;
+    return slot;
+  }
+
   /** The number of elements below a slot of an inner node. */
   protected countAt(node: Ref, slot: number): number {
-    return this.arena.views[node >>> 16]!.getUint32(innerSlotByte(node, slot) + BELOW_BYTE, true);
+    return this.arena.words[node >>> 16]![belowWord(node, slot)]! >>> 0;
   }
 }

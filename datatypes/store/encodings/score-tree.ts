@@ -143,11 +143,8 @@ export class ScoreTree extends ScoreTreeNodes {
     let node = this.root;
     let left = rank;
     for (let level = this.height; level > 0; level--) {
-      let slot = 0;
-      for (let count = this.countAt(node, 0); left >= count; count = this.countAt(node, slot)) {
-        left -= count;
-        slot++;
-      }
+      const slot = this.slotOfRank(node, left);
+      left = this.rankInChild;
       this.pathNodes[level] = node;
       this.pathSlots[level] = slot;
       node = this.childAt(node, slot);
@@ -204,8 +201,7 @@ export class ScoreTree extends ScoreTreeNodes {
     this.descend(score, bytes, start, end);
     let rank = this.pathSlots[0]!;
     for (let level = 1; level <= this.height; level++) {
-      const node = this.pathNodes[level]!;
-      for (let i = this.pathSlots[level]! - 1; i >= 0; i--) rank += this.countAt(node, i);
+      rank += this.countBefore(this.pathNodes[level]!, this.pathSlots[level]!);
     }
     return rank;
   }
@@ -226,7 +222,7 @@ export class ScoreTree extends ScoreTreeNodes {
       }
       if (level === 0) return rank + low;
       if (low === 0) return rank;
-      for (let i = 0; i < low - 1; i++) rank += this.countAt(node, i);
+      rank += this.countBefore(node, low - 1);
       node = this.childAt(node, low - 1);
     }
   }
@@ -247,7 +243,7 @@ export class ScoreTree extends ScoreTreeNodes {
       }
       if (level === 0) return rank + low;
       if (low === 0) return rank;
-      for (let i = 0; i < low - 1; i++) rank += this.countAt(node, i);
+      rank += this.countBefore(node, low - 1);
       node = this.childAt(node, low - 1);
     }
   }
@@ -258,11 +254,8 @@ export class ScoreTree extends ScoreTreeNodes {
     let node = this.root;
     let left = rank;
     for (let level = this.height; level > 0; level--) {
-      let slot = 0;
-      for (let count = this.countAt(node, 0); left >= count; count = this.countAt(node, slot)) {
-        left -= count;
-        slot++;
-      }
+      const slot = this.slotOfRank(node, left);
+      left = this.rankInChild;
       node = this.childAt(node, slot);
     }
     return this.elementAt(node, left, 0);
@@ -274,53 +267,50 @@ export class ScoreTree extends ScoreTreeNodes {
    */
   walk(rank: number, count: number, backwards: boolean, visit: ElementVisitor): void {
     if (rank >= this.size || count <= 0) return;
-    this.walkNode(this.root, this.height, rank, count, backwards, visit);
+    const first = backwards ? this.size - 1 - rank : rank;
+    this.walkNode(this.root, this.height, first, count, backwards ? -1 : 1, visit);
   }
 
   /**
-   * Visits up to `count` elements below a node after the first `skip`. Returns how many of `count` are left to visit.
+   * Visits up to `count` elements below a node. Returns how many of `count` are left to visit.
+   *
+   * @param rank - Of the first one, among the node's elements in ascending order.
+   * @param step - 1 to go on with higher ranks, -1 with lower ones.
    */
   private walkNode(
     node: Ref,
     level: number,
-    skip: number,
+    rank: number,
     count: number,
-    backwards: boolean,
+    step: number,
     visit: ElementVisitor,
   ): number {
-    if (level === 0) return this.walkLeaf(node, skip, count, backwards, visit);
+    if (level === 0) return this.walkLeaf(node, rank, count, step, visit);
     const slots = this.slotCount(node);
-    let toSkip = skip;
-    let left = count;
-    for (let i = 0; i < slots && left > 0; i++) {
-      const slot = backwards ? slots - 1 - i : i;
-      const below = this.countAt(node, slot);
-      if (toSkip >= below) {
-        toSkip -= below;
-        continue;
-      }
-      left = this.walkNode(this.childAt(node, slot), level - 1, toSkip, left, backwards, visit);
-      toSkip = 0;
+    let slot = this.slotOfRank(node, rank);
+    let first = this.rankInChild;
+    for (let left = count; ; first = step > 0 ? 0 : this.countAt(node, slot) - 1) {
+      left = this.walkNode(this.childAt(node, slot), level - 1, first, left, step, visit);
+      slot += step;
+      if (left === 0 || slot < 0 || slot === slots) return left;
     }
-    return left;
   }
 
   private walkLeaf(
     leaf: Ref,
-    skip: number,
+    first: number,
     count: number,
-    backwards: boolean,
+    step: number,
     visit: ElementVisitor,
   ): number {
-    const slots = this.slotCount(leaf);
-    const stop = Math.min(slots, skip + count);
-    const first = backwards ? slots - stop : skip;
-    for (let i = 0; i < stop - skip; i++) this.arena.readAhead(this.elementAt(leaf, first + i, 0));
-    for (let i = skip; i < stop; i++) {
-      const slot = backwards ? slots - 1 - i : i;
+    const visited = Math.min(count, step > 0 ? this.slotCount(leaf) - first : first + 1);
+    const stop = first + visited * step;
+    for (let slot = first; slot !== stop; slot += step)
+      this.arena.readAhead(this.elementAt(leaf, slot, 0));
+    for (let slot = first; slot !== stop; slot += step) {
       visit(this.elementAt(leaf, slot, 0), this.scoreAt(leaf, slot, 0));
     }
-    return count - (stop - skip);
+    return count - visited;
   }
 
   /** Frees up to `leaves` leaves. True when the tree is empty. Once begun, only this may be called until then. */
