@@ -6,8 +6,8 @@ import type { BenchOptions } from './options.js';
 /** The usual number of keys takes about 85 MB. */
 const LIMITS = { 'with room': '1gb', full: '40mb' } as const;
 
-export async function cache({ rounds, requests }: BenchOptions): Promise<void> {
-  const load = { ...USUAL, pipeline: 16, valueBytes: 32, rounds, requests };
+export async function cache({ rounds, requests, summary }: BenchOptions): Promise<void> {
+  const load = { ...USUAL, pipeline: 16, valueBytes: 32, rounds, summary, requests };
   const prepare = (port: number) => fill(port, load.keys, load.valueBytes);
   for (const [state, limit] of Object.entries(LIMITS)) {
     const settings = () => ['--maxmemory', limit, '--maxmemory-policy', 'allkeys-lru'];

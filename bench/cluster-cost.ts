@@ -1,14 +1,16 @@
 /** What does `cluster-enabled yes` cost each request and each key? */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../tests/helpers/ports.js';
 import { USUAL } from './compare.js';
 import { fill, GET, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
 import { send } from './replicas.js';
 import { report, title } from './report.js';
-import { type Contestant, contestants, freePort, MeasuredServer } from './servers.js';
+import { type Contestant, contestants, MeasuredServer } from './servers.js';
 
 /** Requests/s with a cluster, divided by those without, for each round; and the further bytes that a key takes. */
 type Cost = Readonly<Record<'GET' | 'SET' | 'bytes', number[]>>;

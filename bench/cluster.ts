@@ -18,13 +18,10 @@ const MESSAGES = 100_000;
 const MESSAGES_AT_ONCE = 1000;
 const NODE_TIMEOUT_MS = 2000;
 const LONGEST_WAIT_MS = 30_000;
-/** The highest port for clients that leaves room for the other one. */
-const HIGHEST_PORT = 50_000;
 
 type Figures = Awaited<ReturnType<typeof measure>>;
 type Figure = keyof Figures;
 
-const busPort = (port: number) => (port > HIGHEST_PORT ? port - 20_000 : port + 10_000);
 const pause = (ms = 1) => new Promise((resolve) => setTimeout(resolve, ms));
 
 class Node {
@@ -68,7 +65,7 @@ class Node {
 
 async function startNode(contestant: Contestant, dir: string): Promise<Node> {
   const server = await MeasuredServer.start(contestant, (port) => [
-    ...['--cluster-enabled', 'yes', '--cluster-port', `${busPort(port)}`],
+    ...['--cluster-enabled', 'yes'],
     ...['--cluster-node-timeout', `${NODE_TIMEOUT_MS}`, '--repl-diskless-sync-delay', '0'],
     ...['--cluster-config-file', `nodes-${port}.conf`, '--dir', dir],
     ...['--enable-debug-command', 'yes'],
@@ -88,7 +85,7 @@ async function form(nodes: readonly Node[]): Promise<void> {
     await node.ask(`CLUSTER SET-CONFIG-EPOCH ${i + 1}`);
   }
   for (const { server } of others) {
-    await first?.ask(`CLUSTER MEET 127.0.0.1 ${server.port} ${busPort(server.port)}`);
+    await first?.ask(`CLUSTER MEET 127.0.0.1 ${server.port}`);
   }
   const isWhole = new RegExp(`state:ok[^]*known_nodes:${nodes.length}`);
   for (const node of nodes) await node.until('CLUSTER INFO', isWhole);

@@ -76,20 +76,21 @@ const ROWS: Readonly<Record<string, Row>> = {
 /** The names of the rows, which can be given on the command line. */
 export const COLLECTION_ROWS: readonly string[] = Object.keys(ROWS);
 
-/** Runs the rows for which `isSelected` returns true, and prints the geometric mean of their ratios. */
+/** Runs the rows for which `isSelected` returns true. */
 export async function collections(
   options: BenchOptions,
   isSelected: (row: string) => boolean,
 ): Promise<void> {
-  const selected = Object.entries(ROWS).filter(([name]) => isSelected(name));
-  const ratios: number[] = [];
-  for (const [name, row] of selected) ratios.push(await compareRow(name, row, options));
-  if (ratios.length < 2) return;
-  const mean = Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
-  console.log(`\nGeometric mean of the ${ratios.length} ratios of requests/s: ${mean.toFixed(2)}`);
+  for (const [name, row] of Object.entries(ROWS)) {
+    if (isSelected(name)) await compareRow(name, row, options);
+  }
 }
 
-function compareRow(name: string, row: Row, { rounds, requests }: BenchOptions): Promise<number> {
+function compareRow(
+  name: string,
+  row: Row,
+  { rounds, requests, summary }: BenchOptions,
+): Promise<void> {
   const { command, given, fewer = 1 } = row;
   const shape = { clients: USUAL.clients, pipeline: 16, valueBytes: 3 };
   const count = Math.ceil(requests / fewer);
@@ -103,7 +104,7 @@ function compareRow(name: string, row: Row, { rounds, requests }: BenchOptions):
     await runLoad(port, { ...shape, ...filling });
   };
   const title = command.length > 8 ? command.slice(0, 8) : command;
-  return compareWithReference(`${name}: ${title.join(' ')}`, { ...load, rounds, prepare });
+  return compareWithReference(`${name}: ${title.join(' ')}`, { ...load, rounds, summary, prepare });
 }
 
 async function flush(port: number): Promise<void> {

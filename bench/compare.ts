@@ -1,10 +1,13 @@
 /** Runs the same load on both servers, and compares throughput and CPU time per request. */
 import { type Load, runLoad } from './load.js';
-import { type Measure, median, ratiosOf, report, title } from './report.js';
+import { type Measure, report, title } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
+import type { Summary } from './summary.js';
 
 export interface Comparison extends Load {
   readonly rounds: number;
+  /** Gets the result. */
+  readonly summary?: Summary;
   /** Creates the data before each round. Without it, each round starts with the data of the one before. */
   readonly prepare?: (port: number) => Promise<unknown>;
   /** Returns further arguments for a server, which clients reach on `port`. Called once for each server. */
@@ -36,13 +39,12 @@ async function measure(server: MeasuredServer, load: Comparison): Promise<Round>
 }
 
 /**
- * Prints requests per second and CPU time per request of both servers, and their ratios. Resolves to the ratio of the
- * requests per second.
+ * Prints requests per second and CPU time per request of both servers, and their ratios.
  *
  * The servers take turns, so that other load on the machine affects both. The first round is not counted, because V8
  * compiles the code in it.
  */
-export async function compareWithReference(name: string, comparison: Comparison): Promise<number> {
+export async function compareWithReference(name: string, comparison: Comparison): Promise<void> {
   const ours: Round[] = [];
   const real: Round[] = [];
   await withBoth(async (oursServer, realServer) => {
@@ -63,5 +65,5 @@ export async function compareWithReference(name: string, comparison: Comparison)
   if (comparison.showsMainThread) {
     report({ name: '  of it the main thread', ...both('mainMicrosPerRequest'), digits: 2 });
   }
-  return median(ratiosOf(both('requestsPerSecond')));
+  comparison.summary?.add(name, both('requestsPerSecond'), both('cpuMicrosPerRequest'));
 }

@@ -4,7 +4,7 @@ import { compareWithReference, USUAL } from './compare.js';
 import { GET, type Load, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
 
-export async function encrypted({ rounds, requests }: BenchOptions): Promise<void> {
+export async function encrypted({ rounds, requests, summary }: BenchOptions): Promise<void> {
   const cleanups: (() => unknown)[] = [];
   const authority = new Authority({ teardown: (undo) => cleanups.push(undo) });
   const own = authority.issue('server', { isRsa: true });
@@ -21,7 +21,7 @@ export async function encrypted({ rounds, requests }: BenchOptions): Promise<voi
     ...{ command: SET, pipeline: 16, sequential: true, requests: load.keys },
   };
   const prepare = (port: number) => runLoad(port, filling);
-  const comparison = { ...load, rounds, settings, prepare, command: GET };
+  const comparison = { ...load, rounds, summary, settings, prepare, command: GET };
   // Each round begins with the handshakes of all clients, so there have to be many requests.
   await compareWithReference('GET over TLS, 32 bytes, one at a time', {
     ...comparison,

@@ -1,4 +1,5 @@
 /** What does a node of a cluster of 1,000 spend on gossip? This program plays all the others. */
+
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
@@ -12,9 +13,10 @@ import { PacketWriter } from '../cluster/format/packet-writer.js';
 import { newCluster } from '../cluster/new-cluster.js';
 import { PacketType } from '../cluster/packet.js';
 import type { SavedNode, SavedState } from '../cluster/saved-state.js';
+import { freePort } from '../tests/helpers/ports.js';
 import { send } from './replicas.js';
 import { report, title } from './report.js';
-import { type Contestant, contestants, freePort, MeasuredServer } from './servers.js';
+import { type Contestant, contestants, MeasuredServer } from './servers.js';
 
 const NODES = 1000;
 /** A ping tells of a tenth of the nodes. */

@@ -1,5 +1,6 @@
 /** The options of `npm run bench`. */
 import { Command, InvalidArgumentError } from 'commander';
+import { Summary } from './summary.js';
 
 export interface BenchOptions {
   /** The number of rounds of each benchmark on each server. */
@@ -10,16 +11,18 @@ export interface BenchOptions {
   readonly memoryKeys: number;
   /** The number of keys inserted while the longest wait is measured, and the most with which requests are. */
   readonly growthKeys: number;
+  /** Collects the results of loads. */
+  readonly summary: Summary;
 }
 
-const FULL: BenchOptions = {
+const FULL = {
   rounds: 5,
   requests: 1_000_000,
   memoryKeys: 2_000_000,
   growthKeys: 5_000_000,
 };
 
-const QUICK: BenchOptions = {
+const QUICK = {
   rounds: 2,
   requests: 200_000,
   memoryKeys: 200_000,
@@ -48,5 +51,8 @@ export function readOptions(names: readonly string[]): {
   const { quick, ...given } = program.opts<Partial<BenchOptions> & { quick?: true }>();
   const unknown = program.args.find((name) => !names.includes(name));
   if (unknown !== undefined) program.error(`error: no benchmark is called '${unknown}'`);
-  return { options: { ...(quick ? QUICK : FULL), ...given }, selected: program.args };
+  return {
+    options: { ...(quick ? QUICK : FULL), ...given, summary: new Summary() },
+    selected: program.args,
+  };
 }

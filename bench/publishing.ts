@@ -77,7 +77,7 @@ async function measure(server: MeasuredServer): Promise<Round> {
   return round;
 }
 
-export async function publishing({ rounds }: BenchOptions): Promise<void> {
+export async function publishing({ rounds, summary }: BenchOptions): Promise<void> {
   const ours: Round[] = [];
   const real: Round[] = [];
   await withBoth(async (oursServer, realServer) => {
@@ -94,4 +94,5 @@ export async function publishing({ rounds }: BenchOptions): Promise<void> {
   report({ name: 'deliveries/s', ...both('deliveriesPerSecond'), digits: 0 });
   report({ name: 'CPU µs/delivery', ...both('cpuMicrosPerDelivery'), digits: 2 });
   report({ name: 'PUBLISH to last message, ms', ...both('lastMessageMs'), digits: 1 });
+  summary.add('PUBLISH to many clients', both('deliveriesPerSecond'), both('cpuMicrosPerDelivery'));
 }

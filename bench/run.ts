@@ -73,3 +73,4 @@ for (const [name, run] of Object.entries(BENCHMARKS)) {
 }
 await collections(options, (row) => isSelected('collections') || isSelected(row));
 await scripts(options, (row) => isSelected('scripts') || isSelected(row));
+options.summary.print();

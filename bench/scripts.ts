@@ -71,7 +71,11 @@ export async function scripts(
     if (isSelected(name)) await compare(name, row, options);
 }
 
-async function compare(name: string, row: Row, { rounds, requests }: BenchOptions): Promise<void> {
+async function compare(
+  name: string,
+  row: Row,
+  { rounds, requests, summary }: BenchOptions,
+): Promise<void> {
   const { script, keys = [], args = [], fewer } = row;
   const sha = createHash('sha1').update(script).digest('hex');
   await compareWithReference(`${name}: ${script.slice(0, 70)}`, {
@@ -82,6 +86,7 @@ async function compare(name: string, row: Row, { rounds, requests }: BenchOption
     valueBytes: 3,
     keys: 10_000,
     rounds,
+    summary,
     prepare: (port) => load(port, script),
   });
 }

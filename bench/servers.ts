@@ -1,9 +1,10 @@
 /** Starts the two compared servers as child processes, without save points. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../tests/helpers/ports.js';
 import { findReference, type Reference } from '../tests/helpers/reference.js';
 import { connect } from '../tests/helpers/wire.js';
 
@@ -166,15 +167,4 @@ export async function withBoth<T>(
   } finally {
     await ours.stop();
   }
-}
-
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = net.createServer();
-    probe.once('error', reject);
-    probe.listen(0, '127.0.0.1', () => {
-      const { port } = probe.address() as net.AddressInfo;
-      probe.close(() => resolve(port));
-    });
-  });
 }

@@ -49,7 +49,7 @@ async function connectAll(server: MeasuredServer): Promise<WireConnection[]> {
   return clients;
 }
 
-export async function wakingClients({ rounds }: BenchOptions): Promise<void> {
+export async function wakingClients({ rounds, summary }: BenchOptions): Promise<void> {
   const ours: Round[] = [];
   const real: Round[] = [];
   await withBoth(async (oursServer, realServer) => {
@@ -73,4 +73,5 @@ export async function wakingClients({ rounds }: BenchOptions): Promise<void> {
   report({ name: 'clients unblocked/s', ...both('wakesPerSecond'), digits: 0 });
   report({ name: 'CPU µs/client', ...both('cpuMicrosPerWake'), digits: 2 });
   report({ name: 'RPUSH to last reply, ms', ...both('lastReplyMs'), digits: 1 });
+  summary.add('waking many clients', both('wakesPerSecond'), both('cpuMicrosPerWake'));
 }

@@ -7,6 +7,7 @@
  *
  * Nobody waits here: the writer is told when there is no room, and the reader when there is no message. See bell.ts.
  */
+import { withView } from '../../protocol/bytes/byte-views.js';
 
 /** Indexes in `control`. They are apart, so that the two threads do not write to the same line of the cache. */
 const WRITTEN = 0;
@@ -49,7 +50,7 @@ export class RingWriter {
 
   constructor({ control, bytes }: RingMemory) {
     this.control = control;
-    this.bytes = Buffer.from(bytes.buffer);
+    this.bytes = withView(Buffer.from(bytes.buffer));
     this.words = new Int32Array(bytes.buffer);
   }
 
@@ -133,7 +134,7 @@ export class RingReader {
 
   constructor({ control, bytes }: RingMemory) {
     this.control = control;
-    this.bytes = Buffer.from(bytes.buffer);
+    this.bytes = withView(Buffer.from(bytes.buffer));
     this.words = new Int32Array(bytes.buffer);
   }
 
