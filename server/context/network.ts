@@ -74,7 +74,8 @@ export class SystemNetwork implements Network {
     server.on('connection', accept);
     // The caller sees whether it listens.
     server.on('error', () => {});
-    const family = net.isIPv6(host) ? 6 : 4;
+    // `isIPv6` would take 4 ms of the start, to compile its regular expression.
+    const family = host.includes(':') ? 6 : 4;
     const flags = family === 6 ? IPV6_ONLY : 0;
     const handle = (net as unknown as WithBind)._createServerHandle?.(
       host,
@@ -123,4 +124,10 @@ function nameOf(host: string): { readonly servername?: string } {
 
 export function systemError(code: string): Error {
   return Object.assign(new Error(`Cannot listen: ${code}`), { code });
+}
+
+/** Resolves a host name. `node:dns` is imported here because few servers need it, and it delays the start. */
+export async function addressOf(name: string): Promise<string> {
+  const { lookup } = await import('node:dns/promises');
+  return (await lookup(name)).address;
 }

@@ -3,13 +3,14 @@
  *
  * Addresses are bound synchronously, because CONFIG SET must reply whether that succeeded.
  */
+
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import net from 'node:net';
 import { blockThread } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
-import { systemError } from '../context/network.js';
+import { addressOf, systemError } from '../context/network.js';
 import { Connections, type ConnectionsParts } from './connections.js';
 
 /** Accepted by every system, and reduced to the system's own limit. */
@@ -184,10 +185,4 @@ export class Listener {
 function portOf({ server, port }: ListeningSocket): number {
   const address = server.address();
   return typeof address === 'object' && address ? address.port : port;
-}
-
-/** Resolves a host name. `node:dns` is imported here because few servers need it, and it delays the start. */
-async function addressOf(name: string): Promise<string> {
-  const { lookup } = await import('node:dns/promises');
-  return (await lookup(name)).address;
 }

@@ -1,6 +1,7 @@
 /** IP addresses of hosts. Asking DNS takes a while, and a Sentinel must not wait: a name is unknown at first. */
-import { lookup } from 'node:dns/promises';
+
 import type { Clock } from '../../datatypes/clock.js';
+import { addressOf } from '../context/network.js';
 
 /** A name may get another address, so it is asked for again, but not all the time. */
 const VALID_MS = 1000;
@@ -32,7 +33,7 @@ export class Names {
     known.askedAtMs = this.clock.elapsedMs();
     this.known.set(name, known);
     try {
-      known.ip = (await lookup(name)).address;
+      known.ip = await addressOf(name);
     } catch {
       // It keeps its old address: servers must be reached while DNS is down.
     }
