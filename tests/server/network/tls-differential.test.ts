@@ -76,8 +76,10 @@ t.test('CONFIG SET, the log and INFO agree with the real server', { skip }, asyn
   reference.process.stdout?.on('data', (text: string) => {
     realLog += text;
   });
+  // The two servers read their clocks at different moments. Certificates last whole days, so rounding makes them agree.
+  const inHours = (seconds: string) => `${Math.round(Number(seconds) / 3600)} h`;
   const facts = async (wire: WireConnection) =>
-    `${await wire.send(['INFO', 'tls'])}`.replace(/(seconds:\d+)\d\r/g, '$1?\r');
+    `${await wire.send(['INFO', 'tls'])}`.replace(/(?<=seconds:)\d+/g, inHours);
   for (const words of changesWith(authority)) {
     const asked = words.join(' ');
     const request = ['CONFIG', 'SET', ...words];
