@@ -63,6 +63,16 @@ function complaints(lines: readonly string[]): string[] {
   return [...new Set(texts)];
 }
 
+/** Gives `info` the times in `other` that are less than 10 s from its own: two servers read their clocks apart. */
+function withTimesOf(other: string, info: string): string {
+  const seconds = /(?<=seconds:)\d+/g;
+  const times = [...(other.match(seconds) ?? [])];
+  return info.replace(seconds, (own) => {
+    const time = times.shift() ?? '';
+    return Math.abs(Number(time) - Number(own)) < 10 ? time : own;
+  });
+}
+
 t.test('CONFIG SET, the log and INFO agree with the real server', { skip }, async (t) => {
   const authority = new Authority(t);
   const ours = await startTlsServer(t, {}, authority);
@@ -76,15 +86,13 @@ t.test('CONFIG SET, the log and INFO agree with the real server', { skip }, asyn
   reference.process.stdout?.on('data', (text: string) => {
     realLog += text;
   });
-  // The two servers read their clocks at different moments. Certificates last whole days, so rounding makes them agree.
-  const inHours = (seconds: string) => `${Math.round(Number(seconds) / 3600)} h`;
-  const facts = async (wire: WireConnection) =>
-    `${await wire.send(['INFO', 'tls'])}`.replace(/(?<=seconds:)\d+/g, inHours);
+  const facts = async (wire: WireConnection) => `${await wire.send(['INFO', 'tls'])}`;
   for (const words of changesWith(authority)) {
     const asked = words.join(' ');
     const request = ['CONFIG', 'SET', ...words];
     t.equal(`${await ours.plain.send(request)}`, `${await reference.wire.send(request)}`, asked);
-    t.equal(await facts(ours.plain), await facts(reference.wire), `INFO after ${asked}`);
+    const [own, real] = await Promise.all([facts(ours.plain), facts(reference.wire)]);
+    t.equal(withTimesOf(real, own), real, `INFO after ${asked}`);
   }
   t.ok(complaints(ours.logged).length > 15);
   t.same(complaints(ours.logged), complaints(realLog.split('\n')));
