@@ -88,11 +88,11 @@ export class NodeTable implements Iterable<ClusterNode> {
     return Math.floor(this.voters.length / 2) + 1;
   }
 
-  /** Whether something is true of more than half of the voters. */
+  /** Whether something is true of a majority of the voters. */
   isMajority(isTrueOf: (voter: ClusterNode) => boolean): boolean {
-    let lead = 0;
-    for (const node of this.list) if (node.votes) lead += isTrueOf(node) ? 1 : -1;
-    return lead > 0;
+    let count = 0;
+    for (const node of this.list) if (node.votes && isTrueOf(node)) count++;
+    return count >= this.majority;
   }
 
   /** The replicas of a primary that answer. */

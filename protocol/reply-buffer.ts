@@ -5,6 +5,7 @@
  * at once. Replies that do not fit continue in further buffers. A large value in an arena block is not copied: the
  * reply refers to the block, and retains it until it is written.
  */
+import { viewOf } from './bytes/byte-views.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
 export interface BlockHolder {
@@ -52,8 +53,6 @@ const MAX_SPARE_BUFFERS = 8;
 const MIN_REFERENCED_BYTES = 16 * 1024;
 /** Up to this length a loop is faster than a native copy. */
 export const SHORT_BYTES = 64;
-
-const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 export class ReplyBuffer {
   /** Pending bytes that are stored values themselves, not copies. */

@@ -8,6 +8,11 @@ export interface ViewedBytes extends Uint8Array {
   view?: DataView;
 }
 
+/** A new DataView of an array's bytes. */
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** Makes scratch memory with its view. */
 export function scratchBytes(length: number): Uint8Array {
   return withView(new Uint8Array(length));
@@ -15,7 +20,7 @@ export function scratchBytes(length: number): Uint8Array {
 
 /** Gives an array its view, and returns it. */
 export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes {
-  bytes.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  bytes.view = viewOf(bytes);
   return bytes;
 }
 
@@ -38,7 +43,7 @@ export class ByteViews {
   /** A method of its own: V8 compiles `of` into each caller, and this is rarely needed. */
   private make(bytes: Uint8Array): DataView {
     this.bytes = bytes;
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.view = viewOf(bytes);
     return this.view;
   }
 }
