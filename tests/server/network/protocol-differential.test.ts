@@ -126,10 +126,11 @@ for (const modes of [[], ['--fuzz-mode', 'malformed-commands,config-commands']])
       const program = startProgram(t, ['--port', `${port}`, '--save', '']);
       await program.says('Ready to accept connections');
       // Its exit code is ignored: sometimes the fuzzer crashes or disconnects its clients with the real server too.
-      const log = await fuzz(await withMenuOf(t, reference.port, port), [
-        ...['-n', '20000'],
-        ...modes,
-      ]);
+      // A crash loses its output, so it then runs again, against the same server.
+      let log = '';
+      for (let runs = 0; runs < 5 && !log.includes('Running fuzzer'); runs++) {
+        log += await fuzz(await withMenuOf(t, reference.port, port), ['-n', '20000', ...modes]);
+      }
       t.match(log, 'Running fuzzer with 8 clients');
       t.notMatch(log, /Malformed replies: [1-9]/);
       const wire = await connect(port);
