@@ -14,7 +14,7 @@ const ENVIRONMENT = '\0globals';
 const MAXIMUM_LEVELS = 200;
 const TOO_MANY_REGISTERS = 'function or expression needs too many registers';
 
-const [EQUALS, COMMA] = [0x3d, 0x2c];
+const [EQUALS, COMMA, OPEN, CLOSE] = [0x3d, 0x2c, 0x28, 0x29];
 
 const NO_TOKEN = new Token(0, '');
 
@@ -90,7 +90,21 @@ export class Reading {
     const reworded = reword(message, this.L.nCcalls);
     if (reworded !== null) throw input.error(reworded);
     if (message === TOO_MANY_REGISTERS) message = 'function or expression too complex';
+    if (message.startsWith("')' expected (to close")) message = this.missingParenthesis();
     throw input.error(message, near);
+  }
+
+  /** 5.1 names the line of the open parenthesis. The parser names the first line of the called expression. */
+  private missingParenthesis(): string {
+    const { tokens, lines } = this.list;
+    let at = this.at;
+    for (let open = 1; open > 0 && at > 0; ) {
+      const token = tokens[--at]?.token;
+      if (token === CLOSE) open++;
+      else if (token === OPEN) open--;
+    }
+    if (lines[at] === this.linenumber) return "')' expected";
+    return `')' expected (to close '(' at line ${lines[at]})`;
   }
 }
 
