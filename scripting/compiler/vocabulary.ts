@@ -38,6 +38,18 @@ function copyOf(text: string): string {
   return text.length < PART_LENGTH ? text : Buffer.from(text, 'latin1').toString('latin1');
 }
 
+/** Longer strings are hardly ever keys of tables. */
+const LONGEST_NAME = 40;
+
+/**
+ * A copy of a text. For a name, it is the one string that V8 keeps for all properties of that name. The libraries have
+ * those as keys too, so that a lookup compares addresses instead of characters.
+ */
+function interned(text: string): string {
+  if (text.length > LONGEST_NAME || isDigit(text.charCodeAt(0))) return copyOf(text);
+  return Object.keys({ __proto__: null, [text]: 0 })[0] ?? text;
+}
+
 export class Vocabulary {
   /** Total length of the cached texts. */
   size = 0;
@@ -49,7 +61,7 @@ export class Vocabulary {
   string(text: string): ParserString {
     const known = this.strings.get(text);
     if (known !== undefined) return known;
-    const made = new ParserString(copyOf(text));
+    const made = new ParserString(interned(text));
     this.strings.set(made.text, made);
     this.size += text.length;
     return made;

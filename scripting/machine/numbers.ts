@@ -101,6 +101,8 @@ export function readDouble(text: string): { value: number; length: number } | nu
  * @returns `undefined` when it is not a number.
  */
 export function parseNumber(text: string): number | undefined {
+  const whole = parseDigits(text);
+  if (whole >= 0) return whole;
   const nul = text.indexOf('\0');
   if (nul >= 0) text = text.slice(0, nul);
   let start = 0;
@@ -110,6 +112,21 @@ export function parseNumber(text: string): number | undefined {
   if (start > 0 || end < text.length) text = text.slice(start, end);
   const read = readDouble(text);
   return read !== null && read.length === text.length ? read.value : undefined;
+}
+
+/** Integers with up to this many digits are exact. */
+const EXACT_DIGITS = 15;
+
+/** The value of a text of a few decimal digits, as most arguments of scripts are; -1 for any other text. */
+function parseDigits(text: string): number {
+  if (text.length === 0 || text.length > EXACT_DIGITS) return -1;
+  let value = 0;
+  for (let i = 0; i < text.length; i++) {
+    const digit = text.charCodeAt(i) - 0x30;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  return value;
 }
 
 /** The value of a digit in bases up to 36; 99 for other characters. */
