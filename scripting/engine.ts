@@ -3,7 +3,7 @@
  *
  * EVAL and FUNCTION use only this interface, so that another engine can be tried behind it. The present one
  * (lua-engine.ts) is a register machine for Lua 5.1: `fengari` parses a chunk (compiler/), our interpreter runs it
- * (machine/), and native functions are `(thread) => number of results` (auxiliary/arguments.ts explains how to write
+ * (machine/), its hot parts become JavaScript (translator/), and native functions are `(thread) => number of results` (auxiliary/arguments.ts explains how to write
  * one).
  *
  * How to run a script:
@@ -34,7 +34,7 @@ export { LuaError } from './machine/error.js';
 /** Called by the engine while a script runs. */
 export interface ScriptHost {
   /**
-   * Called after every 100,000 loop iterations and calls: about once per millisecond.
+   * Called after every 100,000 loop iterations and calls: once per millisecond or more often.
    *
    * @returns Whether to pause the script: `start` or `resume` then returns false.
    * @throws {LuaError} With `fatal`, to kill the script. For a paused one see `ScriptEngine.kill`.

@@ -8,11 +8,14 @@ import { heapBytes, heapHasRoom } from './machine/heap.js';
 import { Machine } from './machine/machine.js';
 import { Table } from './machine/table.js';
 import { Closure, type LuaValue, type NativeFunction } from './machine/values.js';
+import { translate } from './translator/translator.js';
 
 export interface LuaEngineOptions {
   readonly host: ScriptHost;
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
+  /** Makes V8 collect garbage. */
+  readonly collectGarbage?: () => void;
 }
 
 export class LuaEngine implements ScriptEngine {
@@ -24,12 +27,17 @@ export class LuaEngine implements ScriptEngine {
   private keysNode = 0;
   private argsNode = 0;
   private readonly host: ScriptHost;
+  private readonly collectGarbage: (() => void) | undefined;
+  /** Whether garbage was collected for the running script. */
+  private hasCollected = false;
   private killedBy: LuaError | null = null;
 
-  constructor({ host, insecure }: LuaEngineOptions) {
+  constructor({ host, insecure, collectGarbage }: LuaEngineOptions) {
+    this.collectGarbage = collectGarbage;
     this.host = host;
     this.globals = this.machine.globals;
     this.machine.tick = () => this.tick();
+    this.machine.translate = translate;
     this.machine.checkMemory = (bytes) => this.checkMemory(bytes);
     this.machine.memoryInUse = () => this.memoryInUse();
     openBase(this.machine, insecure);
@@ -57,6 +65,7 @@ export class LuaEngine implements ScriptEngine {
     const { main } = this.machine;
     if (this.paused) throw new Error('Cannot start a script: another one was left in the middle');
     this.killedBy = null;
+    this.hasCollected = false;
     this.result = undefined;
     this.machine.begin();
     main.push(script);
@@ -104,7 +113,11 @@ export class LuaEngine implements ScriptEngine {
     return this.host.tick();
   }
 
+  /** A script does not fail for the garbage that earlier ones have left. Collecting is slow, so each gets it once. */
   private checkMemory(bytes: number): void {
+    if (heapHasRoom(bytes)) return;
+    if (!this.hasCollected) this.collectGarbage?.();
+    this.hasCollected = true;
     if (!heapHasRoom(bytes)) throw failure(this.machine.thread, OUT_OF_MEMORY);
   }
 }

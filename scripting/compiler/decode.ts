@@ -3,10 +3,12 @@ import {
   CONSTANT,
   type Code,
   Instruction,
+  loopsOf,
   Op,
   type RawInstruction,
   type UpvalueSource,
 } from '../machine/code.js';
+import { Region } from '../machine/region.js';
 import type { LuaValue } from '../machine/values.js';
 import { linesOf } from './call-lines.js';
 import type { Prototype } from './modules.js';
@@ -90,6 +92,7 @@ class Decoder {
     if (needsArg) skipFirstNil(instructions[0], prototype.numparams);
     return {
       instructions,
+      body: markRegions(instructions),
       raw: prototype.code,
       constants: this.constants,
       children,
@@ -114,11 +117,7 @@ class Decoder {
   private instruction(raw: RawInstruction, at: number): Instruction {
     const name = this.names[raw.opcode] ?? '';
     const jump = JUMPS[name];
-    if (jump !== undefined) {
-      const target = at + 1 + raw.sBx;
-      const isEmpty = jump === Op.forLoop && target === at;
-      return this.jump(isEmpty ? Op.emptyLoop : jump, raw.A, target, -1);
-    }
+    if (jump !== undefined) return this.jump(jump, raw.A, at + 1 + raw.sBx, -1);
     const binary = BINARY[name];
     const made = binary === undefined ? this.other(name, raw, at) : this.withOperands(binary, raw);
     if (TESTS.has(name)) this.followJump(made, at + 1);
@@ -210,6 +209,17 @@ class Decoder {
     else if (made.op === Op.equal && made.c === -1 && made.b >= 0) made.op = Op.equalK;
     return made;
   }
+}
+
+/** Gives each loop a region, and returns that of the whole function, which includes a loop at its start. */
+function markRegions(instructions: readonly Instruction[]): Region {
+  const mark = (start: number, end: number): Region => {
+    const first = instructions[start] as Instruction;
+    first.region = new Region(start, end);
+    return first.region;
+  };
+  for (const [start, end] of loopsOf(instructions)) mark(start, end);
+  return mark(0, instructions.length);
 }
 
 /** Since the call sets the variable `arg`, the function's first instruction must not set it to nil. */

@@ -26,6 +26,7 @@ import {
   type LuaValue,
   type NativeBody,
   NativeFunction,
+  type TableStep,
   Userdata,
 } from '../machine/values.js';
 import { INSECURE } from './insecure-api.js';
@@ -194,7 +195,15 @@ const next: NativeBody = (thread) => {
   return 2;
 };
 
-const ipairsStep: NativeBody = (thread) => {
+const nextStep: TableStep = (table, key, stack, at) => {
+  const position = table.positionAfter(key);
+  if (position === -2) return false;
+  stack[at] = position < 0 ? undefined : table.keyAt(position);
+  stack[at + 1] = position < 0 ? undefined : table.valueAt(position);
+  return true;
+};
+
+const nextItem: NativeBody = (thread) => {
   const i = checkInt(thread, 2) + 1;
   const value = checkTable(thread, 1).get(i);
   if (value === undefined) return 0;
@@ -202,6 +211,20 @@ const ipairsStep: NativeBody = (thread) => {
   thread.push(value);
   return 2;
 };
+
+const nextItemStep: TableStep = (table, key, stack, at) => {
+  if (typeof key !== 'number' || !table.hasSlot(key + 1) || !Number.isInteger(key)) return false;
+  const value = table.array[key + 1];
+  stack[at] = value === undefined ? undefined : key + 1;
+  stack[at + 1] = value;
+  return true;
+};
+
+function iterator(name: string, run: NativeBody, step: TableStep): NativeFunction {
+  const made = new NativeFunction(name, run);
+  made.step = step;
+  return made;
+}
 
 /** Makes `pairs` or `ipairs`, which return a step function, the table, and the initial value. */
 function iteration(step: NativeFunction, start: LuaValue): NativeBody {
@@ -287,13 +310,13 @@ export function openBase(machine: Machine, insecure: boolean): void {
   const { globals } = machine;
   globals.set('_G', globals);
   globals.set('_VERSION', 'Lua 5.1');
-  const step = new NativeFunction('next', next);
+  const step = iterator('next', next, nextStep);
   register(globals, {
     ...{ assert, collectgarbage, error, gcinfo, getmetatable, pcall, rawequal, rawget, rawset },
     ...{ select, setmetatable, tonumber, tostring, type, unpack, xpcall },
     ...loaders(),
     pairs: iteration(step, undefined),
-    ipairs: iteration(new NativeFunction('ipairs', ipairsStep), 0),
+    ipairs: iteration(iterator('ipairs', nextItem, nextItemStep), 0),
   });
   globals.set('next', step);
   if (insecure) register(globals, INSECURE);

@@ -5,6 +5,7 @@
  * instructions becomes one of ours, with its constants put into it, and with the jump that follows every test
  * included in the test.
  */
+import type { Region } from './region.js';
 import type { LuaValue } from './values.js';
 
 /** Operations. Those ending in K have a constant as their right operand. */
@@ -58,8 +59,6 @@ export const Op = {
   none: 46,
   /** Replaces an instruction while a debugger is attached: see stepper.ts. */
   lineStart: 47,
-  /** A `forLoop` without a body, by which scripts wait. */
-  emptyLoop: 48,
 } as const;
 
 /** Operands from this number on are constants, lower ones are registers. */
@@ -67,8 +66,8 @@ export const CONSTANT = 256;
 
 /** One instruction. Operands `b` and `c` are registers if they are >= 0; -1 stands for the constant `kb` or `kc`. */
 export class Instruction {
-  /** Target of a test or jump: an index of `Code.instructions`. */
-  target = 0;
+  /** Target of a test or jump: an index of `Code.instructions`; -1 for other instructions. */
+  target = -1;
   /** For jumps: local variables from this register on are closed; -1 for none. */
   closes = -1;
   /** The constant of operand b, or the only constant. */
@@ -77,6 +76,8 @@ export class Instruction {
   kc: LuaValue = undefined;
   /** Inline cache: the node in which this instruction last found its constant key. */
   node = 0;
+  /** The function or loop that starts here. */
+  region: Region | null = null;
 
   op: number;
   a: number;
@@ -89,6 +90,15 @@ export class Instruction {
     this.b = b;
     this.c = c;
   }
+}
+
+/** The loops among instructions: for the index of each loop's first instruction, the index after its last. */
+export function loopsOf(instructions: readonly Instruction[]): Map<number, number> {
+  const ends = new Map<number, number>();
+  instructions.forEach(({ target }, at) => {
+    if (target >= 0 && target <= at) ends.set(target, at + 1);
+  });
+  return ends;
 }
 
 /** The name of a local variable, valid for the instructions from `start` until before `end`. */
@@ -119,6 +129,8 @@ export interface RawInstruction {
 /** A compiled function. */
 export interface Code {
   readonly instructions: Instruction[];
+  /** The region of the whole function. */
+  readonly body: Region;
   readonly raw: readonly RawInstruction[];
   readonly constants: readonly LuaValue[];
   readonly children: readonly Code[];

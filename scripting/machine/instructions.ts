@@ -1,4 +1,4 @@
-/** The longer parts of single instructions, which the interpreter's loop (loop.ts) calls. */
+/** The longer parts of single instructions, which the interpreter (loop.ts) and translations call. */
 
 import type { Instruction } from './code.js';
 import { failure } from './error.js';
@@ -6,68 +6,58 @@ import { Bytes } from './heap.js';
 import type { Machine } from './machine.js';
 import { toNumber } from './operators.js';
 import { Table } from './table.js';
-import type { Frame, Thread } from './thread.js';
+import { Finish, type Frame, type Thread } from './thread.js';
 import { HOST_ROOM } from './value-stack.js';
-import { Closure, type LuaValue, Upvalue } from './values.js';
+import { Closure, NativeFunction, Upvalue } from './values.js';
 
-/** Looks a key up in a table, and caches its node in the instruction. */
-export function lookUp(table: Table, key: LuaValue, instruction: Instruction): LuaValue {
-  const node = table.find(key);
-  if (node < 0) return undefined;
-  instruction.node = node;
-  return table.values[node];
-}
-
-/**
- * As `lookUp`, for globals. If that table is empty, as it is for functions of libraries, it looks in the table that
- * `__index` names.
- */
-export function lookUpGlobal(globals: Table, key: LuaValue, instruction: Instruction): LuaValue {
-  if (globals.keys.length > 0) return lookUp(globals, key, instruction);
-  const behind = globals.metatable?.getString('__index');
-  if (!(behind instanceof Table)) return undefined;
-  const { node } = instruction;
-  if (node < behind.keys.length && behind.keys[node] === key) return behind.values[node];
-  return lookUp(behind, key, instruction);
-}
-
-export function setField(
-  machine: Machine,
-  table: Table,
-  instruction: Instruction,
-  value: LuaValue,
-): void {
-  const node = table.find(instruction.kb);
-  if (node < 0) {
-    machine.allocate(Bytes.key);
-    table.set(instruction.kb, value);
-    return;
+/** As `Machine.call`, for the instruction `call`: faster, as no metamethod waits for the results. */
+export function startCall(machine: Machine, thread: Thread, func: number, wanted: number): boolean {
+  const callee = thread.stack[func];
+  if (callee instanceof Closure) {
+    machine.enter(thread, thread.pushLuaFrame(func, wanted), callee);
+    return true;
   }
-  instruction.node = node;
-  table.values[node] = value;
+  if (callee instanceof NativeFunction) {
+    return machine.runNative(thread, thread.pushLuaFrame(func, wanted), callee);
+  }
+  return machine.call(thread, func, wanted);
 }
 
-/** A jump that closes variables or goes back. @returns Whether to pause the script. */
-export function farJump(machine: Machine, thread: Thread, i: Instruction, base: number): boolean {
-  if (i.closes >= 0) thread.closeUpvalues(base + i.closes);
-  return --machine.budget < 0 && machine.askHost();
-}
-
-/** Replaces the innermost call by the one it makes. */
-export function tailCall(
-  machine: Machine,
-  thread: Thread,
-  frame: Frame,
-  callee: Closure,
-  func: number,
-): void {
-  const { stack } = thread;
+/** Whether the call that a `tailCall` makes is one of a Lua function, which then replaces the innermost call. */
+export function replacesCall(machine: Machine, thread: Thread, func: number): boolean {
+  const { frame, stack } = thread;
+  let callee = stack[func];
+  if (!(callee instanceof Closure) && !(callee instanceof NativeFunction)) {
+    callee = machine.callHandler(thread, func);
+  }
+  if (!(callee instanceof Closure)) return false;
   thread.closeUpvalues(frame.base);
   const count = thread.top - func;
   for (let n = 0; n < count; n++) stack[frame.func + n] = stack[func + n];
   thread.top = frame.func + count;
   machine.enter(thread, frame, callee);
   frame.tail = true;
+  return true;
+}
+
+/** Calls the iterator of a generic `for`, whose three values are on the stack from `at` on. Returns as `Machine.call`. */
+export function iterate(machine: Machine, thread: Thread, at: number, wanted: number): boolean {
+  const { stack } = thread;
+  const iterator = stack[at];
+  const state = stack[at + 1];
+  const key = stack[at + 2];
+  const isPlain = iterator instanceof NativeFunction && state instanceof Table && wanted <= 2;
+  if (isPlain && iterator.step?.(state, key, stack, at + 3)) return false;
+  stack[at + 3] = iterator;
+  stack[at + 4] = state;
+  stack[at + 5] = key;
+  thread.top = at + 6;
+  return machine.call(thread, at + 3, wanted, Finish.iterate);
+}
+
+export function newTable(machine: Machine, arraySize: number, nodes: number): Table {
+  machine.allocate(Bytes.table + arraySize * Bytes.slot + nodes * Bytes.key);
+  return new Table(arraySize, nodes);
 }
 
 /** Checks and prepares a numeric `for`. Its first value, limit and step are on the stack from `at` on. */
@@ -81,25 +71,6 @@ export function prepareFor(thread: Thread, at: number): void {
   stack[at] = first - step;
   stack[at + 1] = limit;
   stack[at + 2] = step;
-}
-
-/**
- * Runs the rest of a numeric `for` without a body. Nobody can see its registers, so they change only when the script is
- * paused. @returns Whether it is.
- */
-export function runEmptyLoop(machine: Machine, { stack }: Thread, at: number): boolean {
-  const limit = stack[at + 1] as number;
-  const step = stack[at + 2] as number;
-  let value = stack[at] as number;
-  do {
-    for (; machine.budget >= 0; machine.budget--) {
-      const next = value + step;
-      if (!(step > 0 ? next <= limit : limit <= next)) return false;
-      value = next;
-    }
-    stack[at] = value;
-  } while (!machine.askHost());
-  return true;
 }
 
 /** Number of items of a table constructor that one instruction sets. */
@@ -117,6 +88,7 @@ export function setList(machine: Machine, thread: Thread, at: number, i: Instruc
 }
 
 export function makeClosure(thread: Thread, parent: Closure, base: number, child: number): Closure {
+  thread.machine.allocate(Bytes.closure);
   const code = parent.code.children[child] as Closure['code'];
   const upvalues: Upvalue[] = [];
   for (const { inStack, index: at } of code.upvalues) {

@@ -2,46 +2,50 @@
  * The interpreter: the loop that runs Lua instructions.
  *
  * It is one function, for speed: the frame, its registers and the next instruction are local variables. Before
- * anything that may look at the frame (a call, an error, a metamethod), `frame.pc` must be saved. After a call or
- * return the loop reads the thread again (`continue reload`). At that point the whole state is in frames, so it is
- * also where a script is paused and resumed.
+ * anything that may look at the frame (a call, an error, a metamethod), `frame.pc` must be saved. After a call, a
+ * return or a jump backwards the loop reads the thread again (`continue reload`). At that point the whole state is in
+ * frames. So it is the one place where a script is paused or killed, and where the translation of a hot function or
+ * loop takes over.
  *
  * The cases are literal numbers, with the names from code.ts beside them, since V8 makes a jump table of literals
  * only. A test checks that numbers and names agree.
  */
 import { type Instruction, Op } from './code.js';
-import { Bytes } from './heap.js';
 import {
   copyVarargs,
-  farJump,
-  lookUp,
-  lookUpGlobal,
+  iterate,
   makeClosure,
+  newTable,
   prepareFor,
-  runEmptyLoop,
-  setField,
+  replacesCall,
   setList,
-  tailCall,
+  startCall,
 } from './instructions.js';
 import type { Machine } from './machine.js';
-import { formatNumber } from './numbers.js';
 import {
   arithmetic,
+  assign,
   compare,
   concatenate,
   equal,
+  farJump,
   index,
   length,
   modulo,
   power,
-  setIndex,
 } from './operators.js';
-import { Table } from './table.js';
-import { Finish, type Frame } from './thread.js';
-import { Closure, type LuaValue, NativeFunction, type Upvalue } from './values.js';
-
-/** Joined strings from this length on are checked for their size. */
-const LONG = 1_000_000;
+import {
+  getField,
+  getIndex,
+  getLength,
+  join,
+  mayBeEqual,
+  setField,
+  setIndex,
+} from './plain-cases.js';
+import { Outcome } from './region.js';
+import type { Frame, Thread } from './thread.js';
+import type { Closure, Upvalue } from './values.js';
 
 /**
  * Runs the machine's thread until `stop` is the innermost frame.
@@ -60,9 +64,12 @@ export function execute(machine: Machine, stop: Frame): boolean {
       machine.resumeNative(thread);
       continue;
     }
+    const closure = frame.closure as Closure;
+    const { region } = code[frame.pc] as Instruction;
+    if (region !== null && machine.runIfHot(thread, closure.code, region) !== Outcome.stopped)
+      continue;
     const stack = thread.stack;
     const base = frame.base;
-    const closure = frame.closure as Closure;
     let pc = frame.pc;
     for (;;) {
       const i = code[pc++] as Instruction;
@@ -95,18 +102,13 @@ export function execute(machine: Machine, stop: Frame): boolean {
         case 6: {
           // Op.getGlobal
           const key = i.c >= 0 ? stack[base + i.c] : i.kc;
-          const globals = closure.environment;
-          const node = i.node;
-          const value =
-            node < globals.keys.length && globals.keys[node] === key
-              ? globals.values[node]
-              : lookUpGlobal(globals, key, i);
-          if (value !== undefined || globals.metatable === null) {
+          const value = getField(machine, closure.environment, key, i);
+          if (value !== null) {
             stack[base + i.a] = value;
             break;
           }
           frame.pc = pc;
-          if (index(machine, thread, globals, key, i.a, -1)) continue reload;
+          if (index(machine, thread, closure.environment, key, i.a, -1)) continue reload;
           break;
         }
         case 7: {
@@ -114,7 +116,7 @@ export function execute(machine: Machine, stop: Frame): boolean {
           const key = i.b >= 0 ? stack[base + i.b] : i.kb;
           frame.pc = pc;
           const value = i.c >= 0 ? stack[base + i.c] : i.kc;
-          if (setIndex(machine, thread, closure.environment, key, value, -1)) continue reload;
+          if (assign(machine, thread, closure.environment, key, value, -1)) continue reload;
           break;
         }
         case 8: {
@@ -122,13 +124,6 @@ export function execute(machine: Machine, stop: Frame): boolean {
           const upvalue = closure.upvalues[i.b] as Upvalue;
           const table = upvalue.slots[upvalue.index];
           const key = i.c >= 0 ? stack[base + i.c] : i.kc;
-          if (table instanceof Table) {
-            const value = table.get(key);
-            if (value !== undefined || table.metatable === null) {
-              stack[base + i.a] = value;
-              break;
-            }
-          }
           frame.pc = pc;
           if (index(machine, thread, table, key, i.a, -2 - i.b)) continue reload;
           break;
@@ -140,22 +135,16 @@ export function execute(machine: Machine, stop: Frame): boolean {
           const key = i.b >= 0 ? stack[base + i.b] : i.kb;
           const value = i.c >= 0 ? stack[base + i.c] : i.kc;
           frame.pc = pc;
-          if (setIndex(machine, thread, table, key, value, -2 - i.a)) continue reload;
+          if (assign(machine, thread, table, key, value, -2 - i.a)) continue reload;
           break;
         }
         case 10: {
           // Op.getField
           const table = stack[base + i.b];
-          if (table instanceof Table) {
-            const node = i.node;
-            const value =
-              node < table.keys.length && table.keys[node] === i.kc
-                ? table.values[node]
-                : lookUp(table, i.kc, i);
-            if (value !== undefined || table.metatable === null) {
-              stack[base + i.a] = value;
-              break;
-            }
+          const value = getField(machine, table, i.kc, i);
+          if (value !== null) {
+            stack[base + i.a] = value;
+            break;
           }
           frame.pc = pc;
           if (index(machine, thread, table, i.kc, i.a, i.b)) continue reload;
@@ -165,16 +154,10 @@ export function execute(machine: Machine, stop: Frame): boolean {
           // Op.getIndex
           const table = stack[base + i.b];
           const key = i.c >= 0 ? stack[base + i.c] : i.kc;
-          if (table instanceof Table) {
-            const array = table.array;
-            let value: LuaValue;
-            if (typeof key === 'number' && key > 0 && key < array.length && (key | 0) === key) {
-              value = array[key];
-            } else value = table.get(key);
-            if (value !== undefined || table.metatable === null) {
-              stack[base + i.a] = value;
-              break;
-            }
+          const value = getIndex(machine, table, key);
+          if (value !== null) {
+            stack[base + i.a] = value;
+            break;
           }
           frame.pc = pc;
           if (index(machine, thread, table, key, i.a, i.b)) continue reload;
@@ -184,17 +167,9 @@ export function execute(machine: Machine, stop: Frame): boolean {
           // Op.setField
           const table = stack[base + i.a];
           const value = i.c >= 0 ? stack[base + i.c] : i.kc;
-          if (table instanceof Table && table.metatable === null && !table.readonly) {
-            const node = i.node;
-            if (node < table.keys.length && table.keys[node] === i.kb) table.values[node] = value;
-            else {
-              frame.pc = pc;
-              setField(machine, table, i, value);
-            }
-            break;
-          }
           frame.pc = pc;
-          if (setIndex(machine, thread, table, i.kb, value, i.a)) continue reload;
+          if (setField(machine, table, value, i)) break;
+          if (assign(machine, thread, table, i.kb, value, i.a)) continue reload;
           break;
         }
         case 13: {
@@ -202,34 +177,14 @@ export function execute(machine: Machine, stop: Frame): boolean {
           const table = stack[base + i.a];
           const key = i.b >= 0 ? stack[base + i.b] : i.kb;
           const value = i.c >= 0 ? stack[base + i.c] : i.kc;
-          if (table instanceof Table && table.metatable === null && !table.readonly) {
-            const array = table.array;
-            if (typeof key === 'number') {
-              if (key > 0 && key < array.length && (key | 0) === key) {
-                array[key] = value;
-                break;
-              }
-              if (!Number.isNaN(key)) {
-                frame.pc = pc;
-                machine.allocate(Bytes.slot);
-                table.set(key, value);
-                break;
-              }
-            } else if (key !== undefined) {
-              frame.pc = pc;
-              machine.allocate(Bytes.key);
-              table.set(key, value);
-              break;
-            }
-          }
           frame.pc = pc;
-          if (setIndex(machine, thread, table, key, value, i.a)) continue reload;
+          if (setIndex(machine, table, key, value)) break;
+          if (assign(machine, thread, table, key, value, i.a)) continue reload;
           break;
         }
         case 14: // Op.newTable
           frame.pc = pc;
-          machine.allocate(Bytes.table + i.b * Bytes.slot + i.c * Bytes.key);
-          stack[base + i.a] = new Table(i.b, i.c);
+          stack[base + i.a] = newTable(machine, i.b, i.c);
           break;
         case 15: {
           // Op.self
@@ -354,31 +309,22 @@ export function execute(machine: Machine, stop: Frame): boolean {
         case 26: {
           // Op.length
           const x = stack[base + i.b];
-          if (typeof x === 'string') stack[base + i.a] = x.length;
-          else if (x instanceof Table) stack[base + i.a] = x.border();
-          else {
-            frame.pc = pc;
-            if (length(machine, thread, x, i)) continue reload;
+          const value = getLength(x);
+          if (value !== null) {
+            stack[base + i.a] = value;
+            break;
           }
+          frame.pc = pc;
+          if (length(machine, thread, x, i)) continue reload;
           break;
         }
         case 27: {
           // Op.concat
-          if (i.c === i.b + 1) {
-            const x = stack[base + i.b];
-            const y = stack[base + i.c];
-            if (typeof x === 'string') {
-              const tail = typeof y === 'number' ? formatNumber(y) : y;
-              if (typeof tail === 'string' && x.length + tail.length < LONG) {
-                frame.pc = pc;
-                machine.allocate(Bytes.string + x.length + tail.length);
-                stack[base + i.a] = x + tail;
-                break;
-              }
-            }
-          }
           frame.pc = pc;
-          if (concatenate(machine, thread, i.c)) continue reload;
+          const value =
+            i.c === i.b + 1 ? join(machine, stack[base + i.b], stack[base + i.c]) : null;
+          if (value !== null) stack[base + i.a] = value;
+          else if (concatenate(machine, thread, i.c)) continue reload;
           break;
         }
         case 28: // Op.jump
@@ -386,139 +332,66 @@ export function execute(machine: Machine, stop: Frame): boolean {
           pc = i.target;
           break;
         case 29: // Op.jumpBack
-          if (i.closes >= 0) thread.closeUpvalues(base + i.closes);
-          pc = i.target;
-          if (--machine.budget < 0) {
-            frame.pc = pc;
-            if (machine.askHost()) return false;
-          }
-          break;
+          farJump(thread, i);
+          continue reload;
         case 30: {
           // Op.equal
           const x = i.b >= 0 ? stack[base + i.b] : i.kb;
           const y = i.c >= 0 ? stack[base + i.c] : i.kc;
           // Comparing strings can be slow, so it is done once.
           const same = x === y;
-          if (!same && typeof x === 'object' && typeof y === 'object') {
+          if (!same && mayBeEqual(x, y)) {
             frame.pc = pc;
-            if (equal(machine, thread, x, y)) continue reload;
-            pc = frame.pc;
-            break;
+            equal(machine, thread, x, y);
+            continue reload;
           }
-          if (same !== (i.a !== 0)) pc++;
-          else {
-            if (i.closes >= 0 || i.target < pc) {
-              frame.pc = i.target;
-              if (farJump(machine, thread, i, base)) return false;
-            }
-            pc = i.target;
-          }
+          pc = afterTest(thread, i, pc, same === (i.a !== 0));
+          if (pc < 0) continue reload;
           break;
         }
         case 31: // Op.equalK
-          if ((stack[base + i.b] === i.kc) !== (i.a !== 0)) pc++;
-          else {
-            if (i.closes >= 0 || i.target < pc) {
-              frame.pc = i.target;
-              if (farJump(machine, thread, i, base)) return false;
-            }
-            pc = i.target;
-          }
+          pc = afterTest(thread, i, pc, (stack[base + i.b] === i.kc) === (i.a !== 0));
+          if (pc < 0) continue reload;
           break;
         case 32: // Op.less
         case 33: {
           // Op.lessOrEqual
           const x = i.b >= 0 ? stack[base + i.b] : i.kb;
           const y = i.c >= 0 ? stack[base + i.c] : i.kc;
-          let holds: boolean;
           if (
             (typeof x === 'number' && typeof y === 'number') ||
             (typeof x === 'string' && typeof y === 'string')
           ) {
-            holds = i.op === Op.less ? x < y : x <= y;
-          } else {
-            frame.pc = pc;
-            if (compare(machine, thread, i.op === Op.lessOrEqual, x, y)) continue reload;
-            pc = frame.pc;
+            pc = afterTest(thread, i, pc, (i.op === Op.less ? x < y : x <= y) === (i.a !== 0));
+            if (pc < 0) continue reload;
             break;
           }
-          if (holds !== (i.a !== 0)) pc++;
-          else {
-            if (i.closes >= 0 || i.target < pc) {
-              frame.pc = i.target;
-              if (farJump(machine, thread, i, base)) return false;
-            }
-            pc = i.target;
-          }
-          break;
+          frame.pc = pc;
+          compare(machine, thread, i.op === Op.lessOrEqual, x, y);
+          continue reload;
         }
-        case 34: {
-          // Op.test
-          const x = stack[base + i.a];
-          if ((x !== undefined && x !== false) !== (i.c !== 0)) pc++;
-          else {
-            if (i.closes >= 0 || i.target < pc) {
-              frame.pc = i.target;
-              if (farJump(machine, thread, i, base)) return false;
-            }
-            pc = i.target;
-          }
-          break;
-        }
+        case 34: // Op.test
         case 35: {
           // Op.testSet
           const x = stack[base + i.b];
-          if ((x !== undefined && x !== false) !== (i.c !== 0)) pc++;
-          else {
-            stack[base + i.a] = x;
-            if (i.closes >= 0 || i.target < pc) {
-              frame.pc = i.target;
-              if (farJump(machine, thread, i, base)) return false;
-            }
-            pc = i.target;
-          }
+          const jumps = (x !== undefined && x !== false) === (i.c !== 0);
+          if (jumps) stack[base + i.a] = x;
+          pc = afterTest(thread, i, pc, jumps);
+          if (pc < 0) continue reload;
           break;
         }
-        case 36: {
-          // Op.call
+        case 36: // Op.call
           frame.pc = pc;
-          const func = base + i.a;
-          if (i.b !== 0) thread.top = func + i.b;
-          const callee = stack[func];
-          if (callee instanceof Closure) {
-            const called = thread.pushLuaFrame();
-            called.func = func;
-            called.wanted = i.c - 1;
-            machine.enter(thread, called, callee);
-            continue reload;
-          }
-          if (callee instanceof NativeFunction) {
-            const called = thread.pushLuaFrame();
-            called.func = func;
-            called.wanted = i.c - 1;
-            if (machine.runNative(thread, called, callee)) continue reload;
-            break;
-          }
-          if (machine.call(thread, func, i.c - 1)) continue reload;
+          if (i.b !== 0) thread.top = base + i.a + i.b;
+          if (startCall(machine, thread, base + i.a, i.c - 1)) continue reload;
           break;
-        }
-        case 37: {
-          // Op.tailCall
+        case 37: // Op.tailCall
           frame.pc = pc;
-          const func = base + i.a;
-          if (i.b !== 0) thread.top = func + i.b;
-          let callee = stack[func];
-          if (!(callee instanceof Closure) && !(callee instanceof NativeFunction)) {
-            callee = machine.callHandler(thread, func);
-          }
-          if (callee instanceof Closure) {
-            tailCall(machine, thread, frame, callee, func);
-            continue reload;
-          }
+          if (i.b !== 0) thread.top = base + i.a + i.b;
+          if (replacesCall(machine, thread, base + i.a)) continue reload;
           // The next instruction returns the results of the native function.
-          if (machine.call(thread, func, -1)) continue reload;
+          if (startCall(machine, thread, base + i.a, -1)) continue reload;
           break;
-        }
         case 38: {
           // Op.return
           const first = base + i.a;
@@ -533,46 +406,28 @@ export function execute(machine: Machine, stop: Frame): boolean {
           const step = stack[at + 2] as number;
           const next = (stack[at] as number) + step;
           const limit = stack[at + 1] as number;
-          if (step > 0 ? next <= limit : limit <= next) {
-            stack[at] = next;
-            stack[at + 3] = next;
-            pc = i.target;
-            if (--machine.budget < 0) {
-              frame.pc = pc;
-              if (machine.askHost()) return false;
-            }
-          }
-          break;
+          if (!(step > 0 ? next <= limit : limit <= next)) break;
+          stack[at] = next;
+          stack[at + 3] = next;
+          frame.pc = i.target;
+          continue reload;
         }
         case 40: // Op.forPrepare
           frame.pc = pc;
           prepareFor(thread, base + i.a);
           pc = i.target;
           break;
-        case 41: {
-          // Op.genericForCall
-          const at = base + i.a;
-          stack[at + 5] = stack[at + 2];
-          stack[at + 4] = stack[at + 1];
-          stack[at + 3] = stack[at];
-          thread.top = at + 6;
+        case 41: // Op.genericForCall
           frame.pc = pc;
-          if (machine.call(thread, at + 3, i.c, Finish.iterate)) continue reload;
+          if (iterate(machine, thread, base + i.a, i.c)) continue reload;
           break;
-        }
         case 42: {
           // Op.genericForLoop
-          const at = base + i.a;
-          const first = stack[at + 1];
-          if (first !== undefined) {
-            stack[at] = first;
-            pc = i.target;
-            if (--machine.budget < 0) {
-              frame.pc = pc;
-              if (machine.askHost()) return false;
-            }
-          }
-          break;
+          const first = stack[base + i.a + 1];
+          if (first === undefined) break;
+          stack[base + i.a] = first;
+          frame.pc = i.target;
+          continue reload;
         }
         case 43: // Op.setList
           frame.pc = pc;
@@ -580,7 +435,6 @@ export function execute(machine: Machine, stop: Frame): boolean {
           break;
         case 44: // Op.closure
           frame.pc = pc;
-          machine.allocate(Bytes.closure);
           stack[base + i.a] = makeClosure(thread, closure, base, i.b);
           break;
         case 45: // Op.varargs
@@ -590,11 +444,20 @@ export function execute(machine: Machine, stop: Frame): boolean {
           frame.pc = pc - 1;
           if (machine.stepper?.reached(i, thread)) return false;
           continue reload;
-        case 48: // Op.emptyLoop
-          frame.pc = pc - 1;
-          if (runEmptyLoop(machine, thread, base + i.a)) return false;
-          break;
       }
     }
   }
+}
+
+/**
+ * Takes the jump of a test, or skips it.
+ *
+ * @param pc - Index of the jump, which follows the test.
+ * @returns The index of the next instruction; -1 if that is in the frame, and the thread must be read again.
+ */
+function afterTest(thread: Thread, test: Instruction, pc: number, jumps: boolean): number {
+  if (!jumps) return pc + 1;
+  if (test.closes < 0 && test.target >= pc) return test.target;
+  farJump(thread, test);
+  return -1;
 }

@@ -3,14 +3,16 @@
  *
  * The interpreter (loop.ts) runs Lua instructions. Whatever an instruction needs beyond its plain case is here and in
  * operators.ts. Native functions are run by `call`, and continued by `resumeNative` when a Lua function they called
- * has returned. JavaScript exceptions end only in `run`: it turns them into Lua errors for the innermost `rescue`, or
+ * has returned. JavaScript exceptions end in `unwind`: it turns them into Lua errors for the innermost `rescue`, or
  * throws them on if there is none.
  */
 import { isError } from '../../protocol/thrown.js';
+import type { Code } from './code.js';
 import { operandError } from './describe.js';
 import { type ErrorPlace, failure, LuaError, lineOf, OUT_OF_MEMORY } from './error.js';
 import { execute } from './loop.js';
 import { concatenate, findMetamethod, takeTest } from './operators.js';
+import { INTERPRETED, Outcome, type Region, type Translation } from './region.js';
 import type { LineStepper } from './stepper.js';
 import { Table } from './table.js';
 import { Finish, type Frame, PENDING, Thread } from './thread.js';
@@ -19,6 +21,13 @@ import { Closure, isTrue, type LuaValue, NativeFunction } from './values.js';
 
 /** Loop iterations and calls between two calls of `tick`. */
 const TICKS = 100_000;
+/**
+ * A function or loop is hot after so many entries. V8 takes as long to compile an instruction well as the interpreter
+ * takes to run it some ten thousand times.
+ */
+const HOT_ENTRIES = 10_000;
+/** A translation that always stops at once is slower than the interpreter, and is dropped. */
+const MOST_FALSE_STARTS = 1000;
 /** Memory that scripts allocate between two checks of the free memory, in bytes. */
 const LOOK_BYTES = 8 * 1024 * 1024;
 /** Making 2^6 bytes of a string takes about as long as a loop iteration. */
@@ -41,6 +50,10 @@ export class Machine {
   /** Initial value of `budget`. At least 1, or the script would never proceed. */
   interval = TICKS;
   tick: Tick = () => false;
+  /** Entries after which a function or loop is translated; with `Infinity`, everything is interpreted. */
+  hotEntries = HOT_ENTRIES;
+  /** Translates a hot region of a function: see scripting/translator/. */
+  translate: (code: Code, region: Region) => Translation = () => INTERPRETED;
   /** Converts an error that occurs while `load` reads a chunk: the real server makes it an object. */
   errorObject: (value: LuaValue) => LuaValue = (value) => value;
   /** Set while a debugger is attached: see stepper.ts. */
@@ -102,29 +115,18 @@ export class Machine {
   /** Prepares a frame for a Lua function whose arguments are on the stack after it. */
   enter(thread: Thread, frame: Frame, closure: Closure): void {
     const { code } = closure;
-    const { stack } = thread;
-    const first = frame.func + 1;
-    const { parameters } = code;
-    let base = first;
     const end = thread.top + code.registers + HOST_ROOM;
     if (end > thread.claimed) thread.claim(end);
-    if (code.isVararg) {
-      base = Math.max(first, thread.top);
-      for (let i = 0; i < parameters; i++) {
-        const at = first + i;
-        stack[base + i] = at < base ? stack[at] : undefined;
-        if (at < base) stack[at] = undefined;
-      }
-      if (code.needsArg) stack[base + parameters] = argTable(stack, first + parameters, base);
-    } else {
-      for (let at = thread.top; at < first + parameters; at++) stack[at] = undefined;
-    }
+    let base = frame.func + 1;
+    if (code.isVararg) base = moveParameters(thread, code, base);
+    else for (let at = thread.top; at < base + code.parameters; at++) thread.stack[at] = undefined;
+    frame.pc = 0;
+    frame.base = base;
+    // Loops and recursion call the same function at the same depth. Storing an object costs more than comparing it.
+    if (frame.closure === closure) return;
     frame.closure = closure;
     frame.native = null;
     frame.code = code.instructions;
-    frame.pc = 0;
-    frame.base = base;
-    frame.top = base + code.registers;
     frame.after = null;
     frame.rescue = null;
   }
@@ -157,7 +159,14 @@ export class Machine {
     thread.base = frame.base;
     const end = thread.top + HOST_ROOM;
     if (end > thread.claimed) thread.claim(end);
-    const count = callee.run(thread);
+    let count = PENDING;
+    try {
+      count = callee.run(thread);
+    } catch (thrown) {
+      // An error that this very call catches must not pass its caller: a translation would lose its registers.
+      if (frame.rescue === null) throw thrown;
+      this.unwind(this.errorOf(thrown));
+    }
     return count === PENDING || this.finishCall(thread, thread.top - count, count);
   }
 
@@ -191,14 +200,8 @@ export class Machine {
     const { frame, stack } = thread;
     const { func, wanted } = frame;
     thread.popFrame();
-    if (wanted === 1) {
-      stack[func] = count > 0 ? stack[first] : undefined;
-    } else if (wanted < 0) {
-      for (let i = 0; i < count; i++) stack[func + i] = stack[first + i];
-      thread.top = func + count;
-    } else {
-      for (let i = 0; i < wanted; i++) stack[func + i] = i < count ? stack[first + i] : undefined;
-    }
+    if (wanted === 1) stack[func] = count > 0 ? stack[first] : undefined;
+    else if (wanted !== 0) moveResults(thread, frame, first, count);
     if (frame.finish !== Finish.none)
       return this.finish(thread, frame.finish, frame.finishAt, func);
     if (thread.frame.code === null && wanted >= 0) thread.top = func + wanted;
@@ -257,12 +260,32 @@ export class Machine {
           }
           return execute(this, stop);
         } catch (thrown) {
-          this.unwind(this.errorOf(thrown), stop);
+          this.unwind(this.errorOf(thrown));
         }
       }
     } finally {
       this.stop = outer;
     }
+  }
+
+  /** Counts an entry of the region that the innermost frame is at, and runs it if it is hot. @returns An `Outcome`. */
+  runIfHot(thread: Thread, code: Code, region: Region): number {
+    if (this.stepper !== null) return Outcome.stopped;
+    if (region.entries < this.hotEntries) {
+      region.entries++;
+      return Outcome.stopped;
+    }
+    if (region.translation === null) {
+      region.translation = this.translate(code, region);
+      // That took long, so the host is asked soon.
+      this.budget = 0;
+    }
+    if (region.translation === INTERPRETED) return Outcome.stopped;
+    const { budget } = this;
+    const outcome = region.translation(thread, 0);
+    if (outcome !== Outcome.stopped || this.budget !== budget) region.falseStarts = 0;
+    else if (++region.falseStarts === MOST_FALSE_STARTS) region.translation = INTERPRETED;
+    return outcome;
   }
 
   /** Prepares for a new script, whose function must be pushed next as the first value of `main`. */
@@ -317,14 +340,14 @@ export class Machine {
   }
 
   /** Drops calls until one catches the error. */
-  private unwind(error: LuaError, stop: Frame): void {
+  private unwind(error: LuaError): void {
     error.place ??= this.innermostPlace();
     for (;;) {
       const { thread } = this;
       for (let depth = thread.depth; depth >= 0; depth--) {
         const frame = thread.frames[depth];
         if (frame === undefined) break;
-        if (frame === stop) {
+        if (frame === this.stop) {
           thread.closeUpvalues(frame.base);
           thread.cutTo(depth);
           throw error;
@@ -365,6 +388,34 @@ export class Machine {
     }
     return null;
   }
+}
+
+/**
+ * Moves the parameters of a vararg function from `first` on behind its arguments, which stay where they are.
+ *
+ * @returns The stack index of its first register.
+ */
+function moveParameters(
+  { stack, top }: Thread,
+  { parameters, needsArg }: Code,
+  first: number,
+): number {
+  const base = Math.max(first, top);
+  for (let i = 0; i < parameters; i++) {
+    const at = first + i;
+    stack[base + i] = at < base ? stack[at] : undefined;
+    if (at < base) stack[at] = undefined;
+  }
+  if (needsArg) stack[base + parameters] = argTable(stack, first + parameters, base);
+  return base;
+}
+
+/** Moves the `count` results of a call from `first` on to the place of its function: as many as are wanted. */
+function moveResults(thread: Thread, { func, wanted }: Frame, first: number, count: number): void {
+  const { stack } = thread;
+  const moved = wanted < 0 ? count : wanted;
+  for (let i = 0; i < moved; i++) stack[func + i] = i < count ? stack[first + i] : undefined;
+  if (wanted < 0) thread.top = func + count;
 }
 
 /** Makes the table `arg` of the additional arguments and their number, as old versions of Lua do. */

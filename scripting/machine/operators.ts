@@ -3,7 +3,8 @@
  * running thread, whose innermost frame is a Lua function's with `pc` saved.
  *
  * Functions that may call a metamethod return whether the interpreter must read the thread again: a metamethod
- * written in Lua has only been entered, and its result comes later, see `Finish`. The parameter `from` tells where an
+ * written in Lua has only been entered, and its result comes later, see `Finish`. After a comparison it always must.
+ * The parameter `from` tells where an
  * operand came from, for error messages: a register from 0 on, -1 for unknown, or -2 - n for upvalue n.
  */
 import { type Instruction, Op } from './code.js';
@@ -19,7 +20,7 @@ import { Closure, type LuaValue, NativeFunction, Userdata } from './values.js';
 /** Longest chain of `__index` or `__newindex`. */
 const MAXIMUM_CHAIN = 100;
 /** Joined strings from this length on are flattened at once. */
-const LONG = 1_000_000;
+export const LONG_STRING = 1_000_000;
 
 /** The metatable of a value of any type. */
 export function metatableOf(machine: Machine, value: LuaValue): Table | null {
@@ -92,7 +93,7 @@ export function checkKey(thread: Thread, key: LuaValue): void {
 }
 
 /** Runs `object[key] = given`. */
-export function setIndex(
+export function assign(
   machine: Machine,
   thread: Thread,
   object: LuaValue,
@@ -219,12 +220,15 @@ export function length(
 export function takeTest(thread: Thread, frame: Frame, holds: boolean): void {
   const test = frame.code?.[frame.pc - 1];
   if (test === undefined) return;
-  if (holds !== (test.a !== 0)) {
-    frame.pc++;
-    return;
-  }
-  if (test.closes >= 0) thread.closeUpvalues(frame.base + test.closes);
-  frame.pc = test.target;
+  if (holds === (test.a !== 0)) farJump(thread, test);
+  else frame.pc++;
+}
+
+/** Moves the innermost frame to the target of a jump, and closes the variables that it leaves. */
+export function farJump(thread: Thread, { closes, target }: Instruction): void {
+  const { frame } = thread;
+  if (closes >= 0) thread.closeUpvalues(frame.base + closes);
+  frame.pc = target;
 }
 
 /** The metamethod that two objects have in common; nil when they have none. */
@@ -236,16 +240,16 @@ function sharedHandler(x: Table | null, y: Table | null, event: string): LuaValu
 }
 
 /** Decides `x == y` for two different objects. */
-export function equal(machine: Machine, thread: Thread, x: LuaValue, y: LuaValue): boolean {
+export function equal(machine: Machine, thread: Thread, x: LuaValue, y: LuaValue): void {
   const tables = x instanceof Table && y instanceof Table;
   if (tables || (x instanceof Userdata && y instanceof Userdata)) {
     const handler = sharedHandler(x.metatable, y.metatable, '__eq');
     if (handler !== undefined) {
-      return callMetamethod(machine, thread, Finish.test, 0, handler, x, y);
+      callMetamethod(machine, thread, Finish.test, 0, handler, x, y);
+      return;
     }
   }
   takeTest(thread, thread.frame, false);
-  return false;
 }
 
 /** Decides `x < y` or `x <= y` for values other than two numbers or two strings. */
@@ -255,16 +259,17 @@ export function compare(
   orEqual: boolean,
   x: LuaValue,
   y: LuaValue,
-): boolean {
+): void {
   if (typeName(x) !== typeName(y)) throw compareError(thread, x, y);
   const [left, right] = [metatableOf(machine, x), metatableOf(machine, y)];
   const handler = sharedHandler(left, right, orEqual ? '__le' : '__lt');
   if (handler !== undefined) {
-    return callMetamethod(machine, thread, Finish.test, 0, handler, x, y);
+    callMetamethod(machine, thread, Finish.test, 0, handler, x, y);
+    return;
   }
   const reverse = orEqual ? sharedHandler(right, left, '__lt') : undefined;
   if (reverse === undefined) throw compareError(thread, x, y);
-  return callMetamethod(machine, thread, Finish.testNot, 0, reverse, y, x);
+  callMetamethod(machine, thread, Finish.testNot, 0, reverse, y, x);
 }
 
 /** Makes an error for comparing values that have no order. */
@@ -303,14 +308,14 @@ export function concatenate(machine: Machine, thread: Thread, last: number): boo
       const register = at - 1 - frame.base;
       return callMetamethod(machine, thread, Finish.concat, register, handler, left, right);
     }
-    at = join(machine, thread, first, at);
+    at = joinRun(machine, thread, first, at);
   }
   stack[frame.base + instruction.a] = stack[first];
   return false;
 }
 
 /** Joins strings and numbers from stack index `last` down, as far as they go. Returns the index of the result. */
-function join(machine: Machine, thread: Thread, first: number, last: number): number {
+function joinRun(machine: Machine, thread: Thread, first: number, last: number): number {
   const { stack } = thread;
   let from = last;
   while (from > first && canJoin(stack[from - 1])) from--;
@@ -320,7 +325,7 @@ function join(machine: Machine, thread: Thread, first: number, last: number): nu
     text += typeof piece === 'number' ? formatNumber(piece) : String(piece);
   }
   machine.charge(text.length);
-  if (text.length >= LONG) {
+  if (text.length >= LONG_STRING) {
     // V8 joins strings only when necessary. Reading a character makes it do so now, while the memory is being
     // checked.
     text.charCodeAt(0);

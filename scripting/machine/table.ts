@@ -91,6 +91,17 @@ class KeyCounts {
     this.total++;
   }
 
+  /** Adds the keys of an array part. */
+  addArray(array: readonly LuaValue[]): void {
+    for (let slice = 0, key = 1; key < array.length; slice++) {
+      const end = Math.min((1 << slice) + 1, array.length);
+      let count = 0;
+      for (; key < end; key++) if (array[key] !== undefined) count++;
+      this.slices[slice] = (this.slices[slice] ?? 0) + count;
+      this.total += count;
+    }
+  }
+
   /** The largest power of two n such that more than n/2 of the keys 1 to n are in use, and the number of those. */
   best(): { size: number; used: number } {
     let size = 0;
@@ -137,10 +148,13 @@ export class Table {
     return this.ownAddress;
   }
 
+  /** Whether a key is an index of the array part. */
+  hasSlot(key: LuaValue): boolean {
+    return typeof key === 'number' && key > 0 && key < this.array.length && (key | 0) === key;
+  }
+
   get(key: LuaValue): LuaValue {
-    if (typeof key === 'number' && key >= 1 && key < this.array.length && Number.isInteger(key)) {
-      return this.array[key];
-    }
+    if (this.hasSlot(key)) return this.array[key as number];
     const node = this.find(key);
     return node < 0 ? undefined : this.values[node];
   }
@@ -156,8 +170,8 @@ export class Table {
    * those.
    */
   set(key: LuaValue, value: LuaValue): void {
-    if (typeof key === 'number' && key >= 1 && key < this.array.length && Number.isInteger(key)) {
-      this.array[key] = value;
+    if (this.hasSlot(key)) {
+      this.array[key as number] = value;
       return;
     }
     const node = this.find(key);
@@ -264,8 +278,8 @@ export class Table {
     let position = 0;
     const slots = this.array.length - 1;
     if (key !== undefined) {
-      if (typeof key === 'number' && key >= 1 && key <= slots && Number.isInteger(key)) {
-        position = key;
+      if (this.hasSlot(key)) {
+        position = key as number;
       } else {
         const node = this.keys[this.walked] === key ? this.walked : this.find(key);
         if (node < 0) return -2;
@@ -364,7 +378,7 @@ export class Table {
       }
     }
     const counts = new KeyCounts();
-    for (let i = 1; i < this.array.length; i++) if (this.array[i] !== undefined) counts.add(i);
+    counts.addArray(this.array);
     let keys = counts.total;
     for (let node = 0; node < this.keys.length; node++) {
       if (this.values[node] === undefined) continue;

@@ -1,8 +1,8 @@
 /**
  * A Lua thread: a coroutine or the main program, with its stack of values and its calls in progress.
  *
- * The whole state of a running script is here and in the machine, nothing on JavaScript's own stack. So a script can
- * be paused at any instruction and continued later.
+ * The whole state of a script that is interpreted is here and in the machine, nothing on JavaScript's own stack. So
+ * it can be paused at any instruction and continued later.
  *
  * Native functions work with this class (see auxiliary/arguments.ts for reading arguments): they `push` their results
  * and return the number of them. A native function that calls Lua ends with `return thread.callThen(...)`; the rest
@@ -41,8 +41,9 @@ export const Finish = {
 /** Returned by a native function in place of a number of results when it has called Lua or paused. */
 export const PENDING = -1;
 
-/** Stack slots kept for the next script. */
+/** Stack slots and frames kept for the next script. */
 const LARGEST_KEPT_STACK = 512;
+const MOST_KEPT_FRAMES = 256;
 
 /** Maximum number of calls in progress in a thread. */
 const MAXIMUM_CALLS = 20_000;
@@ -62,8 +63,6 @@ export class Frame {
   base = 0;
   /** Stack index of the function, which its results replace. */
   func = 0;
-  /** Stack index after the last register. */
-  top = 0;
   /** Number of results wanted; -1 for all. */
   wanted = 0;
   /** A `Finish`, and the register it needs. */
@@ -81,6 +80,18 @@ export class Frame {
   rescue: NativeBody | null = null;
   /** Whether this is a tail call, which replaced its caller. */
   tail = false;
+  /** The frames of the depths below and above; the lowest is its own caller. */
+  readonly caller: Frame;
+  next: Frame | null = null;
+
+  constructor(caller: Frame | null) {
+    this.caller = caller ?? this;
+  }
+
+  /** Stack index after the last register. */
+  get top(): number {
+    return this.base + (this.closure?.code.registers ?? 0);
+  }
 }
 
 export type ThreadStatus = 'suspended' | 'running' | 'normal' | 'dead';
@@ -100,7 +111,7 @@ export class Thread extends ValueStack {
   constructor(machine: Machine) {
     super();
     this.machine = machine;
-    this.frame = new Frame();
+    this.frame = new Frame(null);
     this.frames = [this.frame];
   }
 
@@ -155,14 +166,10 @@ export class Thread extends ValueStack {
 
   /** Pushes a frame for a new call. The caller fills it in. */
   pushFrame(hostCall: boolean): Frame {
-    const { hostCalls } = this.frame;
-    const depth = ++this.depth;
-    if (depth >= MAXIMUM_CALLS) this.checkDepth();
-    let frame = this.frames[depth];
-    if (frame === undefined) {
-      frame = new Frame();
-      this.frames.push(frame);
-    }
+    const { hostCalls, next } = this.frame;
+    if (this.depth + 1 >= MAXIMUM_CALLS) throw failure(this, 'stack overflow');
+    this.depth++;
+    const frame = next ?? this.addFrame();
     frame.hostCalls = hostCall ? hostCalls + 1 : hostCalls;
     frame.tail = false;
     this.frame = frame;
@@ -170,33 +177,20 @@ export class Thread extends ValueStack {
     return frame;
   }
 
-  /** As `pushFrame`, for a call made by an instruction of a Lua function. */
-  pushLuaFrame(): Frame {
-    const caller = this.frame;
-    const depth = ++this.depth;
-    const frame = this.frames[depth];
-    if (frame === undefined || depth >= MAXIMUM_CALLS) {
-      this.depth--;
-      const made = this.pushFrame(false);
-      made.finish = Finish.none;
-      return made;
-    }
-    frame.hostCalls = caller.hostCalls;
-    frame.tail = false;
+  /** As `pushFrame`, for a call made by an instruction of a Lua function. See `Frame` for the parameters. */
+  pushLuaFrame(func: number, wanted: number): Frame {
+    const frame = this.pushFrame(false);
+    frame.func = func;
+    frame.wanted = wanted;
     frame.finish = Finish.none;
-    this.frame = frame;
     return frame;
   }
 
-  /**
-   * Throws an error for too many calls in progress. Its error handler may make some more calls before it fails, too.
-   */
-  private checkDepth(): void {
-    if (this.depth === MAXIMUM_CALLS) {
-      this.popFrame();
-      throw failure(this, 'stack overflow');
-    }
-    if (this.depth > MAXIMUM_CALLS + 1000) throw new LuaError('error in error handling');
+  private addFrame(): Frame {
+    const frame = new Frame(this.frame);
+    this.frame.next = frame;
+    this.frames.push(frame);
+    return frame;
   }
 
   private checkHostCalls(): void {
@@ -213,7 +207,7 @@ export class Thread extends ValueStack {
 
   popFrame(): void {
     this.depth--;
-    this.frame = this.frames[this.depth] ?? this.frame;
+    this.frame = this.frame.caller;
   }
 
   /** Drops all calls above the one at `depth`. */
@@ -257,7 +251,10 @@ export class Thread extends ValueStack {
     const end = Math.min(this.claimed, stack.length);
     for (let i = 0; i < end; i++) stack[i] = undefined;
     this.claimed = 0;
-    if (this.frames.length > 256) this.frames.length = 256;
+    if (this.frames.length > MOST_KEPT_FRAMES) {
+      this.frames.length = MOST_KEPT_FRAMES;
+      (this.frames.at(-1) as Frame).next = null;
+    }
     this.cutTo(0);
     this.top = 1;
     this.base = 0;

@@ -69,6 +69,8 @@ export class NativeFunction {
   readonly name: string;
   readonly run: NativeBody;
   readonly environment: Table | null;
+  /** For the iterators of `pairs` and `ipairs`: what a `for` does in place of a call. */
+  step: TableStep | null = null;
 
   /**
    * @param name - For tracing only. Messages use the name under which a function was called.
@@ -80,6 +82,14 @@ export class NativeFunction {
     this.environment = environment;
   }
 }
+
+/**
+ * The shortcut of an iterator over tables. It writes the key after `key`, and its value, to `stack[at]` and the slot
+ * after it; nil at the end.
+ *
+ * @returns False if it has done nothing, because the key is not of the plain kind.
+ */
+export type TableStep = (table: Table, key: LuaValue, stack: LuaValue[], at: number) => boolean;
 
 /** An opaque value, such as `cjson.null` or a result of `newproxy`. */
 export class Userdata {

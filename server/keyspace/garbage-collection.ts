@@ -64,7 +64,8 @@ export class GarbageCollection {
     if (this.releasedBytes >= WORTHWHILE_BYTES) this.collect();
   }
 
-  private collect(): void {
+  /** A full collection, which takes some milliseconds. */
+  collect(): void {
     this.releasedBytes = 0;
     this.collector ??= makeCollector();
     this.collector();

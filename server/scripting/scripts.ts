@@ -85,6 +85,7 @@ export interface ScriptsParts extends ScriptLimitsParts {
   readonly memoryUsage: MemoryUsage;
   readonly maxmemory: Maxmemory;
   readonly expiryPolicy: ExpiryPolicy;
+  readonly garbage: { collect(): void };
   readonly loading: Loading;
   readonly commandLog: CommandLog;
   readonly makeCall: CallMaker;
@@ -305,6 +306,7 @@ export class Scripts implements ScriptHost {
       random: this.random,
       insecure: config.values.luaEnableInsecureApi,
       elapsedMs: () => clock.elapsedMs(),
+      collectGarbage: () => this.parts.garbage.collect(),
     };
   }
 

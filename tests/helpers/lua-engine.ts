@@ -13,13 +13,15 @@ export interface EngineWishes {
   readonly ticks?: number;
   /** Steps between two ticks. If it is given, each tick also suspends the script, where that is possible. */
   readonly leaveEvery?: number;
+  /** See `Machine.hotEntries`; with 0, nothing is interpreted that can be translated. */
+  readonly hotEntries?: number;
   /** `lua-enable-insecure-api`. */
   readonly insecure?: boolean;
 }
 
 /** Creates an engine with the libraries and protected globals of the server's. */
 export function protectedEngine(wishes: EngineWishes = {}): LuaEngine {
-  const { ticks = 500, leaveEvery, insecure = false } = wishes;
+  const { ticks = 500, leaveEvery, hotEntries, insecure = false } = wishes;
   let left = ticks;
   const tick = (): boolean => {
     left--;
@@ -28,6 +30,7 @@ export function protectedEngine(wishes: EngineWishes = {}): LuaEngine {
   };
   const engine = new LuaEngine({ host: { tick }, insecure });
   if (leaveEvery !== undefined) engine.machine.interval = leaveEvery;
+  if (hotEntries !== undefined) engine.machine.hotEntries = hotEntries;
   engine.machine.errorObject = (value) => {
     const object = new Table();
     object.set('err', `ERR ${typeof value === 'string' ? value : 'unknown error'}`);

@@ -52,3 +52,6 @@ export function evaluate(engine: LuaEngine, script: string): string {
     throw error;
   }
 }
+
+/** Addresses of objects differ between servers. */
+export const withoutAddresses = (reply: string): string => reply.replace(/0x[0-9a-f]{12}/g, '0x');

@@ -6,7 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { protectedEngine } from '../helpers/lua-engine.js';
-import { evaluate } from '../helpers/lua-replies.js';
+import { evaluate, withoutAddresses } from '../helpers/lua-replies.js';
 import { readCorpus } from '../helpers/record-corpus.js';
 
 const FOLDER = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
@@ -14,9 +14,6 @@ const FOLDER = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.
 const FILES = [
   ...['numbers', 'lexer', 'operators', 'tables', 'errors', 'coroutines', 'base-with-libraries'],
 ];
-
-/** Addresses of objects differ between servers. */
-const withoutAddresses = (reply: string): string => reply.replace(/0x[0-9a-f]{12}/g, '0x');
 
 for (const file of [...FILES, 'insecure-api']) {
   t.test(`Snippets of ${file} get the reply of the real server`, async (t) => {

@@ -94,12 +94,17 @@ t.test('Every kind of endless loop can be killed', async (t) => {
     'for i in function() return 1 end do end',
     'local t = {} while true do xpcall(function() error("x") end, function() end) end',
     'local x = 1 while x ~= 2 do end',
+    'local a, b = {}, {} repeat until a == b',
+    'local m = {__lt = rawequal} local a, b = setmetatable({}, m), setmetatable({}, m) repeat until a < b',
     'local x = 1 repeat local y = x until y == 2',
     'load(function() return " " end)',
     'local t = setmetatable({}, {__call = function(self) return self() end}) t()',
   ];
-  for (const loop of loops) {
+  // Loops are translated before the first tick, unless that is turned off.
+  const cases = [1, Infinity].flatMap((hotEntries) => loops.map((loop) => ({ loop, hotEntries })));
+  for (const { loop, hotEntries } of cases) {
     const engine = pausingEngine(Number.POSITIVE_INFINITY);
+    engine.machine.hotEntries = hotEntries;
     const script = engine.compile(loop.replace('math_huge', '1/0'), 'user_script');
     t.equal(engine.start(script, []), false, `${loop} is left`);
     engine.kill(new LuaError('killed', true));

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { protectedEngine } from '../helpers/lua-engine.js';
+import { flowProgram } from '../helpers/lua-flow-programs.js';
 import { brokenProgram, randomProgram, tableProgram } from '../helpers/lua-programs.js';
 import { evaluate } from '../helpers/lua-replies.js';
 import { readCorpus } from '../helpers/record-corpus.js';
@@ -38,6 +39,10 @@ async function compare(t: Test, count: number, next: (random: () => number) => s
 
 t.test('Random scripts return the same as on the real server', async (t) => {
   await compare(t, PROGRAMS, (random) => randomProgram(random));
+});
+
+t.test('Random loops and calls do the same as on the real server', async (t) => {
+  await compare(t, PROGRAMS, flowProgram);
 });
 
 t.test(

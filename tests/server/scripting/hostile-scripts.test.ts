@@ -57,6 +57,7 @@ const FOREVER = 'while true do end';
 const ENDLESS: readonly string[] = [
   FOREVER,
   'repeat until false',
+  'local a, b = {}, {} repeat until a == b',
   'local function f() return f() end f()',
   `while true do pcall(function() ${FOREVER} end) end`,
   'while true do pcall(error, "x") end',
@@ -196,6 +197,13 @@ t.test('scripts get an error for endless recursion, huge values and false sizes'
   }
   t.equal(await ask('SET', 'k', 'v'), '+OK');
   t.equal(await run('return redis.call("GET", "k")'), '$1\r\nv');
+});
+
+t.test('a script does not fail for the garbage of the one before it', async (t) => {
+  const { run } = await start(t, '--busy-reply-threshold', '0');
+  const script = 'local t = {} for i = 1, 70 do t[i] = ("x"):rep(1e6):upper() end return #t';
+  t.equal(await run(script), ':70');
+  t.equal(await run('return #("x"):rep(6e7)'), ':60000000');
 });
 
 t.test('scripts cannot load bytecode or access anything outside the sandbox', async (t) => {

@@ -1,0 +1,42 @@
+/**
+ * Regions: the functions and loops of a script. The interpreter counts how often it comes to the start of each. Those
+ * that are hot are translated to JavaScript: see scripting/translator/.
+ */
+import type { Thread } from './thread.js';
+
+/** How a translation has ended. In each case the whole state of the script is in frames and on the stack again. */
+export const Outcome = {
+  /** Its function has returned. */
+  returned: 0,
+  /** The script goes on in the innermost frame of the running thread, whichever that is now. */
+  left: 1,
+  /** The instruction at `frame.pc` is not of the plain kind. It has had no effect, and the interpreter must run it. */
+  stopped: 2,
+} as const;
+
+/**
+ * Runs a region, at whose start the thread's innermost frame is.
+ *
+ * @param nesting - Number of translations below this one on JavaScript's stack.
+ * @returns An `Outcome`.
+ */
+export type Translation = (thread: Thread, nesting: number) => number;
+
+/** The instructions from `start` until before `end`. Only the first is a way in. */
+export class Region {
+  /** How often the interpreter has come to its start, until it was hot. */
+  entries = 0;
+  /** How often in a row its translation has stopped before the first call or iteration. */
+  falseStarts = 0;
+  translation: Translation | null = null;
+  readonly start: number;
+  readonly end: number;
+
+  constructor(start: number, end: number) {
+    this.start = start;
+    this.end = end;
+  }
+}
+
+/** The translation of regions that have none. */
+export const INTERPRETED: Translation = () => Outcome.stopped;
