@@ -72,7 +72,9 @@ export interface LoadOptions {
   readonly replaces: boolean;
 }
 
-const FIRST_WINDOW_BYTES = 1024 * 1024;
+/** The window starts small, as most files of tests are. It grows with the file to its usual size, and for long values. */
+const FIRST_WINDOW_BYTES = 32 * 1024;
+const USUAL_WINDOW_BYTES = 1024 * 1024;
 /** The least size of a key with its value in a file, approximately. */
 const MIN_BYTES_PER_KEY = 8;
 /** The first type byte that means something else in files of Redis. */
@@ -120,7 +122,9 @@ export class RdbLoader {
   /** Returns memory for the next bytes of the file. After writing to it, call `take`. */
   room(): Uint8Array {
     if (this.from > 0) this.compact();
-    if (this.to === this.window.length) this.widen();
+    const { length } = this.window;
+    const isOutgrown = length < USUAL_WINDOW_BYTES && length <= this.bytesTaken;
+    if (isOutgrown || this.to === length) this.widen();
     return this.window.subarray(this.to);
   }
 

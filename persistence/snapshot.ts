@@ -142,7 +142,7 @@ export class Snapshot implements SnapshotGuard {
     this.isRdb = parts.encoder === undefined;
     this.crc = checksum && this.isRdb ? new Crc64() : null;
     const compressor = compressorOf(keyspace);
-    this.out = new RdbWriter(compressor, CHUNK_BYTES + CHUNK_SLACK_BYTES);
+    this.out = new RdbWriter(compressor);
     this.encoder =
       parts.encoder?.(keyspace, this.out) ?? new RdbEncoder(keyspace, this.out, facts.access);
     const sideWriter = new RdbWriter(compressor);
@@ -330,7 +330,7 @@ export class Snapshot implements SnapshotGuard {
 
   private end(): void {
     this.encoder.end();
-    this.handOver();
+    this.handOver(NOTHING);
     if (this.isRdb) this.writeChecksum();
     const abandoned = this.keyspace.singleton(AbandonedSnapshots);
     // A snapshot of some slots leaves the stamps of all other keys as they are.
@@ -344,13 +344,15 @@ export class Snapshot implements SnapshotGuard {
     this.sink.write(footer);
   }
 
-  private handOver(): void {
-    const spare = this.sink.takeSpare?.();
-    const bytes = this.out.takeAll(
-      spare ?? Buffer.allocUnsafeSlow(CHUNK_BYTES + CHUNK_SLACK_BYTES),
-    );
+  /** Gives the sink what was written. @param next - The buffer for what follows. */
+  private handOver(next = this.emptyChunk()): void {
+    const bytes = this.out.takeAll(next);
     this.crc?.update(bytes);
     this.sink.write(bytes);
+  }
+
+  private emptyChunk(): Uint8Array {
+    return this.sink.takeSpare?.() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES + CHUNK_SLACK_BYTES);
   }
 
   private cleanUp(): void {

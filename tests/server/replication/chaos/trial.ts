@@ -28,6 +28,17 @@ async function go(fleet: Fleet, steps: readonly Step[]): Promise<void> {
   await fleet.settle();
 }
 
+/** Many steps get an error reply, whose stack takes long to record. A run that fails is repeated with stacks. */
+async function withoutStacks<T>(work: () => Promise<T>): Promise<T> {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return await work();
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
 /** The first words of a fault: two runs with the same ones fail alike. */
 function kindOf([fault = '']: readonly string[]): string {
   return fault.split(' ').slice(0, 2).join(' ').replace(/\d+/g, '0');
@@ -46,7 +57,7 @@ export async function faultOf(
   attempts: number,
 ): Promise<string | null> {
   const steps = makeSteps(new Random(seed), count);
-  const faults = await run(seed, steps);
+  const faults = await withoutStacks(() => run(seed, steps));
   if (faults.length === 0) return null;
   let left = attempts;
   const shorter = await shrinkList(
