@@ -26,6 +26,8 @@ const TICKS = 100_000;
  * takes to run it some ten thousand times.
  */
 const HOT_ENTRIES = 10_000;
+/** A translation takes about as long as so many loop iterations. */
+const TRANSLATION_TICKS = 20_000;
 /** A translation that always stops at once is slower than the interpreter, and is dropped. */
 const MOST_FALSE_STARTS = 1000;
 /** Memory that scripts allocate between two checks of the free memory, in bytes. */
@@ -277,8 +279,7 @@ export class Machine {
     }
     if (region.translation === null) {
       region.translation = this.translate(code, region);
-      // That took long, so the host is asked soon.
-      this.budget = 0;
+      this.budget -= TRANSLATION_TICKS;
     }
     if (region.translation === INTERPRETED) return Outcome.stopped;
     const { budget } = this;

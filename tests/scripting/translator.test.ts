@@ -53,7 +53,6 @@ function outcomesOf(script: string): { reply: string; outcomes: number[] } {
   engine.machine.translate = (code, region) => {
     const translation = translate(code, region);
     return (thread, nesting) => {
-      thread.machine.budget = thread.machine.interval;
       const outcome = translation(thread, nesting);
       outcomes.push(outcome);
       return outcome;
