@@ -1,5 +1,5 @@
 /** What the subcommands of CLUSTER change. Whether there are keys in the way is up to the caller. */
-import type { SlotPair } from '../datatypes/keyspace/slot-set.js';
+import type { SlotRange } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';
 import { type ClusterNode, nameOf, placeOf } from './node.js';
@@ -30,7 +30,7 @@ export function forgetNode(state: ClusterState, node: ClusterNode): ForgetRefusa
  */
 export function assignSlots(
   state: ClusterState,
-  ranges: readonly SlotPair[],
+  ranges: readonly SlotRange[],
   owner: ClusterNode | null,
 ): void {
   for (const [first, last] of ranges) {

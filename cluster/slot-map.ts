@@ -4,16 +4,17 @@
  * A failover changes thousands of slots, in code that V8 has not compiled yet, while writes wait. So the work is done for
  * whole ranges at once.
  */
+
 import {
   endOfRun,
   hasSlot,
   inOnlyOne,
   markSlots,
   noSlots,
-  type SlotPair,
   slotRanges,
   slotsIn,
 } from '../datatypes/keyspace/slot-set.js';
+import type { SlotRange } from '../datatypes/keyspace/slots.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { ClusterNode } from './node.js';
 
@@ -104,7 +105,7 @@ export class SlotMap {
    * The slots for which a node's claim can change something, as ranges in their order. What is known of the first slot
    * of a range holds for all: a slot that is on the move, or that its owner has stopped to claim, is a range by itself.
    */
-  rangesToSettle(node: ClusterNode, claimed: Uint8Array): SlotPair[] {
+  rangesToSettle(node: ClusterNode, claimed: Uint8Array): SlotRange[] {
     const open = inOnlyOne(claimed, node.slots);
     const single = noSlots();
     for (const slots of [
@@ -119,7 +120,7 @@ export class SlotMap {
         markSlots(open, slot, slot, true);
       }
     }
-    const ranges: SlotPair[] = [];
+    const ranges: SlotRange[] = [];
     for (const [start, last] of slotRanges(open)) {
       for (let first = start; first <= last; ) {
         const isSingle = hasSlot(single, first);

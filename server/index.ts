@@ -48,9 +48,9 @@ import { Tls } from './tls/tls.js';
 
 export type { Clock, Timer } from '../datatypes/clock.js';
 export { ManualClock } from '../datatypes/clock.js';
+export type { SlotRange } from '../datatypes/keyspace/slots.js';
 export { type TimerGlobals, TimersClock } from '../datatypes/timers-clock.js';
 export { ReplyError, type ReplyValue } from '../protocol/reply-decoder.js';
-export type { SlotRange } from './in-process/cluster/move-slots.js';
 export { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 export type { CommandHistory, SentCommand } from './in-process/command-history.js';
 export type { ConnectErrorCode } from './in-process/connection/connect-error.js';

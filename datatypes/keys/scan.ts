@@ -140,7 +140,7 @@ export const scan = command(
     const cursor = readScanCursor(call, 1);
     const options = readScanOptions(call, 2, 'keys');
     const slot = matchedSlot(call, options);
-    const slots = slot === null ? undefined : { first: slot, last: slot };
+    const slots = slot === null ? undefined : ([slot, slot] as const);
     replyKeys(
       call,
       options,

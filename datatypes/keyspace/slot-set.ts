@@ -3,10 +3,7 @@
  *
  * Each change of the cluster has every node look at the sets of all others, so whole bytes are passed over at once.
  */
-import { SLOT_COUNT } from './slots.js';
-
-/** Neighbouring slots, with both ends. */
-export type SlotPair = readonly [first: number, last: number];
+import { SLOT_COUNT, type SlotRange } from './slots.js';
 
 export function noSlots(): Uint8Array {
   return new Uint8Array(SLOT_COUNT / 8);
@@ -52,8 +49,8 @@ export function inOnlyOne(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /** The first and last slot of each range in a set, in their order. */
-export function slotRanges(slots: Uint8Array): SlotPair[] {
-  const ranges: SlotPair[] = [];
+export function slotRanges(slots: Uint8Array): SlotRange[] {
+  const ranges: SlotRange[] = [];
   for (let first = endOfRun(slots, 0, false); first < SLOT_COUNT; ) {
     const end = endOfRun(slots, first, true);
     ranges.push([first, end - 1]);

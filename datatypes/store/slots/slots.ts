@@ -2,6 +2,9 @@
 
 export const SLOT_COUNT = 16_384;
 
+/** Neighbouring slots, with both ends. */
+export type SlotRange = readonly [first: number, last: number];
+
 const OPEN_BRACE = 123;
 const CLOSE_BRACE = 125;
 

@@ -21,7 +21,7 @@ import type { PrefetchBatch } from '../dict-prefetch.js';
 import type { HashFunction } from '../hash-function.js';
 import { allocateOrThrow } from '../page-reserve.js';
 import type { KeyDict } from './key-dict.js';
-import { SLOT_COUNT } from './slots.js';
+import { SLOT_COUNT, type SlotRange } from './slots.js';
 
 const GROUP_SHIFT = 7;
 /** The states before there are any keys. */
@@ -34,13 +34,7 @@ const TAKEN_AT_ONCE = 1000;
  */
 const IGNORED_BITS = 1;
 
-/** Neighbouring hash slots, with both ends. */
-export interface SlotRange {
-  readonly first: number;
-  readonly last: number;
-}
-
-const ALL_SLOTS: SlotRange = { first: 0, last: SLOT_COUNT - 1 };
+const ALL_SLOTS: SlotRange = [0, SLOT_COUNT - 1];
 
 /** Knows the hash slots of keys. */
 export interface SlotFunction {
@@ -181,7 +175,7 @@ export class SlottedDict implements KeyDict {
     cursor: number,
     count: number,
     visit: (ref: Ref, hash: number) => void,
-    { first, last }: SlotRange = ALL_SLOTS,
+    [first, last]: SlotRange = ALL_SLOTS,
   ): number {
     let seen = 0;
     const visitAndCount = (ref: Ref, hash: number) => {

@@ -74,7 +74,7 @@ const scan: NodeCommand = (call, { now }) => {
   }
   const last = only === -1 ? lastOfOwner(now.state, slot) : slot;
   replyKeys(call, options, (visit) => {
-    const next = scanKeys(call.db, place, options.count, visit, { first: slot, last });
+    const next = scanKeys(call.db, place, options.count, visit, [slot, last]);
     if (next !== 0) return `${fingerprint}-{${slotTag(next % SLOT_COUNT)}}-${next}`;
     return only === -1 && last + 1 < SLOT_COUNT ? startOf(last + 1) : END;
   });

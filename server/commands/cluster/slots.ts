@@ -11,13 +11,8 @@ import {
   deleteKeysInSlot,
   visitKeysInSlot,
 } from '../../../datatypes/keyspace/slot-keys.js';
-import {
-  endOfRun,
-  markSlots,
-  noSlots,
-  type SlotPair,
-  slotRanges,
-} from '../../../datatypes/keyspace/slot-set.js';
+import { endOfRun, markSlots, noSlots, slotRanges } from '../../../datatypes/keyspace/slot-set.js';
+import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
 import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
   FLUSHSLOTS_WITH_KEYS,
@@ -41,13 +36,13 @@ import { replyWhenSaved } from './saved-reply.js';
 import { setSlot } from './set-slot.js';
 
 /** The slots in argument 2 and all that follow, each as a range. */
-function listedSlots(call: ServerCall): SlotPair[] {
+function listedSlots(call: ServerCall): SlotRange[] {
   const slots = Array.from({ length: call.argc - 2 }, (_, i) => readSlot(call, i + 2));
   return slots.map((slot) => [slot, slot]);
 }
 
 /** The slots in ranges: each has a first and a last slot. A range is read when the one before it was checked. */
-function* slotsInRanges(call: ServerCall): Generator<SlotPair> {
+function* slotsInRanges(call: ServerCall): Generator<SlotRange> {
   if (call.argc % 2 === 1) throw wrongArity(`cluster|${call.word(1)}`);
   for (let i = 2; i < call.argc; i += 2) {
     const [first, last] = [readSlot(call, i), readSlot(call, i + 1)];
@@ -60,7 +55,7 @@ function* slotsInRanges(call: ServerCall): Generator<SlotPair> {
 function assign(
   call: ServerCall,
   cluster: ServerCluster,
-  ranges: Iterable<SlotPair>,
+  ranges: Iterable<SlotRange>,
   isAdding: boolean,
 ): void {
   const { now } = cluster;

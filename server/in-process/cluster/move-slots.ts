@@ -1,12 +1,10 @@
 /** Moves slots between nodes of a test's cluster, step by step, as tools do it by CLUSTER SETSLOT and MIGRATE. */
+import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { createInternalClient } from '../internal-client.js';
 import { LocalConnection } from '../local-connection.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import { clusterOf } from './begin.js';
-
-/** The first and the last slot. */
-export type SlotRange = readonly [first: number, last: number];
 
 /** Each step of a move waits for replicas, so many slots move at a time. */
 const SLOTS_AT_ONCE = 50;

@@ -1,5 +1,7 @@
 /** A whole cluster inside a test's process. */
+
 import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/clock.js';
+import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
 import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 import {
   A_STRING,
@@ -14,7 +16,7 @@ import type { LocalNetwork } from '../network/local-network.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import { disagreement } from './agreement.js';
 import { clusterOf } from './begin.js';
-import { moveSlots, type SlotRange } from './move-slots.js';
+import { moveSlots } from './move-slots.js';
 
 /** A request that is sent on is sent this many times at most. */
 const MOST_REDIRECTS = 16;
