@@ -448,8 +448,11 @@ t.test('WAITAOF waits for the writes of its own client', async (t) => {
 });
 
 t.test('clients are answered while a slow script in the file is running', async (t) => {
-  const slow = "redis.call('SET', KEYS[1], 'y'); for i = 1, 10000000 do local x = i end";
-  const text = `${request('EVAL', slow, '1', 'a')}${request('MULTI')}${request('SET', 'b', '1')}${request('EVAL', slow, '1', 'c')}${request('SET', 'd', '2')}${request('EXEC')}`;
+  // The first script lasts until a client has got BUSY. The second one outlasts the threshold.
+  const set = "redis.call('SET', KEYS[1], 'y')";
+  const first = `${set} repeat until redis.call('INFO', 'errorstats'):find('errorstat_BUSY')`;
+  const second = `${set} local from = os.clock() repeat until os.clock() - from > 0.1`;
+  const text = `${request('EVAL', first, '1', 'a')}${request('MULTI')}${request('SET', 'b', '1')}${request('EVAL', second, '1', 'c')}${request('SET', 'd', '2')}${request('EXEC')}`;
   const port = await freePort();
   const settings = { dir: folderWith(t, text), appendonly: 'yes', 'busy-reply-threshold': '5' };
   const options = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);

@@ -6,6 +6,7 @@ import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
 import { findReference } from '../../helpers/reference.js';
 import { eventually, startSentinel } from '../../helpers/sentinels.js';
+import type { WireConnection } from '../../helpers/wire.js';
 
 const OTHER = 'b'.repeat(40);
 
@@ -104,6 +105,19 @@ const withoutAges = (reply: string) =>
       '$1 #',
     );
 
+/** Nobody listens at the addresses. The flag `disconnected` is missing only while an attempt to connect is under way. */
+const CONNECTING = /\nflags\r\n\$\d+\r\n(?![^\r]*disconnected)/;
+
+/** The reply to a request, without ages. A report is asked for again if it was made during an attempt to connect. */
+async function replyOf({ wire }: { wire: WireConnection }, words: string[]): Promise<string> {
+  let reply = '';
+  await eventually(async () => {
+    reply = (await wire.send(words)).toString('latin1');
+    return !CONNECTING.test(reply);
+  });
+  return withoutAges(reply);
+}
+
 t.test('requests get the replies of the real Sentinel', async (t) => {
   if (findReference() === null) return t.plan(0, 'SKIPPED: set VALKEY_REFERENCE');
   const port = String(await freePort());
@@ -118,8 +132,7 @@ t.test('requests get the replies of the real Sentinel', async (t) => {
     for (const { wire } of [ours, real]) await wire.send(['HELLO', resp]);
     for (const line of REQUESTS.trim().split('\n')) {
       const words = line.replaceAll('PORT', port).split(' ');
-      const replies = await Promise.all([ours, real].map(({ wire }) => wire.send(words)));
-      const [own, expected] = replies.map((reply) => withoutAges(reply.toString('latin1')));
+      const [own, expected] = await Promise.all([replyOf(ours, words), replyOf(real, words)]);
       t.equal(own, expected, `RESP${resp}: ${line}`);
     }
   }
