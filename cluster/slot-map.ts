@@ -14,8 +14,7 @@ import {
   slotRanges,
   slotsIn,
 } from '../datatypes/keyspace/slot-set.js';
-import type { SlotRange } from '../datatypes/keyspace/slots.js';
-import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import { SLOT_COUNT, type SlotRange } from '../datatypes/keyspace/slots.js';
 import type { ClusterNode } from './node.js';
 
 export class SlotMap {

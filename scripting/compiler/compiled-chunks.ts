@@ -4,8 +4,9 @@
  * It is the only thing that servers share. Tests often start a server per file, or reset it before each test, and
  * their clients then send the same scripts again, which would take longer to compile than the tests to run. Apart
  * from time, servers cannot notice the cache: compiled code holds no values of a server, and a server still replies
- * NOSCRIPT for scripts that it has not received. Running a script writes two things to its code: the node of the last
- * lookup, which is verified before use, and the translations of hot regions, which hold only constants of the script.
+ * NOSCRIPT for scripts that it has not received. Running a script writes little to its code: the node of the last
+ * lookup, which is verified before use, and the counts and translations of regions. A translation holds only constants
+ * of the script.
  */
 import { LRUCache } from 'lru-cache';
 import type { Code } from '../machine/code.js';

@@ -4,7 +4,7 @@ import type { Instruction } from './code.js';
 import { failure } from './error.js';
 import { Bytes } from './heap.js';
 import type { Machine } from './machine.js';
-import { toNumber } from './operators.js';
+import { isFunction, toNumber } from './operators.js';
 import { Table } from './table.js';
 import { Finish, type Frame, type Thread } from './thread.js';
 import { HOST_ROOM } from './value-stack.js';
@@ -27,9 +27,7 @@ export function startCall(machine: Machine, thread: Thread, func: number, wanted
 export function replacesCall(machine: Machine, thread: Thread, func: number): boolean {
   const { frame, stack } = thread;
   let callee = stack[func];
-  if (!(callee instanceof Closure) && !(callee instanceof NativeFunction)) {
-    callee = machine.callHandler(thread, func);
-  }
+  if (!isFunction(callee)) callee = machine.callHandler(thread, func);
   if (!(callee instanceof Closure)) return false;
   thread.closeUpvalues(frame.base);
   const count = thread.top - func;

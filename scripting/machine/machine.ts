@@ -11,13 +11,13 @@ import type { Code } from './code.js';
 import { operandError } from './describe.js';
 import { type ErrorPlace, failure, LuaError, lineOf, OUT_OF_MEMORY } from './error.js';
 import { execute } from './loop.js';
-import { concatenate, findMetamethod, takeTest } from './operators.js';
+import { concatenate, findMetamethod, isFunction, takeTest } from './operators.js';
 import { INTERPRETED, Outcome, type Region, type Translation } from './region.js';
 import type { LineStepper } from './stepper.js';
 import { Table } from './table.js';
 import { Finish, type Frame, PENDING, Thread } from './thread.js';
 import { HOST_ROOM } from './value-stack.js';
-import { Closure, isTrue, type LuaValue, NativeFunction } from './values.js';
+import { Closure, isTrue, type LuaValue, type NativeFunction } from './values.js';
 
 /** Loop iterations and calls between two calls of `tick`. */
 const TICKS = 100_000;
@@ -98,9 +98,7 @@ export class Machine {
    */
   call(thread: Thread, func: number, wanted: number, finish = 0, finishAt = 0): boolean {
     let callee = thread.stack[func];
-    if (!(callee instanceof Closure) && !(callee instanceof NativeFunction)) {
-      callee = this.callHandler(thread, func);
-    }
+    if (!isFunction(callee)) callee = this.callHandler(thread, func);
     const hostCall = finish !== Finish.none || thread.frame.code === null;
     const frame = thread.pushFrame(hostCall);
     frame.func = func;
@@ -178,9 +176,7 @@ export class Machine {
   callHandler(thread: Thread, func: number): Closure | NativeFunction {
     const { stack } = thread;
     const handler = findMetamethod(this, stack[func], '__call');
-    if (!(handler instanceof Closure) && !(handler instanceof NativeFunction)) {
-      throw this.callError(thread, func);
-    }
+    if (!isFunction(handler)) throw this.callError(thread, func);
     for (let i = thread.top; i > func; i--) stack[i] = stack[i - 1];
     thread.top++;
     stack[func] = handler;

@@ -4,8 +4,8 @@
  *
  * Functions that may call a metamethod return whether the interpreter must read the thread again: a metamethod
  * written in Lua has only been entered, and its result comes later, see `Finish`. After a comparison it always must.
- * The parameter `from` tells where an
- * operand came from, for error messages: a register from 0 on, -1 for unknown, or -2 - n for upvalue n.
+ * The parameter `from` tells where an operand came from, for error messages: a register from 0 on, -1 for unknown, or
+ * -2 - n for upvalue n.
  */
 import { type Instruction, Op } from './code.js';
 import { operandError, typeName } from './describe.js';
@@ -34,7 +34,7 @@ export function findMetamethod(machine: Machine, value: LuaValue, event: string)
   return metatableOf(machine, value)?.getString(event);
 }
 
-function isFunction(value: LuaValue): value is Closure | NativeFunction {
+export function isFunction(value: LuaValue): value is Closure | NativeFunction {
   return value instanceof Closure || value instanceof NativeFunction;
 }
 

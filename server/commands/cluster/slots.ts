@@ -12,8 +12,7 @@ import {
   visitKeysInSlot,
 } from '../../../datatypes/keyspace/slot-keys.js';
 import { endOfRun, markSlots, noSlots, slotRanges } from '../../../datatypes/keyspace/slot-set.js';
-import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
-import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
+import { keySlot, SLOT_COUNT, type SlotRange } from '../../../datatypes/keyspace/slots.js';
 import {
   FLUSHSLOTS_WITH_KEYS,
   INVALID_SLOT,

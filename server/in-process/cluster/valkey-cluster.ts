@@ -1,8 +1,7 @@
 /** A whole cluster inside a test's process. */
 
 import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/clock.js';
-import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
-import { keySlot, SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
+import { keySlot, SLOT_COUNT, type SlotRange } from '../../../datatypes/keyspace/slots.js';
 import {
   A_STRING,
   AN_ARRAY,
