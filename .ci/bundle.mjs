@@ -83,7 +83,8 @@ await build({
 // is a small file.
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const KEY = `Symbol.for('valkey-ts ${version}')`;
-const library = createRequire(import.meta.url)('../dist/package/library.cjs');
+// Not through library.cjs, which would keep the compiled code of this process, where no server runs.
+const library = createRequire(import.meta.url)(`../dist/package/${file}`);
 for (const entry of SHARED) {
   const name = nameOf(entry);
   const names = Object.keys(library[name]).map((one) => `exports.${one} = ${name}.${one};\n`);

@@ -29,6 +29,8 @@ export const COMMON_JS = {
   },
 };
 
+const PARAMETERS = 'require, module, exports, __filename';
+
 /**
  * For the server, whose compiled code is kept: see compiled-script.ts. It includes the packages that every server needs,
  * as Node takes as long to find and compile their forty files as all the rest of a start.
@@ -36,6 +38,11 @@ export const COMMON_JS = {
 export const WHOLE_SERVER = {
   ...COMMON_JS,
   packages: 'bundle',
+  // Run as a script, the file is a function with the module in it. Loaded by `require`, it calls that function.
+  banner: {
+    js: `((body) => (this === globalThis ? body : body(${PARAMETERS})))(function (${PARAMETERS}) {${COMMON_JS.banner.js}`,
+  },
+  footer: { js: '});' },
   // V8 does not notice if compiled code is of another file with the same name and length.
   entryNames: '[name]-[hash]',
   outExtension: { '.js': '.cjs' },

@@ -9,8 +9,8 @@
  * Source: the WebAssembly specification, release 2.0, chapter 5 ("Binary Format").
  */
 
-/** Encoded instructions. */
-export type Code = readonly number[];
+/** Encoded instructions: bytes, in lists of any depth. They are put in a row only once, as that takes a while. */
+export type Code = readonly (number | Code)[];
 
 /** The types of local variables. */
 export const Local = { int32: 0x7f, int64: 0x7e, vector: 0x7b } as const;
@@ -24,7 +24,8 @@ export interface MachineFunction {
   readonly locals: readonly Local[];
   /** Whether it returns the 32-bit integer that is on the stack at its end. */
   readonly returns: boolean;
-  readonly body: readonly Code[];
+  /** Makes its instructions. That takes a while, so it waits until a machine is needed. */
+  body(): Code;
 }
 
 type Exports = Readonly<Record<string, unknown>>;
@@ -37,6 +38,7 @@ declare const WebAssembly: {
 
 const VECTOR = 0xfd;
 const EMPTY_BLOCK = 0x40;
+const END = 0x0b;
 const FUNCTION_TYPE = 0x60;
 
 const Section = { types: 1, functions: 3, memories: 5, exports: 7, code: 10 } as const;
@@ -61,48 +63,41 @@ function signed(value: number): number[] {
   }
 }
 
-const vector = (operation: number, ...rest: number[]): Code => [
-  VECTOR,
-  ...unsigned(operation),
-  ...rest,
-];
+const vector = (operation: number, rest: Code = []): Code => [VECTOR, unsigned(operation), rest];
 
 /** The operands of a memory access, `offset` bytes behind the address on the stack, with any alignment. */
-const at = (offset: number): number[] => [0, ...unsigned(offset)];
+const at = (offset: number): Code => [0, unsigned(offset)];
 
-export const get = (local: number): Code => [0x20, ...unsigned(local)];
-export const set = (local: number): Code => [0x21, ...unsigned(local)];
-export const tee = (local: number): Code => [0x22, ...unsigned(local)];
-export const constant = (value: number): Code => [0x41, ...signed(value)];
-export const constant64 = (value: number): Code => [0x42, ...signed(value)];
+export const get = (local: number): Code => [0x20, unsigned(local)];
+export const set = (local: number): Code => [0x21, unsigned(local)];
+export const tee = (local: number): Code => [0x22, unsigned(local)];
+export const constant = (value: number): Code => [0x41, signed(value)];
+export const constant64 = (value: number): Code => [0x42, signed(value)];
 
 /** Runs `body` once, and once more each time that `again` is taken. */
-export const loop = (...body: readonly Code[]): Code => [0x03, EMPTY_BLOCK, ...body.flat(), 0x0b];
+export const loop = (...body: readonly Code[]): Code => [0x03, EMPTY_BLOCK, body, END];
 /** Continues the innermost loop if the number on the stack is not 0 (`br_if 0`). */
 export const again: Code = [0x0d, 0];
 /** Continues an outer loop, `depth` loops and conditions further out (`br`). */
-export const againFrom = (depth: number): Code => [0x0c, ...unsigned(depth)];
+export const againFrom = (depth: number): Code => [0x0c, unsigned(depth)];
 /** Runs `body` if the number on the stack is not 0 (`if`). */
-export const when = (...body: readonly Code[]): Code => [0x04, EMPTY_BLOCK, ...body.flat(), 0x0b];
+export const when = (...body: readonly Code[]): Code => [0x04, EMPTY_BLOCK, body, END];
 /** Returns from the function (`return`). */
 export const leave: Code = [0x0f];
 /** An operation and its operands, in the order that the stack needs: operands first. */
-export const apply = (operation: Code, ...operands: readonly Code[]): Code => [
-  ...operands.flat(),
-  ...operation,
-];
+export const apply = (operation: Code, ...operands: readonly Code[]): Code => [operands, operation];
 
 /** Ends a loop: adds `by` to a local, and runs the loop again while that is below the local `end`. */
 export const step = (local: number, by: number, end: number): Code => [
-  ...[...get(local), ...constant(by), ...int32.add, ...tee(local)],
-  ...[...get(end), ...int32.isBelow, ...again],
+  [get(local), constant(by), int32.add, tee(local)],
+  [get(end), int32.isBelow, again],
 ];
 
 export const int32 = {
-  load: (offset: number): Code => [0x28, ...at(offset)],
-  loadByte: (offset: number): Code => [0x2d, ...at(offset)],
-  store: (offset: number): Code => [0x36, ...at(offset)],
-  storeByte: (offset: number): Code => [0x3a, ...at(offset)],
+  load: (offset: number): Code => [0x28, at(offset)],
+  loadByte: (offset: number): Code => [0x2d, at(offset)],
+  store: (offset: number): Code => [0x36, at(offset)],
+  storeByte: (offset: number): Code => [0x3a, at(offset)],
   isZero: [0x45],
   /** Less than, for numbers with a sign; `isBelow` and `isAbove` are for numbers without. */
   isLess: [0x48],
@@ -120,8 +115,8 @@ export const int32 = {
 } as const;
 
 export const int64 = {
-  load: (offset: number): Code => [0x29, ...at(offset)],
-  store: (offset: number): Code => [0x37, ...at(offset)],
+  load: (offset: number): Code => [0x29, at(offset)],
+  store: (offset: number): Code => [0x37, at(offset)],
   ofInt32: [0xac],
   isZero: [0x50],
   differs: [0x52],
@@ -134,10 +129,10 @@ export const int64 = {
 } as const;
 
 export const bits128 = {
-  load: (offset: number): Code => vector(0x00, ...at(offset)),
-  store: (offset: number): Code => vector(0x0b, ...at(offset)),
+  load: (offset: number): Code => vector(0x00, at(offset)),
+  store: (offset: number): Code => vector(0x0b, at(offset)),
   /** A vector of chosen bytes of the two on the stack: 0 to 15 are those of the first, 16 to 31 of the second. */
-  shuffle: (bytes: readonly number[]): Code => vector(0x0d, ...bytes),
+  shuffle: (bytes: readonly number[]): Code => vector(0x0d, bytes),
   /** A vector with the number on the stack in each of its four words. */
   ofInt32: vector(0x11),
   not: vector(0x4d),
@@ -149,34 +144,47 @@ export const bits128 = {
   shiftRightInt32: vector(0xad),
 } as const;
 
-const named = (name: string) => [...unsigned(name.length), ...Buffer.from(name)];
-const listed = (items: readonly Code[]): Code => [...unsigned(items.length), ...items.flat()];
-const sized = (code: Code): Code => [...unsigned(code.length), ...code];
-const section = (id: number, items: readonly Code[]): Code => [id, ...sized(listed(items))];
+/** Appends the bytes of `code` to `bytes`. */
+function bytesOf(code: Code, bytes: number[] = []): number[] {
+  for (const part of code) {
+    if (typeof part === 'number') bytes.push(part);
+    else bytesOf(part, bytes);
+  }
+  return bytes;
+}
+
+function sized(code: Code): Code {
+  const bytes = bytesOf(code);
+  return [unsigned(bytes.length), bytes];
+}
+
+const named = (name: string) => [unsigned(name.length), ...Buffer.from(name)];
+const listed = (items: readonly Code[]): Code => [unsigned(items.length), items];
+const section = (id: number, items: readonly Code[]): Code => [id, sized(listed(items))];
 
 function typeOf({ parameters, returns }: MachineFunction): Code {
   const int32s = (count: number) => listed(new Array(count).fill([Local.int32]));
-  return [FUNCTION_TYPE, ...int32s(parameters), ...int32s(returns ? 1 : 0)];
+  return [FUNCTION_TYPE, int32s(parameters), int32s(returns ? 1 : 0)];
 }
 
 function codeOf({ locals, body }: MachineFunction): Code {
   const declared = listed(locals.map((local) => [1, local]));
-  return sized([...declared, ...body.flat(), 0x0b]);
+  return sized([declared, body(), END]);
 }
 
 /** Makes a module. Returns its functions by name, and `memory`: their memory, with `pages` pages of 64 KiB. */
 export function assemble(functions: readonly MachineFunction[], pages: number): Exports {
-  const exported = functions.map(({ name }, i) => [...named(name), Exported.function, i]);
-  const bytes = Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(Section.types, functions.map(typeOf)),
-    ...section(
+  const exported = functions.map(({ name }, i) => [named(name), Exported.function, i]);
+  const bytes = bytesOf([
+    [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+    section(Section.types, functions.map(typeOf)),
+    section(
       Section.functions,
       functions.map((_, i) => [i]),
     ),
-    ...section(Section.memories, [[0, ...unsigned(pages)]]),
-    ...section(Section.exports, [...exported, [...named('memory'), Exported.memory, 0]]),
-    ...section(Section.code, functions.map(codeOf)),
+    section(Section.memories, [[0, unsigned(pages)]]),
+    section(Section.exports, [...exported, [named('memory'), Exported.memory, 0]]),
+    section(Section.code, functions.map(codeOf)),
   ]);
-  return new WebAssembly.Instance(new WebAssembly.Module(bytes)).exports;
+  return new WebAssembly.Instance(new WebAssembly.Module(Uint8Array.from(bytes))).exports;
 }

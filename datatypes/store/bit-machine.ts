@@ -45,11 +45,7 @@ const FOUR_DENSE_BYTES = 3;
 const [A, B, C, D] = [0, 1, 2, 3];
 
 /** Counts the 1 bits in the 8 bytes of FIRST at `offset` from local B on. */
-const onesAt = (offset: number): readonly Code[] => [
-  get(B),
-  int64.load(FIRST + offset),
-  int64.ones,
-];
+const onesAt = (offset: number): Code => [get(B), int64.load(FIRST + offset), int64.ones];
 
 /**
  * ones(bytes): counts the 1 bits in the first `bytes` bytes of FIRST, a multiple of GROUP_BYTES. Half of each group is
@@ -60,16 +56,16 @@ const ones: MachineFunction = {
   parameters: 1,
   locals: [Local.int32, Local.int64],
   returns: true,
-  body: [
+  body: () => [
     loop(
-      ...[0, 32].flatMap((half) => [
-        ...[...onesAt(half), ...onesAt(half + 8), int64.add],
-        ...[...onesAt(half + 16), ...onesAt(half + 24), int64.add, int64.add],
-        ...[get(C), int64.add, set(C)],
+      [0, 32].map((half) => [
+        [onesAt(half), onesAt(half + 8), int64.add],
+        [onesAt(half + 16), onesAt(half + 24), int64.add, int64.add],
+        [get(C), int64.add, set(C)],
       ]),
       step(B, GROUP_BYTES, A),
     ),
-    ...[get(C), int32.ofInt64],
+    [get(C), int32.ofInt64],
   ],
 };
 
@@ -81,9 +77,9 @@ const firstOther: MachineFunction = {
   parameters: 2,
   locals: [Local.int32],
   returns: true,
-  body: [
+  body: () => [
     loop(
-      ...[get(C), int64.load(FIRST), get(B), int64.ofInt32, int64.differs],
+      [get(C), int64.load(FIRST), get(B), int64.ofInt32, int64.differs],
       when(get(C), leave),
       step(C, 8, A),
     ),
@@ -97,10 +93,10 @@ const combining = (name: string, operation: Code): MachineFunction => ({
   parameters: 1,
   locals: [Local.int32],
   returns: false,
-  body: [
+  body: () => [
     loop(
-      ...[get(B), get(B), bits128.load(FIRST), get(B), bits128.load(SECOND)],
-      ...[operation, bits128.store(FIRST)],
+      [get(B), get(B), bits128.load(FIRST), get(B), bits128.load(SECOND)],
+      [operation, bits128.store(FIRST)],
       step(B, 16, A),
     ),
   ],
@@ -112,17 +108,20 @@ const not: MachineFunction = {
   parameters: 1,
   locals: [Local.int32],
   returns: false,
-  body: [
-    loop(
-      ...[get(B), get(B), bits128.load(FIRST), bits128.not, bits128.store(FIRST)],
-      step(B, 16, A),
-    ),
+  body: () => [
+    loop([get(B), get(B), bits128.load(FIRST), bits128.not, bits128.store(FIRST)], step(B, 16, A)),
   ],
 };
 
 /** The 32-bit words of the vector in local `from`, shifted by `by` bits, and then only the bits in `mask`. */
-const shifted = (from: number, shift: Code, by: number, mask: number): Code =>
-  [get(from), constant(by), shift, constant(mask), bits128.ofInt32, bits128.and].flat();
+const shifted = (from: number, shift: Code, by: number, mask: number): Code => [
+  get(from),
+  constant(by),
+  shift,
+  constant(mask),
+  bits128.ofInt32,
+  bits128.and,
+];
 
 /** Shuffles that spread groups of 3 bytes over 4 each, and back. The bytes taken from 16 are masked out or not used. */
 const SPREAD = [0, 1, 2, 16, 3, 4, 5, 16, 6, 7, 8, 16, 9, 10, 11, 16];
@@ -136,16 +135,16 @@ const raise: MachineFunction = {
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.vector],
   returns: false,
-  body: [
+  body: () => [
     loop(
-      ...[get(C), bits128.load(SECOND), get(C), bits128.load(SECOND)],
-      ...[bits128.shuffle(SPREAD), set(D), get(B), get(B), bits128.load(FIRST)],
+      [get(C), bits128.load(SECOND), get(C), bits128.load(SECOND)],
+      [bits128.shuffle(SPREAD), set(D), get(B), get(B), bits128.load(FIRST)],
       shifted(D, bits128.shiftLeftInt32, 0, 0x3f),
-      ...[shifted(D, bits128.shiftLeftInt32, 2, 0x3f00), bits128.or],
-      ...[shifted(D, bits128.shiftLeftInt32, 4, 0x3f_0000), bits128.or],
-      ...[shifted(D, bits128.shiftLeftInt32, 6, 0x3f00_0000), bits128.or],
-      ...[bits128.greaterBytes, bits128.store(FIRST)],
-      ...[get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
+      [shifted(D, bits128.shiftLeftInt32, 2, 0x3f00), bits128.or],
+      [shifted(D, bits128.shiftLeftInt32, 4, 0x3f_0000), bits128.or],
+      [shifted(D, bits128.shiftLeftInt32, 6, 0x3f00_0000), bits128.or],
+      [bits128.greaterBytes, bits128.store(FIRST)],
+      [get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
       step(B, 16, A),
     ),
   ],
@@ -157,24 +156,24 @@ const pack: MachineFunction = {
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.vector],
   returns: false,
-  body: [
+  body: () => [
     loop(
-      ...[get(B), bits128.load(FIRST), set(D), get(C)],
+      [get(B), bits128.load(FIRST), set(D), get(C)],
       shifted(D, bits128.shiftRightInt32, 0, 0x3f),
-      ...[shifted(D, bits128.shiftRightInt32, 2, 0xfc0), bits128.or],
-      ...[shifted(D, bits128.shiftRightInt32, 4, 0x3_f000), bits128.or],
-      ...[shifted(D, bits128.shiftRightInt32, 6, 0xfc_0000), bits128.or],
-      ...[tee(D), get(D), bits128.shuffle(TOGETHER), bits128.store(SECOND)],
-      ...[get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
+      [shifted(D, bits128.shiftRightInt32, 2, 0xfc0), bits128.or],
+      [shifted(D, bits128.shiftRightInt32, 4, 0x3_f000), bits128.or],
+      [shifted(D, bits128.shiftRightInt32, 6, 0xfc_0000), bits128.or],
+      [tee(D), get(D), bits128.shuffle(TOGETHER), bits128.store(SECOND)],
+      [get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
       step(B, 16, A),
     ),
   ],
 };
 
 /** Counts register `i` of the four at the address in local B. */
-const countRegister = (i: number): readonly Code[] => [
-  ...[get(B), int32.loadByte(FIRST + i), constant(2), int32.shiftLeft, tee(C)],
-  ...[get(C), int32.load(COUNTS + i * TABLE_BYTES), constant(1), int32.add],
+const countRegister = (i: number): Code => [
+  [get(B), int32.loadByte(FIRST + i), constant(2), int32.shiftLeft, tee(C)],
+  [get(C), int32.load(COUNTS + i * TABLE_BYTES), constant(1), int32.add],
   int32.store(COUNTS + i * TABLE_BYTES),
 ];
 
@@ -184,7 +183,7 @@ const count: MachineFunction = {
   parameters: 1,
   locals: [Local.int32, Local.int32],
   returns: false,
-  body: [loop(...[0, 1, 2, 3].flatMap(countRegister), step(B, 4, A))],
+  body: () => [loop([0, 1, 2, 3].map(countRegister), step(B, 4, A))],
 };
 
 /** The functions above, as JavaScript sees them. */

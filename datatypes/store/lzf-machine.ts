@@ -62,7 +62,7 @@ const provided = (condition: Code, ...body: readonly Code[]): Code => [
   ...when(...body),
 ];
 const byte = (address: Code, offset = 0) => apply(int32.loadByte(offset), address);
-const increase = (local: number, by: Code): Code => [...apply(ADD, get(local), by), ...set(local)];
+const increase = (local: number, by: Code): Code => [apply(ADD, get(local), by), set(local)];
 const storeByte = (address: Code, value: Code, offset = 0) =>
   apply(int32.storeByte(offset), address, value);
 
@@ -77,52 +77,51 @@ const writeLiterals = (from: number, to: number, out: number, run: number): Code
   provided(
     apply(int32.isBelow, get(from), get(to)),
     loop(
-      ...[constant(LITERALS_MAX), set(run)],
-      provided(
-        apply(int32.isBelow, apply(SUBTRACT, get(to), get(from)), get(run)),
-        ...[apply(SUBTRACT, get(to), get(from)), set(run)],
-      ),
+      [constant(LITERALS_MAX), set(run)],
+      provided(apply(int32.isBelow, apply(SUBTRACT, get(to), get(from)), get(run)), [
+        apply(SUBTRACT, get(to), get(from)),
+        set(run),
+      ]),
       storeByte(get(out), apply(SUBTRACT, get(run), constant(1))),
       // Always copies 32 bytes: later output overwrites those beyond the run.
       apply(bits128.store(1), get(out), apply(bits128.load(0), get(from))),
       apply(bits128.store(17), get(out), apply(bits128.load(16), get(from))),
       increase(from, get(run)),
       increase(out, apply(ADD, get(run), constant(1))),
-      ...[apply(int32.isBelow, get(from), get(to)), again],
+      [apply(int32.isBelow, get(from), get(to)), again],
     ),
   );
 
 /**
  * Puts the position at `address` into the table, and the slot's old entry into ENTRY. THIRD is the third byte there.
  */
-const enter = (address: Code): Code =>
-  [
-    ...[apply(OR, apply(int32.shiftLeft, get(THREE), constant(8)), get(THIRD)), set(THREE)],
-    // (three >> 8) - three * 5, for words of four bytes.
+const enter = (address: Code): Code => [
+  [apply(OR, apply(int32.shiftLeft, get(THREE), constant(8)), get(THIRD)), set(THREE)],
+  // (three >> 8) - three * 5, for words of four bytes.
+  apply(
+    SUBTRACT,
+    apply(int32.shiftRight, get(THREE), constant(6)),
+    apply(int32.multiply, get(THREE), constant(20)),
+  ),
+  [constant(TABLE_BYTES - 4), AND, set(SLOT)],
+  [apply(int32.load(0), get(SLOT)), set(ENTRY)],
+  apply(
+    int32.store(0),
+    get(SLOT),
     apply(
-      SUBTRACT,
-      apply(int32.shiftRight, get(THREE), constant(6)),
-      apply(int32.multiply, get(THREE), constant(20)),
+      OR,
+      apply(int32.shiftLeft, apply(ADD, address, get(SHIFT)), constant(THIRD_BITS)),
+      get(THIRD),
     ),
-    ...[constant(TABLE_BYTES - 4), AND, set(SLOT)],
-    ...[apply(int32.load(0), get(SLOT)), set(ENTRY)],
-    apply(
-      int32.store(0),
-      get(SLOT),
-      apply(
-        OR,
-        apply(int32.shiftLeft, apply(ADD, address, get(SHIFT)), constant(THIRD_BITS)),
-        get(THIRD),
-      ),
-    ),
-  ].flat();
+  ),
+];
 
 /**
  * Sets THREE to the two bytes at `address`, as `enter` needs it. After that `enter` keeps it right for the next one.
  */
 const beginAt = (address: Code): Code => [
-  ...apply(OR, apply(int32.shiftLeft, byte(address), constant(8)), byte(address, 1)),
-  ...set(THREE),
+  apply(OR, apply(int32.shiftLeft, byte(address), constant(8)), byte(address, 1)),
+  set(THREE),
 ];
 
 /** The output size of `count` literals: one more byte for each run. */
@@ -134,38 +133,39 @@ const sizeOfLiterals = (count: Code): Code =>
   );
 
 /** The distance from the position in ENTRY to AT. */
-const distance: Code = apply(
-  SUBTRACT,
-  apply(ADD, get(AT), get(SHIFT)),
-  apply(int32.shiftRight, get(ENTRY), constant(THIRD_BITS)),
-);
+const distance = (): Code =>
+  apply(
+    SUBTRACT,
+    apply(ADD, get(AT), get(SHIFT)),
+    apply(int32.shiftRight, get(ENTRY), constant(THIRD_BITS)),
+  );
 
 /**
  * Sets LONGEST to the longest match allowed. Near the end of the input the last two bytes must stay literals, except
  * that the real server takes matches of up to `EAGER_MATCH` bytes whole if so many bytes are left.
  */
-const longest: Code = [
-  ...[constant(MATCH_MAX), set(LONGEST)],
+const longest = (): Code => [
+  [constant(MATCH_MAX), set(LONGEST)],
   provided(
     apply(int32.isBelow, apply(SUBTRACT, get(END), get(AT)), constant(MATCH_MAX + 2)),
-    ...[apply(SUBTRACT, apply(SUBTRACT, get(END), get(AT)), constant(2)), set(LONGEST)],
+    [apply(SUBTRACT, apply(SUBTRACT, get(END), get(AT)), constant(2)), set(LONGEST)],
     provided(
       apply(int32.isBelow, get(LONGEST), constant(EAGER_MATCH)),
-      provided(
-        apply(int32.isAbove, get(LONGEST), constant(EAGER_MATCH - 3)),
-        ...[constant(EAGER_MATCH), set(LONGEST)],
-      ),
-      provided(
-        apply(int32.isBelow, get(LONGEST), constant(MATCH_MIN)),
-        ...[constant(MATCH_MIN), set(LONGEST)],
-      ),
+      provided(apply(int32.isAbove, get(LONGEST), constant(EAGER_MATCH - 3)), [
+        constant(EAGER_MATCH),
+        set(LONGEST),
+      ]),
+      provided(apply(int32.isBelow, get(LONGEST), constant(MATCH_MIN)), [
+        constant(MATCH_MIN),
+        set(LONGEST),
+      ]),
     ),
   ),
-].flat();
+];
 
 /** Sets LENGTH to the number of bytes at AT that repeat those DISTANCE before. It is known to be three or more. */
-const measure: Code = [
-  ...[constant(MATCH_MIN), set(LENGTH)],
+const measure = (): Code => [
+  [constant(MATCH_MIN), set(LENGTH)],
   loop(
     apply(
       int64.xor,
@@ -190,8 +190,8 @@ const measure: Code = [
       ),
     ),
   ),
-  provided(apply(int32.isAbove, get(LENGTH), get(LONGEST)), ...[get(LONGEST), set(LENGTH)]),
-].flat();
+  provided(apply(int32.isAbove, get(LENGTH), get(LONGEST)), [get(LONGEST), set(LENGTH)]),
+];
 
 /** The first byte of a reference: three bits for the length, `high`, and the upper bits of the distance. */
 const firstByte = (high: Code): Code =>
@@ -201,7 +201,7 @@ const firstByte = (high: Code): Code =>
     apply(int32.shiftRight, apply(SUBTRACT, get(DISTANCE), constant(1)), constant(8)),
   );
 
-const writeReference: Code = [
+const writeReference = (): Code => [
   provided(
     apply(int32.isAbove, get(LENGTH), constant(SHORT_MATCH)),
     storeByte(get(OUT), firstByte(constant(7))),
@@ -215,17 +215,17 @@ const writeReference: Code = [
   ),
   storeByte(get(OUT), apply(SUBTRACT, get(DISTANCE), constant(1))),
   increase(OUT, constant(1)),
-].flat();
+];
 
 /** Stores the further results of `find`, and returns from it. */
-const finish: Code = [
+const finish = (): Code => [
   apply(int32.store(STATE), constant(0), get(AT)),
   apply(int32.store(STATE + 4), constant(0), get(PASSED)),
-  ...[get(OUT), leave],
-].flat();
+  [get(OUT), leave],
+];
 
 /** Writes the literals before the match at AT, then a reference for the match, and advances AT behind it. */
-const takeMatch: Code = [
+const takeMatch = (): Code => [
   provided(
     apply(
       int32.isAbove,
@@ -236,16 +236,16 @@ const takeMatch: Code = [
       ),
       get(LIMIT),
     ),
-    ...[constant(0), leave],
+    [constant(0), leave],
   ),
-  ...[writeLiterals(PASSED, AT, OUT, RUN), longest, measure, writeReference],
-  ...[increase(AT, get(LENGTH)), get(AT), set(PASSED)],
-  provided(apply(int32.isAbove, get(AT), apply(SUBTRACT, get(END), constant(MATCH_MIN))), finish),
+  [writeLiterals(PASSED, AT, OUT, RUN), longest(), measure(), writeReference()],
+  [increase(AT, get(LENGTH)), get(AT), set(PASSED)],
+  provided(apply(int32.isAbove, get(AT), apply(SUBTRACT, get(END), constant(MATCH_MIN))), finish()),
   // Of the positions in the match, liblzf puts only the last two into the table.
-  ...[beginAt(apply(SUBTRACT, get(AT), constant(2)))],
-  ...[byte(get(AT)), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(2)))],
-  ...[byte(get(AT), 1), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(1)))],
-].flat();
+  [beginAt(apply(SUBTRACT, get(AT), constant(2)))],
+  [byte(get(AT)), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(2)))],
+  [byte(get(AT), 1), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(1)))],
+];
 
 /**
  * find(at, stop, passed, out, limit, end, shift, first): searches for matches from address `at` to `stop`, and writes
@@ -260,28 +260,28 @@ const find: MachineFunction = {
   parameters: 8,
   locals: [...new Array(8).fill(Local.int32), Local.int64],
   returns: true,
-  body: [
+  body: () => [
     beginAt(get(AT)),
     provided(
       apply(int32.isBelow, get(AT), get(STOP)),
       loop(
-        ...[byte(get(AT), 2), set(THIRD), enter(get(AT))],
+        [byte(get(AT), 2), set(THIRD), enter(get(AT))],
         provided(
           apply(int32.isZero, apply(AND, apply(int32.xor, get(ENTRY), get(THIRD)), constant(0xff))),
-          ...[distance, set(DISTANCE)],
+          [distance(), set(DISTANCE)],
           provided(
             apply(int32.isBelow, get(DISTANCE), constant(DISTANCE_MAX + 1)),
             // liblzf never refers to the first byte of the input, and earlier inputs are gone.
-            provided(
-              apply(int32.isLess, get(DISTANCE), apply(SUBTRACT, get(AT), get(FIRST))),
-              ...[takeMatch, increase(AT, constant(-1))],
-            ),
+            provided(apply(int32.isLess, get(DISTANCE), apply(SUBTRACT, get(AT), get(FIRST))), [
+              takeMatch(),
+              increase(AT, constant(-1)),
+            ]),
           ),
         ),
-        ...[increase(AT, constant(1)), apply(int32.isBelow, get(AT), get(STOP)), again],
+        [increase(AT, constant(1)), apply(int32.isBelow, get(AT), get(STOP)), again],
       ),
     ),
-    finish,
+    finish(),
     constant(0),
   ],
 };
@@ -292,7 +292,7 @@ const literals: MachineFunction = {
   parameters: 3,
   locals: [Local.int32],
   returns: true,
-  body: [writeLiterals(0, 1, 2, 3), get(2)],
+  body: () => [writeLiterals(0, 1, 2, 3), get(2)],
 };
 
 interface Programs {

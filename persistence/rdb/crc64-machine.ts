@@ -40,20 +40,20 @@ const update: MachineFunction = {
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.int32, Local.int64],
   returns: false,
-  body: [
-    ...[constant(PIECE), set(AT), constant(0), int64.load(SUM), set(NEXT)],
+  body: () => [
+    [constant(PIECE), set(AT), constant(0), int64.load(SUM), set(NEXT)],
     loop(
-      ...[get(NEXT), get(AT), int64.load(0), int64.xor, set(NEXT)],
-      ...[get(NEXT), int32.ofInt64, set(LOW)],
-      ...[apply(int64.shiftRight, get(NEXT), constant64(32)), int32.ofInt64, set(HIGH)],
-      ...[entry(7, LOW, -3), entry(6, LOW, 5), int64.xor],
-      ...[entry(5, LOW, 13), entry(4, LOW, 21), int64.xor, int64.xor],
-      ...[entry(3, HIGH, -3), entry(2, HIGH, 5), int64.xor],
-      ...[entry(1, HIGH, 13), entry(0, HIGH, 21), int64.xor, int64.xor],
-      ...[int64.xor, set(NEXT)],
+      [get(NEXT), get(AT), int64.load(0), int64.xor, set(NEXT)],
+      [get(NEXT), int32.ofInt64, set(LOW)],
+      [apply(int64.shiftRight, get(NEXT), constant64(32)), int32.ofInt64, set(HIGH)],
+      [entry(7, LOW, -3), entry(6, LOW, 5), int64.xor],
+      [entry(5, LOW, 13), entry(4, LOW, 21), int64.xor, int64.xor],
+      [entry(3, HIGH, -3), entry(2, HIGH, 5), int64.xor],
+      [entry(1, HIGH, 13), entry(0, HIGH, 21), int64.xor, int64.xor],
+      [int64.xor, set(NEXT)],
       step(AT, 8, END),
     ),
-    ...[constant(0), get(NEXT), int64.store(SUM)],
+    [constant(0), get(NEXT), int64.store(SUM)],
   ],
 };
 

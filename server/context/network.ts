@@ -10,6 +10,8 @@ import type { Handshake } from '../tls/acceptor.js';
 import { loadTls } from '../tls/node-tls.js';
 import type { Tls } from '../tls/tls.js';
 
+/** Every address of this machine in IPv6. */
+const ANY_IPV6 = '::';
 /** Flag of libuv: an IPv6 socket does not accept IPv4 connections. */
 const IPV6_ONLY = 1;
 
@@ -74,7 +76,6 @@ export class SystemNetwork implements Network {
     server.on('connection', accept);
     // The caller sees whether it listens.
     server.on('error', () => {});
-    // `isIPv6` would take 4 ms of the start, to compile its regular expression.
     const family = host.includes(':') ? 6 : 4;
     const flags = family === 6 ? IPV6_ONLY : 0;
     const handle = (net as unknown as WithBind)._createServerHandle?.(
@@ -126,8 +127,11 @@ export function systemError(code: string): Error {
   return Object.assign(new Error(`Cannot listen: ${code}`), { code });
 }
 
-/** Resolves a host name. `node:dns` is imported here because few servers need it, and it delays the start. */
-export async function addressOf(name: string): Promise<string> {
+/** The IP address of a host, which may be a name. */
+export async function addressOf(host: string): Promise<string> {
+  // By default a server listens on ANY_IPV6. To recognize it, `isIP` would take 4 ms for its regular expression.
+  if (host === ANY_IPV6 || net.isIP(host) !== 0) return host;
+  // Imported here because few servers need it, and it delays the start.
   const { lookup } = await import('node:dns/promises');
-  return (await lookup(name)).address;
+  return (await lookup(host)).address;
 }

@@ -79,8 +79,7 @@ export class Listener {
    * @throws {Error} With the `code` of the system's error.
    */
   async listen(address: ListeningAddress): Promise<number> {
-    const { host } = address;
-    const one = this.open({ ...address, host: net.isIP(host) ? host : await addressOf(host) });
+    const one = this.open({ ...address, host: await addressOf(address.host) });
     if (!one.server.listening) await once(one.server, 'listening');
     this.tcp.push(one);
     return portOf(one);

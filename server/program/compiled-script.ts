@@ -17,16 +17,17 @@ export interface CompiledScript<Exports> {
 }
 
 /**
- * Runs the file at `path`. V8 does not notice if compiled code is of another file with the same name and length: so the
- * name must change with the contents.
+ * Runs the file at `path`: a script whose value is a function of `require`, `module`, `exports` and `__filename`. To wrap
+ * a module in one here would copy its two megabytes.
+ *
+ * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with the
+ * contents.
  */
 export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
   const cache = `${path}.cache`;
   const cachedData = readCode(cache);
-  const script = new vm.Script(
-    `(function (require, module, exports, __filename) {${readFileSync(path, 'latin1')}\n})`,
-    { filename: path, ...(cachedData && { cachedData }) },
-  );
+  const text = readFileSync(path, 'latin1');
+  const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
   const module = { exports: {} as Exports };
   script.runInThisContext()(createRequire(path), module, module.exports, path);
   const keep = () => {

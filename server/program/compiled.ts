@@ -7,12 +7,14 @@ import type { Invocation } from './run.js';
 declare const PROGRAM_FILE: string;
 
 interface Program {
-  run(invocation: Invocation): Promise<void>;
+  run(invocation: Invocation): Promise<boolean>;
 }
 
-export async function run(invocation: Invocation): Promise<void> {
+export async function run(invocation: Invocation): Promise<boolean> {
   const path = fileURLToPath(new URL(PROGRAM_FILE, import.meta.url));
   const program = runCompiled<Program>(path);
-  await program.exports.run(invocation);
-  program.keep();
+  const isServing = await program.exports.run(invocation);
+  // Without a server, most of what a start needs has not been compiled.
+  if (isServing) program.keep();
+  return isServing;
 }

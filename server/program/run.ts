@@ -53,8 +53,12 @@ export interface Invocation {
   readonly args: readonly string[];
 }
 
-/** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
-export async function run(invocation: Invocation): Promise<void> {
+/**
+ * Starts a server with the configuration in the arguments. On an error, the process exits with code 1.
+ *
+ * @returns Whether the server runs in this process: false after an error, and when it has gone to the background.
+ */
+export async function run(invocation: Invocation): Promise<boolean> {
   const args = invocation.args.map(byteString);
   const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
   const isBackground = takeBackgroundMark(process.env);
@@ -78,14 +82,14 @@ export async function run(invocation: Invocation): Promise<void> {
     }));
   } catch (error) {
     reportConfigError(error, config);
-    return;
+    return false;
   }
   if (config.values.daemonize && !isBackground) {
     const command = [invocation.script, ...invocation.args];
     await startInBackground({ command, stdin, directory });
-    return;
+    return false;
   }
-  await serve(config, {
+  return serve(config, {
     commands,
     users,
     title: byteString(invocation.script),
@@ -141,7 +145,7 @@ interface StartOptions {
   readonly sentinel: readonly SentinelDirective[] | null;
 }
 
-async function serve(config: Config, options: StartOptions): Promise<void> {
+async function serve(config: Config, options: StartOptions): Promise<boolean> {
   const { commands, users, title, isBare, readStdin, sentinel } = options;
   const { values } = config;
   const clock = new SystemClock();
@@ -155,11 +159,11 @@ async function serve(config: Config, options: StartOptions): Promise<void> {
   if (refused !== undefined) {
     log.warning(refused);
     process.exitCode = 1;
-    return;
+    return false;
   }
   const server = new Server({ config, clock, log, commands, seed: undefined });
   crashes.follow(server);
-  if (sentinel !== null && !isMadeSentinel(server, sentinel)) return;
+  if (sentinel !== null && !isMadeSentinel(server, sentinel)) return false;
   server.context.shutdown.end = (exitCode) => process.exit(exitCode);
   handleSignals(server, log);
   const pidFile = pidFilePath(values);
@@ -179,6 +183,7 @@ async function serve(config: Config, options: StartOptions): Promise<void> {
   server.onRoleChange = () => oomScore.apply();
   await open(server);
   oomScore.apply();
+  return true;
 }
 
 /** Writes the first lines of the log. */

@@ -1,5 +1,6 @@
 /** Sends all data to replicas: straight from the snapshot, or from the RDB file. */
-import { type FileHandle, open } from 'node:fs/promises';
+import { promises as files } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
 import { blockThread } from '../../datatypes/event-loop.js';
 import type { SnapshotTarget } from '../../persistence/durable-file.js';
 import type { Client } from '../clients/state/client.js';
@@ -113,7 +114,7 @@ export class ConnectionsTarget implements SnapshotTarget {
 
 /** Sends the RDB file, with its length before it. @throws {Error} The error of the file system. */
 export async function sendFile(path: string, link: PayloadLink): Promise<void> {
-  const file = await open(path);
+  const file = await files.open(path);
   try {
     const { size } = await file.stat();
     await sendPieces(file, size, link);

@@ -1,13 +1,16 @@
 /** The packaged program keeps compiled code beside its file. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { freePort } from '../../helpers/ports.js';
+import { connect } from '../../helpers/wire.js';
 
 const BUILT = fileURLToPath(new URL('../../../', import.meta.url));
 
-t.test('The first start keeps compiled code, and a damaged copy of it does no harm', (t) => {
+t.test('The first start keeps compiled code, and a damaged copy of it does no harm', async (t) => {
   // Beside the original, where it finds the packages that it needs.
   const folder = mkdtempSync(join(BUILT, 'bundle-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
@@ -16,21 +19,31 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     filter: (path) => !/cache$/.test(path),
   });
   const caches = () => readdirSync(folder).filter((name) => name.includes('.cache'));
-  const start = () => {
-    const { status, stderr } = spawnSync(process.execPath, [
-      join(folder, 'main.js'),
-      '--port',
-      'x',
-    ]);
-    t.equal(status, 1);
-    t.match(`${stderr}`, /FATAL CONFIG FILE ERROR/);
+  const main = join(folder, 'main.js');
+  const start = async () => {
+    const port = await freePort();
+    const server = spawn(process.execPath, [main, '--port', `${port}`, '--save', '']);
+    t.teardown(() => server.kill('SIGKILL'));
+    for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
+      if (`${text}`.includes('Ready to accept')) break;
+    }
+    // It keeps the code before it answers.
+    const wire = await connect(port);
+    t.match(`${await wire.send(['PING'])}`, /PONG/);
+    wire.close();
+    server.kill('SIGKILL');
+    await once(server, 'exit');
   };
-  t.same(caches(), []);
-  start();
+  t.match(
+    `${spawnSync(process.execPath, [main, '--port', 'x']).stderr}`,
+    /FATAL CONFIG FILE ERROR/,
+  );
+  t.same(caches(), [], 'a start that fails has compiled too little');
+  await start();
   const [name = ''] = caches();
   t.match(name, /^run-\w+\.cjs\.cache$/);
   const whole = readFileSync(join(folder, name));
-  start();
+  await start();
   t.ok(readFileSync(join(folder, name)).equals(whole), 'the second start leaves it as it is');
   for (const damaged of [
     whole.subarray(0, 1000),
@@ -38,9 +51,8 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     Buffer.from(whole).fill(7, 64),
   ]) {
     writeFileSync(join(folder, name), damaged);
-    start();
+    await start();
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
   t.same(caches(), [name]);
-  t.end();
 });
