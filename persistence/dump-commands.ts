@@ -16,6 +16,7 @@ import {
 } from '../protocol/refusals/keys.js';
 import { integer, key, keyArg, text, word } from '../protocol/spec.js';
 import { corruptionOf } from './rdb/corruption.js';
+import { Crc64 } from './rdb/crc64.js';
 import { checkDumpPayload, finishDump } from './rdb/dump-payload.js';
 import { RdbReader } from './rdb/reader.js';
 import { RdbWriter } from './rdb/writer.js';
@@ -49,7 +50,7 @@ export function dumpValue(keyspace: Keyspace, ref: Ref): Uint8Array {
   const out = new RdbWriter(compressorOf(keyspace));
   out.byte(writer.typeOf(keyspace, ref));
   writer.write(keyspace, ref, out);
-  return finishDump(out);
+  return finishDump(out, keyspace.singleton(Crc64));
 }
 
 export const restore = command(
@@ -176,10 +177,8 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
   const payload = call.bytes(3);
   const { keyspace } = call;
   const relaxed = keyspace.settings.rdbVersionCheck === 'relaxed';
-  const { skipsChecksums } = keyspace;
-  if (checkDumpPayload(payload, { relaxed, skipsChecksum: skipsChecksums }) < 0) {
-    throw BAD_PAYLOAD_FOOTER;
-  }
+  const rules = { relaxed, skipsChecksum: keyspace.skipsChecksums };
+  if (checkDumpPayload(payload, rules, keyspace.singleton(Crc64)) < 0) throw BAD_PAYLOAD_FOOTER;
   const read = VALUE_READERS.get(payload[0] as number);
   const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
   const target = {

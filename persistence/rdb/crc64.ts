@@ -8,7 +8,9 @@
 import { Crc64Machine } from './crc64-machine.js';
 
 /** From this length on, WebAssembly is faster, including the copy into its memory. */
-const LONG_BYTES = 256 * 1024;
+const LONG_BYTES = 512;
+/** A range of this length is worth the time that it takes to make the machine. */
+const VERY_LONG_BYTES = 64 * 1024;
 
 /** 0xad93d23594c935a9 with its bits in reverse order. */
 const POLYNOMIAL_HIGH = 0x95ac9329;
@@ -61,7 +63,8 @@ export class Crc64 {
 
   /** Adds a range of bytes. */
   update(bytes: Uint8Array, start = 0, end = bytes.length): this {
-    let i = end - start < LONG_BYTES ? start : this.updateLong(bytes, start, end);
+    const leastBytes = this.machine === null ? VERY_LONG_BYTES : LONG_BYTES;
+    let i = end - start < leastBytes ? start : this.updateLong(bytes, start, end);
     let l = this.low;
     let h = this.high;
     for (; i + 8 <= end; i += 8) {

@@ -33,13 +33,20 @@ export function canReadRdbVersion(version: number, relaxed: boolean): boolean {
   return !foreign && version <= RDB_VERSION;
 }
 
-/** Appends the footer to a payload. `out` holds the type byte and the value. */
-export function finishDump(out: RdbWriter): Uint8Array {
+/**
+ * Appends the footer to a payload. `out` holds the type byte and the value.
+ *
+ * @param crc - One that is kept for many payloads: a new one takes a millisecond to get ready for a long payload.
+ */
+export function finishDump(out: RdbWriter, crc = new Crc64()): Uint8Array {
   const at = out.take(FOOTER_BYTES);
   const { bytes } = out;
   bytes[at] = RDB_VERSION & 255;
   bytes[at + 1] = RDB_VERSION >>> 8;
-  new Crc64().update(bytes, 0, at + 2).writeTo(bytes, at + 2);
+  crc
+    .reset()
+    .update(bytes, 0, at + 2)
+    .writeTo(bytes, at + 2);
   return out.finish();
 }
 
@@ -54,15 +61,20 @@ export interface FooterRules {
 /**
  * Checks the footer of a payload.
  *
+ * @param crc - As for `finishDump`.
  * @returns Offset of the footer: the type is at 0, and the value from 1 to there. -1 when the version cannot be
  *   read or the CRC is wrong.
  */
-export function checkDumpPayload(payload: Uint8Array, rules: FooterRules = {}): number {
+export function checkDumpPayload(
+  payload: Uint8Array,
+  rules: FooterRules = {},
+  crc = new Crc64(),
+): number {
   const versionAt = payload.length - FOOTER_BYTES;
   if (versionAt < 0) return -1;
   const version = (payload[versionAt] as number) | ((payload[versionAt + 1] as number) << 8);
   if (!canReadRdbVersion(version, rules.relaxed === true)) return -1;
   if (rules.skipsChecksum) return versionAt;
-  const crc = new Crc64().update(payload, 0, versionAt + 2);
+  crc.reset().update(payload, 0, versionAt + 2);
   return crc.equals(payload, versionAt + 2) ? versionAt : -1;
 }

@@ -67,6 +67,14 @@ t.test('Crc64 gives the same for a long range as for its pieces', async (t) => {
   t.equal(new Crc64().update(bytes, 0, 3).update(bytes, 3).toString(), pieces.toString());
 });
 
+t.test('A Crc64 that has had a long range gives the same as a new one', async (t) => {
+  const bytes = mixedBytes(100_003, 200);
+  const used = new Crc64().update(bytes);
+  for (const end of [0, 9, 511, 512, 519, 4001]) {
+    t.equal(`${used.reset().update(bytes, 0, end)}`, `${new Crc64().update(bytes, 0, end)}`);
+  }
+});
+
 t.test('LZF restores compressed strings, with one table for many inputs', async (t) => {
   fc.assert(
     fc.property(repetitive, (bytes) => {

@@ -66,6 +66,7 @@ export class LzfCompressor {
     limit: number,
   ): number {
     const { machine, memory, state } = this;
+    if (this.nextPlace + end - start >= PLACE_END) this.forgetPositions();
     let firstPlace = this.nextPlace;
     let size = 0;
     let left = end - start;
@@ -108,8 +109,14 @@ export class LzfCompressor {
     }
   }
 
+  /** Starts again from the first position. No input refers to an earlier one. */
+  private forgetPositions(): void {
+    this.table.fill(0);
+    this.nextPlace = 1;
+  }
+
   /**
-   * Lowers all positions before they exceed 24 bits, and forgets those too far before `place` to be referred to.
+   * Within a long input, lowers all positions before they exceed 24 bits, and forgets those too far before `place` to be referred to.
    * Returns by how much they were lowered.
    */
   private renumber(place: number): number {
