@@ -49,7 +49,7 @@ const EVENTS: Readonly<Record<string, Event>> = {
   'half of the keys are evicted': order(
     'CONFIG SET maxmemory-policy allkeys-lru maxmemory 40mb',
     'INFO stats',
-    /current_eviction_exceeded_time:0\r/,
+    /evicted_keys:[1-9].*current_eviction_exceeded_time:0\r/s,
   ),
   'all keys expire at once': async (server) => {
     await fill(server.port, KEYS, VALUE.length);

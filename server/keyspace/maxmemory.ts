@@ -49,6 +49,7 @@ export class Maxmemory {
   private readonly eviction: Eviction;
   /** When to ask the system for memory again. On the scale of `Clock.elapsedMs`. */
   private retryAtMs = 0;
+  /** Set while eviction goes on in the background. */
   private timer: Timer | null = null;
 
   constructor(context: ServerContext, memoryUsage: MemoryUsage, replies: Replies) {
@@ -77,10 +78,12 @@ export class Maxmemory {
   private pagesExceed(timesTheLimit: number): boolean {
     const { arena, config } = this.context;
     const { maxmemory } = config.values;
-    const unusedBytes = arena.reservedBytes - arena.usedBytes;
-    return (
-      maxmemory !== 0 && this.memoryUsage.currentBytes + unusedBytes > maxmemory * timesTheLimit
-    );
+    if (maxmemory === 0) return false;
+    const mostBytes = maxmemory * timesTheLimit;
+    const { currentBytes } = this.memoryUsage;
+    // While eviction is far behind, to empty pages would move keys that are about to go.
+    if (this.timer !== null && currentBytes > mostBytes) return false;
+    return currentBytes + arena.reservedBytes - arena.usedBytes > mostBytes;
   }
 
   /** How long the limit was exceeded in total. ms. */

@@ -386,6 +386,16 @@ t.test('fragmented pages are emptied when they far exceed maxmemory', async (t) 
   t.equal(engine.context.stats.evictedKeys, 0);
 });
 
+t.test('pages are not emptied while eviction is far behind', async (t) => {
+  const { call, server } = await startServer(t, { config: { 'maxmemory-policy': 'allkeys-lru' } });
+  const { engine } = server;
+  thinOut(engine);
+  await call('CONFIG', 'SET', 'maxmemory', engine.memoryUsage.usedBytes + MOST_UNUSED_BYTES);
+  t.ok(engine.maxmemory.isFragmented);
+  await call('CONFIG', 'SET', 'maxmemory', Math.floor(engine.memoryUsage.usedBytes / 2));
+  t.notOk(engine.maxmemory.isFragmented);
+});
+
 t.test('values of a new size drive out old ones without leaving pages half empty', async (t) => {
   const maxmemory = 40 * 1024 * 1024;
   const config = { maxmemory, 'maxmemory-policy': 'allkeys-lru' };
