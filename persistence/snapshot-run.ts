@@ -1,11 +1,9 @@
 /** Writes a snapshot in slices, between the commands of clients. */
 import { type Clock, NO_PAUSE, type Timer } from '../datatypes/clock.js';
 import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
+import { SlicePace } from '../datatypes/slice-pace.js';
 import type { Snapshot } from './snapshot.js';
 
-/** A slice is half as long as the pause before it, within these limits: so a busy server gets on too. ms. */
-const SHORTEST_SLICE_MS = 0.5;
-const LONGEST_SLICE_MS = 1;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
 const SLICE_STEPS = 4096;
 /** Longer pauses are divided into pauses of this length. ms. */
@@ -15,8 +13,6 @@ export interface RunParts {
   readonly snapshot: Snapshot;
   readonly clock: Clock;
   readonly schedule: Schedule;
-  /** Number of commands run so far. While it does not change, slices follow each other without a pause. */
-  readonly commandsRun: () => number;
   /** Called once, when the sink has received everything. */
   readonly onDone: () => void;
 }
@@ -28,7 +24,7 @@ export class SnapshotRun {
   private readonly parts: RunParts;
   private timer: Timer | null = null;
   private isStopped = false;
-  private lastCommands = -1;
+  private readonly pace = new SlicePace();
   private readonly isSliceOver: () => boolean;
   private untilMs = 0;
   private steps = 0;
@@ -68,15 +64,11 @@ export class SnapshotRun {
   }
 
   private slice(): void {
-    const { clock, commandsRun, onDone } = this.parts;
+    const { clock, onDone } = this.parts;
     const { sink } = this.snapshot;
-    const commands = commandsRun();
-    const isIdle = commands === this.lastCommands;
-    this.lastCommands = commands;
     this.steps = 0;
     const nowMs = clock.elapsedMs();
-    const wantedMs = (nowMs - this.untilMs) / 2;
-    this.untilMs = nowMs + Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
+    this.untilMs = nowMs + this.pace.sliceMs(nowMs);
     if (this.snapshot.step(this.isSliceOver)) {
       this.timer = null;
       onDone();
@@ -86,7 +78,7 @@ export class SnapshotRun {
         if (!this.isStopped) this.scheduleSlice(0);
       });
     } else if (this.snapshot.hasKeyDelay) this.pause(Math.ceil(this.snapshot.pauseMs));
-    else this.scheduleSlice(isIdle && !sink.isFull ? NO_PAUSE : 0);
+    else this.scheduleSlice(sink.isFull ? 0 : NO_PAUSE);
   }
 
   /** Pauses in pieces, since CONFIG SET may turn the delay off meanwhile. */

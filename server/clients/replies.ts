@@ -134,8 +134,13 @@ export class Replies {
     this.isScheduled = true;
     nextTurn(() => {
       this.isScheduled = false;
-      this.context.attempt('while replies were sent', () => this.flush());
+      this.tryToFlush();
     });
+  }
+
+  /** Sends now what is waiting for the end of this round. */
+  flushEarly(): void {
+    if (this.isScheduled) this.tryToFlush();
   }
 
   /** Runs `work`, in which several clients are served, and sends everything at its end: that needs no other round. */
@@ -144,6 +149,10 @@ export class Replies {
     this.isScheduled = true;
     work();
     this.isScheduled = isScheduled;
+    this.tryToFlush();
+  }
+
+  private tryToFlush(): void {
     this.context.attempt('while replies were sent', () => this.flush());
   }
 

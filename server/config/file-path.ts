@@ -1,5 +1,5 @@
 /** Turns file names in settings, which are byte strings, into paths for `node:fs`. */
-import { randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { ConfigValues } from './parameters/table.js';
 
@@ -14,7 +14,7 @@ export function filePath({ dir }: Pick<ConfigValues, 'dir'>, name: string): stri
 
 /** A name for a file that will replace another. It is unique even among servers of the same process. */
 export function newTemporaryName(kind: string, ending: string): string {
-  return `temp-${kind}${process.pid}.${randomUUID().slice(0, 8)}.${ending}`;
+  return `temp-${kind}${process.pid}.${randomBytes(4).toString('hex')}.${ending}`;
 }
 
 function fromByteString(bytes: string): string {

@@ -13,6 +13,8 @@ export interface BackgroundContext {
 export class Background {
   /** Whether background work runs now. */
   isRunning = false;
+  /** Called before such work: sends the replies that would otherwise wait for it. */
+  onBegin: () => void = () => {};
   /** Called after all such work: sends replies, and lets clients go on that it unblocked. */
   onDone: () => void = () => {};
   /** Keeps work for later while a test holds the server; false when the work is to run now. */
@@ -28,6 +30,7 @@ export class Background {
   run(work: () => void): void {
     if (this.defers(work)) return;
     const { context } = this;
+    this.onBegin();
     context.refreshClock();
     this.isRunning = true;
     context.attempt('in the background', work);

@@ -211,7 +211,6 @@ export class AofRewrite {
       snapshot: new Snapshot(this.snapshotParts(file, format), true),
       clock: context.clock,
       schedule: (delayMs, task) => context.keyspace.schedule(delayMs, task),
-      commandsRun: () => context.stats.commandsProcessed,
       onDone: () => void this.finish(),
     });
     const draft = new AofDraft(this.owner.directory);

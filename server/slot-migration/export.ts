@@ -201,7 +201,6 @@ export class SlotExport {
       snapshot,
       clock,
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
-      commandsRun: () => stats.commandsProcessed,
       onDone: () => {
         job.copyOnWriteBytes = snapshot.copyOnWriteBytes;
         this.run = null;

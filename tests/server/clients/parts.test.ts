@@ -96,6 +96,15 @@ t.test('Replies sends the replies of a turn together, after earlier ones', async
   t.equal(transport.text, ':7\r\n+OK\r\n:1\r\n');
 });
 
+t.test('Replies.flushEarly sends what waits for the end of the round', async (t) => {
+  const { clients, replies } = startReplies(t);
+  const { client, transport } = connectClient(clients);
+  replies.outputOf(client).integer(7);
+  t.equal(transport.text, '');
+  replies.flushEarly();
+  t.equal(transport.text, ':7\r\n');
+});
+
 t.test('Replies sends nothing while beforeSending refuses', async (t) => {
   const { clients, replies } = startReplies(t);
   const { client, transport } = connectClient(clients);
