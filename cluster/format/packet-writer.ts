@@ -22,6 +22,8 @@ import {
 
 /** Enough for a ping among 5,000 nodes. Longer packets get memory of their own. */
 const BUFFER_BYTES = 64 * 1024;
+/** An entry of gossip begins with its id. This is the rest of it, still empty. */
+const BETWEEN_IDS = '\0'.repeat(GOSSIP_BYTES - ID_BYTES);
 
 type PingPacket = Extract<Packet, { readonly type: 'ping' | 'pong' | 'meet' }>;
 type PublishPacket = Extract<Packet, { readonly type: 'publish' | 'shardPublish' }>;
@@ -110,11 +112,12 @@ export class PacketWriter {
     const extensionsAt = HEADER_BYTES + gossip.length * GOSSIP_BYTES;
     const bytes = this.begin(type, sender, extensionsAt - HEADER_BYTES + extensionBytes.length);
     bytes.writeUInt16BE(gossip.length, Header.gossipCount);
+    // All ids at once: that takes a third of the time.
+    bytes.write(gossip.map(({ id }) => id).join(BETWEEN_IDS), HEADER_BYTES, 'latin1');
     const view = this.views.of(bytes);
     let at = HEADER_BYTES;
-    for (const { id, ip, ports, flags, pingSentAt, pongReceivedAt } of gossip) {
+    for (const { ip, ports, flags, pingSentAt, pongReceivedAt } of gossip) {
       const { port, otherPort, busPort } = GossipField;
-      writeText(view, at, id, ID_BYTES);
       view.setUint32(at + GossipField.pingSentAt, pingSentAt);
       view.setUint32(at + GossipField.pongReceivedAt, pongReceivedAt);
       writeText(view, at + GossipField.ip, ip, IP_BYTES);

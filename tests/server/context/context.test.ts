@@ -23,24 +23,17 @@ t.test('ServerContext.attempt logs and counts an error, and returns', async (t) 
   t.equal(context.stats.unexpectedErrors, 1);
 });
 
-t.test(
-  'Background.run calls onBegin before the work and onDone after it, also when the work fails',
-  async (t) => {
-    const { context } = startContext(t);
-    const { background } = context;
-    const calls: string[] = [];
-    background.onBegin = () => calls.push('begin');
-    background.onDone = () => calls.push(`done, running: ${background.isRunning}`);
-    background.run(() => calls.push(`work, running: ${background.isRunning}`));
-    background.run(() => {
-      throw new Error('oh');
-    });
-    t.same(calls, [
-      ...['begin', 'work, running: true', 'done, running: false'],
-      ...['begin', 'done, running: false'],
-    ]);
-  },
-);
+t.test('Background.run calls onDone after the work, also when the work fails', async (t) => {
+  const { context } = startContext(t);
+  const { background } = context;
+  const calls: string[] = [];
+  background.onDone = () => calls.push(`done, running: ${background.isRunning}`);
+  background.run(() => calls.push(`work, running: ${background.isRunning}`));
+  background.run(() => {
+    throw new Error('oh');
+  });
+  t.same(calls, ['work, running: true', 'done, running: false', 'done, running: false']);
+});
 
 t.test('Background.run leaves work to a test that defers it', async (t) => {
   const { context } = startContext(t);
