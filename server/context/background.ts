@@ -13,8 +13,8 @@ export interface BackgroundContext {
 export class Background {
   /** Whether background work runs now. */
   isRunning = false;
-  /** Called before such work: sends the replies that would otherwise wait for it. */
-  onBegin: () => void = () => {};
+  /** Called when work of `later` is due: sends the replies that would otherwise wait for it. */
+  onDue: () => void = () => {};
   /** Called after all such work: sends replies, and lets clients go on that it unblocked. */
   onDone: () => void = () => {};
   /** Keeps work for later while a test holds the server; false when the work is to run now. */
@@ -30,7 +30,6 @@ export class Background {
   run(work: () => void): void {
     if (this.defers(work)) return;
     const { context } = this;
-    this.onBegin();
     context.refreshClock();
     this.isRunning = true;
     context.attempt('in the background', work);
@@ -41,6 +40,9 @@ export class Background {
 
   /** Runs `work` in `delayMs` milliseconds. */
   later(delayMs: number, work: () => void): Timer {
-    return this.context.clock.after(delayMs, () => this.run(work));
+    return this.context.clock.after(delayMs, () => {
+      this.onDue();
+      this.run(work);
+    });
   }
 }

@@ -51,7 +51,7 @@ export class Turns {
     this.roundRobin = new RoundRobin(context, parts, (client) => this.resume(client));
     this.input = new Input(context, parts, this.roundRobin);
     const { background } = context;
-    background.onBegin = () => parts.replies.flushEarly();
+    background.onDue = () => parts.replies.flushEarly();
     background.onDone = () => this.finish();
     parts.clients.toResume.onAdded = () => {
       if (!this.isServing && !background.isRunning) this.resumeAll();

@@ -35,6 +35,15 @@ t.test('Background.run calls onDone after the work, also when the work fails', a
   t.same(calls, ['work, running: true', 'done, running: false', 'done, running: false']);
 });
 
+t.test('Background.later calls onDue before the work', async (t) => {
+  const { context, clock } = startContext(t);
+  const calls: string[] = [];
+  context.background.onDue = () => calls.push('due');
+  context.background.later(5, () => calls.push('work'));
+  await clock.advance(5);
+  t.same(calls, ['due', 'work']);
+});
+
 t.test('Background.run leaves work to a test that defers it', async (t) => {
   const { context } = startContext(t);
   const deferred: (() => void)[] = [];
