@@ -181,8 +181,10 @@ async function measure(contestant: Contestant) {
     while (nodes.length <= PRIMARIES) nodes.push(await startNode(contestant, dir));
     await form(nodes);
     const [first, second, third, replica] = nodes as [Node, Node, Node, Node];
+    // V8 compiles the code during the first messages, and during the first move.
+    const firstMessages = await passOn(second, third);
     const messages = await passOn(second, third);
-    // Both tags are in slots of the first node. V8 compiles the code during the first move.
+    // Both tags are in slots of the first node.
     const cold = await moveSlot(nodes, first, second, '{b}');
     const warm = await moveSlot(nodes, first, second, '{f}');
     // Slot 0 stays with the first shard.
@@ -196,7 +198,7 @@ async function measure(contestant: Contestant) {
     await second.until('CLUSTER NODES', new RegExp(`${replica.id} .*master,fail `));
     const crash = await timed(() => first.until('SET {06S} v', /OK/));
     return {
-      ...{ ...warm, messages, crash },
+      ...{ ...warm, messages, firstMessages, crash },
       ...{ firstMoved: cold.moved, firstListed: cold.listed, firstDeleted: cold.deleted },
       failover: handover.longestMs,
     };
@@ -229,6 +231,7 @@ export async function cluster({ rounds }: BenchOptions): Promise<void> {
   show('— listed, ms', 'firstListed');
   show('— deleted, ms', 'firstDeleted');
   show('PUBLISH, other node, messages/s', 'messages', 0);
+  show('— the first ones', 'firstMessages', 0);
   show('CLUSTER FAILOVER, ms', 'failover');
   show('crash, from FAIL on, ms', 'crash');
 }
