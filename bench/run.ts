@@ -13,6 +13,7 @@ import { growthCost } from './growth-cost.js';
 import { growthStall } from './growth-stall.js';
 import { inATest } from './in-a-test.js';
 import { kilobyteValues } from './kilobyte-values.js';
+import { largeValues } from './large-values.js';
 import { limitedUser } from './limited-user.js';
 import { longPipelines } from './long-pipelines.js';
 import { memoryPerKey } from './memory-per-key.js';
@@ -33,6 +34,7 @@ const BENCHMARKS = {
   'one-at-a-time': oneAtATime,
   threads,
   'kilobyte-values': kilobyteValues,
+  'large-values': largeValues,
   cache,
   'cache-memory': cacheMemory,
   encrypted,

@@ -298,6 +298,11 @@ export class HashValue {
     this.unpackIfLarge();
   }
 
+  /** Makes room for `count` fields in an empty hash that has left the encoding `listpack`. */
+  reserve(count: number): void {
+    if (count > MOST_PACKED_FIELDS) this.unpack().fields.reserve(count);
+  }
+
   private unpackIfLarge(): void {
     const { listpack } = this;
     const isSmall =

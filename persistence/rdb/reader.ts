@@ -7,6 +7,7 @@
 
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
+import { ByteViews, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { Corruption, unknownStringForm } from './corruption.js';
 import { LENGTH_32_BITS, LENGTH_64_BITS } from './strings.js';
@@ -19,6 +20,8 @@ const INTEGER_32 = 2;
 const LZF = 3;
 /** Upper bound for the ratio of LZF: one byte of length stands for at most 264 bytes of text. */
 const EXPANSION_MAX = 264;
+/** A length and one byte. Only one element of a collection can be empty. */
+const LEAST_ELEMENT_BYTES = 2;
 const LONGEST_INTEGER = 11;
 /** Decoded strings up to this size share scratch memory. */
 const SHARED_TEXT_BYTES = 64 * 1024;
@@ -52,7 +55,9 @@ export class RdbReader {
 
   /** The offset up to which bytes were needed when they ended. */
   private wanted = 0;
-  private scratch: Uint8Array = new Uint8Array(0);
+  private scratch = scratchBytes(0);
+  private keptScratch = scratchBytes(0);
+  private readonly views = new ByteViews();
 
   /** Starts reading `bytes[start, end)`. */
   point(bytes: Uint8Array, start: number, end: number): this {
@@ -74,6 +79,11 @@ export class RdbReader {
   /** How many more bytes are needed, at least; 0 unless reading failed because the bytes ended. */
   get missingBytes(): number {
     return Math.max(0, this.wanted - this.end);
+  }
+
+  /** How many of `count` announced elements can be in the bytes that are left: room for more would be wasted on a lie. */
+  plausible(count: number): number {
+    return Math.min(count, Math.ceil((this.end - this.at) / LEAST_ELEMENT_BYTES));
   }
 
   /** Records that an empty collection was read. */
@@ -130,6 +140,13 @@ export class RdbReader {
     const { textBytes, textStart, textEnd } = this;
     if (textBytes !== this.scratch) return textBytes.subarray(textStart, textEnd);
     return textBytes.slice(textStart, textEnd);
+  }
+
+  /** Keeps the bytes of the last `text` valid until this is called again. */
+  keepText(): void {
+    const { scratch } = this;
+    this.scratch = this.keptScratch;
+    this.keptScratch = scratch;
   }
 
   /** As `string`, but leaves the result in `textBytes`. Returns false on failure. */
@@ -237,7 +254,7 @@ export class RdbReader {
     const at = this.take(packed);
     if (this.failed) return false;
     const into = this.roomFor(length);
-    if (!lzfDecompress(this.bytes, at, at + packed, into, 0, length)) {
+    if (!lzfDecompress(this.view, at, at + packed, this.views.of(into), 0, length)) {
       this.failed = true;
       this.refuse(Corruption.lzf);
       return false;
@@ -249,9 +266,9 @@ export class RdbReader {
   }
 
   private roomFor(length: number): Uint8Array {
-    if (length > SHARED_TEXT_BYTES) return new Uint8Array(length);
+    if (length > SHARED_TEXT_BYTES) return scratchBytes(length);
     if (this.scratch.length < length) {
-      this.scratch = new Uint8Array(Math.min(SHARED_TEXT_BYTES, Math.max(length * 2, 256)));
+      this.scratch = scratchBytes(Math.min(SHARED_TEXT_BYTES, Math.max(length * 2, 256)));
     }
     return this.scratch;
   }

@@ -1,7 +1,7 @@
 /** Writes lengths, strings and integers in RDB encoding into a growing buffer. */
 
 import type { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
-import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { copyBytes, type ViewedBytes, viewOf } from '../../protocol/bytes/byte-views.js';
 import { writeLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Count } from '../../protocol/bytes/int64.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
@@ -18,17 +18,16 @@ const FIRST_BYTES = 256;
 
 export class RdbWriter {
   /** The bytes written are `bytes[0, size)`. */
-  bytes: Uint8Array;
+  bytes!: ViewedBytes;
   /** Null: strings are not compressed. */
   compressor: LzfCompressor | null;
-  private view: DataView;
+  private view!: DataView;
   private at = 0;
 
   /** @param compressor - Null: strings are not compressed. */
-  constructor(compressor: LzfCompressor | null, bytes = FIRST_BYTES) {
+  constructor(compressor: LzfCompressor | null) {
     this.compressor = compressor;
-    this.bytes = new Uint8Array(bytes);
-    this.view = new DataView(this.bytes.buffer);
+    this.continueIn(new Uint8Array(FIRST_BYTES));
   }
 
   /** Number of bytes written. */
@@ -140,11 +139,10 @@ export class RdbWriter {
     return this.bytes.subarray(0, this.at);
   }
 
-  /** Returns all bytes written and continues in `next`, which must span its whole ArrayBuffer. */
+  /** Returns all bytes written and continues in `next`. */
   takeAll(next: Uint8Array): Uint8Array {
     const written = this.finish();
-    this.bytes = next;
-    this.view = new DataView(next.buffer);
+    this.continueIn(next);
     this.at = 0;
     return written;
   }
@@ -155,7 +153,12 @@ export class RdbWriter {
     // Larger than needed, so that the next value of about this size fits when the buffer is reused.
     const wider = Buffer.allocUnsafeSlow(Math.max(Math.ceil(needed * 1.25), this.bytes.length * 2));
     wider.set(this.bytes.subarray(0, this.at));
-    this.bytes = wider;
-    this.view = new DataView(wider.buffer);
+    this.continueIn(wider);
+  }
+
+  private continueIn(bytes: ViewedBytes): void {
+    this.view = viewOf(bytes);
+    bytes.view = this.view;
+    this.bytes = bytes;
   }
 }

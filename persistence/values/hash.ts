@@ -95,19 +95,7 @@ class HashBuilder {
 
   /** Adds a pair. Returns false when the field exists already. */
   add(field: Uint8Array, value: Uint8Array): boolean {
-    return this.put(field, value, 0, value.length, NEVER);
-  }
-
-  /** As `add`, with the value `bytes[start, end)` and the field's expire time. */
-  put(
-    field: Uint8Array,
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-    expireAt: FieldExpireTime,
-  ): boolean {
-    const isNew = this.hash.put(field, 0, field.length, bytes, start, end, expireAt);
-    return isNew && this.hash.overwrittenExpired === 0;
+    return this.hash.put(field, 0, field.length, value, 0, value.length, NEVER);
   }
 
   /** Returns the entry. When it is not `valid` or has no fields, frees it and returns NONE. */
@@ -127,18 +115,25 @@ function pairsReader(hasExpiry: boolean): ValueReader {
     if (reader.failed || count === 0) return reader.empty();
     const dropBeforeMs = metadata.dropFieldsBeforeMs ?? 0;
     const builder = new HashBuilder(keyspace, metadata);
-    if (hasExpiry || count > keyspace.settings.hashMaxListpackEntries) builder.hash.leaveListpack();
+    const { hash } = builder;
+    if (hasExpiry || count > keyspace.settings.hashMaxListpackEntries) {
+      hash.leaveListpack();
+      hash.reserve(reader.plausible(count));
+    }
     for (let i = 0; i < count; i++) {
-      const field = reader.string();
+      reader.text();
+      reader.keepText();
+      const { textBytes: field, textStart: start, textEnd: end } = reader;
       reader.text();
       const { textBytes, textStart, textEnd } = reader;
       const expireAt = hasExpiry ? readFieldExpireTime(reader) : NEVER;
-      if (reader.failed || field === null) return builder.finish(false);
+      if (reader.failed) return builder.finish(false);
       if (expireAt !== NEVER && expireAt < dropBeforeMs) {
-        reader.expiredFields.push(field.slice());
+        reader.expiredFields.push(Buffer.from(field.subarray(start, end)));
         continue;
       }
-      if (!builder.put(field, textBytes, textStart, textEnd, expireAt)) {
+      const isNew = hash.put(field, start, end, textBytes, textStart, textEnd, expireAt);
+      if (!isNew || hash.overwrittenExpired > 0) {
         reader.refuse(
           hasExpiry ? Corruption.duplicateFieldsWithExpiry : Corruption.duplicateFields,
         );

@@ -91,7 +91,8 @@ function readSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetada
   const count = reader.length();
   if (reader.failed || count === 0) return reader.empty();
   const packs = count <= keyspace.settings.setMaxIntsetEntries;
-  const set = new SetValue(keyspace).begin(packs ? Encoding.intset : Encoding.hashtable);
+  const encoding = packs ? Encoding.intset : Encoding.hashtable;
+  const set = new SetValue(keyspace).begin(encoding, reader.plausible(count));
   for (let i = 0; i < count; i++) {
     if (!reader.text() || !set.add(reader.textBytes, reader.textStart, reader.textEnd)) {
       set.drop();

@@ -78,13 +78,16 @@ const SHORT_COPY_BYTES = 64;
 
 /** Copies `from[start, end)` to `to` from `at` on. The ranges must not overlap. */
 export function copyBytes(
-  from: Uint8Array,
+  from: ViewedBytes,
   start: number,
   end: number,
-  to: Uint8Array,
+  to: ViewedBytes,
   at: number,
 ): void {
-  if (end - start > SHORT_COPY_BYTES) to.set(partOf(from, start, end - start), at);
+  const length = end - start;
+  if (length < LONG_COPY_BYTES && from.view && to.view)
+    copyWords(from.view, start, to.view, at, length);
+  else if (length > SHORT_COPY_BYTES) to.set(partOf(from, start, length), at);
   else for (let i = start; i < end; i++) to[at + i - start] = from[i] as number;
 }
 

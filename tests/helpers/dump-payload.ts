@@ -4,7 +4,7 @@ import { RdbWriter } from '../../persistence/rdb/writer.js';
 
 /** @param body - The value in RDB format. */
 export function dumpPayload(type: number, body: Uint8Array): Uint8Array {
-  const out = new RdbWriter(null, 1 + body.length);
+  const out = new RdbWriter(null);
   out.byte(type);
   out.raw(body);
   return finishDump(out);

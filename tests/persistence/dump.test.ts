@@ -12,6 +12,7 @@ import {
   writeRdbLength,
   writeRdbString,
 } from '../../persistence/rdb/strings.js';
+import { viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { needReference } from '../helpers/reference.js';
@@ -82,7 +83,7 @@ t.test('LZF restores compressed strings, with one table for many inputs', async 
       const size = compressor.compress(bytes, 0, bytes.length, packed, 0, bytes.length);
       if (size === 0) return;
       const back = new Uint8Array(bytes.length);
-      t.ok(lzfDecompress(packed, 0, size, back, 0, back.length));
+      t.ok(lzfDecompress(viewOf(packed), 0, size, viewOf(back), 0, back.length));
       t.equal(Buffer.compare(bytes, back), 0);
     }),
     { numRuns: 300 },
@@ -104,7 +105,10 @@ t.test('the result of a compressor does not depend on earlier inputs', async (t)
   const packed = new Uint8Array(long.length);
   const size = used.compress(long, 0, long.length, packed, 0, long.length);
   const back = new Uint8Array(long.length);
-  t.ok(lzfDecompress(packed, 0, size, back, 0, long.length), 'so does a single input of 20 MB');
+  t.ok(
+    lzfDecompress(viewOf(packed), 0, size, viewOf(back), 0, long.length),
+    'so does a single input of 20 MB',
+  );
   t.equal(Buffer.compare(back, long), 0);
 });
 
@@ -112,16 +116,34 @@ t.test('lzfDecompress refuses broken input and writes nothing outside its range'
   const broken = [[5, 1], [0x20, 0], [0, 97, 0xe0, 1], [0, 97, 0x20, 5], [0, 97, 0x20], [0xe0]];
   for (const bytes of broken) {
     const output = new Uint8Array(64);
-    t.notOk(lzfDecompress(Uint8Array.from(bytes), 0, bytes.length, output, 0, 64), `${bytes}`);
+    t.notOk(
+      lzfDecompress(viewOf(Uint8Array.from(bytes)), 0, bytes.length, viewOf(output), 0, 64),
+      `${bytes}`,
+    );
   }
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(50), (bytes, length) => {
       const output = new Uint8Array(100).fill(7);
-      lzfDecompress(bytes, 0, bytes.length, output, 20, length);
+      lzfDecompress(viewOf(bytes), 0, bytes.length, viewOf(output), 20, length);
       t.ok(output.subarray(0, 20).every((byte) => byte === 7));
       t.ok(output.subarray(20 + length).every((byte) => byte === 7));
     }),
   );
+});
+
+t.test('lzfDecompress repeats a pattern that is shorter than the reference', async (t) => {
+  for (const pattern of ['a', 'ab', 'abc', 'abcd', 'abcde', 'abcdefgh']) {
+    // With the literals behind the reference, there is room to copy in steps.
+    for (const rest of ['z', 'stuvwxyz']) {
+      const literals = (text: string) => [text.length - 1, ...latin1(text)];
+      const reference = [0xe0, 21 - 9, pattern.length - 1];
+      const packed = Uint8Array.from([...literals(pattern), ...reference, ...literals(rest)]);
+      const expected = pattern + ''.padEnd(21, pattern) + rest;
+      const output = Buffer.alloc(expected.length);
+      t.ok(lzfDecompress(viewOf(packed), 0, packed.length, viewOf(output), 0, output.length));
+      t.equal(`${output}`, expected);
+    }
+  }
 });
 
 t.test('the compressor needs some room beyond its result', async (t) => {
@@ -314,4 +336,31 @@ t.test('The log explains what is wrong with a payload, as for a file', async (t)
     const expected = words === null ? null : `Internal error in RDB reading offset 0 -> ${words}`;
     t.equal(logged, expected, `type ${type}`);
   }
+});
+
+t.test('RESTORE of a large hash keeps fields and values apart that are both decoded', async (t) => {
+  const { call } = await startServer(t);
+  // Integers have an encoding of their own, and repeated letters are compressed.
+  const texts = (i: number) => [`${i}`, `${'x'.repeat(40)}${i}`];
+  const pairs = Array.from({ length: 400 }, (_, i) =>
+    texts(i).map((field, n) => [field, texts(-i)[(i + n) % 2] ?? '']),
+  ).flat();
+  await call('HSET', 'h', ...pairs.flat());
+  await call('EVAL', "server.call('RESTORE', 'copy', 0, server.call('DUMP', 'h'))", 0);
+  const fields = pairs.map(([field = '']) => field);
+  t.same(
+    await call('HMGET', 'copy', ...fields),
+    pairs.map(([, value]) => value),
+  );
+});
+
+t.test('RESTORE makes no room for more elements than a payload can hold', async (t) => {
+  const { call, server } = await startServer(t);
+  const billion = [0x80, 0x40, 0, 0, 0];
+  for (const type of [2, 4, 5]) {
+    const payload = dumpPayload(type, Uint8Array.of(...billion, 1, 97));
+    await t.rejects(call('RESTORE', 'k', 0, payload), /Bad data format/);
+  }
+  const { arena } = server.engine.context;
+  t.ok(arena.reservedBytes + arena.idleBytes < 2 ** 20);
 });

@@ -2,8 +2,8 @@ import t from 'tap';
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 
 t.test('RdbWriter keeps its contents whenever the buffer grows', async (t) => {
-  for (let before = 0; before < 64; before++) {
-    const writer = new RdbWriter(null, 32);
+  for (let before = 0; before < 300; before++) {
+    const writer = new RdbWriter(null);
     writer.raw(new Uint8Array(before).fill(1));
     writer.byte(0x24);
     writer.length(5);

@@ -204,8 +204,8 @@ export class ListNodes {
   expanded(node: ListNode): Ref {
     const block = this.arena.allocate(BLOCK_HEADER_BYTES + node.bytes);
     const start = offsetOf(node.block);
-    const from = this.pageOf(node.block);
-    const into = this.pageOf(block);
+    const from = this.arena.views[node.block >>> 16]!;
+    const into = this.arena.views[block >>> 16]!;
     const stop = start + node.compressedBytes;
     if (!lzfDecompress(from, start, stop, into, offsetOf(block), node.bytes)) {
       throw new Error('Cannot read a node of a list: its compressed bytes are damaged');

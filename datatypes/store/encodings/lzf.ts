@@ -14,7 +14,7 @@
  * Tests compare all this with DUMP payloads of the real server.
  */
 
-import { copyBytes } from '../../../protocol/bytes/byte-views.js';
+import { copyBytes, withView } from '../../../protocol/bytes/byte-views.js';
 import {
   AHEAD_BYTES,
   DISTANCE_MAX,
@@ -44,7 +44,7 @@ function literalsSize(count: number): number {
 /** A compressor with its hash table. It should be reused, as the table is large. */
 export class LzfCompressor {
   private readonly machine = makeLzfMachine();
-  private readonly memory = new Uint8Array(this.machine.memory.buffer);
+  private readonly memory = withView(new Uint8Array(this.machine.memory.buffer));
   private readonly table = new Int32Array(this.machine.memory.buffer, 0, TABLE_BYTES / 4);
   private readonly state = new Int32Array(this.machine.memory.buffer, STATE, 2);
   /** The position of the next input's first byte. 0 is no position. */
@@ -130,8 +130,8 @@ export class LzfCompressor {
   }
 }
 
-/** From this length on, a native fill is faster for a run of a single byte. */
-const LONG_RUN = 32;
+/** Where there is room, bytes are copied in steps of this size. What goes beyond a run is overwritten by the next. */
+const STEP_BYTES = 8;
 
 /**
  * Decompresses a range to `output`, from `at` on.
@@ -141,40 +141,70 @@ const LONG_RUN = 32;
  *   bounds.
  */
 export function lzfDecompress(
-  input: Uint8Array,
+  input: DataView,
   start: number,
   end: number,
-  output: Uint8Array,
+  output: DataView,
   at: number,
   length: number,
 ): boolean {
   const outputEnd = at + length;
-  if (outputEnd > output.length || end > input.length) return false;
+  if (outputEnd > output.byteLength || end > input.byteLength) return false;
   let i = start;
   let out = at;
   while (i < end) {
-    const control = input[i++] as number;
+    const control = input.getUint8(i++);
     if (control < LITERALS_MAX) {
       const count = control + 1;
-      if (i + count > end || out + count > outputEnd) return false;
-      for (let n = 0; n < count; n++) output[out++] = input[i++] as number;
+      const room = Math.min(end - i, outputEnd - out) - count;
+      if (room < 0) return false;
+      if (room >= STEP_BYTES) copyInSteps(input, i, output, out, count);
+      else copyOneByOne(input, i, output, out, count);
+      i += count;
+      out += count;
       continue;
     }
     let count = (control >>> 5) + 2;
     if (count === 9) {
       if (i >= end) return false;
-      count += input[i++] as number;
+      count += input.getUint8(i++);
     }
     if (i >= end) return false;
-    let from = out - (((control & 31) << 8) | (input[i++] as number)) - 1;
-    if (from < at || out + count > outputEnd) return false;
-    if (from === out - 1 && count >= LONG_RUN) {
-      output.fill(output[from] as number, out, out + count);
-      out += count;
-      continue;
-    }
-    // Byte by byte, as source and target may overlap: a repeated pattern is a reference into its own output.
-    for (let n = 0; n < count; n++) output[out++] = output[from++] as number;
+    const distance = (((control & 31) << 8) | input.getUint8(i++)) + 1;
+    const room = outputEnd - out - count;
+    if (out - distance < at || room < 0) return false;
+    // A repeated pattern is a reference into its own output: a word can only be read once all of it is written.
+    if (room >= STEP_BYTES && distance >= 4)
+      copyInSteps(output, out - distance, output, out, count);
+    else if (room >= STEP_BYTES && distance === 1) repeatInSteps(output, out, count);
+    else copyOneByOne(output, out - distance, output, out, count);
+    out += count;
   }
   return out === outputEnd;
+}
+
+function copyInSteps(from: DataView, start: number, to: DataView, at: number, count: number): void {
+  for (let n = 0; n < count; n += STEP_BYTES) {
+    to.setInt32(at + n, from.getInt32(start + n, true), true);
+    to.setInt32(at + n + 4, from.getInt32(start + n + 4, true), true);
+  }
+}
+
+function copyOneByOne(
+  from: DataView,
+  start: number,
+  to: DataView,
+  at: number,
+  count: number,
+): void {
+  for (let n = 0; n < count; n++) to.setUint8(at + n, from.getUint8(start + n));
+}
+
+/** Repeats the byte before `at`. */
+function repeatInSteps(view: DataView, at: number, count: number): void {
+  const word = Math.imul(view.getUint8(at - 1), 0x01010101);
+  for (let n = 0; n < count; n += STEP_BYTES) {
+    view.setInt32(at + n, word, true);
+    view.setInt32(at + n + 4, word, true);
+  }
 }
