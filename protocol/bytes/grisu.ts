@@ -64,53 +64,82 @@ export interface Digits {
 
 /** Finds the digits of a positive finite double. */
 export function grisuDigits(value: number): Digits {
-  return shortDigits(value) ?? longDigits(value);
+  return clearDigits(value) ?? exactDigits(value);
 }
 
-const SHORT_VALUE_END = 1e15;
-const SHORT_DECIMALS_MAX = 15;
-/** The part of the interval around a value that Grisu2 surely keeps. It loses less than 4/1024. */
-const SAFE_PART = 0.99;
+/** The powers of ten that a double holds exactly. */
+const TENS = Array.from({ length: 23 }, (_, i) => Number(`1e${i}`));
+/** So many digits tell all doubles apart. */
+const MOST_DIGITS = 17;
+/** They are worked out in two parts, as a double does not hold them all. The lower part has so many. */
+const LOWER_DIGITS = 9;
+const LOWER_END = 10 ** LOWER_DIGITS;
+/** Grisu2's rounding moves the value, and the ends of its interval, by less than this part of half a bit (4/1024). */
+const DOUBT = 0.01;
 
 /**
- * Finds the digits with a few operations on doubles if there are at most 15. Null when there are more, or when they
- * may lie outside Grisu2's narrower interval.
+ * Finds the digits with a few operations on doubles, for values from 10^-6 to 10^17. Null for others, and for the few
+ * whose digits depend on Grisu2's rounding.
  *
- * At most one decimal of up to 15 digits rounds to the value. If it is also well inside the interval, Grisu2 finds it
- * too.
+ * The value is scaled to 17 digits before the point. Its nearest multiples of 100, 10 and 1 are tried in turn: the first
+ * one within half a bit of the value has the shortest digits. No two multiples of 100 are that near.
  */
-function shortDigits(value: number): Digits | null {
-  if (value >= SHORT_VALUE_END) return null;
-  for (let decimals = 1; decimals <= SHORT_DECIMALS_MAX; decimals++) {
-    const scale = TENS[decimals] as number;
-    const whole = Math.round(value * scale);
-    if (whole >= SHORT_VALUE_END) return null;
-    if (whole / scale !== value) continue;
-    return isSafelyInside(value, scale, whole)
-      ? { digits: String(whole), exponent: -decimals }
-      : null;
+function clearDigits(value: number): Digits | null {
+  const decimals = MOST_DIGITS - 1 - Math.floor(Math.log10(value));
+  if (decimals < 0 || decimals >= TENS.length) return null;
+  const scale = TENS[decimals] as number;
+  const upper = Math.floor((value * scale) / LOWER_END);
+  const lower = value * scale - upper * LOWER_END + productError(value, scale);
+  const power = powerOfTwoIn(value);
+  const halfBit = power * HALF_BIT_OF_ONE * scale;
+  const doubt = halfBit * DOUBT;
+  // The next double below a power of two is half as far away.
+  const reach = power === value ? halfBit / 2 : halfBit;
+  for (let unit = 100; unit >= 1; unit /= 10) {
+    const nearest = Math.round(lower / unit) * unit;
+    const distance = Math.abs(nearest - lower);
+    if (distance > halfBit + doubt) continue;
+    const isClear = distance < Math.min(reach, unit / 2) - doubt;
+    return isClear ? digitsOfParts(upper, nearest, -decimals) : null;
   }
   return null;
 }
 
-const TENS = Array.from({ length: SHORT_DECIMALS_MAX + 1 }, (_, i) => 10 ** i);
-/** Used to split a double into two halves of 26 bits (Veltkamp, Dekker). */
+const HALF_BIT_OF_ONE = 2 ** -53;
+/** Used to split a double into two halves of 26 bits. */
 const SPLITTER = 2 ** 27 + 1;
 
+/** What the rounded product `a * b` lacks. Source: Dekker, "A floating-point technique…" (1971). */
+function productError(a: number, b: number): number {
+  const aHigh = a * SPLITTER - (a * SPLITTER - a);
+  const bHigh = b * SPLITTER - (b * SPLITTER - b);
+  const aLow = a - aHigh;
+  const bLow = b - bHigh;
+  return aHigh * bHigh - a * b + aHigh * bLow + aLow * bHigh + aLow * bLow;
+}
+
 /**
- * Whether `whole` / `scale` differs from `value` by clearly less than half of its last bit. The arithmetic is exact.
+ * The largest power of two that is not above `value`. Source: Rump, "Ultimately Fast Accurate Summation" (2009), where
+ * it is called the unit in the first place.
  */
-function isSafelyInside(value: number, scale: number, whole: number): boolean {
-  const power = 2 ** binaryExponentOf(value);
-  if (power === value) return false; // The interval below a power of two is narrower.
-  const product = value * scale;
-  const valueHigh = value * SPLITTER - (value * SPLITTER - value);
-  const scaleHigh = scale * SPLITTER - (scale * SPLITTER - scale);
-  const valueLow = value - valueHigh;
-  const scaleLow = scale - scaleHigh;
-  const highs = valueHigh * scaleHigh - product;
-  const rest = highs + valueHigh * scaleLow + valueLow * scaleHigh + valueLow * scaleLow;
-  return Math.abs(whole - product - rest) < SAFE_PART * (power * 2 ** -53) * scale;
+function powerOfTwoIn(value: number): number {
+  const raised = value * (2 ** 52 + 1);
+  return raised - raised * (1 - HALF_BIT_OF_ONE);
+}
+
+/** The digits of (`upper` × `LOWER_END` + `lower`) × 10^`exponent`, without zeros at their end. */
+function digitsOfParts(upper: number, lower: number, exponent: number): Digits {
+  const carry = Math.floor(lower / LOWER_END);
+  const head = (upper + carry) | 0;
+  const tail = (lower - carry * LOWER_END) | 0;
+  let last = tail === 0 ? head : tail;
+  let zeros = 0;
+  for (; last % 10 === 0; zeros++) last = (last / 10) | 0;
+  if (tail === 0) return { digits: `${last}`, exponent: exponent + LOWER_DIGITS + zeros };
+  return {
+    digits: head + `${last}`.padStart(LOWER_DIGITS - zeros, '0'),
+    exponent: exponent + zeros,
+  };
 }
 
 /** The exponent of the largest power of two that is not above a positive double. */
@@ -131,7 +160,8 @@ interface Interval {
 const FRACTION_BITS = 53;
 const LEAST_EXPONENT = -1074;
 
-function longDigits(value: number): Digits {
+/** Finds the digits of any positive finite double, as Grisu2 does. Ten times slower than `clearDigits`. */
+export function exactDigits(value: number): Digits {
   const exponent = Math.max(binaryExponentOf(value) + 1 - FRACTION_BITS, LEAST_EXPONENT);
   const fraction = value / 2 ** exponent;
   // Shifts the fraction so that it has 64 bits.

@@ -7,6 +7,7 @@ import {
   parseDouble,
   parseLeadingDouble,
 } from '../../protocol/bytes/doubles.js';
+import { exactDigits, grisuDigits } from '../../protocol/bytes/grisu.js';
 import {
   addLongDoubleTexts,
   longDoubleToNumber,
@@ -14,6 +15,7 @@ import {
 } from '../../protocol/bytes/long-double.js';
 import { formatBytesHuman, parseMemory } from '../../protocol/bytes/memory-sizes.js';
 import { needReference } from '../helpers/reference.js';
+import { seeded } from '../helpers/seeded.js';
 
 function read(text: string): number {
   const bytes = latin1(`1${text}1`);
@@ -133,6 +135,22 @@ t.test('formatDouble prints numbers in the layout of the real server', async (t)
     '0.33210131969783663',
     'one digit more than the shortest',
   );
+});
+
+t.test('the fast way to the digits of a double agrees with the exact one', async (t) => {
+  const random = seeded(t);
+  const values = Array.from({ length: 20_000 }, () => {
+    const value = (1 + random.unit()) * 10 ** (random.below(28) - 9);
+    return Number(value.toPrecision(1 + random.below(20)));
+  });
+  for (let exponent = -25; exponent < 60; exponent++) {
+    for (const round of [2 ** exponent, Number(`1e${exponent}`)]) {
+      values.push(round, round * (1 - 2 ** -53), round * (1 + 2 ** -52));
+    }
+  }
+  const differs = (value: number) =>
+    JSON.stringify(grisuDigits(value)) !== JSON.stringify(exactDigits(value));
+  t.same(values.filter(differs), []);
 });
 
 t.test('scores agree with ZADD and ZSCORE of the real server', async (t) => {
