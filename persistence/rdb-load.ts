@@ -9,7 +9,7 @@ import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
-import { toLatin1 } from '../protocol/bytes/bytes.js';
+import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import { canReadRdbVersion, isForeignVersion, RDB_VERSION } from './rdb/dump-payload.js';
@@ -377,7 +377,7 @@ export class RdbLoader {
     const { textBytes, textStart, textEnd } = reader;
     // A key that is not a view of the window is in the reader's scratch memory, which the value will overwrite.
     const isView = textBytes === this.window;
-    const key = isView ? textBytes : textBytes.slice(textStart, textEnd);
+    const key = isView ? textBytes : copied(textBytes, textStart, textEnd);
     const keyStart = isView ? textStart : 0;
     const keyEnd = isView ? textEnd : key.length;
     if (read === undefined) return this.refuseModuleValue();

@@ -15,6 +15,7 @@
  * Stamps have five bits. A completed snapshot leaves its stamp on every entry; an aborted one does not, so after
  * thirty aborted ones in a row all entries are stamped again.
  */
+
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
@@ -22,6 +23,7 @@ import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
 import type { Ref } from '../datatypes/store/arena.js';
 import { STAMPS } from '../datatypes/store/entry.js';
 import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
+import { copied } from '../protocol/bytes/bytes.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
@@ -279,7 +281,7 @@ export class Snapshot implements SnapshotGuard {
     if (value === null) return null;
     headEncoder.out.rewind();
     headEncoder.keyHeader(ref, writer);
-    return { database, head: headEncoder.out.finish().slice(), value };
+    return { database, head: copied(headEncoder.out.finish()), value };
   }
 
   private walk(part: TableWalk): void {

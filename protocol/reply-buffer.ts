@@ -5,7 +5,9 @@
  * at once. Replies that do not fit continue in further buffers. A large value in an arena block is not copied: the
  * reply refers to the block, and retains it until it is written.
  */
+
 import { viewOf } from './bytes/byte-views.js';
+import { copied } from './bytes/bytes.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
 export interface BlockHolder {
@@ -230,7 +232,7 @@ export class ReplyBuffer {
   /** Copies bytes that are too long for a buffer. */
   protected addCopy(bytes: Uint8Array, start: number, end: number): void {
     this.closeBuffer();
-    this.addPart({ bytes: Uint8Array.prototype.slice.call(bytes, start, end) });
+    this.addPart({ bytes: copied(bytes, start, end) });
   }
 
   /** Refers to a stored value, `bytes[start, end)` in arena block `block`, which is kept until it is written. */

@@ -5,6 +5,7 @@
  * a hash without expired fields costs next to nothing. While many of the hashes have expired fields the scan goes on,
  * for about a millisecond; the rest waits for the next tick.
  */
+import { copied } from '../../protocol/bytes/bytes.js';
 import { expiredBefore } from '../clock.js';
 import type { Database } from '../keyspace/database.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';
@@ -84,7 +85,7 @@ export class ActiveFieldExpiry {
     while (deleted.length < FIELDS_PER_ROUND && table.expiries.soonestMs < nowMs) {
       const { soonest } = table.expiries;
       const { bytes, start, end } = table.viewField(soonest, field);
-      deleted.push(Uint8Array.prototype.slice.call(bytes, start, end));
+      deleted.push(copied(bytes, start, end));
       table.remove(keyspace.hash.hash(bytes, start, end), soonest);
     }
     keyspace.stats.expiredFields += deleted.length;

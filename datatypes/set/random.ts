@@ -1,5 +1,6 @@
 /** SPOP and SRANDMEMBER. */
 
+import { copied } from '../../protocol/bytes/bytes.js';
 import { INT64_MIN } from '../../protocol/bytes/numbers.js';
 import {
   MUST_BE_POSITIVE,
@@ -116,10 +117,6 @@ class PoppedMembers {
     this.call.effects.propagateAs(['SREM', this.call.bytes(1), ...this.members]);
     this.members = [];
   }
-}
-
-function copied(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  return Uint8Array.prototype.slice.call(bytes, start, end);
 }
 
 export const srandmember = command(

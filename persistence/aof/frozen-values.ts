@@ -3,6 +3,7 @@
  *
  * The elements of hash tables come in no particular order, which does not matter for the values written this way.
  */
+
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { listsOf } from '../../datatypes/list/value.js';
 import { LargeSortedSet } from '../../datatypes/sorted-set/large.js';
@@ -14,6 +15,7 @@ import type { Quicklist } from '../../datatypes/store/encodings/quicklist.js';
 import { NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
 import type { FrozenDict } from '../../datatypes/store/frozen-dict.js';
 import { Stream } from '../../datatypes/stream/value.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import { formatShortest } from '../../protocol/bytes/doubles.js';
 import {
   FROZEN_FROM_BYTES,
@@ -48,7 +50,7 @@ export function freezeAsRequests(
 ): FrozenValue | null {
   if (!isLarge(keyspace, ref)) return null;
   // A Buffer's own `slice` would not copy.
-  const key = Uint8Array.prototype.slice.call(keyspace.entries.key(ref));
+  const key = copied(keyspace.entries.key(ref));
   const { parts, release } = freeze(keyspace, writer, key, ref);
   return {
     writeSome() {

@@ -6,6 +6,7 @@ import type { Consumer } from '../../datatypes/stream/consumers.js';
 import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { Group } from '../../datatypes/stream/group.js';
 import type { Stream } from '../../datatypes/stream/value.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import type { AofRequests, Word } from './requests.js';
 
 /** Writes some requests at each step. */
@@ -30,13 +31,14 @@ function* entries(out: AofRequests, key: Uint8Array, stream: Stream): RequestPar
   cursor.begin(stream, new StreamId(), new StreamId().toMax(), false);
   for (let written = 1; cursor.next(); written++) {
     const { node } = cursor;
+    const { listpack } = node;
     const words: Word[] = ['XADD', key, node.id.toString()];
     node.startFields();
     while (node.nextField()) {
       node.readField();
-      words.push(node.listpack.source.slice(node.listpack.start, node.listpack.end));
+      words.push(copied(listpack.source, listpack.start, listpack.end));
       node.readValue();
-      words.push(node.listpack.source.slice(node.listpack.start, node.listpack.end));
+      words.push(copied(listpack.source, listpack.start, listpack.end));
     }
     out.begin(words.length);
     for (const word of words) out.word(word);

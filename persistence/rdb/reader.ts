@@ -8,6 +8,7 @@
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
 import { ByteViews, scratchBytes } from '../../protocol/bytes/byte-views.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { Corruption, unknownStringForm } from './corruption.js';
 import { LENGTH_32_BITS, LENGTH_64_BITS } from './strings.js';
@@ -139,7 +140,7 @@ export class RdbReader {
     if (!this.text()) return null;
     const { textBytes, textStart, textEnd } = this;
     if (textBytes !== this.scratch) return textBytes.subarray(textStart, textEnd);
-    return textBytes.slice(textStart, textEnd);
+    return copied(textBytes, textStart, textEnd);
   }
 
   /** Keeps the bytes of the last `text` valid until this is called again. */

@@ -7,6 +7,7 @@ import { type FieldExpireTime, FieldTable } from '../../datatypes/store/encoding
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
@@ -129,7 +130,7 @@ function pairsReader(hasExpiry: boolean): ValueReader {
       const expireAt = hasExpiry ? readFieldExpireTime(reader) : NEVER;
       if (reader.failed) return builder.finish(false);
       if (expireAt !== NEVER && expireAt < dropBeforeMs) {
-        reader.expiredFields.push(Buffer.from(field.subarray(start, end)));
+        reader.expiredFields.push(copied(field, start, end));
         continue;
       }
       const isNew = hash.put(field, start, end, textBytes, textStart, textEnd, expireAt);

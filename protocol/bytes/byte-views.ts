@@ -18,6 +18,14 @@ export function scratchBytes(length: number): Uint8Array {
   return withView(new Uint8Array(length));
 }
 
+/**
+ * As `scratchBytes`, for a few bytes that may have any contents at first. They are cut from Node's pool, as memory of
+ * their own would take longer than many a command.
+ */
+export function fewBytes(length: number): Uint8Array {
+  return withView(Buffer.allocUnsafe(length));
+}
+
 /** Gives an array its view, and returns it. */
 export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes {
   bytes.view = viewOf(bytes);

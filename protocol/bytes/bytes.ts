@@ -91,6 +91,11 @@ export function toLatin1(bytes: Uint8Array, start: number, end: number): string 
   return bufferOver(bytes).toString('latin1', start, end);
 }
 
+/** A copy of `bytes[start, end)`. Use this and not `slice`, which makes no copy of a Buffer. */
+export function copied(bytes: Uint8Array, start?: number, end?: number): Uint8Array {
+  return Uint8Array.prototype.slice.call(bytes, start, end);
+}
+
 /** A Buffer over the same memory. */
 export function bufferOver(bytes: Uint8Array): Buffer {
   if (Buffer.isBuffer(bytes)) return bytes;

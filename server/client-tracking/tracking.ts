@@ -7,7 +7,7 @@
  */
 import type { Call } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { copied, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
@@ -157,7 +157,7 @@ export class Tracking implements KeyListener, UnitListener {
       const tracking = client?.tracking ?? null;
       if (client === undefined || tracking === null || tracking.broadcasts) continue;
       if (client !== this.clients.executing) this.send(client, [key]);
-      else if (!tracking.noLoop) this.sendLater(client, Uint8Array.prototype.slice.call(key));
+      else if (!tracking.noLoop) this.sendLater(client, copied(key));
     }
   }
 

@@ -10,10 +10,12 @@
  * any client waits for keys, and none otherwise. A client that leaves a queue early is only marked as dead, so
  * unblocking one client costs the same however many wait.
  */
+
 import type { KeyWait } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { KeyTable } from '../../datatypes/keyspace/key-table.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import { UNBLOCKED } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { UNBLOCKED_BY_ROLE } from '../../protocol/refusals/replication.js';
@@ -289,7 +291,7 @@ export class BlockedClients implements UnitListener, DatabaseListener {
     const hash = this.context.keyspace.hash.hash(buffer, start, end);
     let queue = this.queues.find(db, hash, buffer, start, end);
     if (queue === undefined) {
-      queue = new BlockedQueue(db, Uint8Array.prototype.slice.call(buffer, start, end), hash);
+      queue = new BlockedQueue(db, copied(buffer, start, end), hash);
       this.queues.add(queue);
     } else if (queue.last === blocked) return;
     queue.add(blocked);

@@ -4,9 +4,11 @@
  * A key that had expired when it was watched counts as absent: its deletion is no change. A key that expires later has
  * changed. Perhaps no command meets it before EXEC, so EXEC looks for expired keys itself.
  */
+
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { KeyTable } from '../../datatypes/keyspace/key-table.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import type { Clients } from '../clients/clients.js';
 import type { Client } from '../clients/state/client.js';
 import { Transaction, WatchedKey } from '../clients/state/transaction.js';
@@ -39,7 +41,7 @@ export class WatchedKeys implements KeyListener {
     const hash = this.context.keyspace.hash.hash(key, 0, key.length);
     let item = this.table.find(db, hash, key, 0, key.length);
     if (item === undefined) {
-      item = new WatchedKey(db, Uint8Array.prototype.slice.call(key), hash);
+      item = new WatchedKey(db, copied(key), hash);
       this.table.add(item);
       if (this.table.size === 1) this.context.effects.addKeyListener(this);
     }

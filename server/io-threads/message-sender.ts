@@ -3,7 +3,9 @@
  *
  * What finds no room is copied and waits here, in order. Who sends much looks at `isBlocked` first.
  */
+
 import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import type { Bell } from './bell.js';
 import { LONGEST_MESSAGE_BYTES } from './link.js';
 import type { RingWriter } from './ring.js';
@@ -76,7 +78,7 @@ export class MessageSender {
       this.waiting.push({
         kind,
         connection,
-        bytes: Uint8Array.prototype.slice.call(bytes, start, end),
+        bytes: copied(bytes, start, end),
       });
     } else {
       copyBytes(bytes, start, end, this.ring.bytes, at);

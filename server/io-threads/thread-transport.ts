@@ -4,6 +4,7 @@
  * Replies are copied into the ring to the thread. There is never more than a window of them under way for one client:
  * the rest waits here, as parts that are not copied before, until the thread has written what it has.
  */
+import { copied } from '../../protocol/bytes/bytes.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { ThreadedConnection, ThreadedConnectionEvents } from '../network/connections.js';
@@ -89,7 +90,7 @@ export class ThreadTransport implements ThreadedConnection {
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const underWay = this.underWay;
     const from = start + this.sendSome(bytes, start, end);
-    if (from < end) this.wait({ bytes: Uint8Array.prototype.slice.call(bytes, from, end) });
+    if (from < end) this.wait({ bytes: copied(bytes, from, end) });
     // The caller need not keep the bytes, and so does not look at the limits for what is not sent.
     if (underWay > 0) this.parts.events.behind(this);
     return true;

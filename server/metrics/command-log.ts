@@ -4,8 +4,10 @@
  * Most calls are below all thresholds and cost three comparisons. Only the arguments of logged calls are copied; long
  * ones are shortened like in the real server.
  */
+
 import Denque from 'denque';
 import type { Arena } from '../../datatypes/store/arena.js';
+import { copied } from '../../protocol/bytes/bytes.js';
 import type { Request } from '../../protocol/request.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 
@@ -153,7 +155,7 @@ function shortened(request: Request, redacted: ReadonlySet<number> | null): Uint
 
 function cut(argument: Uint8Array): Uint8Array {
   const left = argument.length - LONGEST_ARGUMENT_BYTES;
-  if (left <= 0) return Uint8Array.prototype.slice.call(argument);
+  if (left <= 0) return copied(argument);
   const head = argument.subarray(0, LONGEST_ARGUMENT_BYTES);
   return Buffer.concat([head, Buffer.from(`... (${left} more bytes)`)]);
 }

@@ -4,7 +4,7 @@
  * Publishing costs one look-up, one match for each pattern that has subscribers, and a copy of the message for each
  * client that gets it. The message is encoded once for each version of the protocol.
  */
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { copied, globMatch } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';
@@ -72,7 +72,7 @@ export class Pubsub {
     const topics = this.topics[kind];
     let topic = topics.get(name);
     if (topic === undefined) {
-      topic = { name: Uint8Array.prototype.slice.call(name), clients: new Set() };
+      topic = { name: copied(name), clients: new Set() };
       topics.add(topic.name, topic);
       this.context.arena.outsideBytes += TOPIC_BYTES + name.length;
     }

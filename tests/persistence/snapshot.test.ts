@@ -235,6 +235,17 @@ t.test('An aborted snapshot leaks no memory, and the next one is complete', asyn
   t.equal(await digestOfFile(t, sink.bytes, clock.now()), before);
 });
 
+t.test('Large values that wait for their turn keep their own keys, also long ones', async (t) => {
+  const { call, clock, server } = await startServer(t);
+  const keys = ['a', 'b', 'c'].map((letter) => letter.repeat(300));
+  for (const key of keys) await call('SADD', key, ...MANY);
+  const before = digestOf(server);
+  const sink = new MemorySink();
+  const snapshot = beginSnapshot(server.engine, sink);
+  while (!snapshot.step(() => true));
+  t.equal(await digestOfFile(t, sink.bytes, clock.now()), before);
+});
+
 t.test('A file gives the same data when it is loaded in pieces of any size', async (t) => {
   const started = await startServer(t, { config: CONFIG });
   await fill(started, new Random(7));

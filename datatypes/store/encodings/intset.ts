@@ -12,7 +12,7 @@
  * are exact without a BigInt. Cost: lookups O(log n), changes O(bytes behind them).
  * Source: DUMP payloads of the real server.
  */
-import { scratchBytes } from '../../../protocol/bytes/byte-views.js';
+import { fewBytes } from '../../../protocol/bytes/byte-views.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { PackedContents } from '../packed-contents.js';
@@ -28,7 +28,7 @@ function widthOf(value: number): number {
 
 export class Intset extends PackedContents {
   /** The result of `readText`: `source[start, end)`. */
-  readonly source = scratchBytes(LONGEST_INTEGER);
+  readonly source = fewBytes(LONGEST_INTEGER);
   readonly start = 0;
   end = 0;
 

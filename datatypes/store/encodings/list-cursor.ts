@@ -4,7 +4,7 @@
  * It is valid until the list changes. `close` must be called at the end: it releases the copy that the cursor makes of
  * a compressed node to read it.
  */
-import { equalBytes } from '../../../protocol/bytes/bytes.js';
+import { copied, equalBytes } from '../../../protocol/bytes/bytes.js';
 import { parseSafeInteger } from '../../../protocol/bytes/numbers.js';
 import { NONE, type Ref } from '../arena.js';
 import { ListNode, type ListNodes, offsetOf } from './list-node.js';
@@ -154,7 +154,7 @@ export class ListCursor {
   /** A copy of the element. */
   copy(): Uint8Array {
     this.read();
-    return Uint8Array.prototype.slice.call(this.source, this.start, this.end);
+    return copied(this.source, this.start, this.end);
   }
 
   /** Sets the element that `matches` compares with. */

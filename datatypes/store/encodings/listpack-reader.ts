@@ -3,7 +3,9 @@
  *
  * Cost: walking and searching O(n). Nothing is allocated on the JavaScript heap, except by `copyOf`.
  */
-import { ByteViews, scratchBytes } from '../../../protocol/bytes/byte-views.js';
+
+import { ByteViews, fewBytes } from '../../../protocol/bytes/byte-views.js';
+import { copied } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
 import { PackedContents } from '../packed-contents.js';
 import {
@@ -54,7 +56,7 @@ export abstract class ListpackReader extends PackedContents {
   end = 0;
 
   private readonly givenViews = new ByteViews();
-  private readonly digits = scratchBytes(LONGEST_INTEGER);
+  private readonly digits = fewBytes(LONGEST_INTEGER);
   /** The element to be written: see `chooseForm`. */
   protected form: Form = Form.int7;
   protected value = 0;
@@ -191,7 +193,7 @@ export abstract class ListpackReader extends PackedContents {
   /** A copy of the element at `p`. */
   copyOf(p: number): Uint8Array {
     this.readText(p);
-    return Uint8Array.prototype.slice.call(this.source, this.start, this.end);
+    return copied(this.source, this.start, this.end);
   }
 
   /** Whether the element at `p` is the string `bytes[start, end)`. */

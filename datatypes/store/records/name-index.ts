@@ -3,7 +3,7 @@
  *
  * The index does not retain or release them.
  */
-import { compareBytes } from '../../../protocol/bytes/bytes.js';
+import { compareBytes, copied } from '../../../protocol/bytes/bytes.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 import { RecordList, RecordPlace } from './record-list.js';
@@ -54,7 +54,7 @@ export class NameIndex extends RecordList {
   /** A copy of a block's name. */
   nameOf(block: Ref): Uint8Array {
     const start = this.startOf(block);
-    return this.arena.bytes[block >>> 16]!.slice(start, start + this.lengthOf(block));
+    return copied(this.arena.bytes[block >>> 16]!, start, start + this.lengthOf(block));
   }
 
   /** All blocks in the order of their names. The index must not change meanwhile. */

@@ -1,6 +1,6 @@
 /** Client-side caching: CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. */
 import { command } from '../../../datatypes/command/command.js';
-import { equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { copied, equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import {
   BROADCAST_SWITCHED,
   BROADCAST_WITH_OPTIONS,
@@ -70,7 +70,7 @@ function readOptions(call: ServerCall): GivenOptions {
     else if (call.is(i, 'optout')) given.optOut = true;
     else if (call.is(i, 'noloop')) given.noLoop = true;
     else if (call.is(i, 'prefix') && hasValue) {
-      prefixes.push(Uint8Array.prototype.slice.call(call.bytes(++i)));
+      prefixes.push(copied(call.bytes(++i)));
     } else throw SYNTAX_ERROR;
   }
   return { ...given, prefixes };

@@ -115,7 +115,7 @@ t.test('aof-use-rdb-preamble applies from the next rewrite on', async (t) => {
 t.test('a rewrite in AOF format keeps pending entries, consumers and field expiries', async (t) => {
   const dir = temporaryFolder(t);
   const first = await startAppending(t, dir, { 'aof-use-rdb-preamble': 'no' });
-  await first.call('XADD', 'x', '1-1', 'a', 'b');
+  await first.call('XADD', 'x', '1-1', 'a', 'b', '7', '8');
   await first.call('XADD', 'x', '2-1', 'a', 'b');
   await first.call('XGROUP', 'CREATE', 'x', 'g', '0');
   await first.call('XREADGROUP', 'GROUP', 'g', 'reader', 'COUNT', '1', 'STREAMS', 'x', '>');
