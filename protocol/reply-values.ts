@@ -1,6 +1,6 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
 import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from './bytes/byte-views.js';
-import { formatDouble } from './bytes/doubles.js';
+import { LONGEST_DOUBLE, writeDouble } from './bytes/doubles.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Refusal } from './refusals/refusal.js';
 import { BUFFER_BYTES, ReplyBuffer, SHORT_BYTES } from './reply-buffer.js';
@@ -142,12 +142,15 @@ export class ValueWriter extends ReplyBuffer {
   }
 
   double(value: number): void {
-    const isWhole = Number.isSafeInteger(value) && !Object.is(value, -0);
+    this.room(LONGEST_HEADER_BYTES + 2 * LONGEST_DOUBLE);
+    const { at, buffer } = this;
     if (this.resp === 3) {
-      if (isWhole) this.header(Mark.double, value);
-      else this.line(Mark.double, formatDouble(value));
-    } else if (isWhole) this.bulkInteger(value);
-    else this.latin1(formatDouble(value));
+      buffer[at] = Mark.double;
+      return this.endLine(writeDouble(value, buffer, at + 1));
+    }
+    // The header needs the length. So the text is written further on first, and then copied.
+    const start = at + LONGEST_HEADER_BYTES + LONGEST_DOUBLE;
+    this.shortBulk(this.view, start, writeDouble(value, buffer, start) - start);
   }
 
   /** A double given as decimal text, for digits other than the shortest. */

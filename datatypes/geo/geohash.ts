@@ -53,14 +53,14 @@ export function geohashAt(
   step = STEPS_MAX,
   latitudeMax = LATITUDE_MAX,
 ): Geohash {
-  const parts = 2 ** step;
+  const parts = 1 << step;
   const column = partOf(longitude, LONGITUDE_MAX, parts);
   return { column, row: partOf(latitude, latitudeMax, parts), step };
 }
 
 /** The geohash a number of columns to the east and rows to the north. It wraps around the edges of the map. */
 export function neighbour({ column, row, step }: Geohash, columns: number, rows: number): Geohash {
-  const mask = 2 ** step - 1;
+  const mask = (1 << step) - 1;
   return {
     column: columns === 0 ? column : (column + columns) & mask,
     row: rows === 0 ? row : (row + rows) & mask,
@@ -69,7 +69,7 @@ export function neighbour({ column, row, step }: Geohash, columns: number, rows:
 }
 
 export function boundsOf({ column, row, step }: Geohash): Bounds {
-  const share = 2 ** -step;
+  const share = 1 / (1 << step);
   return {
     west: partStart(column, LONGITUDE_MAX, share),
     south: partStart(row, LATITUDE_MAX, share),
@@ -98,15 +98,18 @@ function gather(spaced: number): number {
 
 const interleave = (column: number, row: number) => ((spread(column) << 1) | spread(row)) >>> 0;
 
+/** How many of the smallest geohashes lie along the side of one. */
+const partsIn = (step: number) => 1 << (STEPS_MAX - step);
+
 /** The lowest score in a geohash. */
 export function firstScore({ column, row, step }: Geohash): number {
-  const scale = 2 ** (STEPS_MAX - step);
+  const scale = partsIn(step);
   const [x, y] = [column * scale, row * scale];
   return interleave(x >>> 16, y >>> 16) * 2 ** 32 + interleave(x, y);
 }
 
 /** The number of scores in a geohash. */
-export const scoreCount = ({ step }: Geohash): number => 2 ** (2 * (STEPS_MAX - step));
+export const scoreCount = ({ step }: Geohash): number => partsIn(step) * partsIn(step);
 
 /** The geohash of a score, which may be any number, as ZADD accepts any. */
 export function geohashOfScore(score: number): Geohash {

@@ -2,8 +2,14 @@
  * A small sorted set: a listpack of members in order, each followed by its score. `listpack` must point at them;
  * changes may move it.
  */
-import { compareBytes, latin1 } from '../../protocol/bytes/bytes.js';
-import { formatDouble, parseDouble, parseLeadingDouble } from '../../protocol/bytes/doubles.js';
+import { fewBytes } from '../../protocol/bytes/byte-views.js';
+import { compareBytes } from '../../protocol/bytes/bytes.js';
+import {
+  LONGEST_DOUBLE,
+  parseDouble,
+  parseLeadingDouble,
+  writeDouble,
+} from '../../protocol/bytes/doubles.js';
 import { type Arena, NONE, type Ref } from '../store/arena.js';
 import { Listpack } from '../store/encodings/listpack.js';
 import type { MemberTest, MemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
@@ -15,6 +21,7 @@ export class PackedSortedSet implements SortedSet {
   readonly listpack: Listpack;
   /** The position of the member that `find` found. */
   private found = 0;
+  private readonly scoreText = fewBytes(LONGEST_DOUBLE);
 
   constructor(arena: Arena) {
     this.listpack = new Listpack(arena);
@@ -181,8 +188,7 @@ export class PackedSortedSet implements SortedSet {
     if (Number.isSafeInteger(score)) {
       listpack.insertInteger(place, score);
     } else {
-      const text = latin1(formatDouble(score));
-      listpack.insert(place, text, 0, text.length);
+      listpack.insert(place, this.scoreText, 0, writeDouble(score, this.scoreText, 0));
     }
   }
 

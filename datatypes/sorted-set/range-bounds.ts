@@ -1,6 +1,6 @@
 /** Reads ranges by score, by member (BYLEX) and by rank, and finds the ranks of their members. */
 import { compareBytes, equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/bytes.js';
-import { parseShortDecimal } from '../../protocol/bytes/doubles.js';
+import { parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
 import type { Call } from '../command/call.js';
 import { readPosition } from '../command/options.js';
@@ -56,8 +56,8 @@ const isOpen = (call: Call, i: number) => call.length(i) > 0 && call.buffer[call
 /** Reads a score as C's strtod does: empty text is 0, and a number that is too large is infinite. */
 function readBound(call: Call, i: number, open: boolean): number {
   const start = call.start(i) + (open ? 1 : 0);
-  const short = parseShortDecimal(call.buffer, start, call.end(i));
-  if (!Number.isNaN(short)) return short;
+  const usual = parseUsualDecimal(call.buffer, start, call.end(i));
+  if (!Number.isNaN(usual)) return usual;
   if (equalsIgnoreCase(call.buffer, start, call.end(i), '+inf')) return Infinity;
   if (equalsIgnoreCase(call.buffer, start, call.end(i), '-inf')) return -Infinity;
   const text = untilZero(toLatin1(call.buffer, start, call.end(i)));

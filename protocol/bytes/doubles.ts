@@ -1,14 +1,19 @@
 /** Doubles as text: parsing as ZADD and GEOADD do, and printing as ZSCORE does. */
-import { toLatin1 } from './bytes.js';
-import { type Digits, grisuDigits } from './grisu.js';
+import { toLatin1, writeLatin1 } from './bytes.js';
+import { EXACT_TENS, productError } from './exact-product.js';
+import { grisuDigits, LOWER_DIGITS } from './grisu.js';
+import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const INFINITE = /^[+-]?inf(inity)?$/i;
 /** Matches text with a digit other than 0 before the exponent. It is not zero, even if it rounds to zero. */
 const NOT_ZERO = /^[^e]*[1-9]/i;
 
-/** Powers of ten that are exact doubles. */
-const EXACT_POWERS = Array.from({ length: 16 }, (_, i) => 10 ** i);
+const ZERO = 0x30;
+const POINT = 0x2e;
+const MINUS = 0x2d;
+const PLUS = 0x2b;
+const LETTER_E = 0x65;
 
 /**
  * Parses a double: decimal text with an optional exponent, or an infinity in any case.
@@ -17,12 +22,12 @@ const EXACT_POWERS = Array.from({ length: 16 }, (_, i) => 10 ** i);
  *   to zero.
  */
 export function parseDouble(bytes: Uint8Array, start: number, end: number): number {
-  const short = parseShortDecimal(bytes, start, end);
-  if (!Number.isNaN(short)) return short;
+  const usual = parseUsualDecimal(bytes, start, end);
+  if (!Number.isNaN(usual)) return usual;
   const text = toLatin1(bytes, start, end);
   if (!DECIMAL.test(text)) {
     if (!INFINITE.test(text)) return NaN;
-    return bytes[start] === 0x2d ? -Infinity : Infinity;
+    return bytes[start] === MINUS ? -Infinity : Infinity;
   }
   const value = Number(text);
   if (!Number.isFinite(value) || (value === 0 && NOT_ZERO.test(text))) return NaN;
@@ -44,40 +49,81 @@ export function parseLeadingDouble(bytes: Uint8Array, start: number, end: number
   return Number(found.replace(/inf(inity)?/, 'Infinity'));
 }
 
+/** While the digits so far are below this, a double holds one more of them exactly. */
+const EXACT_HEAD_END = 1e14;
+/** The most digits that may follow those. */
+const MOST_TAIL_DIGITS = 4;
+
 /**
- * Parses up to 15 digits with at most one point; NaN for any other text. Integers below 2^53 and powers of ten up to
- * 10^15 are exact, so the result of the one division is rounded correctly.
+ * Parses the usual decimals without making a string: up to 19 digits with at most one point, and perhaps an exponent as
+ * this server prints it. NaN for any other text, for very small and large numbers, and for a few that are hard to round.
  */
-export function parseShortDecimal(bytes: Uint8Array, start: number, end: number): number {
-  const negative = start < end && bytes[start] === 0x2d;
+export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number): number {
+  const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
-  const size = end - first;
-  if (size < 1 || size > 15) return NaN;
-  let whole = 0;
-  let pointAt = -1;
-  for (let i = first; i < end; i++) {
-    const byte = bytes[i] as number;
-    if (byte >= 0x30 && byte <= 0x39) whole = whole * 10 + (byte - 0x30);
-    else if (byte === 0x2e && pointAt === -1) pointAt = i;
+  let [head, tail, tailDigits, pointAt] = [0, 0, 0, -1];
+  let i = first;
+  for (; i < end; i++) {
+    const digit = (bytes[i] as number) - ZERO;
+    if (digit === POINT - ZERO && pointAt === -1) pointAt = i;
+    else if (digit < 0 || digit > 9) break;
+    else if (head < EXACT_HEAD_END) head = head * 10 + digit;
+    else if (tailDigits++ < MOST_TAIL_DIGITS) tail = tail * 10 + digit;
     else return NaN;
   }
-  if (pointAt !== -1) {
-    if (size === 1) return NaN;
-    whole /= EXACT_POWERS[end - pointAt - 1] as number;
-  }
-  return negative ? -whole : whole;
+  if (i - first === (pointAt === -1 ? 0 : 1)) return NaN;
+  const decimals =
+    (pointAt === -1 ? 0 : i - pointAt - 1) - (i < end ? exponentAt(bytes, i, end) : 0);
+  if (!(decimals >= 0 && decimals < EXACT_TENS.length)) return NaN;
+  const scale = EXACT_TENS[decimals] as number;
+  // The quotient of two exact numbers is rounded correctly.
+  const size = tailDigits === 0 ? head / scale : longQuotient(head, tail, tailDigits, scale);
+  return negative ? -size : size;
+}
+
+/** Parses `e`, a sign and one or two digits. NaN for any other text. */
+function exponentAt(bytes: Uint8Array, start: number, end: number): number {
+  if (end - start < 3 || end - start > 4 || bytes[start] !== LETTER_E) return NaN;
+  const size = parseSafeInteger(bytes, start + 2, end);
+  if (!(size >= 0)) return NaN;
+  if (bytes[start + 1] === PLUS) return size;
+  return bytes[start + 1] === MINUS ? -size : NaN;
+}
+
+/** The correction in `longQuotient` is wrong by far less than this part of itself, where it decides the result. */
+const DOUBT = 1e-6;
+
+/** Divides the digits of `head` and `tail` together by `scale`. NaN when that is too near the middle of two doubles. */
+function longQuotient(head: number, tail: number, tailDigits: number, scale: number): number {
+  const shift = EXACT_TENS[tailDigits] as number;
+  const quotient = (head * shift) / scale;
+  const lacking = productError(head, shift) + tail;
+  const remainder = head * shift - quotient * scale - productError(quotient, scale) + lacking;
+  const correction = remainder / scale;
+  const result = quotient + correction * (1 + DOUBT);
+  return result === quotient + correction * (1 - DOUBT) ? result : NaN;
 }
 
 /** Integers up to this size are printed exactly, larger ones by their shortest digits. */
 const EXACT_INTEGER_MAX = 2 ** 62;
+/** The most bytes that `writeDouble` changes. */
+export const LONGEST_DOUBLE = 32;
 
-/** Prints a double as the real server does in both protocol versions: 0.1, -0, inf, 2.5e-9, 1e+19. */
+/**
+ * Prints a double as the real server does in both protocol versions: 0.1, -0, inf, 2.5e-9, 1e+19.
+ *
+ * @returns The offset after its last byte.
+ */
+export function writeDouble(value: number, into: Uint8Array, at: number): number {
+  const isExact = Number.isInteger(value) && value !== 0 && Math.abs(value) <= EXACT_INTEGER_MAX;
+  if (!isExact) return writeScientific(value, into, at);
+  if (Number.isSafeInteger(value)) return writeInteger(value, into, at);
+  return writeWord(`${BigInt(value)}`, into, at);
+}
+
+/** As `writeDouble`, but returns the text. */
 export function formatDouble(value: number): string {
-  if (Number.isInteger(value)) {
-    if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : String(value);
-    if (Math.abs(value) <= EXACT_INTEGER_MAX) return String(BigInt(value));
-  }
-  return formatShortest(value);
+  return Number.isSafeInteger(value) ? formatShortest(value) : textOf(writeDouble, value);
 }
 
 /**
@@ -91,36 +137,61 @@ export function formatShortest(value: number): string {
 
 /** As `formatShortest`, but integers that end in many zeros get an exponent too: 5e+9. */
 export function formatScientific(value: number): string {
-  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
-  if (Number.isNaN(value)) return 'nan';
-  const sign = value < 0 ? '-' : '';
-  const size = Math.abs(value);
-  return sign + (size === Infinity ? 'inf' : layOut(shortestDigits(size)));
+  return textOf(writeScientific, value);
 }
 
-/** The digits of a positive finite number; integers are only stripped of the zeros at their end. */
-function shortestDigits(size: number): Digits {
-  if (!Number.isSafeInteger(size)) return grisuDigits(size);
-  const whole = String(size);
-  const digits = whole.replace(/0+$/, '');
-  return { digits, exponent: whole.length - digits.length };
+function textOf(write: typeof writeDouble, value: number): string {
+  const bytes = Buffer.allocUnsafe(LONGEST_DOUBLE);
+  return toLatin1(bytes, 0, write(value, bytes, 0));
+}
+
+function writeWord(word: string, into: Uint8Array, at: number): number {
+  writeLatin1(word, into, at);
+  return at + word.length;
+}
+
+function writeScientific(value: number, into: Uint8Array, at: number): number {
+  if (Number.isNaN(value)) return writeWord('nan', into, at);
+  const start = value < 0 || Object.is(value, -0) ? writeWord('-', into, at) : at;
+  const size = Math.abs(value);
+  if (size === 0 || size === Infinity) return writeWord(size === 0 ? '0' : 'inf', into, start);
+  const { upper, lower, exponent } = grisuDigits(size);
+  let end = writeInteger(upper === 0 ? lower : upper, into, start);
+  if (upper !== 0) {
+    writeDigits(lower, into, end, end + LOWER_DIGITS);
+    end += LOWER_DIGITS;
+  }
+  const point = end - start + exponent;
+  while (into[end - 1] === ZERO) end--;
+  return layOut(into, start, end, point);
 }
 
 /**
- * Prints digits with a point or an exponent. There is no exponent when the last digit is at 10^-6 to 10^7, or when
- * the point comes after at most 4 digits or before at most 2 zeros. These are the bounds of fpconv, which the real
- * server uses.
+ * Adds a point or an exponent to the digits `bytes[start, end)`, and returns the new end. There is no exponent when the
+ * last digit is at 10^-6 to 10^7, or when the point comes after at most 4 digits or before at most 2 zeros. These are
+ * the bounds of fpconv, which the real server uses.
+ *
+ * @param point - After how many digits it comes.
  */
-function layOut({ digits, exponent }: Digits): string {
-  const point = digits.length + exponent;
-  const plain = (exponent >= -6 && exponent <= 7) || (point >= -2 && point <= 4);
-  if (!plain) {
-    const decimals = digits.length > 1 ? `.${digits.slice(1)}` : '';
-    return `${digits.charAt(0)}${decimals}e${point > 0 ? '+' : ''}${point - 1}`;
+function layOut(bytes: Uint8Array, start: number, end: number, point: number): number {
+  const lastPlace = point - (end - start);
+  const isPlain = (lastPlace >= -6 && lastPlace <= 7) || (point >= -2 && point <= 4);
+  if (!isPlain) {
+    const next = end - start > 1 ? insert(bytes, start + 1, end, POINT, 1) : end;
+    return writeInteger(point - 1, bytes, writeWord(point > 0 ? 'e+' : 'e', bytes, next));
   }
-  if (exponent >= 0) return digits.padEnd(point, '0');
-  const whole = point > 0 ? digits.slice(0, point) : '0';
-  return `${whole}.${digits.slice(Math.max(point, 0)).padStart(-exponent, '0')}`;
+  if (lastPlace >= 0) return insert(bytes, end, end, ZERO, lastPlace);
+  if (point > 0) return insert(bytes, start + point, end, POINT, 1);
+  const next = insert(bytes, start, end, ZERO, '0.'.length - point);
+  bytes[start + 1] = POINT;
+  return next;
+}
+
+/** Inserts `byte` so many times before `bytes[at, end)`. Returns the new end. */
+function insert(bytes: Uint8Array, at: number, end: number, byte: number, times: number): number {
+  for (let i = end - 1; i >= at; i--) bytes[i + times] = bytes[i] as number;
+  for (let i = at; i < at + times; i++) bytes[i] = byte;
+  return end + times;
 }
 
 /** `formatSeventeen` uses an exponent below the first bound and from the second on. */

@@ -12,6 +12,8 @@
  * own.
  */
 
+import { EXACT_TENS, productError } from './exact-product.js';
+
 /** Powers of ten in the table: 10^-348, 10^-340 and so on, as 64-bit fractions and binary exponents. */
 const FIRST_POWER = -348;
 const POWER_STEP = 8;
@@ -56,24 +58,24 @@ function multiply(a: bigint, b: bigint): bigint {
   return (a * b + (1n << 63n)) >> 64n;
 }
 
-/** Digits of a number: `value` = `digits` × 10^`exponent`. */
+/** A number of up to 18 digits, in two parts: (`upper` × 10^`LOWER_DIGITS` + `lower`) × 10^`exponent`. */
 export interface Digits {
-  readonly digits: string;
+  readonly upper: number;
+  readonly lower: number;
   readonly exponent: number;
 }
 
-/** Finds the digits of a positive finite double. */
+export const LOWER_DIGITS = 9;
+const LOWER_END = 10 ** LOWER_DIGITS;
+
+/** Finds the digits of a positive finite double. They may end in zeros. */
 export function grisuDigits(value: number): Digits {
+  if (Number.isSafeInteger(value)) return digitsOfParts(0, value, 0);
   return clearDigits(value) ?? exactDigits(value);
 }
 
-/** The powers of ten that a double holds exactly. */
-const TENS = Array.from({ length: 23 }, (_, i) => Number(`1e${i}`));
 /** So many digits tell all doubles apart. */
 const MOST_DIGITS = 17;
-/** They are worked out in two parts, as a double does not hold them all. The lower part has so many. */
-const LOWER_DIGITS = 9;
-const LOWER_END = 10 ** LOWER_DIGITS;
 /** Grisu2's rounding moves the value, and the ends of its interval, by less than this part of half a bit (4/1024). */
 const DOUBT = 0.01;
 
@@ -86,8 +88,8 @@ const DOUBT = 0.01;
  */
 function clearDigits(value: number): Digits | null {
   const decimals = MOST_DIGITS - 1 - Math.floor(Math.log10(value));
-  if (decimals < 0 || decimals >= TENS.length) return null;
-  const scale = TENS[decimals] as number;
+  if (decimals < 0 || decimals >= EXACT_TENS.length) return null;
+  const scale = EXACT_TENS[decimals] as number;
   const upper = Math.floor((value * scale) / LOWER_END);
   const lower = value * scale - upper * LOWER_END + productError(value, scale);
   const power = powerOfTwoIn(value);
@@ -106,17 +108,6 @@ function clearDigits(value: number): Digits | null {
 }
 
 const HALF_BIT_OF_ONE = 2 ** -53;
-/** Used to split a double into two halves of 26 bits. */
-const SPLITTER = 2 ** 27 + 1;
-
-/** What the rounded product `a * b` lacks. Source: Dekker, "A floating-point technique…" (1971). */
-function productError(a: number, b: number): number {
-  const aHigh = a * SPLITTER - (a * SPLITTER - a);
-  const bHigh = b * SPLITTER - (b * SPLITTER - b);
-  const aLow = a - aHigh;
-  const bLow = b - bHigh;
-  return aHigh * bHigh - a * b + aHigh * bLow + aLow * bHigh + aLow * bLow;
-}
 
 /**
  * The largest power of two that is not above `value`. Source: Rump, "Ultimately Fast Accurate Summation" (2009), where
@@ -127,19 +118,10 @@ function powerOfTwoIn(value: number): number {
   return raised - raised * (1 - HALF_BIT_OF_ONE);
 }
 
-/** The digits of (`upper` × `LOWER_END` + `lower`) × 10^`exponent`, without zeros at their end. */
+/** The digits of (`upper` × `LOWER_END` + `lower`) × 10^`exponent`. `lower` may be negative, or too large. */
 function digitsOfParts(upper: number, lower: number, exponent: number): Digits {
   const carry = Math.floor(lower / LOWER_END);
-  const head = (upper + carry) | 0;
-  const tail = (lower - carry * LOWER_END) | 0;
-  let last = tail === 0 ? head : tail;
-  let zeros = 0;
-  for (; last % 10 === 0; zeros++) last = (last / 10) | 0;
-  if (tail === 0) return { digits: `${last}`, exponent: exponent + LOWER_DIGITS + zeros };
-  return {
-    digits: head + `${last}`.padStart(LOWER_DIGITS - zeros, '0'),
-    exponent: exponent + zeros,
-  };
+  return { upper: upper + carry, lower: lower - carry * LOWER_END, exponent };
 }
 
 /** The exponent of the largest power of two that is not above a positive double. */
@@ -216,7 +198,8 @@ function digitsWithin({ low, exact, high, point }: Interval, decimal: number): D
   const unit = bigTen(place) * one;
   const whole = (high * factor - rest) / unit;
   const lowered = stepsDown(rest, (high - exact) * factor, width * factor, unit);
-  return { digits: String(whole - lowered), exponent: decimal + place };
+  const [digits, end] = [whole - lowered, bigTen(LOWER_DIGITS)];
+  return { upper: Number(digits / end), lower: Number(digits % end), exponent: decimal + place };
 }
 
 /** A decimal place below 0 whose unit is surely less than `width`, by at most one place. */

@@ -141,7 +141,7 @@ export function writeInteger(value: number, into: Uint8Array, at: number): numbe
 }
 
 /** Fills `into[start, end)` with the last digits of an integer of 31 bits. */
-function writeDigits(value: number, into: Uint8Array, start: number, end: number): void {
+export function writeDigits(value: number, into: Uint8Array, start: number, end: number): void {
   let rest = value;
   for (let i = end - 1; i >= start; i--) {
     const quotient = (rest / 10) | 0;

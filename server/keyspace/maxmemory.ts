@@ -30,7 +30,9 @@ const BYTES_PER_ARGUMENT = 100;
 const KEYS_PER_LOOK = 16;
 
 function lengthsOf({ argc, starts, ends }: Request): number[] {
-  return Array.from({ length: argc }, (_, i) => (ends[i] as number) - (starts[i] as number));
+  const lengths: number[] = [];
+  for (let i = 0; i < argc; i++) lengths.push((ends[i] as number) - (starts[i] as number));
+  return lengths;
 }
 
 export class Maxmemory {

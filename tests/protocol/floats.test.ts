@@ -7,7 +7,7 @@ import {
   parseDouble,
   parseLeadingDouble,
 } from '../../protocol/bytes/doubles.js';
-import { exactDigits, grisuDigits } from '../../protocol/bytes/grisu.js';
+import { type Digits, exactDigits, grisuDigits } from '../../protocol/bytes/grisu.js';
 import {
   addLongDoubleTexts,
   longDoubleToNumber,
@@ -15,7 +15,7 @@ import {
 } from '../../protocol/bytes/long-double.js';
 import { formatBytesHuman, parseMemory } from '../../protocol/bytes/memory-sizes.js';
 import { needReference } from '../helpers/reference.js';
-import { seeded } from '../helpers/seeded.js';
+import { oneOf, seeded } from '../helpers/seeded.js';
 
 function read(text: string): number {
   const bytes = latin1(`1${text}1`);
@@ -148,9 +148,35 @@ t.test('the fast way to the digits of a double agrees with the exact one', async
       values.push(round, round * (1 - 2 ** -53), round * (1 + 2 ** -52));
     }
   }
-  const differs = (value: number) =>
-    JSON.stringify(grisuDigits(value)) !== JSON.stringify(exactDigits(value));
-  t.same(values.filter(differs), []);
+  const scaled = ({ upper, lower, exponent }: Digits) =>
+    (BigInt(upper) * 10n ** 9n + BigInt(lower)) * 10n ** BigInt(exponent + 50);
+  const differs = (value: number) => scaled(grisuDigits(value)) !== scaled(exactDigits(value));
+  t.same(values.filter((value) => !Number.isSafeInteger(value)).filter(differs), []);
+});
+
+t.test('decimals of up to 20 digits are rounded as JavaScript rounds them', async (t) => {
+  const random = seeded(t);
+  const digits = (most: number) =>
+    Array.from({ length: random.below(most + 1) }, () => random.below(10)).join('');
+  const endings = ['', '', 'e+9', 'e-7', 'e+12', 'e-0', 'e5', 'E+1'];
+  const texts = Array.from(
+    { length: 20_000 },
+    () => `${digits(10)}.${digits(9)}1${oneOf(random, endings)}`,
+  );
+  // In the middle between two doubles, and just beside it.
+  texts.push(
+    '9007199254740993',
+    '9007199254740993.01',
+    '4503599627370497.5',
+    '4503599627370496.499',
+  );
+  t.same(
+    texts.filter((text) => read(text) !== Number(text)),
+    [],
+  );
+  for (const text of ['.', '-', '.e+1', '1e+', '1e+-1', '1e--1', '1e+1x', '1.2.3', '1e+1.5']) {
+    t.ok(Number.isNaN(read(text)), text);
+  }
 });
 
 t.test('scores agree with ZADD and ZSCORE of the real server', async (t) => {
