@@ -32,6 +32,7 @@ const MAX_UNAUTHENTICATED_BULK_BYTES = 16_384;
 
 const CR = 13;
 const LF = 10;
+const SPACE = 32;
 const STAR = 42;
 const DOLLAR = 36;
 const ZERO = 48;
@@ -237,12 +238,37 @@ export class RequestParser {
     return Parsed.invalid;
   }
 
+  /**
+   * Parses a whole line that has only spaces and ordinary words, as nearly all have. Its arguments stay where they are.
+   * Returns false for any other line, which `parseInline` takes apart.
+   */
+  private parsePlainWords(bytes: Uint8Array, end: number, request: Request): boolean {
+    const last = Math.min(end, LARGEST_OFFSET);
+    let start = this.at;
+    for (let i = start; i < last; i++) {
+      const byte = bytes[i] as number;
+      if (byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE || byte === DROPPED_BYTE) return false;
+      if (byte > SPACE) continue;
+      if (i > start) request.push(start, i);
+      start = i + 1;
+      if (byte === SPACE) continue;
+      const newline = byte === CR ? i + 1 : i;
+      if (newline >= last || bytes[newline] !== LF) return false;
+      request.bytes = bytes;
+      this.at = newline + 1;
+      return true;
+    }
+    return false;
+  }
+
   private parseInline(
     bytes: Uint8Array,
     end: number,
     request: Request,
     limits: ParserLimits,
   ): Parsed {
+    if (!limits.isStream && this.parsePlainWords(bytes, end, request)) return Parsed.complete;
+    request.clear();
     const newline = bytes.subarray(this.at, end).indexOf(LF);
     if (newline < 0 || bytes.subarray(this.at, this.at + newline).includes(0)) {
       return end - this.at > INLINE_LIMIT_BYTES

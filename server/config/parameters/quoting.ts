@@ -22,7 +22,7 @@ export function quoted(text: string): string {
 }
 
 /**
- * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/parser.ts.
+ * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/request-parser.ts.
  *
  * @returns The words; null when a quote is not closed.
  */
