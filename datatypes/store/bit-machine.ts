@@ -177,13 +177,18 @@ const countRegister = (i: number): Code => [
   int32.store(COUNTS + i * TABLE_BYTES),
 ];
 
-/** count(bytes): counts the first `bytes` registers of FIRST by value, in COUNTS. */
+/**
+ * count(bytes): counts the first `bytes` registers of FIRST by value, in COUNTS. Groups of four that are all 0 are left
+ * out: in a small HyperLogLog nearly all are.
+ */
 const count: MachineFunction = {
   name: 'count',
   parameters: 1,
   locals: [Local.int32, Local.int32],
   returns: false,
-  body: () => [loop([0, 1, 2, 3].map(countRegister), step(B, 4, A))],
+  body: () => [
+    loop(get(B), int32.load(FIRST), when([0, 1, 2, 3].map(countRegister)), step(B, 4, A)),
+  ],
 };
 
 /** The functions above, as JavaScript sees them. */
@@ -296,9 +301,12 @@ export class BitMachine {
   countRegisters(counts: Int32Array): void {
     this.counts.fill(0);
     this.programs.count(PIECE_BYTES);
+    let leftOut = PIECE_BYTES;
     for (let i = 0; i < this.counts.length; i++) {
       counts[i % COUNTED_VALUES]! += this.counts[i]!;
+      leftOut -= this.counts[i]!;
     }
+    counts[0]! += leftOut;
   }
 
   /** Copies `bytes[start, end)` to a buffer, filled up with zeros to `length` bytes, rounded up. */
