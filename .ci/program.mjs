@@ -30,6 +30,8 @@ export const COMMON_JS = {
 };
 
 const PARAMETERS = 'require, module, exports, __filename';
+/** Run as a script, a file gives its function to the caller. Loaded by `require`, it calls the function itself. */
+const GIVE_OR_CALL = `((body) => (this === globalThis ? body : body(${PARAMETERS})))`;
 
 /**
  * For the server, whose compiled code is kept: see compiled-script.ts. It includes the packages that every server needs,
@@ -38,10 +40,8 @@ const PARAMETERS = 'require, module, exports, __filename';
 export const WHOLE_SERVER = {
   ...COMMON_JS,
   packages: 'bundle',
-  // Run as a script, the file is a function with the module in it. Loaded by `require`, it calls that function.
-  banner: {
-    js: `((body) => (this === globalThis ? body : body(${PARAMETERS})))(function (${PARAMETERS}) {${COMMON_JS.banner.js}`,
-  },
+  // The module is the body of a function.
+  banner: { js: `${GIVE_OR_CALL}(function (${PARAMETERS}) {${COMMON_JS.banner.js}` },
   footer: { js: '});' },
   // V8 does not notice if compiled code is of another file with the same name and length.
   entryNames: '[name]-[hash]',

@@ -82,7 +82,7 @@ export class RdbReader {
     return Math.max(0, this.wanted - this.end);
   }
 
-  /** How many of `count` announced elements can be in the bytes that are left: room for more would be wasted on a lie. */
+  /** How many of `count` announced elements can be in the bytes that are left. A damaged count may be far higher. */
   plausible(count: number): number {
     return Math.min(count, Math.ceil((this.end - this.at) / LEAST_ELEMENT_BYTES));
   }

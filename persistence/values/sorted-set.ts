@@ -139,7 +139,7 @@ function memberReader(readScore: ScoreReader): ValueReader {
   return (keyspace, reader, metadata) => {
     const count = reader.length();
     if (reader.failed || count === 0) return reader.empty();
-    const set = newLargeSet(keyspace).reserve(reader.plausible(count));
+    const set = newLargeSet(keyspace, (empty) => empty.reserve(reader.plausible(count)));
     if (addMembers(set, count, reader, readScore)) {
       return entryOf(keyspace, encodeSortedSet(keyspace, set), metadata);
     }

@@ -56,7 +56,8 @@ const MOST_TAIL_DIGITS = 4;
 
 /**
  * Parses the usual decimals without making a string: up to 19 digits with at most one point, and perhaps an exponent as
- * this server prints it. NaN for any other text, for very small and large numbers, and for a few that are hard to round.
+ * this server prints it. NaN for any other text, for very small and large numbers, and for a few that are hard to
+ * round.
  */
 export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number): number {
   const negative = start < end && bytes[start] === MINUS;

@@ -83,8 +83,8 @@ const DOUBT = 0.01;
  * Finds the digits with a few operations on doubles, for values from 10^-6 to 10^17. Null for others, and for the few
  * whose digits depend on Grisu2's rounding.
  *
- * The value is scaled to 17 digits before the point. Its nearest multiples of 100, 10 and 1 are tried in turn: the first
- * one within half a bit of the value has the shortest digits. No two multiples of 100 are that near.
+ * The value is scaled to 17 digits before the point. Its nearest multiples of 100, 10 and 1 are tried in turn: the
+ * first one within half a bit of the value has the shortest digits. No two multiples of 100 are that near.
  */
 function clearDigits(value: number): Digits | null {
   const decimals = MOST_DIGITS - 1 - Math.floor(Math.log10(value));

@@ -1,4 +1,4 @@
-/** Node's module for child processes. Few servers need it, so it is loaded on first use and does not delay the start. */
+/** Node's module for child processes. Few servers need it, so it is loaded on first use, and not at the start. */
 import { createRequire } from 'node:module';
 
 export function loadChildProcess(): typeof import('node:child_process') {

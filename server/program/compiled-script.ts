@@ -17,11 +17,11 @@ export interface CompiledScript<Exports> {
 }
 
 /**
- * Runs the file at `path`: a script whose value is a function of `require`, `module`, `exports` and `__filename`. To wrap
- * a module in one here would copy its two megabytes.
+ * Runs the file at `path`: a script whose value is a function of `require`, `module`, `exports` and `__filename`. To
+ * wrap a module in such a function here would copy its two megabytes.
  *
- * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with the
- * contents.
+ * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with
+ * the contents.
  */
 export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
   const cache = `${path}.cache`;

@@ -116,8 +116,8 @@ export class LzfCompressor {
   }
 
   /**
-   * Within a long input, lowers all positions before they exceed 24 bits, and forgets those too far before `place` to be referred to.
-   * Returns by how much they were lowered.
+   * Within a long input, lowers all positions before they exceed 24 bits, and forgets those too far before `place` to
+   * be referred to. Returns by how much they were lowered.
    */
   private renumber(place: number): number {
     const { table } = this;
