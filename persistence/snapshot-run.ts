@@ -1,9 +1,11 @@
 /** Writes a snapshot in slices, between the commands of clients. */
 import { type Clock, NO_PAUSE, type Timer } from '../datatypes/clock.js';
 import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
-import { SlicePace } from '../datatypes/slice-pace.js';
 import type { Snapshot } from './snapshot.js';
 
+/** A slice is half as long as the pause before it, within these limits: so a busy server gets on too. ms. */
+const SHORTEST_SLICE_MS = 0.5;
+const LONGEST_SLICE_MS = 1;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
 const SLICE_STEPS = 4096;
 /** Longer pauses are divided into pauses of this length. ms. */
@@ -13,6 +15,8 @@ export interface RunParts {
   readonly snapshot: Snapshot;
   readonly clock: Clock;
   readonly schedule: Schedule;
+  /** Number of commands run so far. While it does not change, slices follow each other without a pause. */
+  readonly commandsRun: () => number;
   /** Called once, when the sink has received everything. */
   readonly onDone: () => void;
 }
@@ -24,7 +28,7 @@ export class SnapshotRun {
   private readonly parts: RunParts;
   private timer: Timer | null = null;
   private isStopped = false;
-  private readonly pace = new SlicePace();
+  private lastCommands = -1;
   private readonly isSliceOver: () => boolean;
   private untilMs = 0;
   private steps = 0;
@@ -64,11 +68,15 @@ export class SnapshotRun {
   }
 
   private slice(): void {
-    const { clock, onDone } = this.parts;
+    const { clock, commandsRun, onDone } = this.parts;
     const { sink } = this.snapshot;
+    const commands = commandsRun();
+    const isIdle = commands === this.lastCommands;
+    this.lastCommands = commands;
     this.steps = 0;
     const nowMs = clock.elapsedMs();
-    this.untilMs = nowMs + this.pace.sliceMs(nowMs);
+    const wantedMs = (nowMs - this.untilMs) / 2;
+    this.untilMs = nowMs + Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
     if (this.snapshot.step(this.isSliceOver)) {
       this.timer = null;
       onDone();
@@ -78,7 +86,7 @@ export class SnapshotRun {
         if (!this.isStopped) this.scheduleSlice(0);
       });
     } else if (this.snapshot.hasKeyDelay) this.pause(Math.ceil(this.snapshot.pauseMs));
-    else this.scheduleSlice(sink.isFull ? 0 : NO_PAUSE);
+    else this.scheduleSlice(isIdle && !sink.isFull ? NO_PAUSE : 0);
   }
 
   /** Pauses in pieces, since CONFIG SET may turn the delay off meanwhile. */

@@ -2,12 +2,11 @@
  * Lazy free: frees deleted databases and large values in the background.
  *
  * Freeing a database of millions of keys at once would block all clients. Instead its table is detached in constant
- * time and queued here. The queue is processed in short slices, between which clients are served. The first slice
+ * time and queued here. The queue is processed in slices of 0.5 ms, between which clients are served. The first slice
  * follows at once and is longer: a small database is gone, and its memory free, when FLUSHALL replies.
  */
 import Denque from 'denque';
-import { type Clock, NO_PAUSE, type Timer } from '../clock.js';
-import { SlicePace } from '../slice-pace.js';
+import type { Clock, Timer } from '../clock.js';
 import type { Ref } from '../store/arena.js';
 import type { KeyDict } from '../store/slots/key-dict.js';
 
@@ -25,6 +24,7 @@ interface Job {
 /** Runs `task` once after `delayMs`. */
 export type Schedule = (delayMs: number, task: () => void) => Timer;
 
+const SLICE_MS = 0.5;
 const FIRST_SLICE_MS = 2;
 /** Limits a slice when the clock is a ManualClock, which stands still. */
 const SLICE_STEPS = 16;
@@ -38,7 +38,6 @@ export class LazyFree {
   private readonly releaseEntry: (ref: Ref) => void;
   private readonly schedule: Schedule;
   private readonly jobs = new Denque<Job>();
-  private readonly pace = new SlicePace();
   private timer: Timer | null = null;
 
   constructor(clock: Clock, schedule: Schedule, releaseEntry: (ref: Ref) => void) {
@@ -67,7 +66,7 @@ export class LazyFree {
   }
 
   /** Frees objects for a while. Returns whether any are left. */
-  slice(durationMs = this.pace.sliceMs(this.clock.elapsedMs())): boolean {
+  slice(durationMs = SLICE_MS): boolean {
     const untilMs = this.clock.elapsedMs() + durationMs;
     for (let i = 0; i < SLICE_STEPS && this.jobs.length > 0; i++) {
       this.step();
@@ -91,7 +90,7 @@ export class LazyFree {
   }
 
   private scheduleSlice(): void {
-    this.timer ??= this.schedule(NO_PAUSE, () => {
+    this.timer ??= this.schedule(0, () => {
       this.timer = null;
       if (this.slice()) this.scheduleSlice();
     });

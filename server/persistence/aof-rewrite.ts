@@ -211,6 +211,7 @@ export class AofRewrite {
       snapshot: new Snapshot(this.snapshotParts(file, format), true),
       clock: context.clock,
       schedule: (delayMs, task) => context.keyspace.schedule(delayMs, task),
+      commandsRun: () => context.stats.commandsProcessed,
       onDone: () => void this.finish(),
     });
     const draft = new AofDraft(this.owner.directory);

@@ -211,6 +211,7 @@ export class RdbSave {
       snapshot: new Snapshot(this.snapshotParts(file, contents, onEnd !== null), true),
       clock,
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
+      commandsRun: () => stats.commandsProcessed,
       onDone: () => void this.commit(file, name),
     });
     this.running = { run, file, onEnd, dirtyBefore: effects.dirty, isAborted: false };

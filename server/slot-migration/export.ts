@@ -201,6 +201,7 @@ export class SlotExport {
       snapshot,
       clock,
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
+      commandsRun: () => stats.commandsProcessed,
       onDone: () => {
         job.copyOnWriteBytes = snapshot.copyOnWriteBytes;
         this.run = null;

@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { SystemClock } from '../../datatypes/clock.js';
-import { SlicePace } from '../../datatypes/slice-pace.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -39,14 +38,3 @@ t.test('SystemClock.now returns the same time until the next refresh', async (t)
     'the date and elapsedMs advance alike',
   );
 });
-
-t.test(
-  'SlicePace makes a slice half as long as the pause before it, from 0.1 to 1 ms',
-  async (t) => {
-    const pace = new SlicePace();
-    t.equal(pace.sliceMs(100), 0.1, 'the first one');
-    t.equal(pace.sliceMs(200), 1);
-    t.equal(pace.sliceMs(202), 0.5);
-    t.equal(pace.sliceMs(202.5), 0.1);
-  },
-);
