@@ -29,13 +29,18 @@ export interface SlotStatsParts {
 }
 
 const MULTI_BYTES = 15;
+const SPACE = 32;
 
 class Arguments extends RequestArguments {}
 
-/** Size of a request as it came from a client. The words of an inline request are kept without a gap. */
-function receivedBytes({ argc, ends, spanBytes, starts, wireBytes }: Request): number {
-  const isInline = argc > 1 && starts[1] === ends[0];
-  return isInline ? spanBytes + argc + 1 : wireBytes;
+/**
+ * Size of a request as it came from a client. Between the words of an inline request, the parser leaves their spaces or
+ * no gap at all. In any other request, a line end is there.
+ */
+function receivedBytes(request: Request): number {
+  const { argc, bytes, ends, starts } = request;
+  const isInline = argc > 1 && (starts[1] === ends[0] || bytes[ends[0] as number] === SPACE);
+  return isInline ? request.argumentBytes + argc + 1 : request.wireBytes;
 }
 
 export class SlotStats implements PropagationSink {

@@ -76,7 +76,9 @@ t.test('A transaction, a script, and an inline request count for their slot', as
   t.equal(await after('MULTI', 'SET key value', 'EXEC'), '12539: 1 62 9 cpu');
   t.equal(await after('EVAL redis.call("get","key") 0'), '12539: 1 51 5 cpu');
   t.equal(await after('EVAL redis.call("get","key");redis.call("get","a") 0'), '12539: 1 0 0');
-  await wire.send(['CONFIG', 'RESETSTAT']);
-  await wire.sendRaw('SET key value\r\n', 1);
-  t.equal(await statsOf(wire), '12539: 1 15 5 cpu');
+  for (const line of ['SET key value', 'SET  key   value', 'SET key "value"']) {
+    await wire.send(['CONFIG', 'RESETSTAT']);
+    await wire.sendRaw(`${line}\r\n`, 1);
+    t.equal(await statsOf(wire), '12539: 1 15 5 cpu', line);
+  }
 });
