@@ -90,9 +90,9 @@ export class NodeTable implements Iterable<ClusterNode> {
 
   /** Whether something is true of a majority of the voters. */
   isMajority(isTrueOf: (voter: ClusterNode) => boolean): boolean {
-    let lead = 0;
-    for (const node of this.list) if (node.votes) lead += isTrueOf(node) ? 1 : -1;
-    return lead > 0;
+    let count = 0;
+    for (const node of this.list) if (node.votes && isTrueOf(node)) count++;
+    return count >= this.majority;
   }
 
   /** The replicas of a primary that answer. */
