@@ -34,10 +34,9 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     server.kill('SIGKILL');
     await once(server, 'exit');
   };
-  t.match(
-    `${spawnSync(process.execPath, [main, '--port', 'x']).stderr}`,
-    /FATAL CONFIG FILE ERROR/,
-  );
+  const { status, stderr } = spawnSync(process.execPath, [main, '--port', 'x']);
+  t.equal(status, 1);
+  t.match(`${stderr}`, /FATAL CONFIG FILE ERROR/);
   t.same(caches(), [], 'a start that fails has compiled too little');
   await start();
   const [name = ''] = caches();
