@@ -10,6 +10,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { build } from 'esbuild';
+import { compile } from './compile.mjs';
 import { bundleProgram, COMMON_JS, OPTIONS, WHOLE_SERVER, writeLicenses } from './program.mjs';
 
 const SERVER = 'server/index';
@@ -32,7 +33,7 @@ const shareEntries = (extension) => ({
   },
 });
 
-await bundleProgram();
+await Promise.all([compile(), bundleProgram()]);
 for (const folder of ['package', 'types']) {
   rmSync(`dist/${folder}`, { recursive: true, force: true });
 }

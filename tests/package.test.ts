@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import type * as Library from '../server/index.js';
 import { temporaryFolder } from './helpers/program.js';
 
