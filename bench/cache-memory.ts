@@ -8,7 +8,7 @@ const SETTINGS = ['--maxmemory', '500mb', '--maxmemory-policy', 'allkeys-lru'] a
 const VALUE_BYTES = [100, 5000, 700, 60_000, 30];
 /** The values of one load are this large together, unless that takes too many requests. */
 const LOAD_BYTES = 400 * 2 ** 20;
-const MOST_REQUESTS = 1_000_000;
+const MAX_REQUESTS = 1_000_000;
 /** So many requests go to each collection, on average. */
 const ELEMENTS = 4;
 
@@ -23,7 +23,7 @@ const COMMANDS = [
 
 async function peakMegabytes(server: MeasuredServer): Promise<number> {
   for (const valueBytes of VALUE_BYTES) {
-    const requests = Math.min(Math.ceil(LOAD_BYTES / valueBytes), MOST_REQUESTS);
+    const requests = Math.min(Math.ceil(LOAD_BYTES / valueBytes), MAX_REQUESTS);
     const load = { clients: USUAL.clients, pipeline: 16, valueBytes, requests };
     const keys = Math.ceil(requests / ELEMENTS);
     for (const command of COMMANDS) await runLoad(server.port, { ...load, command, keys });

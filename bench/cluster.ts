@@ -17,7 +17,7 @@ const VALUE_BYTES = 500;
 const MESSAGES = 100_000;
 const MESSAGES_AT_ONCE = 1000;
 const NODE_TIMEOUT_MS = 2000;
-const LONGEST_WAIT_MS = 30_000;
+const MAX_WAIT_MS = 30_000;
 
 type Figures = Awaited<ReturnType<typeof measure>>;
 type Figure = keyof Figures;
@@ -40,7 +40,7 @@ class Node {
   }
 
   async until(request: string, found: RegExp): Promise<void> {
-    const untilMs = performance.now() + LONGEST_WAIT_MS;
+    const untilMs = performance.now() + MAX_WAIT_MS;
     while (!found.test(await this.ask(request))) {
       if (performance.now() > untilMs)
         throw new Error(`The reply to ${request} never had ${found}`);

@@ -7,9 +7,9 @@ import { report, title } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
 
 const LONG = 'v'.repeat(100);
-/** A measurement has this many keys, but no more elements than `MOST_ELEMENTS`. */
+/** A measurement has this many keys, but no more elements than `MAX_ELEMENTS`. */
 const KEYS = 200_000;
-const MOST_ELEMENTS = 1_000_000;
+const MAX_ELEMENTS = 1_000_000;
 /** Before the first measurement, our server gets this many elements, so that V8 has compiled the code. */
 const FIRST_ELEMENTS = 500_000;
 
@@ -36,7 +36,7 @@ export async function collectionMemory({ memoryKeys }: BenchOptions): Promise<vo
     for (const count of SINGLE.includes(type) ? [1] : [1, 10, 100, 1000]) {
       const words = command(`key:${NUMBER}`, count);
       const shape = { command: words, clients: 10, pipeline: 4, valueBytes: 1, sequential: true };
-      const keyCount = Math.ceil(Math.min(KEYS, MOST_ELEMENTS / count) * share);
+      const keyCount = Math.ceil(Math.min(KEYS, MAX_ELEMENTS / count) * share);
       const lastKey = `key:${`${keyCount - 1}`.padStart(12, '0')}`;
       const measure = async (server: MeasuredServer, firstElements: number) => {
         const { resident, used } = await growthOf(

@@ -155,7 +155,7 @@ export class Cluster {
         contact.outgoing?.isOpen && contact.pingSentAtMs === 0 && !isInHandshake,
     );
     if (free.length === 0) return;
-    const candidates = Array.from({ length: CANDIDATES }, () => free[host.below(free.length)]);
+    const candidates = Array.from({ length: CANDIDATES }, () => free[host.randomInt(free.length)]);
     const oldest = candidates.reduce((a, b) =>
       (b?.contact.pongReceivedAtMs ?? 0) < (a?.contact.pongReceivedAtMs ?? 0) ? b : a,
     );

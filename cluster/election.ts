@@ -11,7 +11,7 @@ import { becomePrimary } from './roles.js';
 import { correctClaim, settleStrayKeys } from './slot-claims.js';
 import type { ClusterState, Election } from './state.js';
 
-const LONGEST_STEP_MS = 500;
+const MAX_STEP_MS = 500;
 /** A replica that has never synced knows little of the others, so it waits longer. */
 const WITHOUT_DATA_MS = 500;
 const SHORTEST_ELECTION_MS = 2000;
@@ -91,7 +91,7 @@ function hasFreshData({ host, manualFailover, settings }: ClusterState): boolean
 
 /** The unit of all delays. */
 function stepMs({ settings }: ClusterState): number {
-  return Math.min(Math.floor(settings.nodeTimeoutMs / 30), LONGEST_STEP_MS);
+  return Math.min(Math.floor(settings.nodeTimeoutMs / 30), MAX_STEP_MS);
 }
 
 function callElection(state: ClusterState): Election {
@@ -106,7 +106,7 @@ function callElection(state: ClusterState): Election {
   };
   if (manualFailover === null) {
     const step = stepMs(state);
-    election.startsAtMs += step + host.below(Math.max(step, 1));
+    election.startsAtMs += step + host.randomInt(Math.max(step, 1));
     if (host.replicationOffset() === 0) election.startsAtMs += WITHOUT_DATA_MS;
     if (updateStart(state, election)) {
       host.log(

@@ -67,7 +67,7 @@ function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly 
   const { list } = nodes;
   const share = Math.floor((list.length * settings.messageGossipPerc) / 100);
   const wanted = Math.max(FEWEST_ENTRIES, share);
-  const first = host.below(list.length);
+  const first = host.randomInt(list.length);
   const entries: Gossip[] = [];
   for (let i = 0; i < list.length && entries.length < wanted; i++) {
     const node = list[(first + i) % list.length];

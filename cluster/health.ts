@@ -5,7 +5,7 @@ import { type ClusterState, STARTING_MS } from './state.js';
 
 /** A primary that comes back from a minority waits a node timeout, but at least and at most this long. */
 const SHORTEST_RETURN_MS = 500;
-const LONGEST_RETURN_MS = 5000;
+const MAX_RETURN_MS = 5000;
 
 /** Looks anew whether this node serves clients. */
 export function updateHealth(state: ClusterState): void {
@@ -19,7 +19,7 @@ export function updateHealth(state: ClusterState): void {
     // Others may have replaced a primary meanwhile: it must have time to hear of that.
     if (isUp && self.isPrimary) {
       const { nodeTimeoutMs } = settings;
-      const returnMs = Math.min(Math.max(nodeTimeoutMs, SHORTEST_RETURN_MS), LONGEST_RETURN_MS);
+      const returnMs = Math.min(Math.max(nodeTimeoutMs, SHORTEST_RETURN_MS), MAX_RETURN_MS);
       if (state.isNew || (minorityAtMs > 0 && nowMs - minorityAtMs < returnMs)) return;
     }
     state.isUp = isUp;

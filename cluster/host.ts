@@ -46,7 +46,7 @@ export interface ClusterHost {
 
   log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void;
   /** A random integer from 0 to `limit` - 1. */
-  below(limit: number): number;
+  randomInt(limit: number): number;
   /** 40 random hexadecimal digits. */
   randomId(): string;
 }

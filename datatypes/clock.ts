@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 import { A_DATE, A_DURATION, check } from '../protocol/checks.js';
-import { nextTurn, turns } from './event-loop.js';
+import { loopIterations, nextIteration } from './event-loop.js';
 import { Quiet } from './quiet.js';
 import { startTimer } from './true-timers.js';
 
@@ -65,7 +65,7 @@ export function runSoon(clock: Clock, task: () => void): void {
     task();
   };
   const beforeMove = clock.beforeMove?.(once);
-  nextTurn(once);
+  nextIteration(once);
 }
 
 /** Keys whose expire time is before this have expired. In ms since 1970. */
@@ -133,7 +133,7 @@ export class SystemClock implements Clock {
   after(delayMs: number, task: () => void): Timer {
     if (delayMs !== NO_PAUSE) return { cancel: startTimer(task, delayMs, true) };
     let isWanted = true;
-    nextTurn(() => isWanted && task());
+    nextIteration(() => isWanted && task());
     return {
       cancel() {
         isWanted = false;
@@ -295,7 +295,7 @@ export class ManualClock implements Clock {
         // Clients that got a reply from the timer's task, e.g. of a BLPOP that timed out, react before time goes on.
         if (!timer.recurs) await this.quiet.reached();
         // So do other servers: what a recurring task sends leaves at the end of the round, and then sets a timer.
-        else if (this.isShared) await turns(1);
+        else if (this.isShared) await loopIterations(1);
       }
       this.passedMs = untilMs;
     } finally {

@@ -8,9 +8,9 @@ import { scheduler } from 'node:timers/promises';
 const { setImmediate, clearImmediate } = timers;
 
 /** Runs `task` in the next iteration of the event loop. */
-export const nextTurn: (task: () => void) => void = isReal(setImmediate)
+export const nextIteration: (task: () => void) => void = isReal(setImmediate)
   ? (task) => void setImmediate(task)
-  : nextTurnWithoutTimers;
+  : nextIterationWithoutTimers;
 
 /** Only the real `setImmediate` returns an Immediate. */
 function isReal(setImmediate: typeof timers.setImmediate): boolean {
@@ -19,8 +19,8 @@ function isReal(setImmediate: typeof timers.setImmediate): boolean {
   return immediate.constructor.name === 'Immediate';
 }
 
-/** As `nextTurn`, for when `setImmediate` is a fake. Slower, but no test runner replaces `scheduler.yield`. */
-function nextTurnWithoutTimers(task: () => void): void {
+/** As `nextIteration`, for when `setImmediate` is a fake. Slower, but no test runner replaces `scheduler.yield`. */
+function nextIterationWithoutTimers(task: () => void): void {
   void scheduler.yield().then(() => task());
 }
 
@@ -30,8 +30,8 @@ export function blockThread(ms: number): void {
 }
 
 /** Resolves after `count` iterations of the event loop. */
-export async function turns(count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await new Promise<void>(nextTurn);
+export async function loopIterations(count: number): Promise<void> {
+  for (let i = 0; i < count; i++) await new Promise<void>(nextIteration);
 }
 
 /** As `process.nextTick`. If that is a fake, `task` runs in the next iteration of the event loop. */
@@ -43,7 +43,7 @@ export function nextTick(task: () => void): void {
     task();
   };
   process.nextTick(runOnce);
-  nextTurn(runOnce);
+  nextIteration(runOnce);
 }
 
 const RESOLVED = Promise.resolve();
@@ -52,7 +52,7 @@ const RESOLVED = Promise.resolve();
 export function queueMicrotask(task: () => void): void {
   RESOLVED.then(task).catch((error: unknown) => {
     // Thrown outside the promise, so that Node reports an uncaught exception and not an unhandled rejection.
-    nextTurn(() => {
+    nextIteration(() => {
       throw error;
     });
   });

@@ -5,7 +5,7 @@
  * event loop, and their requests reach a server: several iterations without a request mean that nothing is in flight. A
  * client that is still connecting may also wait for a DNS lookup or a file.
  */
-import { turns } from './event-loop.js';
+import { loopIterations } from './event-loop.js';
 
 /**
  * So many iterations of the event loop without a request are enough. A request and its reply take two iterations over a
@@ -43,7 +43,7 @@ export class Quiet {
     const first = this.requests();
     let last = first;
     for (let quiet = 0; quiet < QUIET_ITERATIONS && last - first < MAX_REQUESTS; quiet++) {
-      await turns(1);
+      await loopIterations(1);
       const count = this.requests();
       if (count !== last || this.isConnecting(startMs)) quiet = -1;
       last = count;

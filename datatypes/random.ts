@@ -6,7 +6,7 @@ export abstract class RandomSource {
   abstract uint32(): number;
 
   /** An integer from 0 to `limit` - 1. `limit` is at most 2^53. */
-  below(limit: number): number {
+  int(limit: number): number {
     if (limit <= 0x1_0000_0000) return Math.floor((this.uint32() / 0x1_0000_0000) * limit);
     return Math.floor(this.unit() * limit);
   }

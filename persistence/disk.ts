@@ -43,7 +43,7 @@ export interface Disk {
 }
 
 /** Node refuses to write 2 GiB at once, and Linux writes a little less than that. */
-const MOST_BYTES_AT_ONCE = 2 ** 30;
+const MAX_BYTES_AT_ONCE = 2 ** 30;
 
 const asyncFs = {
   open: promisify(fs.open),
@@ -120,11 +120,11 @@ class SystemFile implements DiskFile {
   }
 
   write(bytes: Uint8Array, start: number, end: number): number {
-    return fs.writeSync(this.descriptor, bytes, start, Math.min(end - start, MOST_BYTES_AT_ONCE));
+    return fs.writeSync(this.descriptor, bytes, start, Math.min(end - start, MAX_BYTES_AT_ONCE));
   }
 
   writeAsync(bytes: Uint8Array, start: number, end: number): Promise<number> {
-    const length = Math.min(end - start, MOST_BYTES_AT_ONCE);
+    const length = Math.min(end - start, MAX_BYTES_AT_ONCE);
     return this.during(async () => {
       const { bytesWritten } = await asyncFs.write(this.descriptor, bytes, start, length, null);
       return bytesWritten;

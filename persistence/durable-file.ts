@@ -29,7 +29,7 @@ const SYNC_EVERY_BYTES = 4 * 1024 * 1024;
 /** Number of buffers kept for reuse, and the least and greatest size of one. */
 const MAX_SPARES = 16;
 const SMALLEST_SPARE_BYTES = 64 * 1024;
-const LARGEST_SPARE_BYTES = 1024 * 1024;
+const MAX_SPARE_BYTES = 1024 * 1024;
 /** With this many bytes queued, a snapshot pauses. */
 const FULL_BYTES = 4 * 1024 * 1024;
 
@@ -57,7 +57,7 @@ export class BufferPool {
 
   add({ buffer }: Uint8Array): void {
     const { byteLength } = buffer;
-    if (byteLength < SMALLEST_SPARE_BYTES || byteLength > LARGEST_SPARE_BYTES) return;
+    if (byteLength < SMALLEST_SPARE_BYTES || byteLength > MAX_SPARE_BYTES) return;
     if (this.buffers.length < MAX_SPARES) this.buffers.push(new Uint8Array(buffer));
   }
 

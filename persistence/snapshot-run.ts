@@ -5,11 +5,11 @@ import type { Snapshot } from './snapshot.js';
 
 /** A slice is half as long as the pause before it, within these limits: so a busy server gets on too. ms. */
 const SHORTEST_SLICE_MS = 0.5;
-const LONGEST_SLICE_MS = 1;
+const MAX_SLICE_MS = 1;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
 const SLICE_STEPS = 4096;
 /** Longer pauses are divided into pauses of this length. ms. */
-const LONGEST_PAUSE_MS = 50;
+const MAX_PAUSE_MS = 50;
 
 export interface RunParts {
   readonly snapshot: Snapshot;
@@ -76,7 +76,7 @@ export class SnapshotRun {
     this.steps = 0;
     const nowMs = clock.elapsedMs();
     const wantedMs = (nowMs - this.untilMs) / 2;
-    this.untilMs = nowMs + Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
+    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
     if (this.snapshot.step(this.isSliceOver)) {
       this.timer = null;
       onDone();
@@ -91,10 +91,10 @@ export class SnapshotRun {
 
   /** Pauses in pieces, since CONFIG SET may turn the delay off meanwhile. */
   private pause(ms: number): void {
-    if (ms <= LONGEST_PAUSE_MS || !this.snapshot.hasKeyDelay) {
+    if (ms <= MAX_PAUSE_MS || !this.snapshot.hasKeyDelay) {
       this.scheduleSlice(this.snapshot.hasKeyDelay ? ms : 0);
       return;
     }
-    this.timer = this.parts.schedule(LONGEST_PAUSE_MS, () => this.pause(ms - LONGEST_PAUSE_MS));
+    this.timer = this.parts.schedule(MAX_PAUSE_MS, () => this.pause(ms - MAX_PAUSE_MS));
   }
 }

@@ -16,7 +16,7 @@ export type PushPart =
 
 const CR = 13;
 const LF = 10;
-const LONGEST_HEADER_BYTES = 24;
+const MAX_HEADER_BYTES = 24;
 
 export class PushMessage {
   private readonly parts: readonly PushPart[];
@@ -80,12 +80,12 @@ function endLine(bytes: Buffer, at: number): number {
 }
 
 function maxBytes(parts: readonly PushPart[]): number {
-  let most = LONGEST_HEADER_BYTES;
+  let most = MAX_HEADER_BYTES;
   for (const part of parts) {
-    most += LONGEST_HEADER_BYTES;
+    most += MAX_HEADER_BYTES;
     if (ArrayBuffer.isView(part)) most += part.length;
     else if (Array.isArray(part)) {
-      for (const item of part) most += LONGEST_HEADER_BYTES + item.length;
+      for (const item of part) most += MAX_HEADER_BYTES + item.length;
     }
   }
   return most;

@@ -1,6 +1,6 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
 import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from './bytes/byte-views.js';
-import { LONGEST_DOUBLE, writeDouble } from './bytes/doubles.js';
+import { MAX_DOUBLE, writeDouble } from './bytes/doubles.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Refusal } from './refusals/refusal.js';
 import { BUFFER_BYTES, ReplyBuffer, SHORT_BYTES } from './reply-buffer.js';
@@ -8,7 +8,7 @@ import { BUFFER_BYTES, ReplyBuffer, SHORT_BYTES } from './reply-buffer.js';
 export type RespVersion = 2 | 3;
 
 /** Room for the first line of any value: its mark, a number, and CRLF. */
-export const LONGEST_HEADER_BYTES = 24;
+export const MAX_HEADER_BYTES = 24;
 
 const bytesOf = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const OK = bytesOf('+OK\r\n');
@@ -128,7 +128,7 @@ export class ValueWriter extends ReplyBuffer {
   bulkInteger(value: number | bigint): void {
     if (typeof value === 'bigint') return this.latin1(value.toString());
     this.header(Mark.bulk, integerLength(value));
-    this.room(LONGEST_HEADER_BYTES);
+    this.room(MAX_HEADER_BYTES);
     this.endLine(writeInteger(value, this.buffer, this.at));
   }
 
@@ -142,14 +142,14 @@ export class ValueWriter extends ReplyBuffer {
   }
 
   double(value: number): void {
-    this.room(LONGEST_HEADER_BYTES + 2 * LONGEST_DOUBLE);
+    this.room(MAX_HEADER_BYTES + 2 * MAX_DOUBLE);
     const { at, buffer } = this;
     if (this.resp === 3) {
       buffer[at] = Mark.double;
       return this.endLine(writeDouble(value, buffer, at + 1));
     }
     // The header needs the length. So the text is written further on first, and then copied.
-    const start = at + LONGEST_HEADER_BYTES + LONGEST_DOUBLE;
+    const start = at + MAX_HEADER_BYTES + MAX_DOUBLE;
     this.shortBulk(this.view, start, writeDouble(value, buffer, start) - start);
   }
 
@@ -181,7 +181,7 @@ export class ValueWriter extends ReplyBuffer {
   }
 
   protected header(mark: number, count: number): void {
-    this.room(LONGEST_HEADER_BYTES);
+    this.room(MAX_HEADER_BYTES);
     const { buffer } = this;
     let at = this.at;
     buffer[at++] = mark;
@@ -205,7 +205,7 @@ export class ValueWriter extends ReplyBuffer {
   }
 
   private shortBulk(from: DataView, start: number, length: number): void {
-    this.room(length + LONGEST_HEADER_BYTES);
+    this.room(length + MAX_HEADER_BYTES);
     const { view } = this;
     let { at } = this;
     view.setInt32(at, SHORT_HEADERS[length] as number, true);
@@ -235,7 +235,7 @@ export class ValueWriter extends ReplyBuffer {
     if (text.length > SHORT_BYTES) {
       return this.raw(bytesOf(`${mark === 0 ? '' : String.fromCharCode(mark)}${text}\r\n`));
     }
-    this.room(text.length + LONGEST_HEADER_BYTES);
+    this.room(text.length + MAX_HEADER_BYTES);
     const { buffer } = this;
     let { at } = this;
     if (mark !== 0) buffer[at++] = mark;

@@ -4,7 +4,7 @@
  */
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Deferred } from './reply-buffer.js';
-import { LONGEST_HEADER_BYTES, Mark, ValueWriter } from './reply-values.js';
+import { MAX_HEADER_BYTES, Mark, ValueWriter } from './reply-values.js';
 
 export class ReplyWriter extends ValueWriter {
   emptyArray(): void {
@@ -61,7 +61,7 @@ export class ReplyWriter extends ValueWriter {
 
   private insertHeader(deferred: Deferred, mark: number, count: number): void {
     const { parts, at } = this;
-    if (deferred.parts !== parts.length || at + LONGEST_HEADER_BYTES > this.capacity) {
+    if (deferred.parts !== parts.length || at + MAX_HEADER_BYTES > this.capacity) {
       return this.insert(deferred, Buffer.from(`${String.fromCharCode(mark)}${count}\r\n`));
     }
     const { buffer } = this;

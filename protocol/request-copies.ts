@@ -4,7 +4,7 @@ import type { Request } from './request.js';
 
 const CHUNK_BYTES = 8192;
 /** Longer requests get memory of their own: a chunk is freed only when all copies in it are. */
-const LONGEST_SHARED_BYTES = 1024;
+const MAX_SHARED_BYTES = 1024;
 
 /** Copies short requests into shared chunks, which saves a buffer and a view for each. */
 export class RequestCopies {
@@ -13,7 +13,7 @@ export class RequestCopies {
   /** A copy that stays valid. */
   copy(request: Request): Request {
     const { spanBytes } = request;
-    if (spanBytes === 0 || spanBytes > LONGEST_SHARED_BYTES) return request.copy();
+    if (spanBytes === 0 || spanBytes > MAX_SHARED_BYTES) return request.copy();
     if (this.chunk.used + spanBytes > CHUNK_BYTES) this.chunk = new GrowingBytes(CHUNK_BYTES);
     const { bytes, used } = this.chunk;
     const from = request.starts[0] as number;

@@ -24,7 +24,7 @@ export interface ParserLimits {
 }
 
 /** Offsets of arguments are signed 32-bit integers, which limits the size of a request. */
-const LARGEST_OFFSET = 2 ** 31 - 3;
+const MAX_OFFSET = 2 ** 31 - 3;
 const INLINE_LIMIT_BYTES = 64 * 1024;
 const MAX_ARGUMENTS = 2_147_483_647;
 const MAX_UNAUTHENTICATED_ARGUMENTS = 10;
@@ -106,7 +106,7 @@ export class RequestParser {
    * This loop keeps its place in local variables, and leaves everything else to `parseBulks`.
    */
   private parseShortBulks(bytes: Uint8Array, end: number, request: Request): void {
-    const last = Math.min(end, LARGEST_OFFSET);
+    const last = Math.min(end, MAX_OFFSET);
     let { argumentsLeft, at } = this;
     for (; argumentsLeft > 0 && at + SHORT_LINE_BYTES <= last; argumentsLeft--) {
       let length = (bytes[at + 1] as number) - ZERO;
@@ -173,7 +173,7 @@ export class RequestParser {
     const next = this.readNumber(bytes, this.at + 1, end);
     if (next < 0) return this.incompleteLine(next, bytes, end, TOO_LONG_BULK_LINE);
     const length = this.number;
-    const most = Math.min(limits.maxBulkBytes, LARGEST_OFFSET - next);
+    const most = Math.min(limits.maxBulkBytes, MAX_OFFSET - next);
     if (!(length >= 0 && length <= most)) return this.refuse('invalid bulk length');
     if (length > MAX_UNAUTHENTICATED_BULK_BYTES && !limits.authenticated) {
       return this.refuse('unauthenticated bulk length', 'unauth bulk length');
@@ -243,7 +243,7 @@ export class RequestParser {
    * Returns false for any other line, which `parseInline` takes apart.
    */
   private parsePlainWords(bytes: Uint8Array, end: number, request: Request): boolean {
-    const last = Math.min(end, LARGEST_OFFSET);
+    const last = Math.min(end, MAX_OFFSET);
     let start = this.at;
     for (let i = start; i < last; i++) {
       const byte = bytes[i] as number;

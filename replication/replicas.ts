@@ -6,7 +6,7 @@
 
 import { ALL_CONTENTS, OLDER_RDB_VERSION, type RdbContents } from '../persistence/rdb-encoder.js';
 
-const LONGEST_RETRY_MS = 60_000;
+const MAX_RETRY_MS = 60_000;
 
 /** What a replica told with REPLCONF before it asked for the data. */
 export interface ReplicaTerms {
@@ -198,7 +198,7 @@ export class Replicas {
    */
   syncRefused(replicas: readonly Replica[], nowMs: number): readonly Replica[] {
     for (const replica of replicas) {
-      replica.retryAtMs = nowMs + Math.min(1000 * 2 ** replica.refusals, LONGEST_RETRY_MS);
+      replica.retryAtMs = nowMs + Math.min(1000 * 2 ** replica.refusals, MAX_RETRY_MS);
       replica.refusals++;
     }
     return replicas.filter(({ refusals }) => refusals === 1);

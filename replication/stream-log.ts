@@ -38,7 +38,7 @@ export interface Piece {
 }
 
 const SMALLEST_BLOCK_BYTES = 4 * 1024;
-const LARGEST_BLOCK_BYTES = 256 * 1024;
+const MAX_BLOCK_BYTES = 256 * 1024;
 const BLOCKS_IN_BACKLOG = 16;
 
 export class StreamLog {
@@ -182,7 +182,7 @@ export class StreamLog {
 
   private newBlock(start: number): Block {
     const size = Math.floor(this.backlogBytes() / BLOCKS_IN_BACKLOG);
-    const length = Math.min(Math.max(size, SMALLEST_BLOCK_BYTES), LARGEST_BLOCK_BYTES);
+    const length = Math.min(Math.max(size, SMALLEST_BLOCK_BYTES), MAX_BLOCK_BYTES);
     const bytes = this.spare?.length === length ? this.spare : new Uint8Array(length);
     this.spare = null;
     this.memoryBytes += length;

@@ -29,7 +29,7 @@ export class ArgumentReader {
     if (bytes === this.bytes) return this.buffer;
     const buffer = bufferOver(bytes);
     // The cache must not keep a large request alive.
-    if (bytes.length <= LARGEST_KEPT_BYTES) {
+    if (bytes.length <= MAX_KEPT_BYTES) {
       this.bytes = bytes;
       this.buffer = buffer;
     }
@@ -37,4 +37,4 @@ export class ArgumentReader {
   }
 }
 
-const LARGEST_KEPT_BYTES = 1 << 20;
+const MAX_KEPT_BYTES = 1 << 20;

@@ -8,7 +8,7 @@ import { Table } from './machine/table.js';
 import type { LuaValue } from './machine/values.js';
 
 /** Slots of the Lua stack that nested tables may use in the real server, which limits their depth. */
-const MOST_SLOTS = 7995;
+const MAX_SLOTS = 7995;
 const ARRAY_SLOTS = 1;
 const MAP_SLOTS = 3;
 const FORMAT_LENGTH = 3;
@@ -69,7 +69,7 @@ export class ReplyValues {
   /** Writes a value; of a table only the header. @param slots - Slots used by the tables around it. */
   private begin(value: LuaValue, slots: number): void {
     const { reply } = this;
-    if (slots >= MOST_SLOTS) return reply.error(STACK_LIMIT);
+    if (slots >= MAX_SLOTS) return reply.error(STACK_LIMIT);
     if (typeof value === 'string') return reply.latin1(value);
     if (typeof value === 'number') return this.integer(value);
     if (typeof value === 'boolean') return this.boolean(value);

@@ -325,7 +325,7 @@ function makeUsers({ accounts, acl }: Server, users: NonNullable<ServerOptions['
   }
 }
 
-const MOST_SHARDS = 1000;
+const MAX_SHARDS = 1000;
 const CLOCK_NAMES: ReadonlySet<unknown> = new Set(['system', 'manual', 'timers']);
 
 const OPTIONS: Requirements<ServerOptions> = {
@@ -350,8 +350,8 @@ const OPTIONS: Requirements<ServerOptions> = {
 };
 
 const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
-  shards: wholeNumber(1, MOST_SHARDS),
-  replicas: wholeNumber(0, MOST_SHARDS),
+  shards: wholeNumber(1, MAX_SHARDS),
+  replicas: wholeNumber(0, MAX_SHARDS),
   port: wholeNumber(1, 65_535),
   addresses: OPTIONS.addresses,
   clock: OPTIONS.clock,

@@ -6,7 +6,7 @@
  */
 import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
 import type { KeyWait } from '../datatypes/command/call.js';
-import { turns } from '../datatypes/event-loop.js';
+import { loopIterations } from '../datatypes/event-loop.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import { Acl } from './acl/acl.js';
 import { Tracking } from './client-tracking/tracking.js';
@@ -367,6 +367,6 @@ export class Server {
     await this.ioThreads?.stop();
     this.threadTime.close();
     // Node releases closed sockets at the end of a round.
-    await turns(2);
+    await loopIterations(2);
   }
 }

@@ -3,7 +3,7 @@ import { BIT_OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from '../../protocol/refusal
 import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Encoding, NEVER, Type, type ValueView } from '../store/entry.js';
-import { LONGEST_STRING_BYTES } from '../string/value.js';
+import { MAX_STRING_BYTES } from '../string/value.js';
 
 /** Argument `i` as a bit offset. @throws {Refusal} BIT_OFFSET_OUT_OF_RANGE, also beyond the longest string. */
 export function readBitOffset(call: Call, i: number): number {
@@ -28,7 +28,7 @@ export function checkBitOffset(call: Call, offset: number): void {
 export function widenString(call: Call, ref: Ref, length: number): ValueView {
   const { db } = call;
   // `proto-max-bulk-len` limits only the offset: a BITFIELD integer may end a little after it.
-  if (length > LONGEST_STRING_BYTES) throw STRING_TOO_LONG;
+  if (length > MAX_STRING_BYTES) throw STRING_TOO_LONG;
   if (ref === NONE) return newZeros(call, length);
   const oldLength = db.stringAt(ref).length;
   const value = db.stringAt(db.resizeString(ref, Math.max(length, oldLength)));

@@ -95,7 +95,7 @@ class FoundMembers {
 
 /** Members per walk of the set: few at first, as most geohashes have few, then twice as many each time. */
 const FIRST_WALK = 4;
-const LONGEST_WALK = 256;
+const MAX_WALK = 256;
 
 function find(set: SortedSet, shape: Shape, most: number): FoundMembers {
   const found = new FoundMembers();
@@ -133,7 +133,7 @@ function findInArea(
       found.add(bytes, start, stop, score, metres);
     });
     rank += next;
-    next = Math.min(LONGEST_WALK, 2 * next);
+    next = Math.min(MAX_WALK, 2 * next);
   }
 }
 

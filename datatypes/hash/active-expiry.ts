@@ -19,7 +19,7 @@ const KEYS_PER_ROUND = 400;
 const FIELDS_PER_ROUND = 80;
 const SLICE_MS = 1;
 /** The most rounds in a tick, in case the clock stands still, as in tests. */
-const MOST_ROUNDS = 16;
+const MAX_ROUNDS = 16;
 
 export class ActiveFieldExpiry {
   private readonly keyspace: Keyspace;
@@ -43,7 +43,7 @@ export class ActiveFieldExpiry {
     const untilMs = clock.elapsedMs() + SLICE_MS;
     for (const database of databases) {
       if (database.keysWithVolatileFields.size === 0) continue;
-      for (let round = 0; round < MOST_ROUNDS && this.walk(database); round++) {
+      for (let round = 0; round < MAX_ROUNDS && this.walk(database); round++) {
         if (clock.elapsedMs() >= untilMs) return;
       }
     }

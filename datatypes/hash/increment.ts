@@ -24,17 +24,17 @@ import { type HashValue, KEEP_TTL, writeHash } from './value.js';
 
 /** Scratch memory for the digits of an integer. */
 class NumberScratch {
-  readonly bytes = scratchBytes(LONGEST_INTEGER);
+  readonly bytes = scratchBytes(MAX_INTEGER);
 }
 
-const LONGEST_INTEGER = 20;
+const MAX_INTEGER = 20;
 
 /** Sets the field in argument 2, last looked up by `hash.find`, to `digits`. Returns its expire time, which stays. */
 function putNumber(call: Call, hash: HashValue, digits: string, event: string): FieldExpireTime {
   const { buffer } = call;
   const expireTime = hash.found ? hash.foundExpireTime : NEVER;
   let value = call.keyspace.singleton(NumberScratch).bytes;
-  if (digits.length > LONGEST_INTEGER) value = latin1(digits);
+  if (digits.length > MAX_INTEGER) value = latin1(digits);
   else for (let i = 0; i < digits.length; i++) value[i] = digits.charCodeAt(i);
   hash.create(call, 1);
   hash.put(buffer, call.start(2), call.end(2), value, 0, digits.length, KEEP_TTL);

@@ -87,7 +87,7 @@ function visitSample(
   let wanted = count;
   let left = of;
   hash.forEach((field, value) => {
-    if (random.below(left--) >= wanted) return;
+    if (random.int(left--) >= wanted) return;
     wanted--;
     visit(field, value);
   });

@@ -27,8 +27,8 @@ import { Encoding, NEVER, Type, ValueView } from '../store/entry.js';
 /** The most that a listpack adds to the bytes of a field and its value. */
 const PAIR_BYTES = 20;
 /** Limits of a `packedTable`: up to them searching and moving its bytes costs no more than a hash table does. */
-const MOST_PACKED_FIELDS = 16;
-const MOST_PACKED_BYTES = 2048;
+const MAX_PACKED_FIELDS = 16;
+const MAX_PACKED_BYTES = 2048;
 /** As the expire time in `put`: the field keeps the one it has. */
 export const KEEP_TTL = -2;
 
@@ -211,7 +211,7 @@ export class HashValue {
       if (fieldLength <= longest && valueLength <= longest) return true;
       this.leaveListpack();
     }
-    return this.table === null && fieldLength + valueLength <= MOST_PACKED_BYTES;
+    return this.table === null && fieldLength + valueLength <= MAX_PACKED_BYTES;
   }
 
   private putPacked(
@@ -284,7 +284,7 @@ export class HashValue {
       if (length > hashMaxListpackValue) fits = false;
       bytes += textBytes(length);
     }
-    const isLarge = !fits && bytes > MOST_PACKED_BYTES;
+    const isLarge = !fits && bytes > MAX_PACKED_BYTES;
     this.create(call, i, isLarge ? 0 : bytes);
     if (isLarge) this.unpack();
     else if (!fits) this.leaveListpack();
@@ -300,13 +300,13 @@ export class HashValue {
 
   /** Makes room for `count` fields in an empty hash that has left the encoding `listpack`. */
   reserve(count: number): void {
-    if (count > MOST_PACKED_FIELDS) this.unpack().fields.reserve(count);
+    if (count > MAX_PACKED_FIELDS) this.unpack().fields.reserve(count);
   }
 
   private unpackIfLarge(): void {
     const { listpack } = this;
     const isSmall =
-      listpack.count <= MOST_PACKED_FIELDS * 2 && listpack.byteLength <= MOST_PACKED_BYTES;
+      listpack.count <= MAX_PACKED_FIELDS * 2 && listpack.byteLength <= MAX_PACKED_BYTES;
     if (!isSmall) this.unpack();
   }
 
@@ -391,7 +391,7 @@ export class HashValue {
   visitRandom(visit: PairVisitor): void {
     const { table, listpack, keyspace } = this;
     if (table === null) {
-      this.visitPacked(listpack.seek(keyspace.random.below(this.size) * 2), visit);
+      this.visitPacked(listpack.seek(keyspace.random.int(this.size) * 2), visit);
       return;
     }
     for (let tries = 0; tries < RANDOM_TRIES; tries++) {
@@ -399,7 +399,7 @@ export class HashValue {
       if (!this.isExpired(table, ref)) return this.visitField(table, ref, visit);
     }
     // Nearly all fields are expired, so the others are counted through.
-    let left = keyspace.random.below(this.visibleSize);
+    let left = keyspace.random.int(this.visibleSize);
     this.forEach((field, value) => {
       if (left-- === 0) visit(field, value);
     });

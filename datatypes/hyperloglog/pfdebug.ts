@@ -92,7 +92,7 @@ function checkPacking(random: Random): void {
   const plain = new Uint8Array(REGISTERS);
   for (let round = 0; round < ROUNDS; round++) {
     for (let i = 0; i < REGISTERS; i++) {
-      plain[i] = random.below(RUN_BITS + 2);
+      plain[i] = random.int(RUN_BITS + 2);
       writeDense(packed, 0, i, plain[i] as number);
     }
     for (let i = 0; i < REGISTERS; i++) {

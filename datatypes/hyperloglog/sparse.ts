@@ -22,7 +22,7 @@ const LOW_BITS = 0x3f;
 /** Runs to examine after a change, from the one before it on. */
 const RUNS_TO_JOIN = 5;
 /** Size of the longest replacement of a run, in bytes: a long run of zeros, the register, a long run of zeros. */
-const LONGEST_REPLACEMENT = 5;
+const MAX_REPLACEMENT = 5;
 
 /** The size in bytes of the run that starts with `byte`. */
 export function runBytes(byte: number): number {
@@ -107,7 +107,7 @@ export class SparseChange {
   /** The value of the run's registers. */
   value = 0;
   /** The bytes `replacement[0, size)` replace the run. */
-  readonly replacement = new Uint8Array(LONGEST_REPLACEMENT);
+  readonly replacement = new Uint8Array(MAX_REPLACEMENT);
   size = 0;
 
   private first = 0;

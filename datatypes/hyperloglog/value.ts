@@ -42,7 +42,7 @@ class Scratch {
 
 /** The most bytes by which an element makes the sparse form longer. */
 const BYTES_PER_ELEMENT = 3;
-const MOST_RESERVED_BYTES = 48;
+const MAX_RESERVED_BYTES = 48;
 
 /** Returns `ref` if it is a HyperLogLog or NONE. @throws {Refusal} WRONG_TYPE, NOT_A_HYPERLOGLOG */
 export function asHyperLogLog(call: Call, ref: Ref): Ref {
@@ -74,7 +74,7 @@ export class HyperLogLog {
   /** Sets the key in argument 1, which must not exist, to an empty HyperLogLog with room for `elements`. */
   static create(call: Call, elements: number): HyperLogLog {
     const length = HEADER_BYTES + ALL_ZEROS.length;
-    const reserved = Math.min(elements * BYTES_PER_ELEMENT, MOST_RESERVED_BYTES);
+    const reserved = Math.min(elements * BYTES_PER_ELEMENT, MAX_RESERVED_BYTES);
     const { bytes, start } = widenString(call, NONE, length + reserved);
     for (let i = 0; i < MAGIC.length; i++) bytes[start + i] = MAGIC[i] as number;
     bytes[start + FORM_AT] = Form.sparse;

@@ -5,7 +5,7 @@ import { SlottedDict } from '../store/slots/slotted-dict.js';
 import type { Database } from './database.js';
 import type { RemovalReason } from './removal-reason.js';
 
-const MOST_EXPIRES_SEEN = 1000;
+const MAX_EXPIRES_SEEN = 1000;
 /** So many entries are still in the processor's cache when they are deleted. */
 const DELETED_AT_ONCE = 1000;
 
@@ -124,12 +124,12 @@ export function countVisibleExpires({ expires, keyspace }: Database): number {
   const look = (ref: Ref) => {
     if (!keyspace.isHidden(ref)) visible++;
   };
-  if (size <= MOST_EXPIRES_SEEN) {
+  if (size <= MAX_EXPIRES_SEEN) {
     expires.forEach(look);
     return visible;
   }
-  for (let i = 0; i < MOST_EXPIRES_SEEN; i++) look(expires.random(keyspace.random));
-  return Math.round((size * visible) / MOST_EXPIRES_SEEN);
+  for (let i = 0; i < MAX_EXPIRES_SEEN; i++) look(expires.random(keyspace.random));
+  return Math.round((size * visible) / MAX_EXPIRES_SEEN);
 }
 
 function keysBySlot({ keys }: Database): SlottedDict {

@@ -1,7 +1,7 @@
 /** Reused objects of a keyspace that show values of one type, so that most commands need not create any. */
 import type { Keyspace } from './keyspace.js';
 
-const MOST_KEPT = 16;
+const MAX_KEPT = 16;
 
 export abstract class ViewPool<T> {
   private readonly views: T[] = [];
@@ -13,7 +13,7 @@ export abstract class ViewPool<T> {
     let view = this.views[i];
     if (view === undefined) {
       view = this.create(keyspace);
-      if (i < MOST_KEPT) this.views[i] = view;
+      if (i < MAX_KEPT) this.views[i] = view;
     }
     return view;
   }

@@ -190,7 +190,7 @@ function walkDistinct(call: Call, set: SetValue, count: number, visit: MemberVis
   let left = set.size;
   let wanted = count;
   set.forEach((bytes, start, end, block, hash) => {
-    if (call.random.below(left--) >= wanted) return;
+    if (call.random.int(left--) >= wanted) return;
     wanted--;
     visit(bytes, start, end, block, hash);
   });

@@ -26,9 +26,9 @@ export type SetEncoding =
   | typeof Encoding.hashtable;
 
 /** The size limit of an intset whatever the settings say. */
-const MOST_INTSET_ENTRIES = 2 ** 30;
+const MAX_INTSET_ENTRIES = 2 ** 30;
 /** The size limit of a listpack whatever the settings say, in bytes. */
-const LONGEST_LISTPACK = 2 ** 30;
+const MAX_LISTPACK = 2 ** 30;
 /** A table with room for at least this many times its members is made smaller. */
 const SHRINK_RATIO = 3;
 
@@ -169,7 +169,7 @@ export class SetValue {
   private addInteger(): boolean {
     if (!this.intset.add()) return false;
     const { setMaxIntsetEntries } = this.keyspace.settings;
-    const most = Math.min(setMaxIntsetEntries, MOST_INTSET_ENTRIES);
+    const most = Math.min(setMaxIntsetEntries, MAX_INTSET_ENTRIES);
     if (this.intset.count > most) this.convert(Encoding.hashtable);
     return true;
   }
@@ -178,7 +178,7 @@ export class SetValue {
   private fitsListpack(count: number, bytes: number, length: number): boolean {
     const { setMaxListpackEntries, setMaxListpackValue } = this.keyspace.settings;
     if (count >= setMaxListpackEntries || length > setMaxListpackValue) return false;
-    return bytes + length <= LONGEST_LISTPACK;
+    return bytes + length <= MAX_LISTPACK;
   }
 
   /**
@@ -270,9 +270,9 @@ export class SetValue {
     if (this.encoding === Encoding.hashtable) {
       this.members.visitBlock(this.members.random(random), visit);
     } else if (this.encoding === Encoding.intset) {
-      this.showInteger(random.below(this.intset.count), visit);
+      this.showInteger(random.int(this.intset.count), visit);
     } else {
-      this.showElement(this.listpack.seek(random.below(this.listpack.count)), visit);
+      this.showElement(this.listpack.seek(random.int(this.listpack.count)), visit);
     }
   }
 
@@ -283,11 +283,11 @@ export class SetValue {
       this.members.visitBlock(block, visit);
       this.members.removeBlock(block);
     } else if (this.encoding === Encoding.intset) {
-      const index = random.below(this.intset.count);
+      const index = random.int(this.intset.count);
       this.showInteger(index, visit);
       this.intset.removeAt(index);
     } else {
-      const p = this.listpack.seek(random.below(this.listpack.count));
+      const p = this.listpack.seek(random.int(this.listpack.count));
       this.showElement(p, visit);
       this.listpack.remove(p);
     }

@@ -5,7 +5,7 @@
 import { fewBytes } from '../../protocol/bytes/byte-views.js';
 import { compareBytes } from '../../protocol/bytes/bytes.js';
 import {
-  LONGEST_DOUBLE,
+  MAX_DOUBLE,
   parseDouble,
   parseLeadingDouble,
   writeDouble,
@@ -15,13 +15,13 @@ import { Listpack } from '../store/encodings/listpack.js';
 import type { MemberTest, MemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
 
 /** The most bytes that a score takes, including what a listpack adds to the score and its member. */
-const LONGEST_SCORE_BYTES = 64;
+const MAX_SCORE_BYTES = 64;
 
 export class PackedSortedSet implements SortedSet {
   readonly listpack: Listpack;
   /** The position of the member that `find` found. */
   private found = 0;
-  private readonly scoreText = fewBytes(LONGEST_DOUBLE);
+  private readonly scoreText = fewBytes(MAX_DOUBLE);
 
   constructor(arena: Arena) {
     this.listpack = new Listpack(arena);
@@ -93,7 +93,7 @@ export class PackedSortedSet implements SortedSet {
   }
 
   rescore(bytes: Uint8Array, start: number, end: number, score: number): void {
-    this.listpack.reserve(end - start + LONGEST_SCORE_BYTES);
+    this.listpack.reserve(end - start + MAX_SCORE_BYTES);
     this.removeFound();
     this.insert(bytes, start, end, score);
   }
@@ -181,7 +181,7 @@ export class PackedSortedSet implements SortedSet {
 
   private put(p: number, bytes: Uint8Array, start: number, end: number, score: number): void {
     const { listpack } = this;
-    listpack.reserve(end - start + LONGEST_SCORE_BYTES);
+    listpack.reserve(end - start + MAX_SCORE_BYTES);
     listpack.insert(p, bytes, start, end);
     const next = listpack.next(p);
     const place = next === 0 ? listpack.endPosition : next;

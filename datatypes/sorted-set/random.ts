@@ -34,7 +34,7 @@ export const zrandmember = command(
     if (call.argc === 2) {
       const set = readSortedSet(call, 1);
       if (set === null) return reply.nil();
-      return set.walk(call.random.below(set.size), 1, false, (bytes, start, end) => {
+      return set.walk(call.random.int(set.size), 1, false, (bytes, start, end) => {
         reply.bulk(bytes, start, end);
       });
     }
@@ -63,7 +63,7 @@ function replyRepeated(call: Call, set: SortedSet, count: number, withScores: bo
   const { size } = set;
   replyMemberCount(reply, count, withScores);
   for (let i = 0; i < count && !reply.isDiscarding; i++) {
-    set.walk(random.below(size), 1, false, (bytes, start, end, score) => {
+    set.walk(random.int(size), 1, false, (bytes, start, end, score) => {
       replyMember(reply, bytes, start, end, score, withScores);
     });
   }
@@ -90,7 +90,7 @@ function replyDistinct(call: Call, set: SortedSet, count: number, withScores: bo
 function distinctRanks({ random }: Call, size: number, count: number): Iterable<number> {
   const ranks = new Set<number>();
   for (let last = size - count; last < size; last++) {
-    const rank = random.below(last + 1);
+    const rank = random.int(last + 1);
     ranks.add(ranks.has(rank) ? last : rank);
   }
   return ranks;

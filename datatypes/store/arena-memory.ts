@@ -17,9 +17,9 @@ import type { ViewedBytes } from '../../protocol/bytes/byte-views.js';
 import { OutOfMemoryError, PageReserve } from './page-reserve.js';
 import { blockBytesFor } from './size-classes.js';
 
-export const LARGEST_PAGE_BYTES = 1024 * 1024;
+export const MAX_PAGE_BYTES = 1024 * 1024;
 /** A running command always gets blocks up to this size, from the page reserve if need be; larger ones can fail. */
-export const GUARANTEED_BYTES = LARGEST_PAGE_BYTES;
+export const GUARANTEED_BYTES = MAX_PAGE_BYTES;
 const PAGE_LIMIT = 65_536;
 /** Empty pages of each kind that are kept even if they are not needed for long. */
 const SPARE_PAGES = 16;
@@ -28,7 +28,7 @@ const RESERVED_PAGES = 8;
 /** The most bytes that the block of a long value has besides the value. */
 const VALUE_OVERHEAD_BYTES = 64;
 /** Blocks up to this size are in shared memory. */
-const LARGEST_SHARED_BYTES = 128;
+const MAX_SHARED_BYTES = 128;
 
 /**
  * Memory for a page: zeros if it is shared, else undefined. A shared buffer is made growable, though it never grows: V8
@@ -46,7 +46,7 @@ class SparePages {
   private least = 0;
 
   get bytes(): number {
-    return this.pages.length * LARGEST_PAGE_BYTES;
+    return this.pages.length * MAX_PAGE_BYTES;
   }
 
   add(page: ArrayBufferLike): void {
@@ -70,7 +70,7 @@ class SparePages {
   release(count = this.pages.length): number {
     this.pages.length -= count;
     this.least = Math.min(this.least, this.pages.length);
-    return count * LARGEST_PAGE_BYTES;
+    return count * MAX_PAGE_BYTES;
   }
 }
 
@@ -133,8 +133,8 @@ export class ArenaMemory {
 
   /** Whether there is memory for the next command, which may take about `bytes` bytes in small blocks. */
   ensureMemory(bytes = 0): boolean {
-    if (this.pageNumbersLeft <= RESERVED_PAGES + bytes / LARGEST_PAGE_BYTES) return false;
-    return this.reserve.restock(RESERVED_PAGES, LARGEST_PAGE_BYTES);
+    if (this.pageNumbersLeft <= RESERVED_PAGES + bytes / MAX_PAGE_BYTES) return false;
+    return this.reserve.restock(RESERVED_PAGES, MAX_PAGE_BYTES);
   }
 
   /**
@@ -158,7 +158,7 @@ export class ArenaMemory {
   protected addPage(length: number, blockBytes: number): number {
     const buffer = this.takePage(length, blockBytes);
     // The reserve is first filled when there is a page of full size: a server with little data needs none.
-    if (length === LARGEST_PAGE_BYTES && this.reserve.isNew) this.ensureMemory();
+    if (length === MAX_PAGE_BYTES && this.reserve.isNew) this.ensureMemory();
     return this.mapPage(buffer, true);
   }
 
@@ -170,8 +170,8 @@ export class ArenaMemory {
   }
 
   private takePage(length: number, blockBytes: number): ArrayBufferLike {
-    if (length < LARGEST_PAGE_BYTES) return this.newPage(length, false);
-    const isSmall = blockBytes <= LARGEST_SHARED_BYTES;
+    if (length < MAX_PAGE_BYTES) return this.newPage(length, false);
+    const isSmall = blockBytes <= MAX_SHARED_BYTES;
     const shared = isSmall ? this.spareShared.take() : undefined;
     return shared ?? this.spareOrdinary.take() ?? this.newPage(length, isSmall);
   }
@@ -219,7 +219,7 @@ export class ArenaMemory {
     const { buffer } = this.bytes[page]!;
     this.reservedBytes -= buffer.byteLength;
     if (types.isSharedArrayBuffer(buffer)) this.spareShared.add(buffer);
-    else if (buffer.byteLength === LARGEST_PAGE_BYTES) this.spareOrdinary.add(buffer);
+    else if (buffer.byteLength === MAX_PAGE_BYTES) this.spareOrdinary.add(buffer);
     else this.droppedBytes += buffer.byteLength;
     this.bytes[page] = this.bytes[0]!;
     this.words[page] = this.words[0]!;

@@ -20,7 +20,7 @@
  * Cost: allocate and release are O(1), and allocate nothing on the JavaScript heap but for a new page.
  * Source: per-page free lists, Leijen, Zorn, de Moura, "Mimalloc: Free List Sharding in Action" (2019).
  */
-import { ArenaMemory, LARGEST_PAGE_BYTES } from './arena-memory.js';
+import { ArenaMemory, MAX_PAGE_BYTES } from './arena-memory.js';
 import { allocateOrThrow, OutOfMemoryError } from './page-reserve.js';
 import { blockBytesFor, SIZE_CLASSES, sizeClassBytes, sizeClassOf } from './size-classes.js';
 
@@ -33,7 +33,7 @@ export const NONE: Ref = 0;
 export const BLOCK_HEADER_BYTES = 4;
 
 // Not imported: V8 compiles constants of this module into `allocate`, but would read an imported one each time.
-const LARGEST_CLASS_BYTES = sizeClassBytes(SIZE_CLASSES - 1);
+const MAX_CLASS_BYTES = sizeClassBytes(SIZE_CLASSES - 1);
 const SMALLEST_PAGE_BYTES = 64 * 1024;
 /** Pages that one step of `sparsePages` looks at. */
 const PAGES_PER_STEP = 256;
@@ -114,7 +114,7 @@ export class Arena extends ArenaMemory {
    * @throws {OutOfMemoryError} When the address space of 64 GiB, or the system's memory, is used up.
    */
   allocate(bytes: number): Ref {
-    if (bytes > LARGEST_CLASS_BYTES) return this.allocateLarge(bytes);
+    if (bytes > MAX_CLASS_BYTES) return this.allocateLarge(bytes);
     const sizeClass = sizeClassOf(bytes);
     let page = this.openPage[sizeClass]!;
     if (page === 0) page = this.openAnother(sizeClass);
@@ -232,7 +232,7 @@ export class Arena extends ArenaMemory {
       SMALLEST_PAGE_BYTES << Math.min(this.pagesOfClass[sizeClass]!, 4),
       size * 4,
     );
-    const page = this.addPage(Math.min(wanted, LARGEST_PAGE_BYTES), size);
+    const page = this.addPage(Math.min(wanted, MAX_PAGE_BYTES), size);
     this.pagesOfClass[sizeClass]!++;
     this.pageClass[page] = sizeClass;
     this.pageFree[page] = NO_FREE_BLOCK;

@@ -2,7 +2,7 @@
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../protocol/bytes/byte-views.js';
 
 const SMALLEST_BYTES = 1024;
-const MOST_KEPT_BYTES = 64 * 1024;
+const MAX_KEPT_BYTES = 64 * 1024;
 
 export class ByteStrings {
   /** Strings. */
@@ -32,7 +32,7 @@ export class ByteStrings {
   /** Removes all strings, and frees the buffers if they have become large. */
   clear(): this {
     this.count = 0;
-    if (this.bytes.length > MOST_KEPT_BYTES || this.ends.length > MOST_KEPT_BYTES / 4) {
+    if (this.bytes.length > MAX_KEPT_BYTES || this.ends.length > MAX_KEPT_BYTES / 4) {
       this.bytes = new Uint8Array(SMALLEST_BYTES);
       this.view = new DataView(this.bytes.buffer);
       this.ends = new Uint32Array(SMALLEST_BYTES / 16);

@@ -454,14 +454,14 @@ export class Dict extends DictDirectory {
       // A segment with 2^excess entries is drawn that many times too often, so most draws of it are rejected.
       const excess = this.depth - depthOf(words, base);
       if (excess > 0 && random.uint32() >>> (32 - excess) !== 0) continue;
-      const ref = words[slotAt(base, random.below(slotsOf(words, base))) + 1]!;
+      const ref = words[slotAt(base, random.int(slotsOf(words, base))) + 1]!;
       if (ref !== NONE) return ref >>> 0;
     }
   }
 
   /** Draws from all elements. Returns NONE if the one drawn is in no crowd. */
   private randomInCrowds(random: Random): Ref {
-    let left = random.below(this.size);
+    let left = random.int(this.size);
     let found: Ref = NONE;
     this.eachCrowd((crowd) => {
       if (left >= 0 && left < crowd.size) found = crowd.random(random);

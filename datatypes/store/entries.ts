@@ -16,18 +16,14 @@ import {
   type ValueView,
   writeMs,
 } from './entry.js';
-import {
-  EMPTY_PACKED_BYTES,
-  LONGEST_PACKED_ENTRY,
-  type PackedContents,
-} from './packed-contents.js';
+import { EMPTY_PACKED_BYTES, MAX_PACKED_ENTRY, type PackedContents } from './packed-contents.js';
 
 import { blockBytesFor } from './size-classes.js';
 
 /** A block is not reused for a new value if it would waste more than the value's length and this. */
 const ACCEPTED_WASTE_BYTES = 32;
 /** Longer values are external. */
-const LONGEST_EMBEDDED = 4096;
+const MAX_EMBEDDED = 4096;
 
 /** Where the value or the reference to it begins, in bytes from the start of the entry; but see `view` for strings. */
 function valueOffset(keyLength: number, hasExpiry: boolean): number {
@@ -36,7 +32,7 @@ function valueOffset(keyLength: number, hasExpiry: boolean): number {
 
 /** The length of the longest listpack or intset that is put into an entry. */
 function roomInEntry(keyLength: number, hasExpiry: boolean): number {
-  return LONGEST_PACKED_ENTRY - valueOffset(keyLength, hasExpiry);
+  return MAX_PACKED_ENTRY - valueOffset(keyLength, hasExpiry);
 }
 
 export class Entries extends EntryProperties {
@@ -63,7 +59,7 @@ export class Entries extends EntryProperties {
     spare = 0,
   ): Ref {
     const keyLength = end - start;
-    const isExternal = valueLength + spare > LONGEST_EMBEDDED;
+    const isExternal = valueLength + spare > MAX_EMBEDDED;
     const hasExpiry = expireAtMs !== NEVER;
     const extras = hasExpiry || isExternal;
     let size = KEY_BYTE + keyLength;

@@ -17,7 +17,7 @@ export const EMPTY_PACKED_BYTES = 8;
  * The longest entry with a listpack or intset in its block, in bytes. Longer ones would save little memory, and make
  * growth slower: a table must be told of each copy of an entry.
  */
-export const LONGEST_PACKED_ENTRY = 160;
+export const MAX_PACKED_ENTRY = 160;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -114,7 +114,7 @@ export abstract class PackedContents {
   /** Moves the contents to a new block with room for `length` bytes. */
   private move(length: number): void {
     const offset = this.entry === NONE ? BLOCK_HEADER_BYTES : this.offset;
-    const staysInEntry = offset + length <= LONGEST_PACKED_ENTRY;
+    const staysInEntry = offset + length <= MAX_PACKED_ENTRY;
     this.moveTo(staysInEntry ? offset : BLOCK_HEADER_BYTES, length);
   }
 

@@ -23,7 +23,7 @@ export function allocateOrThrow<T>(make: () => T): T {
 export type MakePage = (bytes: number) => ArrayBufferLike;
 
 /** A page prepared for a long value may be this much larger than needed. */
-const MOST_WASTED_BYTES = 8192;
+const MAX_WASTED_BYTES = 8192;
 
 export class PageReserve {
   /** Whether some of the kept pages were used. */
@@ -82,7 +82,7 @@ export class PageReserve {
   /** A page for a long value: a prepared one of about `bytes` bytes, or a new one. @throws {OutOfMemoryError} */
   longPage(bytes: number): ArrayBufferLike {
     const at = this.long.findIndex(
-      ({ byteLength }) => byteLength >= bytes && byteLength <= bytes + MOST_WASTED_BYTES,
+      ({ byteLength }) => byteLength >= bytes && byteLength <= bytes + MAX_WASTED_BYTES,
     );
     if (at !== -1) return this.long.splice(at, 1)[0] as ArrayBufferLike;
     try {

@@ -6,15 +6,15 @@
  */
 
 export const SIZE_CLASSES = 56;
-const LARGEST_CLASS_BYTES = 256 * 1024;
+const MAX_CLASS_BYTES = 256 * 1024;
 
 const EXACT_CLASSES = 16;
-const LARGEST_EXACT_BYTES = 256;
+const MAX_EXACT_BYTES = 256;
 const LARGE_BLOCK_ROUNDING_BYTES = 4096;
 
-/** The class with the smallest blocks that hold `bytes` bytes, up to `LARGEST_CLASS_BYTES`. */
+/** The class with the smallest blocks that hold `bytes` bytes, up to `MAX_CLASS_BYTES`. */
 export function sizeClassOf(bytes: number): number {
-  if (bytes <= LARGEST_EXACT_BYTES) return bytes <= 16 ? 0 : ((bytes + 15) >>> 4) - 1;
+  if (bytes <= MAX_EXACT_BYTES) return bytes <= 16 ? 0 : ((bytes + 15) >>> 4) - 1;
   const last = bytes - 1;
   const shift = 31 - Math.clz32(last);
   return EXACT_CLASSES + ((shift - 8) << 2) + ((last >>> (shift - 2)) & 3);
@@ -29,6 +29,6 @@ export function sizeClassBytes(sizeClass: number): number {
 
 /** The size of the block that `Arena.allocate(bytes)` returns. */
 export function blockBytesFor(bytes: number): number {
-  if (bytes <= LARGEST_CLASS_BYTES) return sizeClassBytes(sizeClassOf(bytes));
+  if (bytes <= MAX_CLASS_BYTES) return sizeClassBytes(sizeClassOf(bytes));
   return Math.ceil(bytes / LARGE_BLOCK_ROUNDING_BYTES) * LARGE_BLOCK_ROUNDING_BYTES;
 }

@@ -23,7 +23,7 @@ import {
 } from './trim.js';
 import type { Stream } from './value.js';
 
-const LARGEST_ENTRY_BYTES = 2 ** 30;
+const MAX_ENTRY_BYTES = 2 ** 30;
 const STAR = 0x2a;
 
 interface AppendRequest {
@@ -80,7 +80,7 @@ export const xadd = command(
     if (last?.isMax) throw STREAM_IDS_USED_UP;
     const isExact = !request.isAuto && id.sequence !== Sequence.auto;
     chooseId(call, last, id, request.isAuto);
-    if (call.end(call.argc - 1) - call.start(idAt + 1) > LARGEST_ENTRY_BYTES) {
+    if (call.end(call.argc - 1) - call.start(idAt + 1) > MAX_ENTRY_BYTES) {
       throw STREAM_ENTRY_TOO_LARGE;
     }
     if (found !== null) appendEntry(call, found, id, idAt + 1);

@@ -34,7 +34,7 @@ import type { Stream } from './value.js';
 const ATTEMPTS_PER_ENTRY = 10;
 const AUTOCLAIM_COUNT = 100;
 /** The largest COUNT that the real server accepts: that many IDs of 16 bytes fit its address space. */
-const LARGEST_COUNT = 2n ** 63n / 16n - 1n;
+const MAX_COUNT = 2n ** 63n / 16n - 1n;
 /** From this COUNT on, the real server fails to allocate the memory for the IDs. */
 const TOO_LARGE_COUNT = 2 ** 43;
 
@@ -257,7 +257,7 @@ function readAutoOptions(call: Call): { count: number; justIds: boolean } {
   for (let i = 6; i < call.argc; i++) {
     if (call.is(i, 'count') && i + 1 < call.argc) {
       const given = call.bigint(++i, XAUTOCLAIM_COUNT);
-      if (given < 1n || given > LARGEST_COUNT) throw XAUTOCLAIM_COUNT;
+      if (given < 1n || given > MAX_COUNT) throw XAUTOCLAIM_COUNT;
       count = Number(given);
     } else if (call.is(i, 'justid')) justIds = true;
     else throw SYNTAX_ERROR;

@@ -9,7 +9,7 @@ import {
 import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { filled } from '../store/collection.js';
-import { LONGEST_ID, type StreamId } from '../store/encodings/stream-id.js';
+import { MAX_ID, type StreamId } from '../store/encodings/stream-id.js';
 import type { StreamNode } from '../store/encodings/stream-node.js';
 import { Encoding, Type } from '../store/entry.js';
 import { type Stream, type StreamScratch, StreamScratchHolder } from './value.js';
@@ -90,7 +90,7 @@ function readBound(call: Call, i: number, into: StreamId, isEnd: boolean): boole
 }
 
 /** Room for an ID as text. */
-const idText = scratchBytes(LONGEST_ID);
+const idText = scratchBytes(MAX_ID);
 
 /** Replies with an ID as a bulk string. */
 export function replyId(call: Call, id: StreamId): void {

@@ -24,7 +24,7 @@ export type Strategy = (typeof Strategy)[keyof typeof Strategy];
 const LIMIT_NODES = 100;
 /** The same limit when `stream-node-max-entries` is 0, in entries. */
 const LIMIT_WITHOUT_NODES = 10_000;
-const LARGEST_LIMIT = 1_000_000;
+const MAX_LIMIT = 1_000_000;
 
 export interface TrimOptions {
   strategy: Strategy;
@@ -105,7 +105,7 @@ export function finishTrimOptions(call: Call, options: TrimOptions): TrimOptions
   options.limit = 0;
   if (approximate) {
     const entries = call.keyspace.settings.streamNodeMaxEntries * LIMIT_NODES;
-    options.limit = Math.min(entries > 0 ? entries : LIMIT_WITHOUT_NODES, LARGEST_LIMIT);
+    options.limit = Math.min(entries > 0 ? entries : LIMIT_WITHOUT_NODES, MAX_LIMIT);
   }
   return options;
 }

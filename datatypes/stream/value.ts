@@ -34,11 +34,11 @@ const GROUPS = 17;
 const STATE_WORDS = 18;
 
 /** The size limit of nodes whatever the settings say, in bytes. */
-const LARGEST_NODE_BYTES = 2 ** 30;
+const MAX_NODE_BYTES = 2 ** 30;
 /** Chunks freed in one slice, each of some hundred nodes. */
 const CHUNKS_PER_SLICE = 8;
 /** Objects of a keyspace that are kept for further commands. */
-const MOST_KEPT = 16;
+const MAX_KEPT = 16;
 
 /** The size limits of nodes; 0: no limit. */
 export interface NodeLimits {
@@ -67,7 +67,7 @@ export class StreamScratch {
     let stream = this.streams[i];
     if (stream === undefined) {
       stream = this.keyspace.collections.viewer(Type.stream, Stream);
-      if (i < MOST_KEPT) this.streams[i] = stream;
+      if (i < MAX_KEPT) this.streams[i] = stream;
     }
     return stream;
   }
@@ -301,7 +301,7 @@ function isFull(node: StreamNode, data: EntryData, limits: NodeLimits): boolean 
     bytes += (data.ends[i] as number) - (data.starts[i] as number);
   }
   const { maxBytes, maxEntries } = limits;
-  const most = maxBytes === 0 ? LARGEST_NODE_BYTES : Math.min(maxBytes, LARGEST_NODE_BYTES);
+  const most = maxBytes === 0 ? MAX_NODE_BYTES : Math.min(maxBytes, MAX_NODE_BYTES);
   if (bytes >= most) return true;
   return maxEntries !== 0 && node.count + node.deleted >= maxEntries;
 }

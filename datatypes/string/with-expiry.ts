@@ -22,7 +22,7 @@ import { asString, replyString, setArgument } from './value.js';
 const SET_OPTIONS = CONDITION_OPTIONS | EXPIRY_OPTIONS | SetOption.get | SetOption.keepTtl;
 const GETEX_OPTIONS = EXPIRY_OPTIONS | SetOption.persist;
 const MSETEX_OPTIONS = SetOption.nx | SetOption.xx | EXPIRY_OPTIONS | SetOption.keepTtl;
-const LARGEST_NUMKEYS = 2 ** 31 - 1;
+const MAX_NUMKEYS = 2 ** 31 - 1;
 
 /** SET with options. */
 export function setWithOptions(call: Call): void {
@@ -278,7 +278,7 @@ export const msetex = command(
   },
   (call) => {
     const count = call.int(1, INVALID_NUMKEYS);
-    if (count < 1 || count > LARGEST_NUMKEYS) throw INVALID_NUMKEYS;
+    if (count < 1 || count > MAX_NUMKEYS) throw INVALID_NUMKEYS;
     const end = 2 + count * 2;
     if (end > call.argc) throw SYNTAX_ERROR;
     const { given, expiryAt } = readSetOptions(call, end, MSETEX_OPTIONS);

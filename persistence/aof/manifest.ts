@@ -29,7 +29,7 @@ export class ManifestError extends Error {
 }
 
 /** Length of the longest line including its end, in bytes. */
-const LONGEST_LINE_BYTES = 1024;
+const MAX_LINE_BYTES = 1024;
 const FATAL = '\n*** FATAL AOF MANIFEST FILE ERROR ***\n';
 
 export class AofManifest {
@@ -120,7 +120,7 @@ export class AofManifest {
     const manifest = new AofManifest();
     for (let at = 0, number = 1; at < text.length; number++) {
       const end = text.indexOf('\n', at);
-      if (end === -1 || end - at >= LONGEST_LINE_BYTES) {
+      if (end === -1 || end - at >= MAX_LINE_BYTES) {
         throw new ManifestError([FATAL, 'The AOF manifest file contains too long line\n']);
       }
       const line = text.slice(at, end);

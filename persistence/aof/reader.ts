@@ -15,9 +15,9 @@ export type AofRead = (typeof AofRead)[keyof typeof AofRead];
 
 const CHUNK_BYTES = 512 * 1024;
 /** Length of the longest line with a count or a length, in bytes. */
-const LONGEST_LINE_BYTES = 128;
+const MAX_LINE_BYTES = 128;
 /** Size of the longest argument, as in the real server. In bytes. */
-const LONGEST_ARGUMENT_BYTES = 2 ** 32;
+const MAX_ARGUMENT_BYTES = 2 ** 32;
 
 const STAR = 42;
 const DOLLAR = 36;
@@ -133,7 +133,7 @@ export class AofReader {
       if (buffer[at] !== DOLLAR) return AofRead.invalid;
       const length = this.readLine(at + 1);
       if (length === NEEDS_MORE) return NEEDS_MORE;
-      if (length < 0 || length > LONGEST_ARGUMENT_BYTES) return AofRead.invalid;
+      if (length < 0 || length > MAX_ARGUMENT_BYTES) return AofRead.invalid;
       const start = this.lineEnd;
       at = start + length + 2;
       if (at > end) return this.argumentGoesOn(at);
@@ -170,7 +170,7 @@ export class AofReader {
       if (digit < 0 || digit > 9) break;
       value = value * 10 + digit;
     }
-    if (i - at > LONGEST_LINE_BYTES) return NOT_A_NUMBER;
+    if (i - at > MAX_LINE_BYTES) return NOT_A_NUMBER;
     if (i >= end) return NEEDS_MORE;
     if (i === at || buffer[i] !== CR) return NOT_A_NUMBER;
     if (i + 1 >= end) return NEEDS_MORE;

@@ -50,7 +50,7 @@ export class AofFatalError extends Error {}
 /** With this many bytes buffered, they are written before the iteration ends. */
 const LONG_BYTES = 64 * 1024 * 1024;
 const SYNC_PERIOD_MS = 1000;
-const LONGEST_DELAY_MS = 2000;
+const MAX_DELAY_MS = 2000;
 const ERROR_LOG_PERIOD_MS = 30_000;
 const NO_DATABASE = -1;
 const NO_SPACE = 'No space left on device';
@@ -160,7 +160,7 @@ export class AofWriter implements PropagationSink {
       // Only `everysec` may wait. Under `no`, too, replies are sent only after the write, so that killing the process
       // loses nothing.
       const mayWait = !force && host.settings.appendfsync === 'everysec';
-      if (mayWait && host.elapsedMs() - this.delayedSinceMs < LONGEST_DELAY_MS) return false;
+      if (mayWait && host.elapsedMs() - this.delayedSinceMs < MAX_DELAY_MS) return false;
       this.trySync();
     }
     this.openNext = null;
@@ -330,7 +330,7 @@ export class AofWriter implements PropagationSink {
     if (this.pendingSyncs === 0) return false;
     const nowMs = this.host.elapsedMs();
     if (this.delayedSinceMs === 0) this.delayedSinceMs = nowMs;
-    if (nowMs - this.delayedSinceMs < LONGEST_DELAY_MS) return true;
+    if (nowMs - this.delayedSinceMs < MAX_DELAY_MS) return true;
     this.delayedSyncs++;
     this.host.notice(
       'Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer without waiting for fsync to complete, this may slow down the server.',

@@ -23,7 +23,7 @@ const LZF = 3;
 const EXPANSION_MAX = 264;
 /** A length and one byte. Only one element of a collection can be empty. */
 const LEAST_ELEMENT_BYTES = 2;
-const LONGEST_INTEGER = 11;
+const MAX_INTEGER = 11;
 /** Decoded strings up to this size share scratch memory. */
 const SHARED_TEXT_BYTES = 64 * 1024;
 const TWO_32 = 2 ** 32;
@@ -237,7 +237,7 @@ export class RdbReader {
     const { view } = this;
     let value = view.getInt8(at);
     if (kind > 0) value = kind === 1 ? view.getInt16(at, true) : view.getInt32(at, true);
-    const into = this.roomFor(LONGEST_INTEGER);
+    const into = this.roomFor(MAX_INTEGER);
     this.textBytes = into;
     this.textStart = 0;
     this.textEnd = writeInteger(value, into, 0);

@@ -13,7 +13,7 @@ import {
   writeRdbString,
 } from './strings.js';
 
-const LONGEST_LENGTH = 9;
+const MAX_LENGTH_BYTES = 9;
 const FIRST_BYTES = 256;
 
 export class RdbWriter {
@@ -57,7 +57,7 @@ export class RdbWriter {
   /** A length. A negative one is written as an unsigned 64-bit integer. */
   length(value: Count): void {
     if (typeof value === 'number' && value >= 0) {
-      this.makeRoom(LONGEST_LENGTH);
+      this.makeRoom(MAX_LENGTH_BYTES);
       this.at = writeRdbLength(value, this.bytes, this.at);
       return;
     }
@@ -68,7 +68,7 @@ export class RdbWriter {
   /** A 64-bit length, given in two halves. */
   length64(high: number, low: number): void {
     if (high === 0) return this.length(low);
-    const at = this.take(LONGEST_LENGTH);
+    const at = this.take(MAX_LENGTH_BYTES);
     this.bytes[at] = LENGTH_64_BITS;
     this.view.setUint32(at + 1, high);
     this.view.setUint32(at + 5, low);

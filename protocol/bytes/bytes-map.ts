@@ -16,7 +16,7 @@ interface Node<T> {
   next: Node<T> | null;
 }
 
-const LONGEST_CHAIN = 8;
+const MAX_CHAIN = 8;
 
 /** The methods take the key's hash as an optional argument, for callers that already have it. */
 export class BytesMap<T> {
@@ -53,7 +53,7 @@ export class BytesMap<T> {
   /** Adds a key that is not in the map. The bytes must not change afterwards. */
   add(key: Uint8Array, value: T, hash = this.hash(key, 0, key.length)): void {
     const first = this.chains.get(hash) ?? null;
-    if (lengthOf(first) < LONGEST_CHAIN) this.chains.set(hash, { key, value, next: first });
+    if (lengthOf(first) < MAX_CHAIN) this.chains.set(hash, { key, value, next: first });
     else this.overflow.set(toLatin1(key, 0, key.length), value);
     this.count++;
   }

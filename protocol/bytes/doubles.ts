@@ -52,7 +52,7 @@ export function parseLeadingDouble(bytes: Uint8Array, start: number, end: number
 /** While the digits so far are below this, a double holds one more of them exactly. */
 const EXACT_HEAD_END = 1e14;
 /** The most digits that may follow those. */
-const MOST_TAIL_DIGITS = 4;
+const MAX_TAIL_DIGITS = 4;
 
 /**
  * Parses the usual decimals without making a string: up to 19 digits with at most one point, and perhaps an exponent as
@@ -69,7 +69,7 @@ export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number)
     if (digit === POINT - ZERO && pointAt === -1) pointAt = i;
     else if (digit < 0 || digit > 9) break;
     else if (head < EXACT_HEAD_END) head = head * 10 + digit;
-    else if (tailDigits++ < MOST_TAIL_DIGITS) tail = tail * 10 + digit;
+    else if (tailDigits++ < MAX_TAIL_DIGITS) tail = tail * 10 + digit;
     else return NaN;
   }
   if (i - first === (pointAt === -1 ? 0 : 1)) return NaN;
@@ -108,7 +108,7 @@ function longQuotient(head: number, tail: number, tailDigits: number, scale: num
 /** Integers up to this size are printed exactly, larger ones by their shortest digits. */
 const EXACT_INTEGER_MAX = 2 ** 62;
 /** The most bytes that `writeDouble` changes. */
-export const LONGEST_DOUBLE = 32;
+export const MAX_DOUBLE = 32;
 
 /**
  * Prints a double as the real server does in both protocol versions: 0.1, -0, inf, 2.5e-9, 1e+19.
@@ -142,7 +142,7 @@ export function formatScientific(value: number): string {
 }
 
 function textOf(write: typeof writeDouble, value: number): string {
-  const bytes = Buffer.allocUnsafe(LONGEST_DOUBLE);
+  const bytes = Buffer.allocUnsafe(MAX_DOUBLE);
   return toLatin1(bytes, 0, write(value, bytes, 0));
 }
 

@@ -75,7 +75,7 @@ export function grisuDigits(value: number): Digits {
 }
 
 /** So many digits tell all doubles apart. */
-const MOST_DIGITS = 17;
+const MAX_DIGITS = 17;
 /** Grisu2's rounding moves the value, and the ends of its interval, by less than this part of half a bit (4/1024). */
 const DOUBT = 0.01;
 
@@ -87,7 +87,7 @@ const DOUBT = 0.01;
  * first one within half a bit of the value has the shortest digits. No two multiples of 100 are that near.
  */
 function clearDigits(value: number): Digits | null {
-  const decimals = MOST_DIGITS - 1 - Math.floor(Math.log10(value));
+  const decimals = MAX_DIGITS - 1 - Math.floor(Math.log10(value));
   if (decimals < 0 || decimals >= EXACT_TENS.length) return null;
   const scale = EXACT_TENS[decimals] as number;
   const upper = Math.floor((value * scale) / LOWER_END);

@@ -3,7 +3,7 @@ import { Copier } from './byte-views.js';
 import { integerLength, writeInteger } from './numbers.js';
 
 /** A buffer larger than this is freed when it is emptied. */
-const LARGEST_KEPT_BYTES = 1 << 20;
+const MAX_KEPT_BYTES = 1 << 20;
 /** Up to this length, writing the characters in a loop is faster than a native call. */
 const SHORT_TEXT = 24;
 /** Looked up once: while a library such as ioredis has a subclass of String, each method call on a string is slow. */
@@ -98,7 +98,7 @@ export class GrowingBytes {
 
   /** Truncates the contents to `kept` bytes, and frees a buffer that grew large. */
   cut(kept: number): void {
-    if (this.bytes.length > LARGEST_KEPT_BYTES) {
+    if (this.bytes.length > MAX_KEPT_BYTES) {
       const smaller = Buffer.allocUnsafeSlow(Math.max(this.smallestBytes, kept));
       this.bytes.copy(smaller, 0, 0, kept);
       this.bytes = smaller;

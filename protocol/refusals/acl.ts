@@ -1,5 +1,5 @@
 /** Error replies of ACL, and those to users who lack a right. */
-import { LONGEST_SHOWN, quoted, type Refusal, refusal } from './refusal.js';
+import { MAX_SHOWN, quoted, type Refusal, refusal } from './refusal.js';
 
 export const NO_DATABASE_PERMISSION = refusal('NOPERM', 'No permissions to access database');
 export const NO_KEY_PERMISSION = refusal('NOPERM', 'No permissions to access a key');
@@ -49,7 +49,7 @@ export function unmatchedParenthesis(rule: string): Refusal {
 }
 
 export function unknownAclCategory(given: string): Refusal {
-  return refusal('ERR', `Unknown category '${quoted(given).slice(0, LONGEST_SHOWN)}'`);
+  return refusal('ERR', `Unknown category '${quoted(given).slice(0, MAX_SHOWN)}'`);
 }
 
 export const BAD_PASSWORD_BITS = refusal(

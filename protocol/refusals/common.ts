@@ -1,5 +1,5 @@
 /** Error replies of many commands: wrong types, numbers out of range, syntax errors. */
-import { LONGEST_SHOWN, quoted, type Refusal, refusal } from './refusal.js';
+import { MAX_SHOWN, quoted, type Refusal, refusal } from './refusal.js';
 
 export const WRONG_TYPE = refusal(
   'WRONGTYPE',
@@ -42,7 +42,7 @@ export function wrongArity(command: string): Refusal {
 export function wrongSubcommandArity(given: string, container: string): Refusal {
   return refusal(
     'ERR',
-    `unknown subcommand or wrong number of arguments for '${quoted(given.slice(0, LONGEST_SHOWN))}'. Try ${container} HELP.`,
+    `unknown subcommand or wrong number of arguments for '${quoted(given.slice(0, MAX_SHOWN))}'. Try ${container} HELP.`,
   );
 }
 

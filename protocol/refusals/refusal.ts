@@ -35,20 +35,20 @@ export function refusal(code: string, text: string): Refusal {
 /** An error reply with the text of a script. Its first word is the code, if there are several words. */
 export function scriptError(line: string): Refusal {
   const space = line.indexOf(' ');
-  const hasCode = space >= 0 && space <= LONGEST_CODE;
+  const hasCode = space >= 0 && space <= MAX_CODE;
   return new Refusal(hasCode ? line.slice(0, space) : 'ERR', '', line);
 }
 
 /** Errors show at most this many characters of an argument. */
-const LONGEST_QUOTED = 1024 * 1024;
+const MAX_QUOTED = 1024 * 1024;
 
 /** An argument as errors show it: only up to a zero byte, as the real server keeps it in a C string. */
 export function quoted(given: string): string {
-  return untilZero(given.length > LONGEST_QUOTED ? given.slice(0, LONGEST_QUOTED) : given);
+  return untilZero(given.length > MAX_QUOTED ? given.slice(0, MAX_QUOTED) : given);
 }
 
 /** The first word of a script's error counts as its code only up to this length. */
-const LONGEST_CODE = 30;
+const MAX_CODE = 30;
 
 /** Errors show at most this many characters of an unknown subcommand. */
-export const LONGEST_SHOWN = 128;
+export const MAX_SHOWN = 128;

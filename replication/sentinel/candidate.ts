@@ -5,7 +5,7 @@ import type { SentinelState } from './state.js';
 /** A replica must have answered within this many periods, and be cut off for at most so many `down-after`. */
 const VALID_PINGS = 5;
 const VALID_INFOS = 3;
-const MOST_DOWN_AFTERS = 10;
+const MAX_DOWN_AFTERS = 10;
 
 /** The best replica that is up, knows its primary's data as far as possible, and may be promoted. */
 export function bestReplica(state: SentinelState, primary: Primary): Replica | undefined {
@@ -22,7 +22,7 @@ function isFit({ nowMs, periods }: SentinelState, primary: Primary, replica: Rep
   const infoLimitMs = primary.isDown ? pingLimitMs : periods['info-period'] * VALID_INFOS;
   if (nowMs - infoAtMs > infoLimitMs) return false;
   const downMs = primary.isDown ? nowMs - primary.downSinceMs : 0;
-  return linkDownMs <= downMs + primary.settings.downAfterMs * MOST_DOWN_AFTERS;
+  return linkDownMs <= downMs + primary.settings.downAfterMs * MAX_DOWN_AFTERS;
 }
 
 /** Lowest priority first, then greatest offset, then smallest run ID; without an ID last. */

@@ -8,7 +8,7 @@ import { receiveInfo } from './reports.js';
 import type { SentinelState } from './state.js';
 
 /** With so many requests without a reply, no more are sent. */
-const MOST_WAITING = 100;
+const MAX_WAITING = 100;
 /** How often servers in trouble are asked for INFO. */
 const TROUBLED_PERIOD_MS = 1000;
 /** How much of the ID is in the names of connections. */
@@ -64,7 +64,7 @@ function loginTo({ host, settings }: SentinelState, instance: AnyInstance): read
 export function keepInTouch(state: SentinelState, instance: AnyInstance): void {
   const { nowMs, periods } = state;
   const { link, publishedAtMs } = instance;
-  if (!link.isConnected || link.waiting.length >= MOST_WAITING * link.users) return;
+  if (!link.isConnected || link.waiting.length >= MAX_WAITING * link.users) return;
   if (!(instance instanceof Peer) && nowMs - instance.infoAtMs > infoPeriod(state, instance)) {
     state.ask(instance, ['INFO'], (reply) => {
       if (typeof reply === 'string') receiveInfo(state, instance, reply);

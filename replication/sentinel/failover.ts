@@ -30,7 +30,7 @@ export function startFailover(state: SentinelState, primary: Primary): void {
   failover.enter('wait_start', state.nowMs);
   state.announce('+new-epoch', primary, String(state.epoch));
   state.event('warning', '+try-failover', primary);
-  failover.startedAtMs = state.nowMs + state.host.below(MAX_DELAY_MS);
+  failover.startedAtMs = state.nowMs + state.host.randomInt(MAX_DELAY_MS);
 }
 
 /** Begins a failover if enough Sentinels say that the primary is down, and the last attempt is long ago. */

@@ -38,7 +38,7 @@ export interface SentinelHost {
   /** Runs a program soon. @param words - Its path and its arguments. */
   runScript(words: readonly string[]): void;
   /** A random integer from 0 to `limit` - 1. */
-  below(limit: number): number;
+  randomInt(limit: number): number;
   /** Ends the process, as SENTINEL SIMULATE-FAILURE asks. */
   crash(): void;
 }

@@ -36,7 +36,7 @@ export function vote(
     host.save();
     state.announce('+vote-for-leader', primary, `${candidate} ${epoch}`);
     // The other one gets time for its failover.
-    if (candidate !== id) primary.failover.startedAtMs = nowMs + host.below(MAX_DELAY_MS);
+    if (candidate !== id) primary.failover.startedAtMs = nowMs + host.randomInt(MAX_DELAY_MS);
   }
   return { leader: primary.leader, epoch: primary.leaderEpoch };
 }

@@ -25,7 +25,7 @@ import type { Thread } from '../machine/thread.js';
 import { Closure, type LuaValue, type NativeBody, NativeFunction } from '../machine/values.js';
 
 /** Maximum number of values on the stack of a library function in the real server. */
-export const MAXIMUM_STACK = 8000;
+export const MAX_STACK = 8000;
 
 const TWO_63 = 2 ** 63;
 

@@ -2,7 +2,7 @@
 import type { Table } from '../machine/table.js';
 
 /** The largest index of an encoded list. */
-const MAXIMUM_INDEX = 2 ** 31 - 1;
+const MAX_INDEX = 2 ** 31 - 1;
 
 export interface ListExtent {
   /** 0 for an empty table. */
@@ -24,7 +24,7 @@ export function listExtent({ array, keys, values }: Table): ListExtent | null {
     if (values[node] === undefined) continue;
     const key = keys[node];
     if (typeof key !== 'number' || !Number.isInteger(key)) return null;
-    if (key < 1 || key > MAXIMUM_INDEX) return null;
+    if (key < 1 || key > MAX_INDEX) return null;
     count++;
     if (key > largestIndex) largestIndex = key;
   }

@@ -14,7 +14,7 @@ import { bytesOf } from './code-size.js';
 import { Compiler } from './compiler.js';
 
 /** Maximum memory, in bytes. */
-const MOST_BYTES = 16 * 1024 * 1024;
+const MAX_BYTES = 16 * 1024 * 1024;
 
 export class CompiledChunks {
   private readonly codes: LRUCache<string, Code>;
@@ -50,4 +50,4 @@ export class CompiledChunks {
   }
 }
 
-export const compiledChunks = new CompiledChunks(MOST_BYTES);
+export const compiledChunks = new CompiledChunks(MAX_BYTES);

@@ -19,7 +19,7 @@ import { Tokenizer } from './tokens.js';
 import { Vocabulary } from './vocabulary.js';
 
 /** Maximum number of variables of enclosing functions that a function may use. */
-const MAXIMUM_UPVALUES = 60;
+const MAX_UPVALUES = 60;
 
 /** Longer sources are compiled token by token, so that one that is not Lua cannot fill the memory. */
 const QUICKLY_READ = 2 ** 20;
@@ -99,8 +99,8 @@ export class Compiler {
 
 function checkUpvalues(code: Code, main: Code): void {
   const count = code.upvalues.length - (code.environmentIndex >= 0 ? 1 : 0);
-  if (count > MAXIMUM_UPVALUES) {
-    const message = `function at line ${code.line} has more than ${MAXIMUM_UPVALUES} upvalues`;
+  if (count > MAX_UPVALUES) {
+    const message = `function at line ${code.line} has more than ${MAX_UPVALUES} upvalues`;
     throw new ScriptSyntaxError(`${main.chunk}:${code.lastLine}: ${message}`);
   }
   for (const child of code.children) checkUpvalues(child, main);

@@ -15,10 +15,10 @@ import type { Prototype } from './modules.js';
 import { ScriptSyntaxError } from './syntax-error.js';
 
 /** Maximum memory, in bytes. */
-const MOST_BYTES = 4 * 1024 * 1024;
+const MAX_BYTES = 4 * 1024 * 1024;
 
 /** Functions with more names are not cached, since the stand-in needs a register for each. */
-const MOST_NAMES = 100;
+const MAX_NAMES = 100;
 
 export interface KnownFunction {
   readonly code: Code;
@@ -30,7 +30,7 @@ export interface KnownFunction {
 
 export class KnownFunctions {
   private readonly functions = new LRUCache<string, KnownFunction>({
-    maxSize: MOST_BYTES,
+    maxSize: MAX_BYTES,
     sizeCalculation: ({ code }, text) => text.length + bytesOf(code),
   });
 
@@ -40,7 +40,7 @@ export class KnownFunctions {
 
   add(text: string, line: number, code: Code): void {
     const names = namesOf(code);
-    if (names !== null && names.length <= MOST_NAMES) {
+    if (names !== null && names.length <= MAX_NAMES) {
       // A substring would keep the whole source in memory.
       const copy = Buffer.from(text, 'latin1').toString('latin1');
       this.functions.set(copy, { code, line, names });

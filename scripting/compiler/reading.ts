@@ -11,7 +11,7 @@ import { PARSER_NUMBERS, tokenName } from './words.js';
 const ENVIRONMENT = '\0globals';
 
 /** Maximum nesting of a chunk. */
-const MAXIMUM_LEVELS = 200;
+const MAX_LEVELS = 200;
 const TOO_MANY_REGISTERS = 'function or expression needs too many registers';
 
 const [EQUALS, COMMA, OPEN, CLOSE] = [0x3d, 0x2c, 0x28, 0x29];
@@ -113,9 +113,9 @@ function reword(message: string, levels: number): string | null {
   const limit = /^too many (.+) \(limit is (\d+)\) in (.*)$/.exec(message);
   if (limit) {
     const [, what, count, where] = limit;
-    if (what === 'JS levels' && levels > MAXIMUM_LEVELS) return 'chunk has too many syntax levels';
+    if (what === 'JS levels' && levels > MAX_LEVELS) return 'chunk has too many syntax levels';
     if (what === 'JS levels') {
-      return `${where} has more than ${MAXIMUM_LEVELS - levels} variables in assignment`;
+      return `${where} has more than ${MAX_LEVELS - levels} variables in assignment`;
     }
     return `${where} has more than ${count} ${what}`;
   }

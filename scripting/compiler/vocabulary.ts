@@ -39,14 +39,14 @@ function copyOf(text: string): string {
 }
 
 /** Longer strings are hardly ever keys of tables. */
-const LONGEST_NAME = 40;
+const MAX_NAME = 40;
 
 /**
  * A copy of a text. For a name, it is the one string that V8 keeps for all properties of that name. The libraries have
  * those as keys too, so that a lookup compares addresses instead of characters.
  */
 function interned(text: string): string {
-  if (text.length > LONGEST_NAME || isDigit(text.charCodeAt(0))) return copyOf(text);
+  if (text.length > MAX_NAME || isDigit(text.charCodeAt(0))) return copyOf(text);
   return Object.keys({ __proto__: null, [text]: 0 })[0] ?? text;
 }
 

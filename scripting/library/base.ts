@@ -33,7 +33,7 @@ import { INSECURE } from './insecure-api.js';
 import { loaders } from './load.js';
 
 /** Maximum number of arguments and results of `unpack` together: the size of the Lua stack in the real server. */
-const MAXIMUM_UNPACKED = 8000;
+const MAX_UNPACKED = 8000;
 
 function address(of: number): string {
   return `0x${of.toString(16).padStart(12, '0')}`;
@@ -179,7 +179,7 @@ const unpack: NativeBody = (thread) => {
   const to = isNoneOrNil(thread, 3) ? table.border() : checkInt(thread, 3);
   if (from > to) return 0;
   const count = to - from + 1;
-  if (count + thread.argc > MAXIMUM_UNPACKED) throw fail(thread, 'too many results to unpack');
+  if (count + thread.argc > MAX_UNPACKED) throw fail(thread, 'too many results to unpack');
   thread.reserve(count);
   for (let i = from; i <= to; i++) thread.push(table.get(i));
   return count;

@@ -15,7 +15,7 @@ import { PENDING, Thread } from '../machine/thread.js';
 import { Closure, type NativeBody, NativeFunction } from '../machine/values.js';
 
 /** Maximum nesting of coroutines that resume each other. */
-const MAXIMUM_NESTED = 200;
+const MAX_NESTED = 200;
 
 /** Copies values from one thread's stack to the top of another's. */
 function transfer(from: Thread, first: number, to: Thread): void {
@@ -61,7 +61,7 @@ function obstacle(thread: Thread, target: Thread): string | null {
   if (target.status !== 'suspended') return `cannot resume ${target.status} coroutine`;
   let nested = 0;
   for (let each: Thread | null = thread; each !== null; each = each.resumer) nested++;
-  return nested >= MAXIMUM_NESTED ? 'C stack overflow' : null;
+  return nested >= MAX_NESTED ? 'C stack overflow' : null;
 }
 
 /** Runs `target` with the arguments from stack index `first` on. `after` receives what it yields or returns. */

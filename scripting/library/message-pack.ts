@@ -11,7 +11,7 @@ import type { LuaValue, NativeBody } from '../machine/values.js';
 import { unpack, unpackLimit, unpackOne } from './message-unpack.js';
 
 /** Maximum nesting of tables. Deeper ones become nil. */
-const MAXIMUM_DEPTH = 16;
+const MAX_DEPTH = 16;
 const NIL = '\xc0';
 const TWO_63 = 2 ** 63;
 
@@ -67,7 +67,7 @@ class Packer {
       this.out.add(header(0xa0, 32, TEXT, value.length) + value);
     } else if (typeof value === 'number') this.out.add(packNumber(value));
     else if (typeof value === 'boolean') this.out.add(value ? '\xc3' : '\xc2');
-    else if (value instanceof Table && depth < MAXIMUM_DEPTH) this.table(value, depth + 1);
+    else if (value instanceof Table && depth < MAX_DEPTH) this.table(value, depth + 1);
     else this.out.add(NIL);
   }
 

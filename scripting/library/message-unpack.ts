@@ -9,7 +9,7 @@ import {
   checkInteger,
   checkString,
   fail,
-  MAXIMUM_STACK,
+  MAX_STACK,
   optionalInteger,
 } from '../auxiliary/arguments.js';
 import { readDoubleAt, readFloatAt, readLongAt, readSmallAt } from '../auxiliary/binary.js';
@@ -71,7 +71,7 @@ class Unpacker {
 
   /** Returns the next value. @throws {LuaError} */
   next(): LuaValue {
-    if (this.used + 1 > MAXIMUM_STACK) throw fail(this.thread, TOO_MANY);
+    if (this.used + 1 > MAX_STACK) throw fail(this.thread, TOO_MANY);
     for (;;) {
       let value = this.value();
       if (value instanceof Table && this.opens(value)) continue;
@@ -142,7 +142,7 @@ class Unpacker {
   private open(count: number, isList: boolean): Table {
     this.thread.machine.allocate(Bytes.table);
     const table = new Table();
-    if (this.used + 2 > MAXIMUM_STACK) {
+    if (this.used + 2 > MAX_STACK) {
       throw fail(this.thread, isList ? TOO_DEEP : TOO_MANY);
     }
     if (count > 0) {

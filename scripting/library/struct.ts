@@ -12,7 +12,7 @@ import {
   checkString,
   fail,
   isNoneOrNil,
-  MAXIMUM_STACK,
+  MAX_STACK,
   register,
 } from '../auxiliary/arguments.js';
 import { doubleBytes, floatBytes, readDoubleAt, readFloatAt } from '../auxiliary/binary.js';
@@ -25,8 +25,8 @@ import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';
 
-const MAXIMUM_SIZE = 32;
-const MAXIMUM_NUMBER = 2 ** 31 - 1;
+const MAX_SIZE = 32;
+const MAX_NUMBER = 2 ** 31 - 1;
 /** The alignment of `!` without a number. */
 const NATIVE_ALIGNMENT = 8;
 
@@ -66,8 +66,8 @@ class Format {
     if (option === 'c') return this.number(1);
     if (option !== 'i' && option !== 'I') return SIZES[option] ?? 0;
     const size = this.number(4);
-    if (size > MAXIMUM_SIZE) {
-      const problem = `integral size ${size} is larger than limit of ${MAXIMUM_SIZE}`;
+    if (size > MAX_SIZE) {
+      const problem = `integral size ${size} is larger than limit of ${MAX_SIZE}`;
       throw fail(this.thread, problem);
     }
     return size;
@@ -79,7 +79,7 @@ class Format {
     let value = -1;
     for (let code = text.charCodeAt(this.at); code >= 0x30 && code <= 0x39; ) {
       value = Math.max(value, 0) * 10 + code - 0x30;
-      if (value > MAXIMUM_NUMBER) throw fail(this.thread, 'integral size overflow');
+      if (value > MAX_NUMBER) throw fail(this.thread, 'integral size overflow');
       code = text.charCodeAt(++this.at);
     }
     return value < 0 ? otherwise : value;
@@ -236,7 +236,7 @@ class Reading {
     const { option } = format;
     this.position += format.padding(this.position);
     this.need(format.size);
-    if (this.thread.argc + this.values.length + 2 > MAXIMUM_STACK) {
+    if (this.thread.argc + this.values.length + 2 > MAX_STACK) {
       throw fail(this.thread, 'stack overflow (too many results)');
     }
     if (option === 's') this.readText();

@@ -29,13 +29,13 @@ const HOT_ENTRIES = 10_000;
 /** A translation takes about as long as so many loop iterations. */
 const TRANSLATION_TICKS = 20_000;
 /** A translation that always stops at once is slower than the interpreter, and is dropped. */
-const MOST_FALSE_STARTS = 1000;
+const MAX_FALSE_STARTS = 1000;
 /** Memory that scripts allocate between two checks of the free memory, in bytes. */
 const LOOK_BYTES = 8 * 1024 * 1024;
 /** Making 2^6 bytes of a string takes about as long as a loop iteration. */
 const BYTES_PER_TICK_BITS = 6;
 /** Length of the longest string that scripts can make, in bytes. */
-const MAXIMUM_STRING = 2 ** 28;
+const MAX_STRING = 2 ** 28;
 
 /** See `ScriptHost.tick` in engine.ts. */
 export type Tick = () => boolean;
@@ -281,7 +281,7 @@ export class Machine {
     const { budget } = this;
     const outcome = region.translation(thread, 0);
     if (outcome !== Outcome.stopped || this.budget !== budget) region.falseStarts = 0;
-    else if (++region.falseStarts === MOST_FALSE_STARTS) region.translation = INTERPRETED;
+    else if (++region.falseStarts === MAX_FALSE_STARTS) region.translation = INTERPRETED;
     return outcome;
   }
 
@@ -299,7 +299,7 @@ export class Machine {
    * @throws {LuaError} When the string would be too long, or memory is short.
    */
   charge(bytes: number): void {
-    if (bytes > MAXIMUM_STRING) throw failure(this.thread, OUT_OF_MEMORY);
+    if (bytes > MAX_STRING) throw failure(this.thread, OUT_OF_MEMORY);
     this.budget -= bytes >> BYTES_PER_TICK_BITS;
     this.allocate(bytes);
   }

@@ -18,7 +18,7 @@ import { Finish, type Frame, type Thread } from './thread.js';
 import { Closure, type LuaValue, NativeFunction, Userdata } from './values.js';
 
 /** Longest chain of `__index` or `__newindex`. */
-const MAXIMUM_CHAIN = 100;
+const MAX_CHAIN = 100;
 /** Joined strings from this length on are flattened at once. */
 export const LONG_STRING = 1_000_000;
 
@@ -63,7 +63,7 @@ export function index(
 ): boolean {
   const { frame, stack } = thread;
   let value = object;
-  for (let loop = 0; loop < MAXIMUM_CHAIN; loop++) {
+  for (let loop = 0; loop < MAX_CHAIN; loop++) {
     let handler: LuaValue;
     if (value instanceof Table) {
       const found = value.get(key);
@@ -102,7 +102,7 @@ export function assign(
   from: number,
 ): boolean {
   let value = object;
-  for (let loop = 0; loop < MAXIMUM_CHAIN; loop++) {
+  for (let loop = 0; loop < MAX_CHAIN; loop++) {
     let handler: LuaValue;
     if (value instanceof Table) {
       if (value.readonly) throw failure(thread, 'Attempt to modify a readonly table');

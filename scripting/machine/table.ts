@@ -68,7 +68,7 @@ function zeros(size: number, zero: number): number[] {
 }
 
 /** Largest size of the array part. */
-const LARGEST_ARRAY = 2 ** 26;
+const MAX_ARRAY = 2 ** 26;
 
 /** Approximate memory of a slot of the array part and of a node while a table grows, in bytes. */
 const SLOT_BYTES = 20;
@@ -394,7 +394,7 @@ export class Table {
   private resize(arraySize: number, nodes: number): void {
     const { keys, values, hashes, array } = this;
     // At twice this size, JavaScript's own limit would end the process.
-    if (arraySize > LARGEST_ARRAY) throw new RangeError('Cannot grow a table: it is too large');
+    if (arraySize > MAX_ARRAY) throw new RangeError('Cannot grow a table: it is too large');
     const bytes = arraySize * SLOT_BYTES + nodes * NODE_BYTES;
     if (bytes > LARGE_BYTES && !heapHasRoom(bytes)) {
       throw new RangeError('Cannot grow a table: memory is short');

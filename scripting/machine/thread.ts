@@ -42,13 +42,13 @@ export const Finish = {
 export const PENDING = -1;
 
 /** Stack slots and frames kept for the next script. */
-const LARGEST_KEPT_STACK = 512;
-const MOST_KEPT_FRAMES = 256;
+const MAX_KEPT_STACK = 512;
+const MAX_KEPT_FRAMES = 256;
 
 /** Maximum number of calls in progress in a thread. */
-const MAXIMUM_CALLS = 20_000;
+const MAX_CALLS = 20_000;
 /** Maximum nesting of calls from native functions into Lua, which the C stack limits in the real server. */
-const MAXIMUM_HOST_CALLS = 200;
+const MAX_HOST_CALLS = 200;
 
 /** A call in progress. The objects are reused by later calls of the same depth. */
 export class Frame {
@@ -167,13 +167,13 @@ export class Thread extends ValueStack {
   /** Pushes a frame for a new call. The caller fills it in. */
   pushFrame(hostCall: boolean): Frame {
     const { hostCalls, next } = this.frame;
-    if (this.depth + 1 >= MAXIMUM_CALLS) throw failure(this, 'stack overflow');
+    if (this.depth + 1 >= MAX_CALLS) throw failure(this, 'stack overflow');
     this.depth++;
     const frame = next ?? this.addFrame();
     frame.hostCalls = hostCall ? hostCalls + 1 : hostCalls;
     frame.tail = false;
     this.frame = frame;
-    if (hostCall && frame.hostCalls >= MAXIMUM_HOST_CALLS) this.checkHostCalls();
+    if (hostCall && frame.hostCalls >= MAX_HOST_CALLS) this.checkHostCalls();
     return frame;
   }
 
@@ -195,11 +195,11 @@ export class Thread extends ValueStack {
 
   private checkHostCalls(): void {
     const { hostCalls } = this.frame;
-    if (hostCalls === MAXIMUM_HOST_CALLS) {
+    if (hostCalls === MAX_HOST_CALLS) {
       this.popFrame();
       throw failure(this, 'C stack overflow');
     }
-    if (hostCalls >= MAXIMUM_HOST_CALLS + (MAXIMUM_HOST_CALLS >> 3)) {
+    if (hostCalls >= MAX_HOST_CALLS + (MAX_HOST_CALLS >> 3)) {
       this.popFrame();
       throw new LuaError('error in error handling');
     }
@@ -246,13 +246,13 @@ export class Thread extends ValueStack {
   reset(): void {
     this.closeUpvalues(0);
     const { stack } = this;
-    if (stack.length > LARGEST_KEPT_STACK) stack.length = LARGEST_KEPT_STACK;
+    if (stack.length > MAX_KEPT_STACK) stack.length = MAX_KEPT_STACK;
     // For so few slots, a loop is faster than `fill`.
     const end = Math.min(this.claimed, stack.length);
     for (let i = 0; i < end; i++) stack[i] = undefined;
     this.claimed = 0;
-    if (this.frames.length > MOST_KEPT_FRAMES) {
-      this.frames.length = MOST_KEPT_FRAMES;
+    if (this.frames.length > MAX_KEPT_FRAMES) {
+      this.frames.length = MAX_KEPT_FRAMES;
       (this.frames.at(-1) as Frame).next = null;
     }
     this.cutTo(0);

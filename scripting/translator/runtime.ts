@@ -24,7 +24,7 @@ import { Finish, type Frame, type Thread } from '../machine/thread.js';
 import { Closure, type LuaValue } from '../machine/values.js';
 
 /** Most translations on JavaScript's stack. One with 250 registers takes about 2 KB of a megabyte. */
-const MOST_NESTING = 100;
+const MAX_NESTING = 100;
 
 /**
  * Runs the Lua function that was just entered, if it has a translation.
@@ -33,7 +33,7 @@ const MOST_NESTING = 100;
  */
 function runEntered(machine: Machine, thread: Thread, callee: Closure, nesting: number): boolean {
   const { translation } = callee.code.body;
-  if (translation === null || nesting >= MOST_NESTING || --machine.budget < 0) return false;
+  if (translation === null || nesting >= MAX_NESTING || --machine.budget < 0) return false;
   return translation(thread, nesting + 1) === Outcome.returned;
 }
 

@@ -24,11 +24,11 @@ import { js, type Source } from './source.js';
 import { statementOf } from './statements.js';
 
 /** Larger regions are interpreted, but for the loops in them: V8 would take too long to compile them. */
-const MOST_INSTRUCTIONS = 300;
+const MAX_INSTRUCTIONS = 300;
 
 /** Translates a region of a function. Returns `INTERPRETED` if that cannot be done. */
 export function translate(code: Code, region: Region): Translation {
-  if (region.end - region.start > MOST_INSTRUCTIONS) return INTERPRETED;
+  if (region.end - region.start > MAX_INSTRUCTIONS) return INTERPRETED;
   const translator = new Translator(code, region);
   const { text } = translator.source();
   try {

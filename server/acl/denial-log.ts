@@ -26,9 +26,9 @@ export interface LoggedDenial extends DenialFacts {
 }
 
 /** Denials that lie further apart get an entry each. */
-const LONGEST_GAP_MS = 60_000;
+const MAX_GAP_MS = 60_000;
 /** How many entries are searched for an equal denial. */
-const MOST_COMPARED = 10;
+const MAX_COMPARED = 10;
 
 export class DenialLog {
   /** The newest first. */
@@ -46,8 +46,8 @@ export class DenialLog {
     const { acllogMaxLen } = this.config.values;
     const updatedAtMs = this.clock.now();
     const known = this.entries
-      .slice(0, MOST_COMPARED)
-      .find((entry) => updatedAtMs - entry.updatedAtMs <= LONGEST_GAP_MS && isSame(entry, facts));
+      .slice(0, MAX_COMPARED)
+      .find((entry) => updatedAtMs - entry.updatedAtMs <= MAX_GAP_MS && isSame(entry, facts));
     const entry =
       known === undefined
         ? { ...facts, id: this.nextId, count: 1, createdAtMs: updatedAtMs, updatedAtMs }

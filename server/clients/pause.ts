@@ -25,7 +25,7 @@ interface OnePause {
 }
 
 /** Timers take 31 bits of milliseconds: a longer pause starts its timer again. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class Pause {
   /** What is held, over all purposes; null while there is no pause. */
@@ -124,7 +124,7 @@ export class Pause {
   private startTimer(): void {
     const endsAtMs = Math.min(...[...this.pauses.values()].map((pause) => pause.endsAtMs));
     const delayMs = Math.max(0, Math.ceil(endsAtMs - this.context.clock.elapsedMs()));
-    this.timer = this.context.clock.after(Math.min(delayMs, LONGEST_TIMER_MS), () =>
+    this.timer = this.context.clock.after(Math.min(delayMs, MAX_TIMER_MS), () =>
       this.context.attempt('at the end of a pause', () => this.dropEnded()),
     );
   }

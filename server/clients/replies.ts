@@ -4,7 +4,7 @@
  * The client that is served writes to a buffer that all clients share; see `Outbox`. Whatever another client gets
  * meanwhile, a message or the reply to a blocked request, is written to its own buffer.
  */
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { ServerContext } from '../context/context.js';
@@ -132,7 +132,7 @@ export class Replies {
   flushSoon(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    nextTurn(() => {
+    nextIteration(() => {
       this.isScheduled = false;
       this.tryToFlush();
     });

@@ -6,7 +6,7 @@
  * of a turn filled it, and shrinks when they took less than half. CLIENT LIST shows it as `rbs`.
  */
 import type { Client } from './state/client.js';
-import { type ClientOutput, LARGEST_REPLY_BUFFER_BYTES } from './state/output.js';
+import { type ClientOutput, MAX_REPLY_BUFFER_BYTES } from './state/output.js';
 
 const SMALLEST_BYTES = 1024;
 /** Sizes are multiples of this. */
@@ -79,7 +79,7 @@ export class ReplyBuffers {
 
 /** The size of a buffer of `size` bytes from now on, when `peak` bytes were the most it held. */
 function sizeFor(peak: number, size: number): number {
-  if (peak >= size) return Math.min(size * 2, LARGEST_REPLY_BUFFER_BYTES);
+  if (peak >= size) return Math.min(size * 2, MAX_REPLY_BUFFER_BYTES);
   if (peak >= size / 2) return size;
   return Math.max(SMALLEST_BYTES, Math.ceil((peak + 1) / STEP_BYTES) * STEP_BYTES);
 }

@@ -109,7 +109,7 @@ export class ServerCluster {
         this.file.save(safety);
       },
       log: (level, message) => context.log[level](message),
-      below: (limit) => context.random.below(limit),
+      randomInt: (limit) => context.random.int(limit),
       randomId: () => context.secrets.hex(40),
     };
   }

@@ -6,7 +6,7 @@
 import type net from 'node:net';
 import Denque from 'denque';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import { bufferOver } from '../../protocol/bytes/bytes.js';
 import { descriptorOf, readInto, writeAtOnce } from '../context/sockets.js';
 
@@ -127,7 +127,7 @@ export class LinkSocket {
     this.queueBytes += packet.length;
     if (this.isWriting) return;
     this.isWriting = true;
-    nextTurn(() => this.write());
+    nextIteration(() => this.write());
   }
 
   /** Hands some of the queue to the socket, and goes on when the system has taken it. */

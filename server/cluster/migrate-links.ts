@@ -4,7 +4,7 @@ import type { ServerContext } from '../context/context.js';
 import { MigrateLink } from './migrate-link.js';
 
 /** Connections that are kept at most, and for how long without use. */
-const MOST_LINKS = 64;
+const MAX_LINKS = 64;
 const KEPT_MS = 10_000;
 const CHECK_MS = 1000;
 /** The real server notices these errors only when it writes, and its reply says so. */
@@ -46,7 +46,7 @@ export class MigrateLinks {
 
   private async connect(name: string, host: string, port: string, timeoutMs: number) {
     const [oldest] = this.links;
-    if (this.links.size >= MOST_LINKS && oldest !== undefined) this.drop(...oldest);
+    if (this.links.size >= MAX_LINKS && oldest !== undefined) this.drop(...oldest);
     // It throws for a port out of range, and for TLS without a usable certificate.
     const opening = this.openSocket(host, Number.parseInt(port, 10) || 0, timeoutMs);
     const socket = await opening.catch(() => null);

@@ -12,7 +12,7 @@ const SLICE_MS = 1;
 const PAUSE_CHECK_MS = 10;
 const KEYS_PER_LOOK = 50;
 /** Limits a slice where the clock stands still, in tests. */
-const MOST_LOOKS = 100;
+const MAX_LOOKS = 100;
 
 interface Job {
   /** Those that are left. */
@@ -69,7 +69,7 @@ export class SlotCleaner {
       return;
     }
     const untilMs = clock.elapsedMs() + SLICE_MS;
-    for (let looks = 0; looks < MOST_LOOKS && clock.elapsedMs() < untilMs; looks++) {
+    for (let looks = 0; looks < MAX_LOOKS && clock.elapsedMs() < untilMs; looks++) {
       const [job] = this.jobs;
       if (job === undefined) return;
       const [slot] = job.slots;

@@ -10,7 +10,7 @@ import type { Request } from '../../protocol/request.js';
 import type { FindKeys, KeyFlag, KeySpec } from '../../protocol/spec.js';
 
 /** Characters of an argument that is read as a number of keys. */
-const LONGEST_COUNT = 64;
+const MAX_COUNT_BYTES = 64;
 
 /** What a command does with the value of a key, one bit each. */
 export const KeyAccess = { read: 1, write: 2 } as const;
@@ -108,7 +108,7 @@ function beginOf({ begin }: KeySpec, request: Request): number {
 
 /** Reads a number as C's atoi does: `+1` and `1x` are 1. */
 function parseLeadingDigits(bytes: Uint8Array, start: number, end: number): number {
-  return Number.parseInt(toLatin1(bytes, start, Math.min(end, start + LONGEST_COUNT)), 10);
+  return Number.parseInt(toLatin1(bytes, start, Math.min(end, start + MAX_COUNT_BYTES)), 10);
 }
 
 interface ArgumentRange {

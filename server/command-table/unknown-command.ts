@@ -3,7 +3,7 @@ import { unknownCommand, unknownSubcommand } from '../../protocol/refusals/comma
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
 
-const LONGEST_SHOWN = 128;
+const MAX_SHOWN = 128;
 
 /** Names the container as the request does: it may have been renamed. */
 export function unknownSubcommandOf(request: Request): Refusal {
@@ -13,14 +13,14 @@ export function unknownSubcommandOf(request: Request): Refusal {
 /** Names the command and the first of its arguments, at most 128 bytes of each and of all. */
 export function unknownCommandOf(request: Request): Refusal {
   let args = '';
-  for (let i = 1; i < request.argc && args.length < LONGEST_SHOWN; i++) {
-    args += `'${shown(request, i, LONGEST_SHOWN - args.length)}' `;
+  for (let i = 1; i < request.argc && args.length < MAX_SHOWN; i++) {
+    args += `'${shown(request, i, MAX_SHOWN - args.length)}' `;
   }
   return unknownCommand(shown(request, 0), args);
 }
 
 /** The beginning of an argument, up to a zero byte; Latin-1. */
-function shown(request: Request, i: number, limit = LONGEST_SHOWN): string {
+function shown(request: Request, i: number, limit = MAX_SHOWN): string {
   const bytes = request.argument(i).subarray(0, limit);
   const zero = bytes.indexOf(0);
   return Buffer.from(zero === -1 ? bytes : bytes.subarray(0, zero)).toString('latin1');

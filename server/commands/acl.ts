@@ -34,7 +34,7 @@ const ADMIN = { ...SHARED, flags: ['admin', 'loading', 'noscript', 'stale'] } as
 const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded'] as const;
 const FOR_EACH_USER = 'O(N). Where N is the number of configured users.';
 
-const MOST_PASSWORD_BITS = 4096;
+const MAX_PASSWORD_BITS = 4096;
 const USUAL_PASSWORD_BITS = 256;
 const USUAL_LOG_ENTRIES = 10;
 
@@ -253,7 +253,7 @@ const genpass = command(
   (call: ServerCall) => {
     if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'ACL');
     const bits = call.argc === 2 ? USUAL_PASSWORD_BITS : call.int(2);
-    if (bits <= 0 || bits > MOST_PASSWORD_BITS) throw BAD_PASSWORD_BITS;
+    if (bits <= 0 || bits > MAX_PASSWORD_BITS) throw BAD_PASSWORD_BITS;
     call.reply.text(call.server.context.secrets.hex(Math.ceil(bits / 4)));
   },
 );

@@ -10,7 +10,7 @@ import type { ServerCall } from '../server.js';
 const FIRST_OPTION = 6;
 const DEFAULT_TIMEOUT_MS = 1000;
 /** Timers take 31 bits of milliseconds. */
-const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 export const migrate = command(
   {
@@ -74,7 +74,7 @@ export const migrate = command(
       host: call.text(1),
       port: call.text(2),
       database,
-      timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, LONGEST_TIMEOUT_MS) : DEFAULT_TIMEOUT_MS,
+      timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, MAX_TIMEOUT_MS) : DEFAULT_TIMEOUT_MS,
       keys,
     });
   },

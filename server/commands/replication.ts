@@ -44,7 +44,7 @@ const OF_REPLICAS = {
   flags: ['admin', 'no_async_loading', 'no_multi', 'noscript'],
 } as const;
 const MAX_PORT = 65_535;
-const LONGEST_ADDRESS = 255;
+const MAX_ADDRESS = 255;
 
 /** The data must be the first thing that the client gets. */
 function mayFollow({ client, reply, server }: ServerCall): boolean {
@@ -132,7 +132,7 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
     'ip-address',
     (call, i, terms) => {
       const address = call.text(i);
-      if (address.length > LONGEST_ADDRESS) throw addressTooLong(address.length);
+      if (address.length > MAX_ADDRESS) throw addressTooLong(address.length);
       terms.address = address;
     },
   ],

@@ -265,12 +265,12 @@ function namesLike(pattern: string): string[] {
 }
 
 /** More words than any setting has. Odd, so that a list of pairs that is cut off here is refused. */
-const MOST_WORDS = 1001;
+const MAX_WORDS = 1001;
 
 /** Splits a CONFIG SET argument at each blank, if the parameter takes several words. */
 function wordsOf(parameter: Parameter<unknown>, argument: string): string[] {
   if (!parameter.manyWords) return [argument];
-  return argument === '' ? [''] : argument.split(' ', MOST_WORDS);
+  return argument === '' ? [''] : argument.split(' ', MAX_WORDS);
 }
 
 /** Every parameter with its default, but `dir` without one. Read once, as a process may start many servers. */

@@ -71,7 +71,7 @@ export class ServerContext {
     this.log = log;
     this.disk = disk ?? new SystemDisk();
     this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values);
-    this.random = new Random(seed ?? new SystemRandom().below(2 ** 53));
+    this.random = new Random(seed ?? new SystemRandom().int(2 ** 53));
     this.secrets = seed === undefined ? new SystemRandom() : this.random;
     clock.refresh();
     this.startedAtMs = clock.now();

@@ -15,7 +15,7 @@ export interface Timeout {
 }
 
 /** Node's timers accept 31 bits of milliseconds. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class TimeoutTable<T extends Timeout> {
   private readonly context: ServerContext;
@@ -70,7 +70,7 @@ export class TimeoutTable<T extends Timeout> {
     this.timer?.cancel();
     this.timerAtMs = first.dueAtMs;
     const delayMs = Math.max(0, first.dueAtMs - this.nowMs);
-    this.timer = this.context.background.later(Math.min(delayMs, LONGEST_TIMER_MS), () =>
+    this.timer = this.context.background.later(Math.min(delayMs, MAX_TIMER_MS), () =>
       this.expire(),
     );
   }

@@ -11,7 +11,7 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 
 /** The most short commands that are timed together. */
-const MOST_UNTIMED = 16;
+const MAX_UNTIMED = 16;
 /** The size of request and reply up to which a command counts as short. */
 export const SHORT_REQUEST_BYTES = 4096;
 const SHORT_REPLY_BYTES = 16 * 1024;
@@ -39,7 +39,7 @@ export class Timing {
   private turnStartMs = 0;
   private countBefore = 0;
   /** Short commands that ran since the last look. */
-  private readonly untimed: (CommandEntry | null)[] = new Array(MOST_UNTIMED).fill(null);
+  private readonly untimed: (CommandEntry | null)[] = new Array(MAX_UNTIMED).fill(null);
   private untimedCount = 0;
   /** Turns of a single short command since one was timed. */
   private guesses = 0;
@@ -73,7 +73,7 @@ export class Timing {
   /** A short command ended: it is timed with others. */
   add(entry: CommandEntry, replyBytes: number): void {
     this.untimed[this.untimedCount++] = entry;
-    if (replyBytes > SHORT_REPLY_BYTES || this.untimedCount === MOST_UNTIMED) this.distribute();
+    if (replyBytes > SHORT_REPLY_BYTES || this.untimedCount === MAX_UNTIMED) this.distribute();
   }
 
   /** Times the short commands that ran since the last look. */
@@ -93,7 +93,7 @@ export class Timing {
   /** Ends a turn of a single short command. */
   private endSingle(): void {
     const { usualUsec } = this.untimed[0] as CommandEntry;
-    if (usualUsec < 0 || ++this.guesses === MOST_UNTIMED) {
+    if (usualUsec < 0 || ++this.guesses === MAX_UNTIMED) {
       this.guesses = 0;
       this.distribute();
     } else this.attribute(usualUsec, this.turnStartMs + usualUsec / 1000);

@@ -18,7 +18,7 @@ export interface SentCommand {
 }
 
 /** Older commands are removed. */
-const MOST_KEPT = 10_000;
+const MAX_KEPT = 10_000;
 
 /** The last 10,000 commands that clients sent, the oldest first. Those of `server.call` are not recorded. */
 export class CommandHistory {
@@ -26,7 +26,7 @@ export class CommandHistory {
 
   add(command: SentCommand, request: SentRequest): void {
     this.sent.push({ command, request });
-    if (this.sent.length > 2 * MOST_KEPT) this.sent = this.sent.slice(-MOST_KEPT);
+    if (this.sent.length > 2 * MAX_KEPT) this.sent = this.sent.slice(-MAX_KEPT);
   }
 
   get length(): number {
@@ -41,7 +41,7 @@ export class CommandHistory {
   matching(match: CommandMatch): readonly SentCommand[] {
     checkOptions('match commands', match, MATCH);
     return this.sent
-      .slice(-MOST_KEPT)
+      .slice(-MAX_KEPT)
       .filter(({ request }) => matches(match, request))
       .map(({ command }) => command);
   }

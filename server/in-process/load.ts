@@ -31,7 +31,7 @@ import {
 } from './plain-values.js';
 
 /** Larger values are written by several commands. */
-const MOST_ARGUMENTS = 1000;
+const MAX_ARGUMENTS = 1000;
 
 type Command = readonly RequestArgument[];
 
@@ -130,8 +130,8 @@ function spanOf(key: string, { afterMs }: Expiring<unknown>): number {
 /** Splits arguments among commands. Each gets an even number, so that pairs such as score and member stay together. */
 function inParts(command: Command, args: Command): Command[] {
   const commands: Command[] = [];
-  for (let i = 0; i < args.length; i += MOST_ARGUMENTS) {
-    commands.push([...command, ...args.slice(i, i + MOST_ARGUMENTS)]);
+  for (let i = 0; i < args.length; i += MAX_ARGUMENTS) {
+    commands.push([...command, ...args.slice(i, i + MAX_ARGUMENTS)]);
   }
   return commands;
 }

@@ -1,6 +1,6 @@
 /** Replicas in a test's process. They are in sync from the start, and tell when they are again. */
 import { SystemClock, sleep } from '../../datatypes/clock.js';
-import { turns } from '../../datatypes/event-loop.js';
+import { loopIterations } from '../../datatypes/event-loop.js';
 import type { HistoryPlace } from '../../replication/history.js';
 import type { Server } from '../server.js';
 import type { LocalNetwork } from './network/local-network.js';
@@ -47,7 +47,7 @@ export async function inSync(engine: Server, network: LocalNetwork): Promise<voi
   const { offset } = primary.replication;
   const real = new SystemClock();
   for (let i = 0; !isAt(engine, primary, offset); i++) {
-    await (i < ROUNDS ? turns(1) : sleep(real, 1));
+    await (i < ROUNDS ? loopIterations(1) : sleep(real, 1));
   }
 }
 

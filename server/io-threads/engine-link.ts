@@ -18,7 +18,7 @@ export interface LinkParts {
 }
 
 /** How long the engine waits for a thread that does nothing. */
-const LONGEST_WAIT_MS = 1000;
+const MAX_WAIT_MS = 1000;
 
 export class EngineLink {
   /** Number of connections that the thread has. */
@@ -155,7 +155,7 @@ export class EngineLink {
     do {
       sender.goOn();
       this.threadBell.ring();
-      this.writer.waitUntilRead(LONGEST_WAIT_MS);
+      this.writer.waitUntilRead(MAX_WAIT_MS);
     } while (sender.canGoOn);
   }
 

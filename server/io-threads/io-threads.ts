@@ -14,7 +14,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
@@ -42,7 +42,7 @@ const CANNOT_SHARE_PORTS =
 const NO_THREADS =
   'I/O threads need Node, and do not work on Windows: the main thread serves all connections.';
 /** After an interruption, the socket may be held for so long. See thread-listener.ts. */
-const LONGEST_HOLD_MS = 1000;
+const MAX_HOLD_MS = 1000;
 /** OpenSSL wants so many bytes of keys for session tickets. */
 const TICKET_KEYS_BYTES = 48;
 
@@ -158,7 +158,7 @@ export class IoThreads implements AcceptingThreads {
   }
 
   get mayHoldAddresses(): boolean {
-    return this.context.clock.elapsedMs() - this.interruptedAtMs < LONGEST_HOLD_MS;
+    return this.context.clock.elapsedMs() - this.interruptedAtMs < MAX_HOLD_MS;
   }
 
   async listen(): Promise<void> {
@@ -224,7 +224,7 @@ export class IoThreads implements AcceptingThreads {
     if (this.isStopped) return;
     this.isWatching = true;
     this.replies.flushAfter(this.read);
-    if (!this.bell.sleep(this.hasWork, this.work)) nextTurn(this.work);
+    if (!this.bell.sleep(this.hasWork, this.work)) nextIteration(this.work);
   };
 
   private readonly read = (): void => {

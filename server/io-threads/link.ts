@@ -71,7 +71,7 @@ export interface AcceptedConnection {
 }
 
 /** The most that one read takes, and so the most bytes in a message. */
-export const LONGEST_MESSAGE_BYTES = 64 * 1024;
+export const MAX_MESSAGE_BYTES = 64 * 1024;
 const RING_BYTES = 1024 * 1024;
 /** A thread accepts no more connections than that. */
 export const CONNECTIONS_PER_THREAD = 64 * 1024;

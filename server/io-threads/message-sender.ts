@@ -7,7 +7,7 @@
 import { copyBytes } from '../../protocol/bytes/byte-views.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import type { Bell } from './bell.js';
-import { LONGEST_MESSAGE_BYTES } from './link.js';
+import { MAX_MESSAGE_BYTES } from './link.js';
 import type { RingWriter } from './ring.js';
 
 interface Message {
@@ -47,9 +47,9 @@ export class MessageSender {
 
   /** Sends `bytes[start, end)`, which may be reused after the call: in several messages if they are long. */
   send(kind: number, connection: number, bytes = NO_BYTES, start = 0, end = bytes.length): void {
-    while (end - start > LONGEST_MESSAGE_BYTES) {
-      this.sendOne(kind, connection, bytes, start, start + LONGEST_MESSAGE_BYTES);
-      start += LONGEST_MESSAGE_BYTES;
+    while (end - start > MAX_MESSAGE_BYTES) {
+      this.sendOne(kind, connection, bytes, start, start + MAX_MESSAGE_BYTES);
+      start += MAX_MESSAGE_BYTES;
     }
     this.sendOne(kind, connection, bytes, start, end);
   }

@@ -10,7 +10,7 @@ import type { Client } from '../clients/state/client.js';
 import type { ThreadedConnection, ThreadedConnectionEvents } from '../network/connections.js';
 import { addressText } from '../network/socket-transport.js';
 import type { Turns } from '../network/turns.js';
-import { type AcceptedConnection, FromThread, LONGEST_MESSAGE_BYTES, ToThread } from './link.js';
+import { type AcceptedConnection, FromThread, MAX_MESSAGE_BYTES, ToThread } from './link.js';
 import type { MessageSender } from './message-sender.js';
 
 /** The most that is under way to one client. In bytes. */
@@ -128,7 +128,7 @@ export class ThreadTransport implements ThreadedConnection {
         return;
       }
       const { bytes, done } = waiting[0] as ReplyPart;
-      const room = Math.min(WINDOW_BYTES - this.underWay, LONGEST_MESSAGE_BYTES);
+      const room = Math.min(WINDOW_BYTES - this.underWay, MAX_MESSAGE_BYTES);
       if (room <= 0) return this.confirm();
       const end = Math.min(bytes.length, this.waitingFrom + room);
       parts.sender.send(ToThread.data, this.number, bytes, this.waitingFrom, end);
@@ -220,7 +220,7 @@ export class ThreadTransport implements ThreadedConnection {
     stats.reads++;
     const length = end - start;
     turns.receive(client, bytes, end, start);
-    const readsOn = turns.roundRobin.readsOn(client, length >= LONGEST_MESSAGE_BYTES);
+    const readsOn = turns.roundRobin.readsOn(client, length >= MAX_MESSAGE_BYTES);
     if (readsOn || this.isReadingPaused) return;
     this.isReadingPaused = true;
     this.tell(ToThread.pauseReading);

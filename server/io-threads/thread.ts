@@ -16,7 +16,7 @@ import {
   CONNECTIONS_PER_THREAD,
   FromThread,
   type LinkMemory,
-  LONGEST_MESSAGE_BYTES,
+  MAX_MESSAGE_BYTES,
   ToThread,
 } from './link.js';
 import { MessageSender } from './message-sender.js';
@@ -62,7 +62,7 @@ class IoThread {
     this.parts = {
       sender,
       accepted: link.accepted,
-      readBuffer: Buffer.allocUnsafeSlow(LONGEST_MESSAGE_BYTES),
+      readBuffer: Buffer.allocUnsafeSlow(MAX_MESSAGE_BYTES),
       stalled,
     };
     this.listener = new ThreadListener({

@@ -44,14 +44,14 @@ const LEAST_URGENT_PERCENT = 5;
 const PACE_LOST_PERCENT = 6;
 /** So much above `PACE_LOST_PERCENT` it takes the greatest effort. */
 const PACE_LOST_SPAN_PERCENT = 4;
-const MOST_URGENT_EFFORT_PERCENT = 90;
+const MAX_URGENT_EFFORT_PERCENT = 90;
 /**
  * How long a write waits for a pass when memory is far too short: so long for each KiB that it brings, within limits.
  * That is 10 MB a second, so memory grows little during a pass.
  */
 const WAIT_MS_PER_KIB = 0.1;
 const SHORTEST_WAIT_MS = 0.1;
-const LONGEST_WAIT_MS = 10;
+const MAX_WAIT_MS = 10;
 /** Limits a slice when the clock is a ManualClock, which stands still. */
 const SLICE_STEPS = 4000;
 /** Pages released per step at the end of a pass. */
@@ -183,7 +183,7 @@ export class Defragmentation {
   private urgentEffortFor(unusedBytes: number): number {
     const max = this.settings.activeDefragCycleMax;
     const lost = (this.percentOf(unusedBytes) - PACE_LOST_PERCENT) / PACE_LOST_SPAN_PERCENT;
-    const wanted = max + Math.min(1, lost) * (MOST_URGENT_EFFORT_PERCENT - max);
+    const wanted = max + Math.min(1, lost) * (MAX_URGENT_EFFORT_PERCENT - max);
     return Math.max(max, wanted);
   }
 
@@ -255,10 +255,7 @@ export class Defragmentation {
 
   /** Works at once, so that a client that needs `bytes` of memory waits for it. Starts a pass if there is none. */
   work(bytes: number): void {
-    const ms = Math.min(
-      Math.max((bytes / 1024) * WAIT_MS_PER_KIB, SHORTEST_WAIT_MS),
-      LONGEST_WAIT_MS,
-    );
+    const ms = Math.min(Math.max((bytes / 1024) * WAIT_MS_PER_KIB, SHORTEST_WAIT_MS), MAX_WAIT_MS);
     if (this.steps === null) this.check();
     else if (this.workUntil(this.clock.elapsedMs() + ms)) this.finish();
   }

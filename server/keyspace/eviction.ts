@@ -30,7 +30,7 @@ const POOL_SIZE = 16;
  */
 const EVICTIONS_PER_SAMPLE = 4;
 /** The most keys that are sampled from a database at once. */
-const MOST_SAMPLED = 256;
+const MAX_SAMPLED = 256;
 const MAX_LFU_COUNTER = 255;
 /** How often new samples are taken when all candidates in the pool have been deleted. */
 const MAX_ATTEMPTS = 3;
@@ -172,11 +172,11 @@ export class Eviction {
       if (found === NONE && !keyspace.isHidden(ref)) found = ref;
     };
     for (let cursor = table.randomCursor(keyspace.random); ; ) {
-      cursor = table.scan(cursor, MOST_SAMPLED, look);
+      cursor = table.scan(cursor, MAX_SAMPLED, look);
       if (found !== NONE || cursor === 0) break;
     }
     for (let cursor = 0; found === NONE; ) {
-      cursor = table.scan(cursor, MOST_SAMPLED, look);
+      cursor = table.scan(cursor, MAX_SAMPLED, look);
       if (cursor === 0) break;
     }
     return found;
@@ -196,7 +196,7 @@ export class Eviction {
 
   private sampleFrom(database: Database, table: KeyDict): void {
     const wanted = this.settings.maxmemorySamples * EVICTIONS_PER_SAMPLE;
-    const count = Math.min(wanted, MOST_SAMPLED, table.size);
+    const count = Math.min(wanted, MAX_SAMPLED, table.size);
     const { keyspace, pool } = this;
     let sampled = 0;
     const add = (ref: Ref, hash: number) => {

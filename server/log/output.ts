@@ -11,12 +11,12 @@ import { codeOf } from '../../protocol/thrown.js';
 import type { LogSink } from './log.js';
 
 /** Size of the buffer. A crash report with 10,000 clients fits. */
-const MOST_BUFFERED_BYTES = 4 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 4 * 1024 * 1024;
 /** Time until a retry: doubled after each failure, up to the second number. */
 const FIRST_RETRY_MS = 10;
 const LAST_RETRY_MS = 1000;
 /** How long `flush` waits for a slow reader, and how often it retries. */
-const LONGEST_FLUSH_MS = 1000;
+const MAX_FLUSH_MS = 1000;
 const FLUSH_STEP_MS = 5;
 
 /** Writes without blocking; returns how many bytes were written. @throws {Error} The system's error, if none were. */
@@ -36,7 +36,7 @@ export class LogOutput implements LogSink {
   }
 
   write(line: string): void {
-    if (this.lost > 0 || this.bufferedBytes >= MOST_BUFFERED_BYTES) {
+    if (this.lost > 0 || this.bufferedBytes >= MAX_BUFFERED_BYTES) {
       this.lost++;
       return;
     }
@@ -49,7 +49,7 @@ export class LogOutput implements LogSink {
 
   /** Writes the buffer before the process ends. Blocks for up to a second if the reader is slow. */
   flush(): void {
-    for (let waitedMs = 0; waitedMs < LONGEST_FLUSH_MS; waitedMs += FLUSH_STEP_MS) {
+    for (let waitedMs = 0; waitedMs < MAX_FLUSH_MS; waitedMs += FLUSH_STEP_MS) {
       if (codeOf(this.writeBuffer()) !== 'EAGAIN') return;
       blockThread(FLUSH_STEP_MS);
     }

@@ -14,8 +14,8 @@ import type { ConfigValues } from '../config/parameters/table.js';
 export const LOG_KINDS = ['slow', 'large-request', 'large-reply'] as const;
 export type LogKind = (typeof LOG_KINDS)[number];
 
-const MOST_ARGUMENTS = 32;
-const LONGEST_ARGUMENT_BYTES = 128;
+const MAX_ARGUMENTS = 32;
+const MAX_ARGUMENT_BYTES = 128;
 const REDACTED = Buffer.from('(redacted)');
 /** Measured memory of an entry without its arguments, and of an argument without its bytes. */
 const ENTRY_BYTES = 270;
@@ -142,7 +142,7 @@ function reaches(amount: number, threshold: number): boolean {
 /** Copies the first arguments and cuts off long ones, each with a note such as `... (12 more bytes)`. */
 function shortened(request: Request, redacted: ReadonlySet<number> | null): Uint8Array[] {
   const { argc } = request;
-  const shown = Math.min(argc, MOST_ARGUMENTS);
+  const shown = Math.min(argc, MAX_ARGUMENTS);
   const args: Uint8Array[] = [];
   for (let i = 0; i < shown; i++) {
     if (i === shown - 1 && argc > shown) {
@@ -154,8 +154,8 @@ function shortened(request: Request, redacted: ReadonlySet<number> | null): Uint
 }
 
 function cut(argument: Uint8Array): Uint8Array {
-  const left = argument.length - LONGEST_ARGUMENT_BYTES;
+  const left = argument.length - MAX_ARGUMENT_BYTES;
   if (left <= 0) return copied(argument);
-  const head = argument.subarray(0, LONGEST_ARGUMENT_BYTES);
+  const head = argument.subarray(0, MAX_ARGUMENT_BYTES);
   return Buffer.concat([head, Buffer.from(`... (${left} more bytes)`)]);
 }

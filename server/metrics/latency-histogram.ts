@@ -11,7 +11,7 @@
 import histogram from 'hdr-histogram-js/dist/Float64Histogram.js';
 
 const SHORT_USEC = 64;
-const LONGEST_NS = 1_000_000_000;
+const MAX_NS = 1_000_000_000;
 /** The first bucket of LATENCY HISTOGRAM ends at 2^10 ns, rounded up to two digits; each next one at twice as much. */
 const FIRST_BUCKET = 10;
 
@@ -37,7 +37,7 @@ export class LatencyHistogram {
 
   private recordLong(usec: number): void {
     this.long ??= emptyHistogram();
-    this.long.recordValue(Math.min(Math.max(usec, 0) * 1000 + 500, LONGEST_NS));
+    this.long.recordValue(Math.min(Math.max(usec, 0) * 1000 + 500, MAX_NS));
   }
 
   get count(): number {
@@ -112,7 +112,7 @@ function lastDigitOf(durationNs: number): number {
 }
 
 function emptyHistogram(): Float64Histogram {
-  return new Float64Histogram(1, LONGEST_NS, 2);
+  return new Float64Histogram(1, MAX_NS, 2);
 }
 
 function countUpTo(histogram: Float64Histogram, valueNs: number): number {

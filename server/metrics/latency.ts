@@ -6,7 +6,7 @@
 import Denque from 'denque';
 import type { ConfigValues } from '../config/parameters/table.js';
 
-const MOST_SAMPLES = 160;
+const MAX_SAMPLES = 160;
 
 export interface LatencySample {
   readonly atSeconds: number;
@@ -33,7 +33,7 @@ export class LatencyEvent {
       samples.pop();
     }
     samples.push({ atSeconds, ms });
-    if (samples.length > MOST_SAMPLES) samples.shift();
+    if (samples.length > MAX_SAMPLES) samples.shift();
   }
 }
 

@@ -73,7 +73,7 @@ export class Stats {
     const { errorsByCode } = this;
     this.errorReplies++;
     const count = errorsByCode.get(code);
-    if (count === undefined && isFromScript && errorsByCode.size >= MOST_ERROR_CODES) {
+    if (count === undefined && isFromScript && errorsByCode.size >= MAX_ERROR_CODES) {
       errorsByCode.set(OVERFLOW, (errorsByCode.get(OVERFLOW) ?? 0) + 1);
     } else errorsByCode.set(code, (count ?? 0) + 1);
   }
@@ -85,5 +85,5 @@ export class Stats {
   }
 }
 
-const MOST_ERROR_CODES = 128;
+const MAX_ERROR_CODES = 128;
 const OVERFLOW = 'ERRORSTATS_OVERFLOW';

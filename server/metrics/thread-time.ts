@@ -8,7 +8,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 /** The kernel counts in units of 10 ms. */
 const TICK_USEC = 10_000;
 /** More than the file holds: about 200 bytes. */
-const LONGEST_BYTES = 1024;
+const MAX_BYTES = 1024;
 
 export interface ThreadUsage {
   /** Microseconds. */
@@ -18,13 +18,13 @@ export interface ThreadUsage {
 
 export class ThreadTime {
   private file: number | null = null;
-  private readonly bytes = Buffer.allocUnsafe(LONGEST_BYTES);
+  private readonly bytes = Buffer.allocUnsafe(MAX_BYTES);
 
   /** The CPU time of the calling thread since it started; null when the system has no file for it. */
   read(): ThreadUsage | null {
     try {
       this.file ??= openSync('/proc/thread-self/stat', 'r');
-      const length = readSync(this.file, this.bytes, 0, LONGEST_BYTES, 0);
+      const length = readSync(this.file, this.bytes, 0, MAX_BYTES, 0);
       // The second field is a name in parentheses, which may contain blanks.
       const start = this.bytes.lastIndexOf(')', length) + 2;
       const fields = this.bytes.toString('latin1', start, length).split(' ', 13);

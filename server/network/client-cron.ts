@@ -9,7 +9,7 @@ import { RecentPeak } from '../metrics/recent-peak.js';
 
 /** Fewer clients are not worth a tick. */
 const FEWEST_PER_TICK = 5;
-const MOST_PER_TICK = 200;
+const MAX_PER_TICK = 200;
 const IDLE_BEFORE_SHRINK_MS = 2000;
 
 export class ClientCron {
@@ -33,7 +33,7 @@ export class ClientCron {
   /** For INFO: how often a second the real server would look after clients, so as to have at most 200 at a time. */
   get hz(): number {
     let { hz } = this.context.cron;
-    while (this.clients.size / hz > MOST_PER_TICK && hz < HIGHEST_HZ) hz *= 2;
+    while (this.clients.size / hz > MAX_PER_TICK && hz < HIGHEST_HZ) hz *= 2;
     return Math.min(hz, HIGHEST_HZ);
   }
 

@@ -17,7 +17,7 @@ import type { Executor } from '../execution/executor.js';
 import { Prefetcher } from './prefetch.js';
 import type { RoundRobin } from './round-robin.js';
 
-const LONGEST_SHOWN_BYTES = 128;
+const MAX_SHOWN_BYTES = 128;
 
 export interface InputParts {
   readonly commands: CommandTable;
@@ -167,8 +167,8 @@ function shownBytes(bytes: Uint8Array): string {
     Buffer.from(part)
       .toString('latin1')
       .replace(/[^\x20-\x7e]/g, '.');
-  if (bytes.length <= LONGEST_SHOWN_BYTES) return `'${printable(bytes)}'`;
-  const half = LONGEST_SHOWN_BYTES / 2;
-  const left = bytes.length - LONGEST_SHOWN_BYTES;
+  if (bytes.length <= MAX_SHOWN_BYTES) return `'${printable(bytes)}'`;
+  const half = MAX_SHOWN_BYTES / 2;
+  const left = bytes.length - MAX_SHOWN_BYTES;
   return `'${printable(bytes.subarray(0, half))}' (... more ${left} bytes ...) '${printable(bytes.subarray(-half))}'`;
 }

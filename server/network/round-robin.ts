@@ -8,7 +8,7 @@
  *
  * Clients inside the process do not take turns: their callers wait until all is done.
  */
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
@@ -19,7 +19,7 @@ const TURN_BYTES = 16 * 1024;
 const TURN_REQUESTS = 400;
 const TURN_MS = 1;
 /** The most that is read of a primary that has to wait. */
-const MOST_HELD_BYTES = 16 * 1024 * 1024;
+const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 export interface RoundRobinParts {
   readonly replies: Pick<Replies, 'flush'>;
@@ -80,7 +80,7 @@ export class RoundRobin {
   }
 
   private schedule(): void {
-    nextTurn(() => this.next());
+    nextIteration(() => this.next());
   }
 
   /**
@@ -90,7 +90,7 @@ export class RoundRobin {
    */
   readsOn(client: Client, hasMore: boolean): boolean {
     // A primary has no limit for its input. While it has to wait, the rest stays with it: see `PrimaryStream`.
-    if (client.isPrimary && client.paused && client.input.end > MOST_HELD_BYTES) return false;
+    if (client.isPrimary && client.paused && client.input.end > MAX_HELD_BYTES) return false;
     if (hasMore && this.isOver) this.postpone(client);
     this.readOnFor = hasMore ? client : null;
     return !client.input.awaitsTurn;

@@ -3,7 +3,7 @@ import type { ServerContext } from '../context/context.js';
 
 /** The number of consecutive failures after which automatic rewrites are delayed. */
 const FAILURES_BEFORE_DELAY = 3;
-const LONGEST_DELAY_MINUTES = 60;
+const MAX_DELAY_MINUTES = 60;
 const MINUTE_MS = 60_000;
 
 export class AofRewriteDelay {
@@ -36,7 +36,7 @@ export class AofRewriteDelay {
       this.untilMs = 0;
       return false;
     }
-    this.minutes = Math.min(LONGEST_DELAY_MINUTES, Math.max(1, this.minutes * 2));
+    this.minutes = Math.min(MAX_DELAY_MINUTES, Math.max(1, this.minutes * 2));
     this.untilMs = nowMs + this.minutes * MINUTE_MS;
     this.context.log.warning(
       `Background AOF rewrite has repeatedly failed and triggered the limit, will retry in ${this.minutes} minutes`,

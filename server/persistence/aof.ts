@@ -6,7 +6,7 @@
  * to a temporary file, and after a crash the server still finds the old files.
  */
 import { sleep } from '../../datatypes/clock.js';
-import { turns } from '../../datatypes/event-loop.js';
+import { loopIterations } from '../../datatypes/event-loop.js';
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
@@ -168,7 +168,7 @@ export class Aof {
     let slice = slices.next();
     for (; !slice.done; slice = slices.next()) {
       if (slice.value >= 1) await sleep(clock, slice.value);
-      else await turns(1);
+      else await loopIterations(1);
     }
     if (!slice.value) return;
     if (loader.place !== null) this.parts.loading.listeners.place(loader.place);

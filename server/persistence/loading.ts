@@ -1,7 +1,7 @@
 /** Loads RDB files, when the server starts and for DEBUG RELOAD. Meanwhile most commands get the error LOADING. */
 import fs from 'node:fs';
 import { sleep } from '../../datatypes/clock.js';
-import { turns } from '../../datatypes/event-loop.js';
+import { loopIterations } from '../../datatypes/event-loop.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { ImportedSlots } from '../../persistence/rdb-encoder.js';
 import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
@@ -46,7 +46,7 @@ export interface LoadedData {
 /** Auxiliary fields of RDB files that this server does not use. */
 const IGNORED_AUX_FIELDS = new Set(['redis-bits', 'lua']);
 /** Maximum number of empty keys that are logged. */
-const MOST_LOGGED_KEYS = 10;
+const MAX_LOGGED_KEYS = 10;
 
 export interface LoadingListeners {
   /** Called when the server starts, and the RDB file tells where its data stands in the replication stream. */
@@ -154,7 +154,7 @@ export class Loading {
         if (loader.bytesTaken < untilBytes) continue;
         untilBytes = loader.bytesTaken + interval;
         if (owedMs >= 1) await sleep(clock, owedMs);
-        else await turns(1);
+        else await loopIterations(1);
         owedMs = 0;
         clock.refresh();
         if (this.isCancelled) throw new LoadFailure(false);
@@ -288,7 +288,7 @@ export class Loading {
           this.context.effects.propagateBefore(database, ['HDEL', key, ...fields]);
       },
       emptyKey: (key) => {
-        if (++emptyKeys > MOST_LOGGED_KEYS) return;
+        if (++emptyKeys > MAX_LOGGED_KEYS) return;
         const shown = config.values.hideUserDataFromLog ? '' : `: ${toLatin1(key, 0, key.length)}`;
         log.notice(`rdbLoadObject skipping empty key${shown}`);
       },

@@ -4,7 +4,7 @@
  * A background save is a snapshot that is written in slices, between the requests of clients; see `Snapshot`.
  */
 import { sleep } from '../../datatypes/clock.js';
-import { nextTurn, turns } from '../../datatypes/event-loop.js';
+import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
 import { removeQuietly } from '../../persistence/disk.js';
 import {
   BackgroundFile,
@@ -291,7 +291,7 @@ export class RdbSave {
     this.lastSeconds = running.run.seconds;
     this.lastCopyOnWriteBytes = running.run.snapshot.copyOnWriteBytes;
     this.running = null;
-    nextTurn(() => this.context.attempt('after a save', this.onFree));
+    nextIteration(() => this.context.attempt('after a save', this.onFree));
   }
 
   /** Called after a successful save. @param changes - The dirty counter when the saved data was current. */
@@ -363,7 +363,7 @@ export class RdbSave {
       let untilMs = clock.elapsedMs() + FINAL_SLICE_MS;
       while (!snapshot.step(() => clock.elapsedMs() >= untilMs)) {
         if (snapshot.pauseMs > 0) await sleep(clock, snapshot.pauseMs);
-        else await turns(1);
+        else await loopIterations(1);
         untilMs = clock.elapsedMs() + FINAL_SLICE_MS;
       }
       file.commit(this.path);

@@ -15,7 +15,7 @@ export interface CrashLog {
 }
 
 /** Lines of CLIENT LIST are cut here, because client names may be very long. */
-const LONGEST_LINE = 1024;
+const MAX_LINE = 1024;
 
 /** Writes a crash report. @param server - Null before the server was created; the report is then shorter. */
 export function reportCrash(log: CrashLog, crash: Crash, server: Server | null): void {
@@ -42,5 +42,5 @@ function writeSection(log: CrashLog, title: string, text: string | (() => string
 
 function clientLines(server: Server): string {
   const lines = [...server.clients.values()].map((client) => server.clients.describe(client));
-  return lines.map((line) => line.slice(0, LONGEST_LINE)).join('\n');
+  return lines.map((line) => line.slice(0, MAX_LINE)).join('\n');
 }

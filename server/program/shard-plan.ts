@@ -31,7 +31,7 @@ export interface ShardOptions {
 /** Why no cluster can be started. */
 export class ShardsRefused extends Error {}
 
-const MOST_NODES = 1000;
+const MAX_NODES = 1000;
 
 /** @throws {ShardsRefused} When a value is missing or wrong. */
 export function readShardOptions(args: readonly string[]): ShardOptions {
@@ -43,8 +43,8 @@ export function readShardOptions(args: readonly string[]): ShardOptions {
   const count = (name: string, least: number) => {
     const text = take(name) ?? '0';
     const value = /^\d+$/.test(text) ? Number(text) : -1;
-    if (value >= least && value <= MOST_NODES) return value;
-    throw new ShardsRefused(`${name} must be a number from ${least} to ${MOST_NODES}`);
+    if (value >= least && value <= MAX_NODES) return value;
+    throw new ShardsRefused(`${name} must be a number from ${least} to ${MAX_NODES}`);
   };
   const shards = count('--shards', 1);
   const replicas = count('--replicas', 0);

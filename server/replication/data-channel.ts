@@ -10,7 +10,7 @@ import { type Introduction, loginRequests } from '../../replication/following.js
 import type { HistoryPlace } from '../../replication/history.js';
 import { LineInput } from './line-input.js';
 
-const LONGEST_LINE = 1024;
+const MAX_LINE = 1024;
 
 export interface DataChannelEvents {
   /** The data is about to come. @param client - The ID of this connection's client at the primary. */
@@ -72,7 +72,7 @@ export class DataChannel {
     while (!this.isReadingData) {
       const line = this.input.line();
       if (line === null) {
-        if (this.input.size > LONGEST_LINE) this.events.failed('a line is too long');
+        if (this.input.size > MAX_LINE) this.events.failed('a line is too long');
         return;
       }
       if (line !== '' && !this.read(line)) return this.events.failed(line);

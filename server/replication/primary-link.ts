@@ -5,7 +5,7 @@
  * replication stream, which `PrimaryStream` runs.
  */
 import type net from 'node:net';
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import {
@@ -31,7 +31,7 @@ import type { Replication } from './replication.js';
 
 const TICK_MS = 1000;
 /** No line of the dialogue is longer. */
-const LONGEST_LINE = 1024;
+const MAX_LINE = 1024;
 
 export interface PrimaryLinkParts {
   readonly clients: Clients;
@@ -290,7 +290,7 @@ export class PrimaryLink implements FollowingHost {
       }
       const line = input.line();
       if (line === null) {
-        if (input.size > LONGEST_LINE) this.following.fail(this.nowMs);
+        if (input.size > MAX_LINE) this.following.fail(this.nowMs);
         return;
       }
       this.following.line(line, this.nowMs);
@@ -410,7 +410,7 @@ export class PrimaryLink implements FollowingHost {
   /** The connection becomes that of a client, in a turn of its own: it may be read just now. */
   private beginStream(socket: net.Socket): void {
     socket.pause();
-    nextTurn(() => {
+    nextIteration(() => {
       if (this.socket !== socket) return;
       this.context.attempt('when the stream of the primary began', () => {
         const early = Buffer.concat(this.early ?? []);

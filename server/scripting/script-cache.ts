@@ -13,7 +13,7 @@ import type { Closure } from '../../scripting/machine/values.js';
 
 /** Number of hexadecimal digits of a SHA-1. */
 export const SHA_LENGTH = 40;
-const MOST_FROM_EVAL = 500;
+const MAX_FROM_EVAL = 500;
 /** Measured memory of a cached script, apart from source and compiled code. */
 const SCRIPT_BYTES = 550;
 
@@ -65,7 +65,7 @@ export class ScriptCache {
 
   private readonly loaded = new Map<string, Script>();
   private readonly fromEval = new LRUCache<string, Script>({
-    max: MOST_FROM_EVAL,
+    max: MAX_FROM_EVAL,
     dispose: (script, _sha, reason) => this.disposed(script, reason),
   });
   /** All scripts by source code, so that EVAL need not compute a SHA-1. */

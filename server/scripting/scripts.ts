@@ -5,7 +5,7 @@
  * suspended: the event loop continues, other clients get the error BUSY, and the script runs in short slices. Until it
  * ends, its changes are not propagated, no key expires, and its client is blocked. See `SuspendedCommands`.
  */
-import { nextTurn } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
   BUSY_WITH_FUNCTION,
@@ -438,7 +438,7 @@ export class Scripts implements ScriptHost {
   }
 
   private resumeSoon(): void {
-    nextTurn(() => {
+    nextIteration(() => {
       if (!this.isClosed) this.resumeInTurn();
     });
   }

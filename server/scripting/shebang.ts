@@ -45,11 +45,11 @@ interface Shebang {
 }
 
 /** The rest of a longer line is ignored: split into words, it would take many times its length of V8's heap. */
-const LONGEST_LINE = 64 * 1024;
+const MAX_LINE = 64 * 1024;
 
 /** Splits the first line of a script or library into words; null if a quote is not closed. */
 export function wordsOfShebang(line: string): string[] | null {
-  return splitWords(line.slice(0, LONGEST_LINE));
+  return splitWords(line.slice(0, MAX_LINE));
 }
 
 function readShebang(body: string): Shebang {

@@ -10,9 +10,9 @@ import { filePath } from '../config/file-path.js';
 import { loadChildProcess } from '../context/child-process.js';
 import type { ServerContext } from '../context/context.js';
 
-const MOST_WAITING = 256;
-const MOST_RUNNING = 16;
-const MOST_TRIES = 10;
+const MAX_WAITING = 256;
+const MAX_RUNNING = 16;
+const MAX_TRIES = 10;
 /** A script ends with this code to be tried again. */
 const TRY_AGAIN = 1;
 /** The code of a program that cannot be started. */
@@ -50,7 +50,7 @@ export class Scripts {
 
   add(words: readonly string[]): void {
     this.queue.push({ words, tries: 0, atMs: 0, process: null });
-    if (this.queue.length <= MOST_WAITING) return;
+    if (this.queue.length <= MAX_WAITING) return;
     const oldest = this.queue.findIndex(({ process }) => process === null);
     this.queue.splice(oldest, 1);
   }
@@ -60,7 +60,7 @@ export class Scripts {
     let running = this.running.length;
     for (const script of this.queue) {
       if (script.process !== null) this.endIfLate(script, nowMs);
-      else if (running < MOST_RUNNING && script.atMs <= nowMs) {
+      else if (running < MAX_RUNNING && script.atMs <= nowMs) {
         this.start(script, nowMs);
         running++;
       }
@@ -100,7 +100,7 @@ export class Scripts {
     const signal = signalName === null ? 0 : constants.signals[signalName];
     this.events.event('debug', '-script-child', `${script.process?.pid} ${code} ${signal}`);
     script.process = null;
-    if ((signal !== 0 || code === TRY_AGAIN) && tries < MOST_TRIES) {
+    if ((signal !== 0 || code === TRY_AGAIN) && tries < MAX_TRIES) {
       script.atMs += this.periods['script-retry-delay'] * 2 ** (tries - 1);
       return;
     }

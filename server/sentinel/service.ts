@@ -80,7 +80,7 @@ export class SentinelService implements SentinelHost {
     }
     log.notice(`Sentinel ID is ${state.id}`);
     this.sentinel.start();
-    const delayMs = () => 1000 / (LOWEST_HZ + this.below(LOWEST_HZ));
+    const delayMs = () => 1000 / (LOWEST_HZ + this.randomInt(LOWEST_HZ));
     this.timer = clock.every(delayMs, () => this.context.background.run(() => this.tick()));
     // There is no data to save.
     shutdown.steps.length = 0;
@@ -178,8 +178,8 @@ export class SentinelService implements SentinelHost {
     this.scripts.add(words);
   }
 
-  below(limit: number): number {
-    return this.context.random.below(limit);
+  randomInt(limit: number): number {
+    return this.context.random.int(limit);
   }
 
   crash(): void {

@@ -12,7 +12,7 @@ import type { Stats } from '../metrics/stats.js';
 import { LineInput } from '../replication/line-input.js';
 
 /** Changes are handed to the network while it has less than this. */
-const MOST_UNSENT_BYTES = 64 * 1024;
+const MAX_UNSENT_BYTES = 64 * 1024;
 
 export interface ExportLinkParts {
   readonly socket: net.Socket;
@@ -103,7 +103,7 @@ export class ExportLink implements SnapshotSink {
     if (this.isHeldBack || socket.destroyed || changes.length === 0) return;
     let count = 0;
     let bytes = 0;
-    while (count < changes.length && socket.writableLength + bytes < MOST_UNSENT_BYTES) {
+    while (count < changes.length && socket.writableLength + bytes < MAX_UNSENT_BYTES) {
       bytes += changes[count++]?.length ?? 0;
     }
     if (count === 0) return;

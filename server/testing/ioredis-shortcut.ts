@@ -86,7 +86,7 @@ export function runDirectly(
 function arePlain(args: readonly unknown[]): args is readonly RequestArgument[] {
   for (const arg of args) {
     if (typeof arg === 'string' || Buffer.isBuffer(arg)) {
-      if (arg.length > MOST_CHARACTERS) return false;
+      if (arg.length > MAX_CHARACTERS) return false;
     } else if (typeof arg !== 'number' || !(Math.abs(arg) <= Number.MAX_SAFE_INTEGER)) return false;
   }
   return true;
@@ -95,7 +95,7 @@ function arePlain(args: readonly unknown[]): args is readonly RequestArgument[] 
 /**
  * Longer arguments are sent as usual. At 3 bytes per character, this is below the lowest `proto-max-bulk-len`, 1 MiB.
  */
-const MOST_CHARACTERS = 300_000;
+const MAX_CHARACTERS = 300_000;
 
 /** Makes ioredis read the reply of a command that has already run from the socket. */
 function readLater(

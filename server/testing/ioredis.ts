@@ -23,7 +23,7 @@ export { setServer, unsetServer } from './server-in-use.js';
  */
 export class Redis extends IORedis {
   private readonly canRunDirectly: boolean;
-  /** Direct commands since the event loop was last made to run: see `MOST_RUNS`. */
+  /** Direct commands since the event loop was last made to run: see `MAX_RUNS`. */
   private runs = 0;
 
   constructor(port: number | string, host: string, options: InProcessOptions);
@@ -64,7 +64,7 @@ export class Redis extends IORedis {
     args: readonly unknown[],
   ): Promise<unknown> | undefined {
     // A loop that awaits only direct commands would never let the event loop run.
-    if (!this.canRunDirectly || ++this.runs > MOST_RUNS) {
+    if (!this.canRunDirectly || ++this.runs > MAX_RUNS) {
       this.runs = 0;
       return undefined;
     }
@@ -73,7 +73,7 @@ export class Redis extends IORedis {
 }
 
 /** After so many direct commands, one is sent as usual, which lets the event loop run. */
-const MOST_RUNS = 4096;
+const MAX_RUNS = 4096;
 
 export default Redis;
 

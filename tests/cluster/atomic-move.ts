@@ -34,7 +34,7 @@ export function moveAtomically(world: World, target: ModelNode, slot: number): v
   world.note(`slot ${slot} moves from ${source.ip} to ${target.ip}`);
   const move = { source, target, slot };
   source.process.do((cluster) => cluster.change((state) => grantSlots(state, [slot], targetThere)));
-  const takesMs = world.random.below(2 * SHORTEST_GRANT_MS);
+  const takesMs = world.random.int(2 * SHORTEST_GRANT_MS);
   const { process } = target;
   world.time.after(takesMs, () => {
     if (takesMs <= SHORTEST_GRANT_MS && target.process === process) take(world, move);

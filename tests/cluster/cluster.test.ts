@@ -275,7 +275,7 @@ t.test('a shard that loses its last slot follows the new owner, if it may', asyn
 
 t.test('packets that contradict all others break nothing', async (t) => {
   const random = seeded(t);
-  const world = new World(random.below(1_000_000), { primaries: 3, replicas: 3 });
+  const world = new World(random.int(1_000_000), { primaries: 3, replicas: 3 });
   world.time.advance(3000);
   const [node] = world.nodes;
   if (!node) throw new Error('There are no nodes');
@@ -301,32 +301,32 @@ t.test('packets that contradict all others break nothing', async (t) => {
 function strangePacket(random: Random, ids: readonly string[], id: string): Packet {
   const slots = () => {
     const set = new Uint8Array(SLOT_COUNT / 8);
-    for (let i = random.below(4); i > 0; i--) set[random.below(set.length)] = random.below(256);
+    for (let i = random.int(4); i > 0; i--) set[random.int(set.length)] = random.int(256);
     return set;
   };
   const sender: Sender = {
     id,
-    primaryId: random.below(2) === 0 ? '' : oneOf(random, ids),
+    primaryId: random.int(2) === 0 ? '' : oneOf(random, ids),
     ip: oneOf(random, ['', '10.0.0.2', '10.0.0.99']),
     ports: PORTS,
-    flags: random.below(1 << 14),
-    currentEpoch: random.below(50),
-    configEpoch: random.below(50),
-    replicationOffset: random.below(1000),
+    flags: random.int(1 << 14),
+    currentEpoch: random.int(50),
+    configEpoch: random.int(50),
+    replicationOffset: random.int(1000),
     slots: slots(),
-    seesClusterDown: random.below(2) === 0,
-    pausesWrites: random.below(2) === 0,
-    forcesVote: random.below(2) === 0,
+    seesClusterDown: random.int(2) === 0,
+    pausesWrites: random.int(2) === 0,
+    forcesVote: random.int(2) === 0,
   };
-  const gossip = Array.from({ length: random.below(3) }, () => ({
+  const gossip = Array.from({ length: random.int(3) }, () => ({
     id: oneOf(random, ids) || random.hex(40),
     ip: oneOf(random, ['', '10.0.0.3', '10.0.0.98']),
     ports: PORTS,
-    flags: random.below(1 << 14),
-    pingSentAt: random.below(2 ** 31),
-    pongReceivedAt: random.below(2 ** 31),
+    flags: random.int(1 << 14),
+    pingSentAt: random.int(2 ** 31),
+    pongReceivedAt: random.int(2 ** 31),
   }));
-  const forgotten = random.below(100) === 0 ? [{ id: oneOf(random, ids), seconds: 60 }] : [];
+  const forgotten = random.int(100) === 0 ? [{ id: oneOf(random, ids), seconds: 60 }] : [];
   const extensions = { ...NO_EXTENSIONS, shardId: oneOf(random, ids), forgotten };
   return oneOf<Packet>(random, [
     { type: 'ping', sender, gossip, extensions },
@@ -340,7 +340,7 @@ function strangePacket(random: Random, ids: readonly string[], id: string): Pack
       type: 'update',
       sender,
       ownerId: oneOf(random, ids),
-      ownerEpoch: random.below(60),
+      ownerEpoch: random.int(60),
       ownerSlots: slots(),
     },
   ]);

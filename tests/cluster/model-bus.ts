@@ -62,8 +62,8 @@ export class Bus {
   }
 
   delay(): number {
-    const isLong = this.isSlow && this.random.below(100) === 0;
-    return 1 + this.random.below(isLong ? LONG_DELAY_MS : USUAL_DELAY_MS);
+    const isLong = this.isSlow && this.random.int(100) === 0;
+    return 1 + this.random.int(isLong ? LONG_DELAY_MS : USUAL_DELAY_MS);
   }
 }
 

@@ -44,7 +44,7 @@ export class ModelProcess implements BusProcess, ClusterHost {
       Object.assign(cluster.state.settings, this.node.settings);
       cluster.start();
     });
-    this.tickAfter(this.below(TICK_MS));
+    this.tickAfter(this.randomInt(TICK_MS));
   }
 
   private tickAfter(ms: number): void {
@@ -82,7 +82,7 @@ export class ModelProcess implements BusProcess, ClusterHost {
     this.mustSave = false;
     const file = savedState(this.cluster.state);
     const save = ++this.saves;
-    const takesMs = this.bus.random.below(SLOWEST_WRITE_MS);
+    const takesMs = this.bus.random.int(SLOWEST_WRITE_MS);
     this.latestSaveMs = Math.max(this.latestSaveMs, time.nowMs + takesMs);
     time.after(this.latestSaveMs - time.nowMs, () => {
       if (!this.isUp) return;
@@ -215,8 +215,8 @@ export class ModelProcess implements BusProcess, ClusterHost {
     this.node.onLog(`${level}: ${message}`);
   }
 
-  below(limit: number): number {
-    return this.bus.random.below(limit);
+  randomInt(limit: number): number {
+    return this.bus.random.int(limit);
   }
 
   randomId(): string {
@@ -287,7 +287,7 @@ export class ModelNode {
     if (!this.isUp || this.process.isAsleep) {
       // Nothing happens.
     } else if (this.follows === '') {
-      if (this.state.isUp && !this.process.isPaused) this.offset += bus.random.below(100);
+      if (this.state.isUp && !this.process.isPaused) this.offset += bus.random.int(100);
     } else if (source instanceof ModelProcess && source.isUp && bus.areLinked(this.ip, source.ip)) {
       const offset = source.replicationOffset();
       if (this.isSynced && offset < this.offset) this.lostBytes += this.offset - offset;

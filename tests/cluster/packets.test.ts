@@ -133,7 +133,7 @@ t.test('Gossip that an undoubted node is well is left out', async (t) => {
     flags: oneOf(random, [NodeFlag.primary, NodeFlag.suspected, NodeFlag.failed]),
     ...{ pingSentAt: 1, pongReceivedAt: 2 },
   }));
-  const known = gossip.filter(() => random.below(2) === 0);
+  const known = gossip.filter(() => random.int(2) === 0);
   const news = gossip.filter((one) => !known.includes(one) || one.flags !== NodeFlag.primary);
   const bytes = writer.write({ ...ping, gossip });
   t.same(reader.read(bytes, new IdSet(known.map(({ id }) => id))), { ...ping, gossip: news });
@@ -159,11 +159,11 @@ t.test('The stream gives whole packets, however they arrive', async (t) => {
   const all = Buffer.concat(RECORDED_PACKETS.map(({ bytes }) => bytes));
   const taken: Buffer[] = [];
   for (let at = 0; at < all.length; ) {
-    const end = at + 1 + random.below(oneOf(random, [20, 10_000]));
+    const end = at + 1 + random.int(oneOf(random, [20, 10_000]));
     const part = Buffer.from(all.subarray(at, end));
     stream.add(part);
     // Sometimes packets are taken only later.
-    const takes = end >= all.length || random.below(4) > 0;
+    const takes = end >= all.length || random.int(4) > 0;
     for (let next = takes && stream.next(1e6); next; next = stream.next(1e6)) {
       taken.push(Buffer.from(next));
     }
@@ -201,10 +201,10 @@ t.test('The stream refuses what is no packet, and what is too long', async (t) =
 /** Changes a packet at random. Most results have a right start, so that they get further than the first checks. */
 function change(random: Random, original: Buffer): Buffer {
   let bytes = damaged(random, original);
-  if (random.below(4) === 0) bytes = damaged(random, bytes);
-  if (bytes.length < 16 || random.below(10) === 0) return bytes;
-  if (random.below(4) === 0) {
-    bytes.writeUInt16BE(random.below(12) + oneOf(random, [0, 0x8000]), 12);
+  if (random.int(4) === 0) bytes = damaged(random, bytes);
+  if (bytes.length < 16 || random.int(10) === 0) return bytes;
+  if (random.int(4) === 0) {
+    bytes.writeUInt16BE(random.int(12) + oneOf(random, [0, 0x8000]), 12);
   }
   bytes.write('RCmb');
   bytes.writeUInt32BE(bytes.length, 4);

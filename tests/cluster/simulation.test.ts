@@ -12,7 +12,7 @@ import { TIMEOUT_MS, World } from './world.js';
 const { SEED, SIMULATIONS } = process.env;
 const USUAL_RUNS = 5000;
 const CHAOS_STEPS = 20;
-const LONGEST_STEP_MS = 8000;
+const MAX_STEP_MS = 8000;
 /** After this time all agree again. */
 const CALM_MS = 5 * TIMEOUT_MS + 10_000;
 
@@ -132,7 +132,7 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
       world.disturb();
       // In every other run there is also an administrator.
       if (seed % 2 === 1) world.administrate();
-      world.time.advance(world.random.below(LONGEST_STEP_MS));
+      world.time.advance(world.random.int(MAX_STEP_MS));
     }
     world.calm();
     world.time.advance(CALM_MS);

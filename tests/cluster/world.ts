@@ -16,7 +16,7 @@ import { ModelNode, type ModelProcess } from './model-node.js';
 
 export const TIMEOUT_MS = 3000;
 /** A primary without a majority serves at most so long, with the longest delays of the bus. */
-const LONGEST_MINORITY_MS = TIMEOUT_MS * 1.5 + 1000 + 2000;
+const MAX_MINORITY_MS = TIMEOUT_MS * 1.5 + 1000 + 2000;
 const BUS_OFFSET = 10_000;
 const START_MS = new Timeline().nowMs;
 const PORTS = { tcp: 6379, tls: 0, bus: 6379 + BUS_OFFSET };
@@ -73,13 +73,13 @@ export class World {
     this.random = new Random(seed);
     this.bus = new Bus(this.time, this.random);
     const { primaries, replicas } = shape ?? {
-      primaries: 3 + this.random.below(3),
-      replicas: 1 + this.random.below(4),
+      primaries: 3 + this.random.int(3),
+      replicas: 1 + this.random.int(4),
     };
     this.settings = {
       nodeTimeoutMs: TIMEOUT_MS,
-      allowReplicaMigration: shape !== undefined || this.random.below(4) > 0,
-      requireFullCoverage: shape !== undefined || this.random.below(4) > 0,
+      allowReplicaMigration: shape !== undefined || this.random.int(4) > 0,
+      requireFullCoverage: shape !== undefined || this.random.int(4) > 0,
     };
     const saved = this.savedNodes(primaries, replicas);
     this.nodes = saved.map((self) =>
@@ -214,7 +214,7 @@ export class World {
     this.minorities.set(node, minority);
     if (!node.isUp || process.isAsleep || !state.isUp) return;
     // One that starts without a majority must not serve at all.
-    const limitMs = minority.process === process ? LONGEST_MINORITY_MS : 0;
+    const limitMs = minority.process === process ? MAX_MINORITY_MS : 0;
     if (this.time.nowMs - minority.sinceMs > limitMs) this.fault(`${node.ip} serves in a minority`);
   }
 
@@ -223,18 +223,18 @@ export class World {
     const { bus, nodes, random } = this;
     const down = nodes.filter(({ isUp }) => !isUp);
     const node = oneOf(random, nodes);
-    const kind = random.below(13);
+    const kind = random.int(13);
     if (kind < 4) this.toggle(down.length > 2 ? oneOf(random, down) : node);
-    else if (kind < 7) this.cut(node, oneOf(random, nodes), random.below(2) === 0);
+    else if (kind < 7) this.cut(node, oneOf(random, nodes), random.int(2) === 0);
     else if (kind === 7) for (const other of nodes) this.cut(node, other, true);
     else if (kind < 10) {
       this.note('heal');
       bus.heal();
     } else if (kind === 10) {
-      node.dateErrorMs = (random.below(7) - 3) * 10_000;
+      node.dateErrorMs = (random.int(7) - 3) * 10_000;
     } else if (kind === 11) {
       this.note(`sleep ${node.ip}`);
-      if (node.isUp) node.process.sleep(random.below(3 * TIMEOUT_MS));
+      if (node.isUp) node.process.sleep(random.int(3 * TIMEOUT_MS));
     } else bus.isSlow = !bus.isSlow;
   }
 
@@ -242,13 +242,13 @@ export class World {
   administrate(): void {
     const { nodes, random } = this;
     const node = oneOf(random, nodes);
-    const kind = random.below(12);
+    const kind = random.int(12);
     if (!node.isUp) return;
     if (kind < 4) this.failOver(node, kind < 2 ? 'usual' : 'force');
     else if (kind === 4) this.failOver(node, 'takeover');
     else if (kind === 5) this.replicate(node, oneOf(random, nodes));
-    else if (kind < 9) this.moveSlot(node, random.below(SLOT_COUNT), random.below(3000));
-    else moveAtomically(this, node, random.below(SLOT_COUNT));
+    else if (kind < 9) this.moveSlot(node, random.int(SLOT_COUNT), random.int(3000));
+    else moveAtomically(this, node, random.int(SLOT_COUNT));
   }
 
   failOver(node: ModelNode, mode: FailoverMode): void {

@@ -282,15 +282,15 @@ const EDGES = ['0', '1', '-1', '-2', '-64', '9223372036854775807', '-92233720368
 /** A random command on few keys, so that commands meet each other's values. */
 function randomCommand(random: Random): Words {
   const key = () => oneOf(random, KEYS);
-  const near = (most: number) => String(random.below(most));
-  const position = () => (random.below(3) > 0 ? near(40_100) : oneOf(random, EDGES));
-  const place = () => (random.below(2) > 0 ? `-${near(400)}` : position());
+  const near = (most: number) => String(random.int(most));
+  const position = () => (random.int(3) > 0 ? near(40_100) : oneOf(random, EDGES));
+  const place = () => (random.int(2) > 0 ? `-${near(400)}` : position());
   const range = () => [place(), place(), oneOf(random, ['BIT', 'BYTE', 'bit', 'byte'])];
-  const bits = () => String(1 + random.below(64));
+  const bits = () => String(1 + random.int(64));
   const type = () => oneOf(random, ['u', 'i', 'i']) + bits();
-  const at = () => oneOf(random, ['', '', '#']) + near(random.below(2) > 0 ? 70 : 2000);
+  const at = () => oneOf(random, ['', '', '#']) + near(random.int(2) > 0 ? 70 : 2000);
   const amount = () =>
-    random.below(3) > 0 ? String(random.below(600) - 300) : oneOf(random, EDGES.slice(0, 7));
+    random.int(3) > 0 ? String(random.int(600) - 300) : oneOf(random, EDGES.slice(0, 7));
   const part = (): Words =>
     oneOf<() => Words>(random, [
       () => ['GET', type(), at()],
@@ -303,8 +303,8 @@ function randomCommand(random: Random): Words {
     () => ['SETBIT', key(), position(), near(2)],
     () => ['SETBIT', key(), near(300), near(2)],
     () => ['GETBIT', key(), near(300)],
-    () => ['BITCOUNT', key(), ...range().slice(0, random.below(4))],
-    () => ['BITPOS', key(), near(2), ...range().slice(0, random.below(4))],
+    () => ['BITCOUNT', key(), ...range().slice(0, random.int(4))],
+    () => ['BITPOS', key(), near(2), ...range().slice(0, random.int(4))],
     () => ['BITOP', oneOf(random, ['AND', 'or', 'XOR']), key(), key(), key(), key()],
     () => ['BITOP', oneOf(random, ['NOT', 'OR', 'AND']), key(), key()],
     () => ['BITFIELD', key(), ...part(), ...part(), ...part()],

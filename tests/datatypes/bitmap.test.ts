@@ -16,11 +16,11 @@ import { refusalOf, startServer } from '../helpers/server.js';
 
 /** `length` random bytes, many of them 0 or 255, somewhere in a page. */
 function randomBytes(random: Random, length: number) {
-  const start = random.below(20);
+  const start = random.int(20);
   const bytes = new Uint8Array(start + length + 8).fill(0x55);
-  const usual = random.below(3) * 255;
+  const usual = random.int(3) * 255;
   for (let i = 0; i < length; i++) {
-    bytes[start + i] = random.below(20) > 0 && usual < 256 ? usual : random.below(256);
+    bytes[start + i] = random.int(20) > 0 && usual < 256 ? usual : random.int(256);
   }
   return { start, bytes, text: bitText(bytes, start, length) };
 }
@@ -38,7 +38,7 @@ t.test('BitMachine counts the set bits of any range of bytes', (t) => {
   const machine = new BitMachine();
   const wrong: string[] = [];
   for (let i = 0; i < 1000; i++) {
-    const length = random.below(i % 50 === 0 ? 3 * PIECE_BYTES : 60);
+    const length = random.int(i % 50 === 0 ? 3 * PIECE_BYTES : 60);
     const { start, bytes, text } = randomBytes(random, length);
     const count = machine.countOnes(bytes, start, start + length);
     if (count !== ones(text)) wrong.push(`${length} bytes from ${start} on: ${count}`);
@@ -66,10 +66,10 @@ t.test('countBits and findBit agree with a text of bits in any range', (t) => {
   const machine = new BitMachine();
   const wrong: string[] = [];
   for (let i = 0; i < 3000; i++) {
-    const length = 1 + random.below(i % 10 === 0 ? 3000 : 100);
+    const length = 1 + random.int(i % 10 === 0 ? 3000 : 100);
     const { start, bytes, text } = randomBytes(random, length);
-    const first = random.below(length * 8);
-    const last = first + random.below(length * 8 - first);
+    const first = random.int(length * 8);
+    const last = first + random.int(length * 8 - first);
     const range = text.slice(first, last + 1);
     const found = [
       countBits(machine, bytes, start, first, last),
@@ -94,7 +94,7 @@ t.test('BitMachine combines strings byte by byte, missing bytes being zero', (t)
   const random = seeded(t);
   const machine = new BitMachine();
   const wrong: string[] = [];
-  const bytes = () => Uint8Array.from({ length: random.below(80) }, () => random.below(256));
+  const bytes = () => Uint8Array.from({ length: random.int(80) }, () => random.int(256));
   for (let i = 0; i < 2000; i++) {
     const [one, other] = [bytes(), bytes()];
     const operation = (['and', 'or', 'xor'] as const)[i % 3] as BitOperation;
@@ -135,7 +135,7 @@ function fittedByRule({ signed, bits }: IntegerType, value: bigint, overflow: Ov
 
 function randomInt64(random: Random): bigint {
   const value = (BigInt(random.uint32()) << 32n) | BigInt(random.uint32());
-  return BigInt.asIntN(64, value) >> BigInt(random.below(64));
+  return BigInt.asIntN(64, value) >> BigInt(random.int(64));
 }
 
 const asOperand = (value: bigint): number | bigint =>
@@ -147,11 +147,11 @@ t.test(
     const random = seeded(t);
     const wrong: string[] = [];
     for (let i = 0; i < 5000; i++) {
-      const signed = random.below(2) === 1;
-      const type = { signed, bits: 1 + random.below(signed ? 64 : 63) };
-      const bytes = Uint8Array.from({ length: 20 }, () => random.below(256));
+      const signed = random.int(2) === 1;
+      const type = { signed, bits: 1 + random.int(signed ? 64 : 63) };
+      const bytes = Uint8Array.from({ length: 20 }, () => random.int(256));
       const string = { bytes, start: 2, end: 18 };
-      const offset = random.below(128 - type.bits + 1);
+      const offset = random.int(128 - type.bits + 1);
       const before = bitText(bytes, 0, 20);
       const value = fittedByRule(type, randomInt64(random), Overflow.wrap) as bigint;
       writeInteger(string, offset, type, value);
@@ -180,9 +180,9 @@ t.test('sumOf and valueToSet handle overflow of every type', (t) => {
   const random = seeded(t);
   const wrong: string[] = [];
   for (let i = 0; i < 20_000; i++) {
-    const signed = random.below(2) === 1;
-    const type = { signed, bits: 1 + random.below(signed ? 64 : 63) };
-    const overflow = random.below(3) as Overflow;
+    const signed = random.int(2) === 1;
+    const type = { signed, bits: 1 + random.int(signed ? 64 : 63) };
+    const overflow = random.int(3) as Overflow;
     const held = fittedByRule(type, randomInt64(random), Overflow.wrap) as bigint;
     const stored = type.bits > 41 ? held : Number(held);
     const operand = randomInt64(random);
@@ -206,8 +206,8 @@ t.test('SETBIT in random order gives the same string as a list of bits', async (
   const bits = new Uint8Array(60_000);
   const wrong: number[] = [];
   for (let i = 0; i < 3000; i++) {
-    const offset = random.below(1 + i * 20);
-    const bit = random.below(2);
+    const offset = random.int(1 + i * 20);
+    const bit = random.int(2);
     if ((await call('SETBIT', 'k', offset, bit)) !== bits[offset]) wrong.push(offset);
     bits[offset] = bit;
     if (i % 500 === 250) await call('COPY', 'k', 'copy', 'REPLACE');

@@ -102,7 +102,7 @@ async function compare(
 /** A step with its reply as text, as the model goes on changing. */
 function nextStep(model: Model, random: Random, i: number) {
   const looks = i % PERIOD === PERIOD - 1;
-  const grows = random.below(10) < (GROWTH[Math.floor(i / PHASE) % 3] ?? 0);
+  const grows = random.int(10) < (GROWTH[Math.floor(i / PHASE) % 3] ?? 0);
   const { request, reply } = looks ? model.all() : model.step(random, grows);
   return { request, reply: JSON.stringify(reply), sorts: looks && model.isUnordered };
 }
@@ -116,9 +116,9 @@ class ListModel implements Model {
   step(random: Random, grows: boolean): Step {
     const { items } = this;
     const value = oneOf(random, VALUES);
-    const index = random.below(items.length + 2);
+    const index = random.int(items.length + 2);
     if (!grows) return this.shrink(random, index, value);
-    switch (random.below(5)) {
+    switch (random.int(5)) {
       case 0:
         return { request: ['LINDEX', 'k', index], reply: items[index] ?? null };
       case 1:
@@ -141,14 +141,14 @@ class ListModel implements Model {
 
   private shrink(random: Random, index: number, value: string): Step {
     const { items } = this;
-    switch (random.below(5)) {
+    switch (random.int(5)) {
       case 0: {
         const at = items.indexOf(value);
         if (at >= 0) items.splice(at, 1);
         return { request: ['LREM', 'k', 1, value], reply: at >= 0 ? 1 : 0 };
       }
       case 1: {
-        const stop = index + random.below(4);
+        const stop = index + random.int(4);
         return { request: ['LRANGE', 'k', index, stop], reply: items.slice(index, stop + 1) };
       }
       case 2: {
@@ -173,9 +173,9 @@ class HashModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { fields } = this;
-    const field = `f${random.below(40)}`;
+    const field = `f${random.int(40)}`;
     const value = oneOf(random, VALUES);
-    const kind = random.below(4);
+    const kind = random.int(4);
     if (kind === 0) return { request: ['HGET', 'k', field], reply: fields.get(field) ?? null };
     if (kind === 1) return { request: ['HLEN', 'k'], reply: fields.size };
     if (!grows) return { request: ['HDEL', 'k', field], reply: fields.delete(field) ? 1 : 0 };
@@ -195,10 +195,10 @@ class SetModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { members } = this;
-    const few = random.below(8);
-    const member = few === 0 ? oneOf(random, VALUES) : `${random.below(30)}`;
+    const few = random.int(8);
+    const member = few === 0 ? oneOf(random, VALUES) : `${random.int(30)}`;
     const isMember = members.has(member);
-    switch (random.below(4)) {
+    switch (random.int(4)) {
       case 0:
         return { request: ['SISMEMBER', 'k', member], reply: isMember ? 1 : 0 };
       case 1:
@@ -231,10 +231,10 @@ class SortedSetModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { scores } = this;
-    const member = `m${random.below(60)}`;
-    const score = random.below(20) - 10;
+    const member = `m${random.int(60)}`;
+    const score = random.int(20) - 10;
     const known = scores.get(member);
-    switch (random.below(6)) {
+    switch (random.int(6)) {
       case 0: {
         const rank = this.order().indexOf(member);
         return { request: ['ZRANK', 'k', member], reply: rank < 0 ? null : rank };
@@ -270,9 +270,9 @@ class StreamModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { entries } = this;
-    const at = random.below(entries.length + 1);
+    const at = random.int(entries.length + 1);
     const id = entries[at]?.[0] ?? '1-9';
-    switch (random.below(5)) {
+    switch (random.int(5)) {
       case 0:
         return { request: ['XLEN', 'k'], reply: entries.length };
       case 1:
@@ -293,9 +293,9 @@ class StreamModel implements Model {
       entries.splice(at, 1);
       return { request: ['XDEL', 'k', id], reply: id === '1-9' ? 0 : 1 };
     }
-    this.last += 1 + random.below(3);
+    this.last += 1 + random.int(3);
     const fields = [oneOf(random, ['f', 'g']), oneOf(random, VALUES)];
-    const added = `${10 + this.last}-${random.below(5)}`;
+    const added = `${10 + this.last}-${random.int(5)}`;
     entries.push([added, fields]);
     return { request: ['XADD', 'k', added, ...fields], reply: added };
   }
@@ -316,15 +316,15 @@ class GroupModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { owners } = this;
-    const consumer = `consumer ${random.below(40)}`;
-    const id = random.below(4) === 0 ? random.below(this.added + 1) : this.anyPending(random);
+    const consumer = `consumer ${random.int(40)}`;
+    const id = random.int(4) === 0 ? random.int(this.added + 1) : this.anyPending(random);
     if (!this.exists) {
       this.exists = true;
       return { request: ['XGROUP', 'CREATE', 'k', 'g', 0, 'MKSTREAM'], reply: 'OK' };
     }
-    if (grows) return random.below(4) === 0 ? this.read(consumer) : this.add();
-    if (random.below(100) === 0) return this.removeConsumer(consumer);
-    if (random.below(3) === 0) {
+    if (grows) return random.int(4) === 0 ? this.read(consumer) : this.add();
+    if (random.int(100) === 0) return this.removeConsumer(consumer);
+    if (random.int(3) === 0) {
       const isPending = owners.has(id);
       if (isPending) owners.set(id, consumer);
       const request = ['XCLAIM', 'k', 'g', consumer, 0, `${id}-1`, 'JUSTID'];
@@ -335,7 +335,7 @@ class GroupModel implements Model {
 
   private anyPending(random: Random): number {
     const ids = [...this.owners.keys()];
-    return ids[random.below(ids.length + 1)] ?? 0;
+    return ids[random.int(ids.length + 1)] ?? 0;
   }
 
   private add(): Step {
@@ -376,11 +376,11 @@ class GroupsModel implements Model {
 
   step(random: Random, grows: boolean): Step {
     const { groups } = this;
-    const name = `group ${random.below(900)}`;
-    const consumer = `consumer ${random.below(5)}`;
+    const name = `group ${random.int(900)}`;
+    const consumer = `consumer ${random.int(5)}`;
     const consumers = groups.get(name);
     if (!grows && groups.size > 0) {
-      if (random.below(3) > 0 || consumers === undefined) {
+      if (random.int(3) > 0 || consumers === undefined) {
         return { request: ['XGROUP', 'DESTROY', 'k', name], reply: groups.delete(name) ? 1 : 0 };
       }
       consumers.delete(consumer);

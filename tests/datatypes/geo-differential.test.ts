@@ -215,15 +215,15 @@ class Places {
   }
 
   between(least: number, most: number): number {
-    return least + (this.random.below(1_000_000_007) / 1_000_000_007) * (most - least);
+    return least + (this.random.int(1_000_000_007) / 1_000_000_007) * (most - least);
   }
 
   place(): [string, string] {
     const { random, longitude, latitude } = this;
-    const kind = random.below(8);
+    const kind = random.int(8);
     if (kind === 0) return [oneOf(random, LONGITUDES), oneOf(random, LATITUDES)];
     if (kind < 4) return [String(this.between(-180, 180)), String(this.between(-85.05, 85.05))];
-    const spread = 10 ** -random.below(7);
+    const spread = 10 ** -random.int(7);
     return [
       String(longitude + this.between(-spread, spread)),
       String(latitude + this.between(-spread, spread)),
@@ -231,16 +231,16 @@ class Places {
   }
 
   length(): string {
-    if (this.random.below(20) === 0) return oneOf(this.random, ['0', '1e300', '20037726', 'inf']);
+    if (this.random.int(20) === 0) return oneOf(this.random, ['0', '1e300', '20037726', 'inf']);
     return String(10 ** this.between(-1, 8));
   }
 
   shape(members: number): string[] {
     const { random } = this;
-    const member = `m${random.below(members)}`;
-    const from = random.below(2) === 0 ? ['FROMMEMBER', member] : ['FROMLONLAT', ...this.place()];
+    const member = `m${random.int(members)}`;
+    const from = random.int(2) === 0 ? ['FROMMEMBER', member] : ['FROMLONLAT', ...this.place()];
     const unit = oneOf(random, ['m', 'm', 'km', 'ft', 'mi']);
-    switch (random.below(3)) {
+    switch (random.int(3)) {
       case 0:
         return [...from, 'BYRADIUS', this.length(), unit];
       case 1:
@@ -252,9 +252,9 @@ class Places {
 
   /** No shape around a pole: the real server's results are then arbitrary. */
   private polygon(): string[] {
-    const corners = 3 + this.random.below(6);
+    const corners = 3 + this.random.int(6);
     const middle = this.between(-120, 120);
-    const reach = this.random.below(2) === 0 ? 60 : 3;
+    const reach = this.random.int(2) === 0 ? 60 : 3;
     const places: string[] = [];
     for (let i = 0; i < corners; i++) {
       const longitude = this.between(middle - reach, middle + reach);
@@ -267,9 +267,9 @@ class Places {
     const { random } = this;
     const how: string[] = [];
     // Members at the same distance may come in any order, so COUNT and an order are not combined.
-    if (random.below(4) === 0) how.push('COUNT', String(1 + random.below(20)), 'ANY');
-    if (random.below(3) > 0) how.push('WITHDIST');
-    if (random.below(6) === 0) how.push('WITHCOORD', 'WITHHASH');
+    if (random.int(4) === 0) how.push('COUNT', String(1 + random.int(20)), 'ANY');
+    if (random.int(3) > 0) how.push('WITHDIST');
+    if (random.int(6) === 0) how.push('WITHCOORD', 'WITHHASH');
     return how;
   }
 }
@@ -278,7 +278,7 @@ function randomScript(random: Random, members: number, searches: number): Words[
   const places = new Places(random);
   const script: Words[] = [];
   for (let i = 0; i < members; i++) script.push(['GEOADD', 'g', ...places.place(), `m${i}`]);
-  const member = () => `m${random.below(members)}`;
+  const member = () => `m${random.int(members)}`;
   for (let i = 0; i < searches; i++) {
     script.push(['GEOSEARCH', 'g', ...places.shape(members), ...places.how()]);
     if (i % 4 === 0) {

@@ -19,7 +19,7 @@ import { formatDecimals, formatFixed } from '../../protocol/bytes/doubles.js';
 import { seeded } from '../helpers/seeded.js';
 
 const between = (random: Random, least: number, most: number) =>
-  least + (random.below(1_000_000_007) / 1_000_000_007) * (most - least);
+  least + (random.int(1_000_000_007) / 1_000_000_007) * (most - least);
 
 const anywhere = (random: Random, latitudeMax = LATITUDE_MAX) => ({
   longitude: between(random, -180, 180),
@@ -47,7 +47,7 @@ t.test('positionOfScore is at most half a geohash away from the encoded position
 t.test('geohashOfScore is the inverse of firstScore', async (t) => {
   const random = seeded(t);
   for (let i = 0; i < 500; i++) {
-    const cell = { column: random.below(2 ** 26), row: random.below(2 ** 26), step: 26 };
+    const cell = { column: random.int(2 ** 26), row: random.int(2 ** 26), step: 26 };
     t.same(geohashOfScore(firstScore(cell)), cell);
   }
 });
@@ -57,7 +57,7 @@ t.test('a geohash contains the scores of the positions inside it, and no others'
   for (let i = 0; i < 5000; i++) {
     const place = anywhere(random);
     const other = anywhere(random);
-    const cell = geohashAt(place.longitude, place.latitude, 1 + random.below(26));
+    const cell = geohashAt(place.longitude, place.latitude, 1 + random.int(26));
     const isIn = (score: number) =>
       score >= firstScore(cell) && score < firstScore(cell) + scoreCount(cell);
     const { west, south, east, north } = boundsOf(cell);

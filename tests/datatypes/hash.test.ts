@@ -148,7 +148,7 @@ t.test('RESTORE refuses or repairs corrupt hashes', async (t) => {
   const zipmap = Buffer.from('\x09\x0c\x01\x01a\x02\x00xy\x00\x00\x00\x00\xff', 'latin1');
   for (let i = 0; i < 3000; i++) {
     const bytes = Buffer.from(zipmap);
-    for (let n = 0; n < 3; n++) bytes[2 + random.below(bytes.length - 2)] = random.below(256);
+    for (let n = 0; n < 3; n++) bytes[2 + random.int(bytes.length - 2)] = random.int(256);
     const type = oneOf(random, [4, 9, 13, 16, 22]);
     const reply = call('RESTORE', 'k', '0', dumpPayload(type, bytes.subarray(1)), 'REPLACE');
     await reply.then(
@@ -205,13 +205,13 @@ t.test('hashes agree with a Map over random changes', async (t) => {
   const values = ['', '7', 'v', 'x'.repeat(70), 'y'.repeat(2000), 'z'.repeat(20_000)];
   for (let i = 0; i < 6000; i++) {
     const field = oneOf(random, fields);
-    const choice = random.below(20);
+    const choice = random.int(20);
     if (choice < 8) {
       const value = oneOf(random, values);
       await call('HSET', 'h', field, value);
       model.set(field, { value, endMs: Number.POSITIVE_INFINITY });
     } else if (choice < 12) {
-      const livesMs = 1 + random.below(400);
+      const livesMs = 1 + random.int(400);
       await call('HPEXPIRE', 'h', livesMs, 'FIELDS', '1', field);
       const held = model.get(field);
       if (held) held.endMs = clock.now() + livesMs;
@@ -222,7 +222,7 @@ t.test('hashes agree with a Map over random changes', async (t) => {
     } else if (choice < 16) {
       t.equal(await call('HDEL', 'h', field), model.delete(field) ? 1 : 0);
     } else if (choice < 18) {
-      await clock.advance(random.below(30));
+      await clock.advance(random.int(30));
       for (const [name, { endMs }] of model) if (endMs < clock.now()) model.delete(name);
     } else {
       t.equal(await call('HGET', 'h', field), model.get(field)?.value ?? null);

@@ -176,16 +176,16 @@ const LIMITS = ['0', '20', '100', '500', '3000', '3000', '16000'] as const;
 
 /** Elements of all lengths, some of which repeat. */
 function element(random: Random): string {
-  if (random.below(3) > 0) return String(random.below(1e9));
-  const length = random.below(40);
-  return Array.from({ length }, () => String.fromCharCode(random.below(256))).join('');
+  if (random.int(3) > 0) return String(random.int(1e9));
+  const length = random.int(40);
+  return Array.from({ length }, () => String.fromCharCode(random.int(256))).join('');
 }
 
 /** A random command on few keys, followed by a GET of the first. */
 function randomCommands(random: Random): Words[] {
   const key = () => oneOf(random, KEYS);
   const elements = (most: number) =>
-    Array.from({ length: random.below(most) }, () => element(random));
+    Array.from({ length: random.int(most) }, () => element(random));
   const request = oneOf<() => Words>(random, [
     () => ['PFADD', key(), ...elements(3)],
     () => ['PFADD', key(), ...elements(10)],
@@ -230,11 +230,11 @@ t.test('Corrupt HyperLogLogs are accepted or refused as on the real server', asy
   const random = seeded(t);
   const script: Words[] = [];
   for (let i = 0; i < 300; i++) {
-    const elements = Array.from({ length: random.below(300) }, () => element(random));
+    const elements = Array.from({ length: random.int(300) }, () => element(random));
     script.push(['DEL', 'k', 'other'], ['PFADD', 'k', ...elements]);
-    for (let broken = 0; broken < 1 + random.below(5); broken++) {
-      const place = String(16 + random.below(elements.length * 2 + 4));
-      script.push(['SETRANGE', 'k', place, String.fromCharCode(random.below(256))]);
+    for (let broken = 0; broken < 1 + random.int(5); broken++) {
+      const place = String(16 + random.int(elements.length * 2 + 4));
+      script.push(['SETRANGE', 'k', place, String.fromCharCode(random.int(256))]);
     }
     script.push(['PFADD', 'k', 'one', 'two', 'three', 'four'], ['GET', 'k'], ['PFCOUNT', 'k']);
     script.push(['PFMERGE', 'other', 'k'], ['PFDEBUG', 'DECODE', 'k'], ['PFDEBUG', 'TODENSE', 'k']);

@@ -28,15 +28,15 @@ function placeByRule(element: Uint8Array): { register: number; count: number } {
 }
 
 const randomBytes = (random: Random, length: number): Uint8Array =>
-  Uint8Array.from({ length }, () => random.below(256));
+  Uint8Array.from({ length }, () => random.int(256));
 
 t.test('hashElement agrees with the published hash for elements of every length', (t) => {
   const random = seeded(t);
   const wrong: string[] = [];
   for (let i = 0; i < 20_000; i++) {
     const bytes = randomBytes(random, 50);
-    const start = random.below(8);
-    const end = start + random.below(42);
+    const start = random.int(8);
+    const end = start + random.int(42);
     const place = hashElement(bytes, start, end);
     const { register, count } = placeByRule(bytes.subarray(start, end));
     if ((place & 16383) !== register || place >>> 14 !== count) wrong.push(`${bytes}`);
@@ -50,8 +50,8 @@ t.test('Dense registers hold six bits each and do not overlap', (t) => {
   const bytes = new Uint8Array(DENSE_BYTES + 2).fill(0xaa, 0, 1).fill(0xaa, DENSE_BYTES + 1);
   const plain = new Uint8Array(16384);
   for (let i = 0; i < 100_000; i++) {
-    const index = random.below(16384);
-    plain[index] = random.below(64);
+    const index = random.int(16384);
+    plain[index] = random.int(64);
     writeDense(bytes, 1, index, plain[index] as number);
   }
   const read = plain.map((_, i) => denseRegister(bytes, 1, i));
@@ -64,8 +64,8 @@ t.test('Dense registers hold six bits each and do not overlap', (t) => {
 t.test('BitMachine merges, writes and counts dense registers', (t) => {
   const random = seeded(t);
   const machine = new BitMachine();
-  const plain = Uint8Array.from({ length: 16384 }, () => random.below(64));
-  const lower = plain.map((count) => random.below(count + 1));
+  const plain = Uint8Array.from({ length: 16384 }, () => random.int(64));
+  const lower = plain.map((count) => random.int(count + 1));
   const bytes = new Uint8Array(DENSE_BYTES + 2).fill(0xaa);
   const written = new Uint8Array(DENSE_BYTES + 2).fill(0xaa);
   for (const [i, count] of plain.entries()) writeDense(bytes, 1, i, count);
@@ -109,9 +109,9 @@ t.test(
       const registers = new Uint8Array(16384);
       const limit = oneOf(random, ['0', '30', '200', '3000', '15000']);
       await call('CONFIG', 'SET', 'hll-sparse-max-bytes', limit);
-      const rounds = 1 + random.below(300);
+      const rounds = 1 + random.int(300);
       for (let i = 0; i < rounds; i++) {
-        const element = randomBytes(random, random.below(20));
+        const element = randomBytes(random, random.int(20));
         const { register, count } = placeByRule(element);
         const raises = count > (registers[register] as number);
         registers[register] = Math.max(count, registers[register] as number);
@@ -130,7 +130,7 @@ t.test('PFMERGE and PFCOUNT of several keys take the maximum of each register', 
   const random = seeded(t);
   const { call } = await startServer(t);
   const add = async (key: string, count: number) => {
-    const elements = Array.from({ length: count }, () => `${random.below(5000)}`);
+    const elements = Array.from({ length: count }, () => `${random.int(5000)}`);
     await call('PFADD', key, ...elements);
     await call('PFADD', 'all', ...elements);
   };

@@ -337,7 +337,7 @@ const CONDITIONS = ['', 'NX', 'XX', 'GT', 'LT', 'XX GT'] as const;
 
 /** A random command. There are few keys, so that commands affect each other. */
 function randomCommand(random: Random): Words {
-  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)] as T;
+  const pick = <T>(from: readonly T[]): T => from[random.int(from.length)] as T;
   const key = () => pick(KEYS);
   const words = (text: string) => text.split(' ').filter((word) => word !== '');
   const makers: (() => Words)[] = [
@@ -367,7 +367,7 @@ function randomCommand(random: Random): Words {
     () => ['SCAN', '0', 'COUNT', '100', ...words(pick(['', 'MATCH *b*', 'TYPE string']))],
     () => ['DBSIZE'],
   ];
-  if (random.below(200) === 0) return [pick(['FLUSHDB', 'FLUSHALL'])];
+  if (random.int(200) === 0) return [pick(['FLUSHDB', 'FLUSHALL'])];
   return pick(makers)();
 }
 

@@ -228,7 +228,7 @@ t.test(
       // The table more than doubles at first, and then shrinks again.
       for (let i = 0; i < 60; i++) {
         if (grown < 3000) await call('SET', `passing:${grown++}`, 'v');
-        else await call('DEL', `passing:${random.below(3000)}`);
+        else await call('DEL', `passing:${random.int(3000)}`);
       }
     });
     const ofLasting = met.filter((key) => key.startsWith('lasting:'));

@@ -16,25 +16,25 @@ const KEYS = ['a', 'b', 'c'];
 type Words = readonly string[];
 
 function pick<T>(random: Random, of: readonly T[]): T {
-  return of[random.below(of.length)] as T;
+  return of[random.int(of.length)] as T;
 }
 
 /** A random element: mostly short, sometimes as large as a node or larger, an integer, or any bytes. */
 function element(random: Random): string {
   const length = pick(random, [3, 3, 3, 60, 300, 1500, 3000, 5000, 9000]);
-  switch (random.below(6)) {
+  switch (random.int(6)) {
     case 0:
-      return String(random.below(10));
+      return String(random.int(10));
     case 1:
-      return String((random.unit() - 0.5) * 10 ** random.below(19)).replace(/\..*|e.*/, '');
+      return String((random.unit() - 0.5) * 10 ** random.int(19)).replace(/\..*|e.*/, '');
     case 2:
-      return String.fromCharCode(...Array.from({ length: 20 }, () => random.below(256)));
+      return String.fromCharCode(...Array.from({ length: 20 }, () => random.int(256)));
     case 3:
       return pick(random, ['x', 'y', '']);
     case 4:
       return random.hex(length & ~1);
     default:
-      return 'z'.repeat(random.below(length));
+      return 'z'.repeat(random.int(length));
   }
 }
 
@@ -48,10 +48,10 @@ const SETTINGS: readonly Words[] = [
 
 function next(random: Random, keys: readonly string[]): Words {
   const key = pick(random, keys);
-  const index = () => String(random.below(60) - 30);
+  const index = () => String(random.int(60) - 30);
   const ends = () => pick(random, ['LEFT', 'RIGHT']);
-  const some = () => Array.from({ length: 1 + random.below(5) }, () => element(random));
-  switch (random.below(24)) {
+  const some = () => Array.from({ length: 1 + random.int(5) }, () => element(random));
+  switch (random.int(24)) {
     case 0:
     case 1:
       return ['LPUSH', key, ...some()];
@@ -76,13 +76,13 @@ function next(random: Random, keys: readonly string[]): Words {
     case 11:
       return ['LSET', key, index(), element(random)];
     case 12:
-      return ['LREM', key, String(random.below(5) - 2), pick(random, ['x', '1', '', '5', 'y'])];
+      return ['LREM', key, String(random.int(5) - 2), pick(random, ['x', '1', '', '5', 'y'])];
     case 13:
       return [pick(random, ['LPOP', 'RPOP']), key];
     case 14:
-      return [pick(random, ['LPOP', 'RPOP']), key, String(random.below(8))];
+      return [pick(random, ['LPOP', 'RPOP']), key, String(random.int(8))];
     case 15:
-      return random.below(3) === 0 ? ['LTRIM', key, index(), index()] : ['LTRIM', key, '1', '-2'];
+      return random.int(3) === 0 ? ['LTRIM', key, index(), index()] : ['LTRIM', key, '1', '-2'];
     case 16:
       return ['LMOVE', key, pick(random, keys), ends(), ends()];
     case 17:
@@ -102,15 +102,15 @@ function next(random: Random, keys: readonly string[]): Words {
     case 19:
       return ['LINDEX', key, index()];
     case 20:
-      return ['LMPOP', '2', key, pick(random, keys), ends(), 'COUNT', String(1 + random.below(4))];
+      return ['LMPOP', '2', key, pick(random, keys), ends(), 'COUNT', String(1 + random.int(4))];
     case 21:
       return ['COPY', key, pick(random, keys), 'REPLACE'];
     case 22:
-      return random.below(6) > 0
+      return random.int(6) > 0
         ? ['LLEN', key]
         : ['DEBUG', 'QUICKLIST-PACKED-THRESHOLD', pick(random, ['0', '100b', '1kb'])];
     default:
-      return random.below(4) > 0
+      return random.int(4) > 0
         ? ['OBJECT', 'ENCODING', key]
         : ['CONFIG', 'SET', ...pick(random, SETTINGS)];
   }

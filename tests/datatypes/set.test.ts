@@ -169,13 +169,13 @@ t.test('sets agree with a model of sets', async (t) => {
   const setOf = (key: string) => model.get(key) as Set<string>;
   const some = () => {
     const pool = oneOf(random, POOLS);
-    return Array.from({ length: 1 + random.below(60) }, () => oneOf(random, pool));
+    return Array.from({ length: 1 + random.int(60) }, () => oneOf(random, pool));
   };
   for (let i = 0; i < 3000; i++) {
     const [key, other] = [oneOf(random, KEYS), oneOf(random, KEYS)];
     const [own, theirs] = [setOf(key), setOf(other)];
     const list = some();
-    switch (random.below(7)) {
+    switch (random.int(7)) {
       case 0:
       case 1: {
         const added = new Set(list.filter((one) => !own.has(one)));
@@ -196,12 +196,12 @@ t.test('sets agree with a model of sets', async (t) => {
         break;
       }
       case 4: {
-        const popped = [...((await call('SPOP', key, random.below(40))) as Iterable<string>)];
+        const popped = [...((await call('SPOP', key, random.int(40))) as Iterable<string>)];
         t.ok(popped.every((one) => own.delete(one)));
         break;
       }
       case 5: {
-        const sources = Array.from({ length: 1 + random.below(3) }, () => oneOf(random, KEYS));
+        const sources = Array.from({ length: 1 + random.int(3) }, () => oneOf(random, KEYS));
         const sets = sources.map(setOf);
         t.equal(await call('SINTERCARD', sources.length, ...sources), INTERSECT(sets).size);
         for (const [name, work] of [

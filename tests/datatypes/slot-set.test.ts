@@ -33,8 +33,8 @@ t.test('a set gives back the slots that it was made of', async (t) => {
   const random = seeded(t);
   const someSlots = (longest: number) => {
     const slots: number[] = [];
-    for (let slot = random.below(longest); slot < 16_384; slot += 1 + random.below(longest)) {
-      for (let left = random.below(longest); left > 0 && slot < 16_384; left--) slots.push(slot++);
+    for (let slot = random.int(longest); slot < 16_384; slot += 1 + random.int(longest)) {
+      for (let left = random.int(longest); left > 0 && slot < 16_384; left--) slots.push(slot++);
     }
     return slots;
   };
@@ -51,9 +51,9 @@ t.test('ranges are added and taken out, and runs end where they should', async (
   const slots = noSlots();
   const model = new Array<boolean>(16_384).fill(false);
   for (let i = 0; i < 300; i++) {
-    const first = random.below(16_384);
-    const last = Math.min(first + random.below(i % 3 === 0 ? 3000 : 20), 16_383);
-    const isIn = random.below(2) === 1;
+    const first = random.int(16_384);
+    const last = Math.min(first + random.int(i % 3 === 0 ? 3000 : 20), 16_383);
+    const isIn = random.int(2) === 1;
     const other = model.slice(0, last + 1).indexOf(!isIn, first);
     t.equal(endOfRun(slots, first, isIn, last + 1), other < 0 ? last + 1 : other);
     markSlots(slots, first, last, isIn);

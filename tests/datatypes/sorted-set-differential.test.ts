@@ -58,14 +58,14 @@ const BOUNDS = ['-', '+', '[', '(', ...MEMBERS.flatMap((member) => [`[${member}`
 /** Ranges by member, in a set whose scores are all the same. */
 function lexical(seed: number): Words[] {
   const random = new Random(seed);
-  const pick = (words: readonly string[]) => words[random.below(words.length)] as string;
+  const pick = (words: readonly string[]) => words[random.int(words.length)] as string;
   const fill = ['ZADD', 'z', ...MEMBERS.flatMap((member) => ['0', member])];
   const script: Words[] = [fill];
   for (let i = 0; i < 400; i++) {
     const bounds = [pick(BOUNDS), pick(BOUNDS)];
     script.push(
       ['ZLEXCOUNT', 'z', ...bounds],
-      ['ZRANGEBYLEX', 'z', ...bounds, 'LIMIT', String(random.below(4) - 1), pick(['-1', '0', '2'])],
+      ['ZRANGEBYLEX', 'z', ...bounds, 'LIMIT', String(random.int(4) - 1), pick(['-1', '0', '2'])],
       ['ZREVRANGEBYLEX', 'z', ...bounds],
       ['ZRANGE', 'z', ...bounds, 'BYLEX', 'REV'],
     );

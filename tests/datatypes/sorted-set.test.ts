@@ -26,10 +26,10 @@ const flat = (pairs: Pair[]) => pairs.flatMap(([member, score]) => [member, Stri
 
 /** Makes the same random change to the server and the model. */
 async function change({ call }: StartedServer, model: Model, random: Random): Promise<void> {
-  const member = `m${random.below(300)}`;
-  const score = random.below(200) / 4;
+  const member = `m${random.int(300)}`;
+  const score = random.int(200) / 4;
   const { scores } = model;
-  switch (random.below(12)) {
+  switch (random.int(12)) {
     case 0:
       if ((await call('ZREM', 'z', member)) === 1) scores.delete(member);
       return;
@@ -46,7 +46,7 @@ async function change({ call }: StartedServer, model: Model, random: Random): Pr
       scores.set(member, Math.max(scores.get(member) ?? score, score));
       return;
     case 4: {
-      const from = random.below(20);
+      const from = random.int(20);
       await call('ZREMRANGEBYRANK', 'z', from, from + 1);
       for (const [removed] of model.pairs.slice(from, from + 2)) scores.delete(removed);
       return;
@@ -70,7 +70,7 @@ async function compare(t: Test, { call }: StartedServer, model: Model, random: R
   t.strictSame(await call('ZRANGE', 'z', 0, -1, 'WITHSCORES'), model.flat);
   t.strictSame(await call('ZREVRANGE', 'z', 2, 9), [...members].reverse().slice(2, 10));
   t.equal(await call('ZCARD', 'z'), members.length);
-  const [low, high] = [random.below(25), 25 + random.below(25)];
+  const [low, high] = [random.int(25), 25 + random.int(25)];
   const within = pairs.filter(([, score]) => score >= low && score < high);
   t.strictSame(await call('ZRANGEBYSCORE', 'z', low, `(${high}`, 'WITHSCORES'), flat(within));
   t.strictSame(
@@ -81,7 +81,7 @@ async function compare(t: Test, { call }: StartedServer, model: Model, random: R
       .slice(1, 6),
   );
   t.equal(await call('ZCOUNT', 'z', low, `(${high}`), within.length);
-  const at = random.below(members.length);
+  const at = random.int(members.length);
   t.equal(await call('ZRANK', 'z', members[at] as string), at);
   t.equal(await call('ZREVRANK', 'z', members[at] as string), members.length - 1 - at);
 }

@@ -103,28 +103,28 @@ t.test('streams agree with a list of entries over random changes', async (t) => 
   let model: Entry[] = [];
   let last = 0;
   for (let step = 0; step < 3000; step++) {
-    const pick = random.below(20);
+    const pick = random.int(20);
     if (pick < 12) {
-      last += random.below(3) + 1;
+      last += random.int(3) + 1;
       const fields = [
         'f',
-        `${random.below(1000)}`,
+        `${random.int(1000)}`,
         oneOf(random, ['g', 'h']),
-        'x'.repeat(random.below(90)),
+        'x'.repeat(random.int(90)),
       ];
-      const used = random.below(2) === 0 ? fields : fields.slice(0, 2);
+      const used = random.int(2) === 0 ? fields : fields.slice(0, 2);
       model.push([`${last}-0`, used]);
       await call('XADD', 's', `${last}-0`, ...used);
     } else if (pick < 18) {
-      const id = `${random.below(last + 1)}-0`;
+      const id = `${random.int(last + 1)}-0`;
       await call('XDEL', 's', id);
       model = model.filter(([one]) => one !== id);
-    } else if (pick === 18 && random.below(10) === 0) {
+    } else if (pick === 18 && random.int(10) === 0) {
       const kept = Math.floor(model.length * 0.8);
       await call('XTRIM', 's', 'MAXLEN', `${kept}`);
       model = model.slice(model.length - kept);
     } else {
-      const [from, to] = [random.below(last + 2), random.below(last + 2)];
+      const [from, to] = [random.int(last + 2), random.int(last + 2)];
       const inside = model.filter(
         ([id]) => Number.parseInt(id, 10) >= from && Number.parseInt(id, 10) <= to,
       );

@@ -364,7 +364,7 @@ const SET_OPTIONS = ['', 'NX', 'XX', 'GET', 'KEEPTTL', 'IFEQ abc', 'XX GET', 'KE
 
 /** A random command on few keys, so that commands meet each other's values. */
 function randomCommand(random: Random): Words {
-  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)] as T;
+  const pick = <T>(from: readonly T[]): T => from[random.int(from.length)] as T;
   const key = () => pick(KEYS);
   const value = () => pick(VALUES);
   const words = (text: string) => text.split(' ').filter((word) => word !== '');
@@ -444,8 +444,7 @@ t.test(
   'LCS finds the same subsequence as the real server, of several of the same length',
   async (t) => {
     const random = seeded(t);
-    const word = () =>
-      Array.from({ length: random.below(100) }, () => 'abc'[random.below(3)]).join('');
+    const word = () => Array.from({ length: random.int(100) }, () => 'abc'[random.int(3)]).join('');
     const script: Words[] = [];
     for (let i = 0; i < 150; i++) {
       script.push(['MSET', 'a', word(), 'b', word()]);

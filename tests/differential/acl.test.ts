@@ -19,7 +19,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 const SEED = Number(process.env.SEED ?? 20_261_223);
 const COUNT = Number(process.env.COUNT ?? 600);
 const DATABASES = 4;
-const MOST_REPORTED = 6;
+const MAX_REPORTED = 6;
 const HASH = 'a'.repeat(64);
 
 const NAMES = [...new CommandTable(COMMANDS).originals.keys()];
@@ -36,10 +36,10 @@ function isUnchecked([name = '', ...words]: Words): boolean {
 const DATABASE = oneOf('0', '1', '2', '9');
 
 function randomRule(random: Random): string {
-  const pick = (...choices: string[]) => choices[random.below(choices.length)] as string;
+  const pick = (...choices: string[]) => choices[random.int(choices.length)] as string;
   const name = () => pick(...NAMES);
   const sign = pick('+', '-', '+');
-  switch (random.below(12)) {
+  switch (random.int(12)) {
     case 0:
       return pick('on', 'off', 'nopass', 'resetpass', '>p', '>p', '<p', `#${HASH}`, `!${HASH}`);
     case 1:
@@ -110,7 +110,7 @@ function randomRule(random: Random): string {
         '',
       );
     default:
-      return `(${Array.from({ length: random.below(3) }, () => randomRule(random)).join(' ')})`;
+      return `(${Array.from({ length: random.int(3) }, () => randomRule(random)).join(' ')})`;
   }
 }
 
@@ -169,11 +169,11 @@ t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`
   ): Promise<void> => {
     const bytes = words.map((word) => Buffer.from(word, 'latin1'));
     const [found, expected] = [view(await ours.send(bytes)), view(await real.send(bytes))];
-    if (found !== expected && reported++ < MOST_REPORTED) t.equal(found, expected, words.join(' '));
+    if (found !== expected && reported++ < MAX_REPORTED) t.equal(found, expected, words.join(' '));
   };
   for (let i = 0; i < COUNT; i++) {
-    const name = `u${random.below(5)}`;
-    const rules = Array.from({ length: 1 + random.below(5) }, () => randomRule(random));
+    const name = `u${random.int(5)}`;
+    const rules = Array.from({ length: 1 + random.int(5) }, () => randomRule(random));
     await compare(admins, ['ACL', 'SETUSER', name, ...rules]);
     await compare(admins, ['ACL', 'GETUSER', name]);
     await compare(admins, ['ACL', 'LIST']);

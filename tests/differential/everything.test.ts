@@ -48,7 +48,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 const SEED = Number(process.env.SEED ?? 20_261_121);
 const COUNT = Number(process.env.COUNT ?? 20_000);
 const BATCH = 100;
-const MOST_REPORTED = 8;
+const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
 
 const FACTS = storedFacts();
@@ -517,7 +517,7 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
   t.teardown(() => listeners.forEach((listener) => void listener.close()));
   for (const resp of ['2', '3']) {
     for (const wire of [ours, reference.wire]) await ask(wire, [['HELLO', resp]]);
-    for (let i = 0; i < COUNT / 2 && differences.length < MOST_REPORTED; i += BATCH) {
+    for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
       const [mine, real] = await Promise.all([ask(ours, requests), ask(reference.wire, requests)]);
       for (const [at, words] of requests.entries()) {
@@ -532,7 +532,7 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }
-  t.same(differences.slice(0, MOST_REPORTED), []);
+  t.same(differences.slice(0, MAX_REPORTED), []);
   const [mine, real] = [await stored(ours), await stored(reference.wire)];
   t.same([...mine.keys()].sort(), [...real.keys()].sort());
   const wrong = [...mine].filter(([key, [dump = '', encoding, moment = '', digest]]) => {

@@ -28,7 +28,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_122);
 const COUNT = Number(process.env.COUNT ?? 6_000);
-const MOST_REPORTED = Number(process.env.MOST ?? 8);
+const MAX_REPORTED = Number(process.env.MOST ?? 8);
 /** The largest accepted difference between two times. ms. */
 const NEAR_MS = 5_000;
 
@@ -235,7 +235,7 @@ t.test(
       await RawReplica.follow(reference.port),
     ];
     const differences: string[] = [];
-    for (let i = 0; i < COUNT && differences.length < MOST_REPORTED; i++) {
+    for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
       const words = keepInBounds(generator.next(), random);
       const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
       const [mine, other] = [ours.read(), real.read()];

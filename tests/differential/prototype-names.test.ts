@@ -9,7 +9,7 @@ import { needReference } from '../helpers/reference.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const NAMES = ['constructor', '__proto__', 'toString', 'hasOwnProperty'];
-const MOST_ARGUMENTS = 4;
+const MAX_ARGUMENTS = 4;
 
 /** Commands that end the connection or the server, block, or have replies that differ from run to run. */
 const LEFT_OUT =
@@ -29,7 +29,7 @@ function requestsOf(command: string, facts: CommandFacts): string[][] {
   const words = command.split('|');
   const tokens = new Set(tokensOf(facts.docs.arguments as ArgumentFact[] | undefined));
   return NAMES.flatMap((name) => [
-    ...Array.from({ length: MOST_ARGUMENTS }, (_, i) => [...words, ...Array(i + 1).fill(name)]),
+    ...Array.from({ length: MAX_ARGUMENTS }, (_, i) => [...words, ...Array(i + 1).fill(name)]),
     ...[...tokens].map((token) => [...words, 'key', token, name]),
     ...[...tokens].map((token) => [...words, 'key', '1', token, name]),
   ]);

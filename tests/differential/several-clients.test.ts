@@ -16,7 +16,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 const SEED = Number(process.env.SEED ?? 20_261_121);
 const COUNT = Number(process.env.COUNT ?? 4000);
 const CLIENTS = 6;
-const MOST_REPORTED = 6;
+const MAX_REPORTED = 6;
 const EVENTS = 'KEAmn';
 
 /** Blocking commands. Client 0 never sends them, so that one client can always unblock the others. */
@@ -80,16 +80,16 @@ const OTHERS: readonly (readonly [weight: number, request: string])[] = [
 
 const POOLS: Readonly<Record<string, (random: Random) => string>> = {
   k: (random) => pick(random, ['a', 'b', 'c', 'd']),
-  v: (random) => `${random.below(100)}`,
-  n: (random) => `${random.below(5)}`,
+  v: (random) => `${random.int(100)}`,
+  n: (random) => `${random.int(5)}`,
   c: (random) => pick(random, ['one', 'two']),
-  db: (random) => `${random.below(2)}`,
+  db: (random) => `${random.int(2)}`,
   side: (random) => pick(random, ['LEFT', 'RIGHT']),
-  id: (random) => `{id:${1 + random.below(CLIENTS - 1)}}`,
+  id: (random) => `{id:${1 + random.int(CLIENTS - 1)}}`,
 };
 
 function pick<T>(random: Random, choices: readonly T[]): T {
-  return choices[random.below(choices.length)] as T;
+  return choices[random.int(choices.length)] as T;
 }
 
 function choose(random: Random, choices: readonly (readonly [number, string])[]): string {
@@ -105,8 +105,8 @@ function choose(random: Random, choices: readonly (readonly [number, string])[])
 function randomSteps(random: Random): Step[] {
   let next = 1;
   return Array.from({ length: COUNT }, () => {
-    const who = random.below(CLIENTS);
-    const blocks = who !== 0 && random.below(3) === 0;
+    const who = random.int(CLIENTS);
+    const blocks = who !== 0 && random.int(3) === 0;
     const template = choose(random, blocks ? BLOCKING : OTHERS);
     const fill = (_: string, name: string) =>
       (name === 'next' ? `${next++}` : POOLS[name]?.(random)) ?? '';
@@ -207,7 +207,7 @@ t.test(
     const listener = await reference.connect();
     await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
     const seldom = new Random(SEED);
-    const goesAhead = () => seldom.below(8) === 0;
+    const goesAhead = () => seldom.int(8) === 0;
     const played = await playSteps(reference.port, CLIENTS, steps, isOdd, goesAhead);
     const real = played.heard.map(comparable);
     await reference.wire.send(['PUBLISH', 'end', '']);
@@ -218,7 +218,7 @@ t.test(
         ? []
         : [`${i} ours ${JSON.stringify(line)}`, `${i} real ${JSON.stringify(real[i])}`],
     );
-    t.same(differences.slice(0, MOST_REPORTED), []);
+    t.same(differences.slice(0, MAX_REPORTED), []);
     t.same(events, await eventsOf(listener), 'keyspace events');
     const expected = appended(reference);
     const withoutSelect = expected[0] === 'SELECT 0' ? expected.slice(1) : expected;

@@ -19,7 +19,7 @@ export async function makeMeans(random: Random): Promise<Means> {
   return {
     random,
     request: randomRequests(random),
-    client: () => random.below(CLIENTS),
+    client: () => random.int(CLIENTS),
     settable: settableParameters(),
     values,
   };

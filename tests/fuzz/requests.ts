@@ -137,7 +137,7 @@ export function randomRequests(random: Random): () => Words {
     if (MEMBER_DRAWS.has((words[0] ?? '').toLowerCase())) {
       return words.map((word) => (/^-\d{4,}$/.test(word) ? '-300' : word));
     }
-    if (random.below(LONG_ONE_IN) > 0) return words;
+    if (random.int(LONG_ONE_IN) > 0) return words;
     const last = words.at(-1) ?? '';
     return last.length > 10 ? words : [...words, ...Array<string>(MANY).fill(last)];
   };

@@ -5,7 +5,7 @@
  */
 import type { Step, Words } from './step.js';
 
-const MOST_PARTS = 32;
+const MAX_PARTS = 32;
 
 /** Whether a shorter version still fails. */
 type Fails<T> = (shorter: T) => Promise<boolean>;
@@ -41,7 +41,7 @@ async function shrinkAll<T>(
 
 /** Removes only longer parts of a long text, because there are too many short ones to try. */
 async function shrinkText(text: string, fails: Fails<string>): Promise<string> {
-  const least = Math.ceil(text.length / MOST_PARTS);
+  const least = Math.ceil(text.length / MAX_PARTS);
   const letters = await shrinkList([...text], (shorter) => fails(shorter.join('')), least);
   return letters.join('');
 }

@@ -44,12 +44,12 @@ export function event(action: Action, ...words: Words): Step {
   return { action, client: 0, texts: [words] };
 }
 
-const LONGEST_SHOWN = 400;
+const MAX_SHOWN = 400;
 
 /** A text in double quotes, with the escapes of `valkey-cli`. */
 function quoted(text: string): string {
   const shown = text
-    .slice(0, LONGEST_SHOWN)
+    .slice(0, MAX_SHOWN)
     .replace(/["\\]/g, '\\$&')
     .replace(/\r/g, '\\r')
     .replace(/\n/g, '\\n')
@@ -57,7 +57,7 @@ function quoted(text: string): string {
       /[^\x20-\x7e]/g,
       (letter) => `\\x${letter.charCodeAt(0).toString(16).padStart(2, '0')}`,
     );
-  const rest = text.length - LONGEST_SHOWN;
+  const rest = text.length - MAX_SHOWN;
   return rest > 0 ? `"${shown}" and ${rest} bytes more` : `"${shown}"`;
 }
 

@@ -9,9 +9,9 @@ import { Stage } from './stage.js';
 import { ask, type Step, type Words } from './step.js';
 import { END_WATCHERS, STEP_WATCHERS, type Watcher } from './watchers.js';
 
-const MOST_STEPS = 300;
+const MAX_STEPS = 300;
 /** Few attackers at a time reach deeper states of the server than all of them. */
-const MOST_ATTACKERS = 4;
+const MAX_ATTACKERS = 4;
 
 /** The number of values that exist when a trial begins. */
 const FIRST_KEYS = 30;
@@ -23,12 +23,12 @@ export function stepsOf(
   attackers: readonly Attacker[],
 ): readonly Step[] {
   random.reseed(seed);
-  const present = Array.from({ length: 1 + random.below(MOST_ATTACKERS) }, () =>
+  const present = Array.from({ length: 1 + random.int(MAX_ATTACKERS) }, () =>
     oneOf(random, attackers),
   );
   const begin = Array.from({ length: FIRST_KEYS }, () => restore(random, oneOf(random, values)));
   const steps: Step[] = [ask(0, ...begin)];
-  const count = 1 + random.below(MOST_STEPS);
+  const count = 1 + random.int(MAX_STEPS);
   while (steps.length < count) steps.push(...oneOf(random, present).next());
   return steps;
 }

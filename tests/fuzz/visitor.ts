@@ -5,7 +5,7 @@ import { Decoder } from '../../protocol/reply-decoder.js';
 import { BytesClient } from '../helpers/bytes-client.js';
 
 /** The number of times that a blocked client sends more before it gives up. */
-const MOST_REMINDERS = 2;
+const MAX_REMINDERS = 2;
 
 export class Visitor extends BytesClient {
   /** Describes received bytes that are not a reply; null if there were none. */
@@ -20,7 +20,7 @@ export class Visitor extends BytesClient {
 
   /** Whether the client has sent more than once while it was blocked or paused. */
   get hasWaitedLong(): boolean {
-    return this.reminders >= MOST_REMINDERS;
+    return this.reminders >= MAX_REMINDERS;
   }
 
   override write(text: string): void {

@@ -11,8 +11,8 @@ export interface Watcher {
 }
 
 /** The limits for one step: a thousand times the cost of a usual one. */
-const MOST_CPU_MS = 2000;
-const MOST_HEAP_BYTES = 100 * 1024 * 1024;
+const MAX_CPU_MS = 2000;
+const MAX_HEAP_BYTES = 100 * 1024 * 1024;
 
 /** Checked after each step. */
 export const STEP_WATCHERS: readonly Watcher[] = [
@@ -29,7 +29,7 @@ export const STEP_WATCHERS: readonly Watcher[] = [
   },
   {
     promise: 'No step takes too much CPU time',
-    look: ({ cost }) => (cost.cpuMs > MOST_CPU_MS ? `A step took ${cost.cpuMs} ms` : null),
+    look: ({ cost }) => (cost.cpuMs > MAX_CPU_MS ? `A step took ${cost.cpuMs} ms` : null),
   },
   {
     promise: 'Other clients get replies',
@@ -38,7 +38,7 @@ export const STEP_WATCHERS: readonly Watcher[] = [
   {
     promise: 'No request fills the heap',
     look: ({ cost }) =>
-      cost.heapBytes > MOST_HEAP_BYTES ? `The heap grew by ${cost.heapBytes} bytes` : null,
+      cost.heapBytes > MAX_HEAP_BYTES ? `The heap grew by ${cost.heapBytes} bytes` : null,
   },
   { promise: 'All data structures are consistent', look: ({ server }) => structureFault(server) },
 ];

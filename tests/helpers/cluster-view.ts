@@ -33,7 +33,7 @@ export function enterCluster(server: Server): ClusterView {
     deleteKeys() {},
     deliver() {},
     log() {},
-    below: () => 0,
+    randomInt: () => 0,
     randomId: () => 'a'.repeat(40),
   });
   const other = new ClusterNode('b'.repeat(40), 'b'.repeat(40), NodeFlag.primary, 0);

@@ -21,24 +21,24 @@ type Damage = (random: Random, bytes: Buffer) => Buffer;
 
 /** A random range: start and end. */
 function range(random: Random, { length }: Buffer, most = length): [number, number] {
-  const start = random.below(length);
-  return [start, Math.min(length, start + random.below(most) + 1)];
+  const start = random.int(length);
+  return [start, Math.min(length, start + random.int(most) + 1)];
 }
 
 function changeBytes(random: Random, bytes: Buffer, count: number): Buffer {
   for (let i = 0; i < count; i++) {
-    const at = random.below(bytes.length);
-    const bit = 1 << random.below(8);
-    bytes[at] = random.below(2) === 0 ? random.below(256) : (bytes[at] as number) ^ bit;
+    const at = random.int(bytes.length);
+    const bit = 1 << random.int(8);
+    bytes[at] = random.int(2) === 0 ? random.int(256) : (bytes[at] as number) ^ bit;
   }
   return bytes;
 }
 
 const DAMAGES: readonly Damage[] = [
   (random, bytes) => changeBytes(random, bytes, 1),
-  (random, bytes) => changeBytes(random, bytes, 2 + random.below(6)),
+  (random, bytes) => changeBytes(random, bytes, 2 + random.int(6)),
   // Cuts off the end.
-  (random, bytes) => bytes.subarray(0, random.below(bytes.length)),
+  (random, bytes) => bytes.subarray(0, random.int(bytes.length)),
   // Removes a part.
   (random, bytes) => {
     const [start, end] = range(random, bytes, 64);
@@ -46,9 +46,9 @@ const DAMAGES: readonly Damage[] = [
   },
   // Inserts a length, or replaces bytes by it.
   (random, bytes) => {
-    const length = LENGTHS[random.below(LENGTHS.length)] as readonly number[];
-    const at = random.below(bytes.length);
-    const rest = bytes.subarray(at + random.below(2) * length.length);
+    const length = LENGTHS[random.int(LENGTHS.length)] as readonly number[];
+    const at = random.int(bytes.length);
+    const rest = bytes.subarray(at + random.int(2) * length.length);
     return Buffer.concat([bytes.subarray(0, at), Uint8Array.from(length), rest]);
   },
   // Duplicates a part.
@@ -59,13 +59,13 @@ const DAMAGES: readonly Damage[] = [
   // Copies a part over another one close by, which may duplicate an element.
   (random, bytes) => {
     const [start, end] = range(random, bytes, 16);
-    bytes.copyWithin(start + random.below(24) - 12, start, end);
+    bytes.copyWithin(start + random.int(24) - 12, start, end);
     return bytes;
   },
   // Swaps two parts of the same size.
   (random, bytes) => {
-    const size = 1 + random.below(64);
-    const [one, other] = [random.below(bytes.length), random.below(bytes.length)];
+    const size = 1 + random.int(64);
+    const [one, other] = [random.int(bytes.length), random.int(bytes.length)];
     const part = Buffer.from(bytes.subarray(one, one + size));
     bytes.copy(bytes, one, other, other + size);
     part.copy(bytes, other);
@@ -75,6 +75,6 @@ const DAMAGES: readonly Damage[] = [
 
 /** Returns a corrupted copy. */
 export function damaged(random: Random, bytes: Uint8Array): Buffer {
-  const damage = DAMAGES[random.below(DAMAGES.length)] as Damage;
+  const damage = DAMAGES[random.int(DAMAGES.length)] as Damage;
   return damage(random, Buffer.from(bytes));
 }

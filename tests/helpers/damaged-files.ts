@@ -28,7 +28,7 @@ export const USUAL_LIMITS: Readonly<Record<string, string>> = {
   'stream-node-max-entries': '100',
 };
 
-const LARGEST_VALUE_BYTES = 2000;
+const MAX_VALUE_BYTES = 2000;
 /** Files with a header of Redis must not contain types above this one. */
 const LAST_SHARED_TYPE = 21;
 const LIBRARY = "#!lua name=answers\nserver.register_function('answer', function() return 42 end)";
@@ -43,22 +43,22 @@ export async function variedValues(source: StartedServer, random: Random): Promi
     values.push(...dumpedValues(server.engine));
     await call('FLUSHALL', 'SYNC');
   }
-  return values.filter(({ length }) => length <= LARGEST_VALUE_BYTES);
+  return values.filter(({ length }) => length <= MAX_VALUE_BYTES);
 }
 
 /** An RDB file with some of these values, in two databases. */
 export function randomFile(random: Random, values: readonly Buffer[], nowMs: number): Buffer {
   const databases = [0, 1].map((database) =>
-    Array.from({ length: 1 + random.below(4) }, (_, i): FileKey => {
+    Array.from({ length: 1 + random.int(4) }, (_, i): FileKey => {
       const key = { key: `key:${database}:${i}`, value: oneOf(random, values) };
-      if (random.below(3) > 0) return key;
-      return { ...key, expireAtMs: nowMs + random.below(2_000_000) - 500_000 };
+      if (random.int(3) > 0) return key;
+      return { ...key, expireAtMs: nowMs + random.int(2_000_000) - 500_000 };
     }),
   );
   const head = databases.flat().some(({ value }) => (value[0] as number) > LAST_SHARED_TYPE)
     ? 'VALKEY080'
     : oneOf(random, ['VALKEY080', 'REDIS0011', 'REDIS0009']);
-  return fileOf(head, databases, random.below(4) === 0 ? LIBRARY : undefined);
+  return fileOf(head, databases, random.int(4) === 0 ? LIBRARY : undefined);
 }
 
 type Request = (key: Buffer, random: Random) => readonly (string | number | Uint8Array)[];
@@ -99,8 +99,8 @@ const BY_TYPE: ReadonlyMap<Type, readonly Request[]> = new Map<Type, readonly Re
       (key) => ['LINSERT', key, 'BEFORE', 'x', 'y'],
       (key) => ['LSET', key, 1, 'z'.repeat(80)],
       (key) => ['LREM', key, 0, 'y'],
-      (key, random) => ['LPOP', key, random.below(5)],
-      (key, random) => ['RPOP', key, random.below(5)],
+      (key, random) => ['LPOP', key, random.int(5)],
+      (key, random) => ['RPOP', key, random.int(5)],
       (key) => ['LTRIM', key, 1, -2],
     ],
   ],
@@ -113,7 +113,7 @@ const BY_TYPE: ReadonlyMap<Type, readonly Request[]> = new Map<Type, readonly Re
       (key) => ['SADD', key, '7', 'x'],
       (key) => ['SUNIONSTORE', 'union', key, 'copy'],
       (key) => ['SREM', key, 'x', '1'],
-      (key, random) => ['SPOP', key, random.below(5)],
+      (key, random) => ['SPOP', key, random.int(5)],
       (key) => ['SSCAN', key, 0],
     ],
   ],
@@ -128,7 +128,7 @@ const BY_TYPE: ReadonlyMap<Type, readonly Request[]> = new Map<Type, readonly Re
       (key) => ['ZINCRBY', key, 3, 'a'],
       (key) => ['ZREVRANK', key, 'x', 'WITHSCORE'],
       (key) => ['ZUNIONSTORE', 'union', 2, key, 'copy'],
-      (key, random) => ['ZPOPMIN', key, random.below(5)],
+      (key, random) => ['ZPOPMIN', key, random.int(5)],
       (key) => ['ZREM', key, 'x', 'b'],
       (key) => ['ZREMRANGEBYRANK', key, -2, -1],
     ],
@@ -165,18 +165,18 @@ const BY_TYPE: ReadonlyMap<Type, readonly Request[]> = new Map<Type, readonly Re
       (key) => ['XDEL', key, '1-0', '2-1', '4-0'],
       (key) => ['XGROUP', 'DELCONSUMER', key, 'group', 'reader'],
       (key) => ['XGROUP', 'SETID', key, 'group', 0, 'ENTRIESREAD', 1],
-      (key, random) => ['XTRIM', key, 'MAXLEN', random.below(4)],
+      (key, random) => ['XTRIM', key, 'MAXLEN', random.int(4)],
       (key) => ['XGROUP', 'DESTROY', key, 'group'],
     ],
   ],
 ]);
 
-const MOST_KEYS = 40;
+const MAX_KEYS = 40;
 
 function firstKeys({ keyspace: { entries }, keys }: Database): [Type, Buffer][] {
   const found: [Type, Buffer][] = [];
   keys.forEach((ref) => {
-    if (found.length < MOST_KEYS) found.push([entries.type(ref), Buffer.from(entries.key(ref))]);
+    if (found.length < MAX_KEYS) found.push([entries.type(ref), Buffer.from(entries.key(ref))]);
   });
   return found;
 }

@@ -31,13 +31,13 @@ export class TestDisk implements Disk {
    */
   cutPower(from: string, to: string, random: Random): void {
     for (const name of new Set([...this.names.keys(), ...this.syncedNames.keys()])) {
-      const names = random.below(2) === 0 ? this.names : this.syncedNames;
+      const names = random.int(2) === 0 ? this.names : this.syncedNames;
       const contents = names.get(name);
       if (contents === undefined) continue;
       const { bytes, synced } = contents;
       const target = join(to, relative(from, name));
       mkdirSync(dirname(target), { recursive: true });
-      writeFileSync(target, bytes.subarray(0, synced + random.below(bytes.length - synced + 1)));
+      writeFileSync(target, bytes.subarray(0, synced + random.int(bytes.length - synced + 1)));
     }
   }
 

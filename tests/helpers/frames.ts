@@ -78,9 +78,9 @@ const ODD_BYTES = ['\r', '\n', '\r\n', '\x00', '$', '*', '-', ' ', '"', "'", '9'
 
 /** Returns a request with one random error. */
 function damaged(random: Random, frame: string): string {
-  const at = random.below(frame.length + 1);
+  const at = random.int(frame.length + 1);
   const [before, after] = [frame.slice(0, at), frame.slice(at)];
-  switch (random.below(5)) {
+  switch (random.int(5)) {
     case 0:
       return before + oneOf(random, ODD_BYTES) + after;
     case 1:
@@ -97,16 +97,16 @@ function damaged(random: Random, frame: string): string {
 /** A stream of random requests, some of them malformed. */
 export function randomStream(random: Random): string {
   let stream = '';
-  for (let i = random.below(12); i >= 0; i--) {
+  for (let i = random.int(12); i >= 0; i--) {
     const frame = oneOf(random, WHOLE_FRAMES);
-    stream += random.below(6) === 0 ? damaged(random, frame) : frame;
+    stream += random.int(6) === 0 ? damaged(random, frame) : frame;
   }
   return stream;
 }
 
 /** Cuts a stream into up to `most` pieces at random places. */
 export function randomPieces(random: Random, stream: string, most: number): string[] {
-  const cuts = Array.from({ length: random.below(most) }, () => random.below(stream.length + 1));
+  const cuts = Array.from({ length: random.int(most) }, () => random.int(stream.length + 1));
   const ends = [...cuts.sort((a, b) => a - b), stream.length];
   return ends.map((end, i) => stream.slice(i === 0 ? 0 : ends[i - 1], end));
 }

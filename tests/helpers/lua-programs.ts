@@ -14,7 +14,7 @@ class ProgramGenerator {
     return choices[Math.floor(this.random() * choices.length)] as T;
   }
 
-  private below(limit: number): number {
+  private randomInt(limit: number): number {
     return Math.floor(this.random() * limit);
   }
 
@@ -51,7 +51,7 @@ class ProgramGenerator {
     const operator = this.pick([
       ...['+', '-', '*', '/', '%', '^', '..', '..', '==', '~=', '<', '<=', '>', '>=', 'and', 'or'],
     ]);
-    switch (this.below(12)) {
+    switch (this.randomInt(12)) {
       case 0:
         return `${this.pick(['-', '#', 'not '])}${this.pick([next(), `(${next()})`])}`;
       case 1:
@@ -73,7 +73,7 @@ class ProgramGenerator {
 
   private statement(): string {
     const value = () => this.expression(2);
-    switch (this.below(8)) {
+    switch (this.randomInt(8)) {
       case 0:
         return `n = ${this.expression(1)}`;
       case 1:
@@ -145,14 +145,14 @@ const TOKENS =
 
 /** A program with some tokens removed, inserted or replaced: most of these are invalid. */
 export function brokenProgram(random: Random, programs: readonly string[]): string {
-  const below = (limit: number) => Math.floor(random() * limit);
-  const any = () => (programs[below(programs.length)] ?? '').match(TOKENS) ?? [];
+  const randomInt = (limit: number) => Math.floor(random() * limit);
+  const any = () => (programs[randomInt(programs.length)] ?? '').match(TOKENS) ?? [];
   const tokens = [...any()];
-  for (let changes = 1 + below(3); changes > 0; changes--) {
-    const at = below(tokens.length);
+  for (let changes = 1 + randomInt(3); changes > 0; changes--) {
+    const at = randomInt(tokens.length);
     const others = any();
-    const other = others[below(others.length)] ?? '';
-    const kind = below(3);
+    const other = others[randomInt(others.length)] ?? '';
+    const kind = randomInt(3);
     if (kind === 0) tokens.splice(at, 1);
     else if (kind === 1) tokens.splice(at, 0, other, ' ');
     else tokens[at] = other;
@@ -162,20 +162,24 @@ export function brokenProgram(random: Random, programs: readonly string[]): stri
 
 /** A program that changes a table at random, and sometimes records its length and the order of its entries. */
 export function tableProgram(random: Random, steps = 120): string {
-  const below = (limit: number) => Math.floor(random() * limit);
-  const range = 4 + below(60);
+  const randomInt = (limit: number) => Math.floor(random() * limit);
+  const range = 4 + randomInt(60);
   const key = () => {
-    const n = below(range);
-    return [`${n}`, `${n}`, `${n}`, `'k${n}'`, `'key:${n}'`, `${n / 2}`, `${-n}`, 'true'][below(8)];
+    const n = randomInt(range);
+    return [`${n}`, `${n}`, `${n}`, `'k${n}'`, `'key:${n}'`, `${n / 2}`, `${-n}`, 'true'][
+      randomInt(8)
+    ];
   };
-  const list = Array.from({ length: below(9) }, () => (below(4) === 0 ? 'nil' : '1')).join(', ');
+  const list = Array.from({ length: randomInt(9) }, () => (randomInt(4) === 0 ? 'nil' : '1')).join(
+    ', ',
+  );
   // Garbage collection would change the order of entries in the real server.
   const lines = ["collectgarbage('stop')", `local t, out = {${list}}, {}`, TELL];
-  const removal = below(5) / 10;
+  const removal = randomInt(5) / 10;
   for (let i = 0; i < steps; i++) {
     lines.push(`t[${key()}] = ${random() < removal ? 'nil' : i}`);
-    if (below(20) === 0) lines.push(`t[#t + 1] = ${i}`, `t[#t] = ${below(2) ? 'nil' : i}`);
-    if (below(25) === 0) lines.push('tell()');
+    if (randomInt(20) === 0) lines.push(`t[#t + 1] = ${i}`, `t[#t] = ${randomInt(2) ? 'nil' : i}`);
+    if (randomInt(25) === 0) lines.push('tell()');
   }
   return `${lines.join('\n')}\ntell()\ncollectgarbage('restart')\nreturn out`;
 }

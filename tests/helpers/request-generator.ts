@@ -42,7 +42,7 @@ interface Choice {
   readonly make: () => Words;
 }
 
-const MOST_REPEATS = 3;
+const MAX_REPEATS = 3;
 
 export class RequestGenerator {
   private readonly parts: GeneratorParts;
@@ -65,8 +65,8 @@ export class RequestGenerator {
     const at = this.random.unit() * this.total;
     const choice = this.choices.find(({ upTo }) => at < upTo) as Choice;
     let words = choice.make();
-    if (this.random.below(4) === 0) words = words.map((word) => this.otherCase(word));
-    while (this.random.below(this.parts.mutateOneIn) === 0) this.mutate(words);
+    if (this.random.int(4) === 0) words = words.map((word) => this.otherCase(word));
+    while (this.random.int(this.parts.mutateOneIn) === 0) this.mutate(words);
     return words;
   }
 
@@ -89,8 +89,8 @@ export class RequestGenerator {
 
   private argument(command: string, fact: ArgumentFact, into: Words): void {
     const flags = fact.flags ?? [];
-    if (flags.includes('optional') && this.random.below(3) !== 0) return;
-    const times = flags.includes('multiple') ? 1 + this.random.below(MOST_REPEATS) : 1;
+    if (flags.includes('optional') && this.random.int(3) !== 0) return;
+    const times = flags.includes('multiple') ? 1 + this.random.int(MAX_REPEATS) : 1;
     for (let i = 0; i < times; i++) {
       const named = i === 0 || flags.includes('multiple_token');
       if (named && fact.token !== undefined && fact.type !== 'oneof') into.push(fact.token);
@@ -103,7 +103,7 @@ export class RequestGenerator {
     const parts = fact.arguments ?? [];
     if (fact.type === 'pure-token') return;
     if (fact.type === 'oneof') {
-      this.argument(command, parts[this.random.below(parts.length)] as ArgumentFact, into);
+      this.argument(command, parts[this.random.int(parts.length)] as ArgumentFact, into);
     } else if (fact.type === 'block') {
       for (const part of parts) this.argument(command, part, into);
     } else {
@@ -119,17 +119,17 @@ export class RequestGenerator {
   }
 
   private otherCase(word: string): string {
-    if (this.random.below(2) === 0 || !/^[A-Za-z]/.test(word)) return word;
-    return this.random.below(2) === 0 ? word.toUpperCase() : word.toLowerCase();
+    if (this.random.int(2) === 0 || !/^[A-Za-z]/.test(word)) return word;
+    return this.random.int(2) === 0 ? word.toUpperCase() : word.toLowerCase();
   }
 
   /** Makes one random change. The command's name rarely changes. */
   private mutate(words: Words): void {
     const { random } = this;
-    const at = random.below(12) === 0 ? 0 : 1 + random.below(words.length);
-    const other = 1 + random.below(Math.max(1, words.length - 1));
+    const at = random.int(12) === 0 ? 0 : 1 + random.int(words.length);
+    const other = 1 + random.int(Math.max(1, words.length - 1));
     const odd = () => this.parts.oddities(random);
-    switch (random.below(7)) {
+    switch (random.int(7)) {
       case 0:
         if (at > 0) words.splice(at, 1);
         break;

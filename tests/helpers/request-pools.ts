@@ -5,17 +5,17 @@ import type { Pool } from './request-generator.js';
 
 /** Chooses one of these values. */
 export function oneOf(...values: readonly string[]): Pool {
-  return (random) => values[random.below(values.length)] as string;
+  return (random) => values[random.int(values.length)] as string;
 }
 
 /** Chooses one of these pools for each argument. A pool that is listed twice is chosen twice as often. */
 export function mixed(...pools: readonly Pool[]): Pool {
-  return (random) => (pools[random.below(pools.length)] as Pool)(random);
+  return (random) => (pools[random.int(pools.length)] as Pool)(random);
 }
 
 /** Integers from `least` to `most`. */
 export function between(least: number, most: number): Pool {
-  return (random) => String(least + random.below(most - least + 1));
+  return (random) => String(least + random.int(most - least + 1));
 }
 
 function payload(rdb: string): string {
@@ -78,8 +78,8 @@ const VALUES: readonly string[] = [
 ];
 
 /** Times in the far future, so that both servers treat them the same, whichever runs first. */
-const MOMENTS_MS: Pool = (random) => String(2_000_000_000_000 + random.below(9_000_000_000_000));
-const MOMENTS_S: Pool = (random) => String(2_000_000_000 + random.below(9_000_000_000));
+const MOMENTS_MS: Pool = (random) => String(2_000_000_000_000 + random.int(9_000_000_000_000));
+const MOMENTS_S: Pool = (random) => String(2_000_000_000 + random.int(9_000_000_000));
 
 const integer: Pool = mixed(
   between(-5, 20),
@@ -157,7 +157,7 @@ const member = oneOf(
   ...['y'.repeat(63), 'y'.repeat(64), 'y'.repeat(65)],
 );
 const score = mixed(between(-5, 5), between(-5, 5), oneOf(...FLOATS, ...EDGES));
-const scoreBound: Pool = (random) => (random.below(3) === 0 ? '(' : '') + score(random);
+const scoreBound: Pool = (random) => (random.int(3) === 0 ? '(' : '') + score(random);
 const rank = mixed(between(-4, 4), between(-4, 4), integer);
 const anyBound = mixed(rank, scoreBound);
 
@@ -238,7 +238,7 @@ export function keepInBounds(words: string[], random: Random): string[] {
     if (name === 'xadd' && word === '*') return '120-*';
     if (fills && /^\d{3,}$/.test(word)) return '3';
     const isSpan = i === place || (i > 2 && SPAN_WORDS.has((words[i - 1] ?? '').toLowerCase()));
-    return isSpan && SHORT_SPAN.test(word) ? String(1e9 + random.below(1e9)) : word;
+    return isSpan && SHORT_SPAN.test(word) ? String(1e9 + random.int(1e9)) : word;
   });
 }
 

@@ -15,5 +15,5 @@ export function seeded(t: Test): Random {
 
 /** A random element of a list. */
 export function oneOf<T>(random: Random, list: readonly T[]): T {
-  return list[random.below(list.length)] as T;
+  return list[random.int(list.length)] as T;
 }

@@ -10,7 +10,7 @@ import { encodeRequest } from './wire.js';
 export type Step = readonly [client: number, ...words: string[]];
 
 /** How often to check whether a client without a reply is blocked. */
-const MOST_LOOKS = 200;
+const MAX_LOOKS = 200;
 
 const toBytes = (words: readonly string[]) => words.map((word) => Buffer.from(word, 'latin1'));
 
@@ -117,7 +117,7 @@ export async function playSteps(
 
 /** Resolves when a request has a reply or is blocked, and everything that it sent to any client has arrived. */
 async function untilHandled(speaker: Speaker, last: Speaker): Promise<void> {
-  for (let i = 0; i < MOST_LOOKS; i++) {
+  for (let i = 0; i < MAX_LOOKS; i++) {
     // When another client has a later reply, everything that was sent before has arrived too.
     const line = await last.ask(['CLIENT', 'LIST', 'ID', speaker.id]);
     await setImmediate();

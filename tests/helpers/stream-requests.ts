@@ -12,7 +12,7 @@ const NAMES = [
 const stream = mixed(oneOf('s1', 's2', 's3'), oneOf('s1', 's2'), oneOf('s1', ...KEYS));
 const integer = COMMON_POOLS.integer as Pool;
 const few = between(0, 20);
-const entry: Pool = (random) => `${1 + random.below(120)}-${random.below(6)}`;
+const entry: Pool = (random) => `${1 + random.int(120)}-${random.int(6)}`;
 const id = mixed(
   ...[entry, entry, entry],
   oneOf('0', '0-0', '-', '+', '$', '1', '50', '120', '(60', '(0', '(60-1', '-1', '5-', '1-2-3', ''),
@@ -20,7 +20,7 @@ const id = mixed(
 );
 const newId = mixed(
   oneOf('120-*', '120-*', '120-*', '0', '0-*', '1', '1-0', '*-1', '3-**'),
-  ...[(random: Random) => `${1 + random.below(119)}-*`, entry],
+  ...[(random: Random) => `${1 + random.int(119)}-*`, entry],
 );
 const idle = mixed(oneOf('0', '0', '0', '100000000', '1000000000000'), integer);
 

@@ -117,9 +117,9 @@ export const text = (names: Iterable<string>) => [...names].sort().join();
 export function exercise(pair: TablePair, random: Random, names: number): number {
   let wrong = 0;
   for (let i = 0; i < OPERATIONS; i++) {
-    const name = `key:${random.below(names)}`;
+    const name = `key:${random.int(names)}`;
     const growing = Math.floor((i * 6) / OPERATIONS) % 2 === 0;
-    const choice = random.below(100);
+    const choice = random.int(100);
     if (choice < 10) {
       if (pair.find(name) !== (pair.model.get(name) ?? NONE)) wrong++;
     } else if (choice < (growing ? 80 : 15)) {

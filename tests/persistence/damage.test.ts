@@ -24,8 +24,8 @@ const COUNT = Number(process.env.COUNT ?? 1000);
 // A trial takes some milliseconds, more on a busy machine.
 t.setTimeout(COUNT * 500);
 /** For files of some kilobytes. A compressed string is at most 264 times as large when decompressed. */
-const MOST_BYTES = 16 * 1024 * 1024;
-const MOST_CPU_MS = 2000;
+const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_CPU_MS = 2000;
 
 let values: readonly Buffer[] | null = null;
 
@@ -42,7 +42,7 @@ async function tried(target: StartedServer, trial: () => Promise<void>): Promise
   const before = process.cpuUsage();
   await trial();
   const { user, system } = process.cpuUsage(before);
-  if ((user + system) / 1000 > MOST_CPU_MS) throw new Error('It took too long');
+  if ((user + system) / 1000 > MAX_CPU_MS) throw new Error('It took too long');
   await target.call('FLUSHALL', 'SYNC');
   loading.flushFunctions();
   keyspace.lazyFree.drain();
@@ -52,8 +52,7 @@ async function tried(target: StartedServer, trial: () => Promise<void>): Promise
 }
 
 function checkMemory({ server }: StartedServer): void {
-  if (server.engine.context.arena.usedBytes > MOST_BYTES)
-    throw new Error('It took too much memory');
+  if (server.engine.context.arena.usedBytes > MAX_BYTES) throw new Error('It took too much memory');
 }
 
 t.test('A damaged RDB file is refused, or its values are usable', async (t) => {
@@ -70,13 +69,13 @@ t.test('A damaged RDB file is refused, or its values are usable', async (t) => {
     const file = damaged(own, randomFile(own, values, clock.now()));
     const rules = {
       empties: false,
-      replaces: own.below(2) === 0,
-      dropsExpired: own.below(2) === 0,
+      replaces: own.int(2) === 0,
+      dropsExpired: own.int(2) === 0,
     };
     try {
       await tried(target, async () => {
         try {
-          loadBytes(server.engine, file, 1 + own.below(4000), rules);
+          loadBytes(server.engine, file, 1 + own.int(4000), rules);
         } catch (error) {
           if (!(error instanceof RdbFailure)) throw error;
           refused++;
@@ -124,7 +123,7 @@ function appended(words: readonly (string | number | Uint8Array)[]): Buffer {
   return Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]);
 }
 
-const LARGEST_REQUEST_BYTES = 1000;
+const MAX_REQUEST_BYTES = 1000;
 const [MULTI, EXEC] = [appended(['MULTI']), appended(['EXEC'])];
 /** Requests that are rare or impossible in an AOF. */
 const ODD_REQUESTS = [
@@ -142,16 +141,16 @@ const ODD_REQUESTS = [
 async function variedRequests(random: Random): Promise<Buffer[]> {
   const requests: Buffer[] = [...ODD_REQUESTS];
   await makeVariedData(async (...words) => requests.push(appended(words)), random, 60);
-  return requests.filter(({ length }) => length <= LARGEST_REQUEST_BYTES);
+  return requests.filter(({ length }) => length <= MAX_REQUEST_BYTES);
 }
 
 /** Some requests, some of them in a transaction, with occasional timestamps. */
 function randomIncrement(random: Random, requests: readonly Buffer[]): Buffer {
-  const from = random.below(requests.length);
-  const units = requests.slice(from, from + 1 + random.below(12));
+  const from = random.int(requests.length);
+  const units = requests.slice(from, from + 1 + random.int(12));
   return Buffer.concat(
     units.map((unit) => {
-      const kind = random.below(8);
+      const kind = random.int(8);
       if (kind === 0) return Buffer.concat([MULTI, unit, EXEC]);
       return kind === 1 ? Buffer.concat([Buffer.from('#TS:1700000000\r\n'), unit]) : unit;
     }),
@@ -185,7 +184,7 @@ t.test('A damaged AOF is refused or truncated, or its values are usable', async 
       base: oneOf(own, [randomFile(own, values, clock.now()), randomIncrement(own, requests)]),
       increment: randomIncrement(own, requests),
     };
-    const which = own.below(3) === 0 ? 'base' : 'increment';
+    const which = own.int(3) === 0 ? 'base' : 'increment';
     parts[which] = damaged(own, parts[which]);
     renew(join(folder, base), parts.base);
     renew(join(folder, increment), parts.increment);

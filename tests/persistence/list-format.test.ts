@@ -72,8 +72,8 @@ t.test('RESTORE of a damaged list is refused or gives a usable list', async (t) 
     const payload = payloads[i % payloads.length] ?? new Uint8Array(0);
     // `slice` would not copy a Buffer: the damage of all rounds would add up.
     const body = Uint8Array.from(payload.subarray(1, payload.length - 10));
-    for (let n = random.below(3); n >= 0; n--) body[random.below(body.length)] = random.below(256);
-    const cut = random.below(4) === 0 ? random.below(body.length) : body.length;
+    for (let n = random.int(3); n >= 0; n--) body[random.int(body.length)] = random.int(256);
+    const cut = random.int(4) === 0 ? random.int(body.length) : body.length;
     const damaged = dumpPayload(payload[0] ?? 0, body.subarray(0, cut));
     const reply = await call('RESTORE', 'key', '0', damaged, 'REPLACE').catch((error: Error) => {
       t.equal(error.message, 'ERR Bad data format');

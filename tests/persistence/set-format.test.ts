@@ -81,13 +81,13 @@ t.test(
 /** A payload of a set with some wrong bytes but a valid checksum. */
 function spoilt(random: Random, payload: Buffer): Buffer {
   const value = Buffer.from(payload.subarray(0, -10));
-  for (let i = 1 + random.below(3); i > 0; i--) {
-    value[random.below(Math.min(value.length, 60))] = oneOf(random, [
+  for (let i = 1 + random.int(3); i > 0; i--) {
+    value[random.int(Math.min(value.length, 60))] = oneOf(random, [
       ...[0, 1, 2, 4, 8, 11, 20, 0x7f, 0x80, 0x81, 0xc0, 0xc3, 0xf1, 0xf4, 0xff],
-      random.below(256),
+      random.int(256),
     ]);
   }
-  const kept = random.below(4) === 0 ? random.below(value.length) + 1 : value.length;
+  const kept = random.int(4) === 0 ? random.int(value.length) + 1 : value.length;
   return Buffer.from(dumpPayload(value[0] as number, value.subarray(1, kept)));
 }
 

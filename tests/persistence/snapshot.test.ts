@@ -107,20 +107,20 @@ function generator(random: Random): RequestGenerator {
 /** Fills three databases with small and large values of all types. */
 async function fill({ call }: StartedServer, random: Random): Promise<void> {
   const makers: ((key: string) => (string | number)[])[] = [
-    (key) => ['SET', key, 'x'.repeat(random.below(400_000))],
-    (key) => ['SADD', key, ...MANY.slice(0, random.below(700) + 1)],
-    (key) => ['RPUSH', key, ...MANY.slice(0, random.below(300) + 1)],
-    (key) => ['HSET', key, ...MANY.slice(0, (random.below(350) + 1) * 2)],
-    (key) => ['ZADD', key, ...MANY.slice(0, random.below(700) + 1).flatMap((m, i) => [i, m])],
+    (key) => ['SET', key, 'x'.repeat(random.int(400_000))],
+    (key) => ['SADD', key, ...MANY.slice(0, random.int(700) + 1)],
+    (key) => ['RPUSH', key, ...MANY.slice(0, random.int(300) + 1)],
+    (key) => ['HSET', key, ...MANY.slice(0, (random.int(350) + 1) * 2)],
+    (key) => ['ZADD', key, ...MANY.slice(0, random.int(700) + 1).flatMap((m, i) => [i, m])],
     (key) => ['PFADD', key, ...MANY.slice(0, 100)],
-    (key) => ['SETRANGE', key, random.below(20), 'abc'],
+    (key) => ['SETRANGE', key, random.int(20), 'abc'],
   ];
   for (let database = 0; database < 3; database++) {
     await call('SELECT', database);
     for (const key of KEYS) {
-      const make = makers[random.below(makers.length)] as (key: string) => (string | number)[];
+      const make = makers[random.int(makers.length)] as (key: string) => (string | number)[];
       await call(...make(key));
-      if (random.below(3) === 0) await call('PEXPIRE', key, 1 + random.below(30));
+      if (random.int(3) === 0) await call('PEXPIRE', key, 1 + random.int(30));
     }
     await call('HSET', 'big-hash', ...MANY.flatMap((field) => [field, 'value']));
     await call('HPEXPIRE', 'big-hash', 20, 'FIELDS', 5, ...MANY.slice(0, 5));
@@ -164,12 +164,12 @@ t.test(
       const keys = snapshot.keysTotal;
       const moveSome = moverOf(server.engine);
       while (!snapshot.step(() => true)) {
-        for (let i = random.below(20); i > 0; i--) {
+        for (let i = random.int(20); i > 0; i--) {
           const words = keepInBounds(requests.next(), random);
           await call(...words.map((word) => Buffer.from(word, 'latin1'))).catch(() => {});
           moveSome();
         }
-        if (random.below(10) === 0) await clock.advance(random.below(8));
+        if (random.int(10) === 0) await clock.advance(random.int(8));
       }
       t.equal(snapshot.keysDone, keys, 'each key is written once');
       moved += server.engine.context.arena.relocations.moved;
@@ -205,9 +205,9 @@ t.test('Defragmentation does not change the replies of any command', async (t) =
       t.same(found, expected, `request ${i}: ${words.join(' ')}`);
       return;
     }
-    if (random.below(100) > 0) continue;
+    if (random.int(100) > 0) continue;
     // Sometimes long enough for the cron to look for expired fields.
-    const ms = random.below(200);
+    const ms = random.int(200);
     await still.clock.advance(ms);
     await moving.clock.advance(ms);
   }

@@ -150,8 +150,8 @@ t.test(
     let refused = 0;
     for (let i = 0; i < 3000; i++) {
       const changed = Buffer.from(body);
-      changed[random.below(body.length)] = random.below(256);
-      const cut = random.below(4) === 0 ? changed.subarray(0, random.below(body.length)) : changed;
+      changed[random.int(body.length)] = random.int(256);
+      const cut = random.int(4) === 0 ? changed.subarray(0, random.int(body.length)) : changed;
       const payload = Buffer.from(dumpPayload(21, cut));
       const reply = (await ask(wire, ['RESTORE', 's', '0', payload, 'REPLACE'])).toString();
       if (reply === '-ERR Bad data format\r\n') {

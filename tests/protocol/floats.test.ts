@@ -140,8 +140,8 @@ t.test('formatDouble prints numbers in the layout of the real server', async (t)
 t.test('the fast way to the digits of a double agrees with the exact one', async (t) => {
   const random = seeded(t);
   const values = Array.from({ length: 20_000 }, () => {
-    const value = (1 + random.unit()) * 10 ** (random.below(28) - 9);
-    return Number(value.toPrecision(1 + random.below(20)));
+    const value = (1 + random.unit()) * 10 ** (random.int(28) - 9);
+    return Number(value.toPrecision(1 + random.int(20)));
   });
   for (let exponent = -25; exponent < 60; exponent++) {
     for (const round of [2 ** exponent, Number(`1e${exponent}`)]) {
@@ -157,7 +157,7 @@ t.test('the fast way to the digits of a double agrees with the exact one', async
 t.test('decimals of up to 20 digits are rounded as JavaScript rounds them', async (t) => {
   const random = seeded(t);
   const digits = (most: number) =>
-    Array.from({ length: random.below(most + 1) }, () => random.below(10)).join('');
+    Array.from({ length: random.int(most + 1) }, () => random.int(10)).join('');
   const endings = ['', '', 'e+9', 'e-7', 'e+12', 'e-0', 'e5', 'E+1'];
   const texts = Array.from(
     { length: 20_000 },

@@ -21,8 +21,8 @@ t.test('replicas at any place read the stream as it was written', async (t) => {
   const places: Place[] = [];
   const read1000 = (place: Place) => written.subarray(place.offset - 1000);
   for (let i = 0; i < 2000; i++) {
-    const bytes = Buffer.alloc(random.below(i % 50 === 0 ? 60_000 : 500), `${i} `);
-    const start = random.below(bytes.length + 1);
+    const bytes = Buffer.alloc(random.int(i % 50 === 0 ? 60_000 : 500), `${i} `);
+    const start = random.int(bytes.length + 1);
     log.append(bytes, start, bytes.length);
     written = Buffer.concat([written, bytes.subarray(start)]);
     // Only whole blocks count.
@@ -31,13 +31,13 @@ t.test('replicas at any place read the stream as it was written', async (t) => {
     if (surplusBytes > behind || surplusBytes < behind - backlogBytes / 16) {
       t.fail(`step ${i}: ${surplusBytes} of ${behind} bytes`);
     }
-    if (places.length < 4) places.push(log.hold(log.end - random.below(log.end - log.first + 1)));
-    const at = random.below(40);
+    if (places.length < 4) places.push(log.hold(log.end - random.int(log.end - log.first + 1)));
+    const at = random.int(40);
     const place = places[at];
     if (place === undefined) continue;
     const expected = Buffer.from(read1000(place));
     if (!read(log, place).equals(expected)) t.fail(`step ${i}`);
-    if (random.below(3) > 0) continue;
+    if (random.int(3) > 0) continue;
     log.release(place);
     places.splice(at, 1);
   }

@@ -244,7 +244,7 @@ t.test('a chunk gives the same code when it is compiled quickly and token by tok
   const compiler = new Compiler();
   const corpus = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
   const seed = seeded(t);
-  const random = () => seed.below(2 ** 30) / 2 ** 30;
+  const random = () => seed.int(2 ** 30) / 2 ** 30;
   const programs = ['lexer', 'operators', 'tables'].flatMap((file) =>
     readCorpus(`${corpus}${file}.jsonl`).map(({ script }) => script),
   );

@@ -23,7 +23,7 @@ async function compare(t: Test, count: number, next: (random: () => number) => s
   const real = await needReference(t);
   if (real === null) return;
   const seed = seeded(t);
-  const random = () => seed.below(2 ** 30) / 2 ** 30;
+  const random = () => seed.int(2 ** 30) / 2 ** 30;
   const engine = protectedEngine({ ticks: Number.POSITIVE_INFINITY });
   for (let i = 0; i < count; i++) {
     const program = next(random);

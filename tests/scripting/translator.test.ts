@@ -31,13 +31,13 @@ t.test('translated snippets get the reply of the real server', async (t) => {
 
 t.test('random programs do the same, whenever they are translated and paused', async (t) => {
   const seed = seeded(t);
-  const random = () => seed.below(2 ** 30) / 2 ** 30;
+  const random = () => seed.int(2 ** 30) / 2 ** 30;
   const interpreter = engineWith({ hotEntries: Infinity });
   for (let i = 0; i < PROGRAMS; i++) {
     for (const program of [flowProgram(random), randomProgram(random)]) {
       const translating = engineWith({
-        hotEntries: seed.below(4),
-        leaveEvery: 1 + seed.below(40) ** 2,
+        hotEntries: seed.int(4),
+        leaveEvery: 1 + seed.int(40) ** 2,
       });
       const [actual, expected] = [evaluate(translating, program), evaluate(interpreter, program)];
       if (actual !== expected) return void t.equal(actual, expected, program);

@@ -48,7 +48,7 @@ class Soak {
   async run(): Promise<void> {
     for (let i = 0; i < CLIENTS; i++) this.members.push(await this.join());
     for (let step = 0; step < COUNT; step++) {
-      await this.step(this.random.below(CLIENTS));
+      await this.step(this.random.int(CLIENTS));
       if (step % STEPS_PER_ROUND === 0) {
         await setImmediate();
         await this.started.clock.advance(1);
@@ -72,7 +72,7 @@ class Soak {
 
   private async join(): Promise<Member> {
     const connection = this.started.server.client();
-    const canListen = this.random.below(2) === 0;
+    const canListen = this.random.int(2) === 0;
     if (canListen) await connection.call('HELLO', '3');
     connection.onPush = ([kind]) => {
       if (kind === 'message' || kind === 'pmessage') this.heard++;
@@ -83,7 +83,7 @@ class Soak {
 
   private async step(who: number): Promise<void> {
     const member = this.members[who] as Member;
-    const choice = this.random.below(100);
+    const choice = this.random.int(100);
     if (choice < 6) {
       member.connection.close();
       this.members[who] = await this.join();
@@ -118,7 +118,7 @@ class Soak {
   }
 
   private async listen({ connection }: Member): Promise<void> {
-    const pattern = `*${this.random.below(CHANNELS)}`;
+    const pattern = `*${this.random.int(CHANNELS)}`;
     const requests: Words[] = [
       ['SUBSCRIBE', this.channel(), this.channel()],
       ['PSUBSCRIBE', pattern],
@@ -126,15 +126,15 @@ class Soak {
       ['PUNSUBSCRIBE', pattern],
       ['UNSUBSCRIBE'],
     ];
-    await connection.call(...(requests[this.random.below(requests.length)] as Words));
+    await connection.call(...(requests[this.random.int(requests.length)] as Words));
   }
 
   private channel(): string {
-    return `channel:${this.random.below(CHANNELS)}`;
+    return `channel:${this.random.int(CHANNELS)}`;
   }
 
   private queue(): string {
-    return `q${this.random.below(QUEUES)}`;
+    return `q${this.random.int(QUEUES)}`;
   }
 
   private make(count: number): string[] {
@@ -142,7 +142,7 @@ class Soak {
   }
 
   private async push(member: Member): Promise<void> {
-    const elements = this.make(1 + this.random.below(4));
+    const elements = this.make(1 + this.random.int(4));
     await member.connection.call('RPUSH', this.queue(), ...elements);
     this.pushed.push(...elements);
     if (member.id === 0) member.connection.close();
@@ -152,8 +152,8 @@ class Soak {
   private async transact({ connection }: Member): Promise<void> {
     const elements = this.make(2);
     const [from, to] = [this.queue(), this.queue()];
-    if (this.random.below(2) === 0) await connection.call('WATCH', from, to, 'hot');
-    if (this.random.below(4) === 0) await this.started.call('INCR', 'hot');
+    if (this.random.int(2) === 0) await connection.call('WATCH', from, to, 'hot');
+    if (this.random.int(4) === 0) await this.started.call('INCR', 'hot');
     await connection.call('MULTI');
     await connection.call('LPUSH', to, ...elements);
     await connection.call('BLPOP', from, '0');
@@ -166,13 +166,13 @@ class Soak {
   }
 
   private async unblock({ connection }: Member): Promise<void> {
-    const { id } = this.members[this.random.below(CLIENTS)] as Member;
-    const how = this.random.below(2) === 0 ? 'TIMEOUT' : 'ERROR';
+    const { id } = this.members[this.random.int(CLIENTS)] as Member;
+    const how = this.random.int(2) === 0 ? 'TIMEOUT' : 'ERROR';
     await connection.call('CLIENT', 'UNBLOCK', id, how);
   }
 
   private wait(member: Member): void {
-    const timeout = this.random.below(3) === 0 ? 0.05 : 0;
+    const timeout = this.random.int(3) === 0 ? 0.05 : 0;
     const requests: Words[] = [
       ['BLPOP', this.queue(), this.queue(), this.queue(), timeout],
       ['BRPOP', this.queue(), timeout],
@@ -180,7 +180,7 @@ class Soak {
       ['BLMOVE', this.queue(), this.queue(), 'LEFT', 'RIGHT', timeout],
       ['BRPOPLPUSH', this.queue(), this.queue(), timeout],
     ];
-    const words = requests[this.random.below(requests.length)] as Words;
+    const words = requests[this.random.int(requests.length)] as Words;
     const moves = words[0] === 'BLMOVE' || words[0] === 'BRPOPLPUSH';
     member.isBusy = true;
     this.waits++;

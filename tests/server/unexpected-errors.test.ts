@@ -81,7 +81,7 @@ function converse(server: Server, random: Random, lines: number): void {
     clients = clients.filter(({ isClosed }) => !isClosed);
     // The listener also connects clients within `attempt`.
     if (clients.length < 8) server.context.attempt('', () => clients.push(new BytesClient(server)));
-    const pipeline = Array.from({ length: 1 + random.below(4) }, () => oneOf(random, LINES));
+    const pipeline = Array.from({ length: 1 + random.int(4) }, () => oneOf(random, LINES));
     if (clients.length > 0) oneOf(random, clients).write(`${pipeline.join('\r\n')}\r\n`);
   }
   for (const client of clients) if (!client.isClosed) client.disconnect();
@@ -97,7 +97,7 @@ t.test('an exception anywhere around a command affects no other client and no da
     let failures = 0;
     let isArmed = true;
     makeAllFail(server.engine, () => {
-      if (!isArmed || random.below(100) !== 0) return false;
+      if (!isArmed || random.int(100) !== 0) return false;
       failures++;
       return true;
     });

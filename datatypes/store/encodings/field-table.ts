@@ -29,7 +29,7 @@ const EXTERNAL = 1 << 31;
 const LENGTH = EXPIRES - 1;
 const EXPIRY_WORDS = 3;
 /** Longer values are external. */
-const LONGEST_EMBEDDED = 1024;
+const MAX_EMBEDDED = 1024;
 /** A block is not reused for a new value if it would waste more than the value's length and this. */
 const ACCEPTED_WASTE_BYTES = 32;
 /** Where the bytes of an external value begin in its block. */
@@ -369,7 +369,7 @@ export class FieldTable extends Collection {
   ): Ref {
     const { arena } = this;
     const length = valueEnd - valueStart;
-    const isExternal = length > LONGEST_EMBEDDED;
+    const isExternal = length > MAX_EMBEDDED;
     const ref = this.allocate(bytes, start, end, length, expireTime, isExternal);
     if (!isExternal) {
       this.write(ref, ((ref & 0xffff) << 4) + this.valueOffset(ref), value, valueStart, length);
@@ -431,11 +431,7 @@ export class FieldTable extends Collection {
     const kind = this.kind(ref);
     const length = end - start;
     const hasExpiry = (kind & EXPIRES) !== 0;
-    if (
-      (kind & EXTERNAL) !== 0 ||
-      length > LONGEST_EMBEDDED ||
-      hasExpiry !== (expireTime !== NEVER)
-    ) {
+    if ((kind & EXTERNAL) !== 0 || length > MAX_EMBEDDED || hasExpiry !== (expireTime !== NEVER)) {
       return false;
     }
     const offset = this.valueOffset(ref);

@@ -19,7 +19,7 @@ import { PackedContents } from '../packed-contents.js';
 
 const HEADER_BYTES = 8;
 const TWO_32 = 2 ** 32;
-const LONGEST_INTEGER = 20;
+const MAX_INTEGER = 20;
 
 function widthOf(value: number): number {
   if (value >= -0x8000 && value <= 0x7fff) return 2;
@@ -28,7 +28,7 @@ function widthOf(value: number): number {
 
 export class Intset extends PackedContents {
   /** The result of `readText`: `source[start, end)`. */
-  readonly source = fewBytes(LONGEST_INTEGER);
+  readonly source = fewBytes(MAX_INTEGER);
   readonly start = 0;
   end = 0;
 

@@ -14,7 +14,7 @@ export const HEADER_BYTES = 6;
 export const EMPTY_BYTES = 7;
 export const UNCOUNTED = 0xffff;
 export const END = 0xff;
-export const LONGEST_INTEGER = 20;
+export const MAX_INTEGER = 20;
 
 /** The first byte of a string below 64 bytes, without the length in its lower six bits. */
 export const STRING6 = 0x80;

@@ -19,7 +19,7 @@ import {
   INT32,
   isText,
   LONG_STRING,
-  LONGEST_INTEGER,
+  MAX_INTEGER,
   mediumStep,
   STRING6,
   shortStep,
@@ -56,7 +56,7 @@ export abstract class ListpackReader extends PackedContents {
   end = 0;
 
   private readonly givenViews = new ByteViews();
-  private readonly digits = fewBytes(LONGEST_INTEGER);
+  private readonly digits = fewBytes(MAX_INTEGER);
   /** The element to be written: see `chooseForm`. */
   protected form: Form = Form.int7;
   protected value = 0;
@@ -299,7 +299,7 @@ export abstract class ListpackReader extends PackedContents {
   /** Chooses the form in which a string is stored: sets `form`, and `value` and `big` if it is an integer. */
   protected chooseForm(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
-    if (length > 0 && length <= LONGEST_INTEGER) {
+    if (length > 0 && length <= MAX_INTEGER) {
       const value = parseSafeInteger(bytes, start, end);
       if (!Number.isNaN(value)) {
         this.value = value;

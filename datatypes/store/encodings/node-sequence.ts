@@ -53,12 +53,12 @@ const NODES = 1;
 const ELEMENTS = 2;
 
 const SMALLEST_BLOCK_BYTES = 32;
-const LARGEST_BLOCK_BYTES = 1024;
+const MAX_BLOCK_BYTES = 1024;
 /** The number of entries for which a block of this size has room. */
 const roomIn = (bytes: number) => (bytes - FIRST_ENTRY * 4) >> 4;
-const MOST_ENTRIES = roomIn(LARGEST_BLOCK_BYTES);
+const MAX_ENTRIES = roomIn(MAX_BLOCK_BYTES);
 /** Enough for 2^32 nodes, though each split may leave a block with a single entry. */
-const MOST_LEVELS = 32;
+const MAX_LEVELS = 32;
 
 const TWO_32 = 2 ** 32;
 // The usual case, an upper word of 0, needs no floating-point numbers.
@@ -93,8 +93,8 @@ export class NodeSequence {
   private at = 0;
 
   /** The way from the root to the leaf that was used last: by level, the leaf's being 0, the block and the entry. */
-  private readonly path = new Int32Array(MOST_LEVELS);
-  private readonly taken = new Int32Array(MOST_LEVELS);
+  private readonly path = new Int32Array(MAX_LEVELS);
+  private readonly taken = new Int32Array(MAX_LEVELS);
   /** The places [first, end) are those of that leaf. */
   private first = 0;
   private end = 0;
@@ -299,7 +299,7 @@ export class NodeSequence {
     const count = this.countOf(block);
     const bytes = this.arena.capacity(block);
     if (count < roomIn(bytes)) return;
-    if (count < MOST_ENTRIES) {
+    if (count < MAX_ENTRIES) {
       this.resize(level, bytes * 2);
       return;
     }
@@ -371,7 +371,7 @@ export class NodeSequence {
     const entry = this.taken[level]!;
     const kept = keptBySplit(entry);
     let bytes = SMALLEST_BLOCK_BYTES;
-    while (roomIn(bytes) <= MOST_ENTRIES - kept && bytes < LARGEST_BLOCK_BYTES) bytes *= 2;
+    while (roomIn(bytes) <= MAX_ENTRIES - kept && bytes < MAX_BLOCK_BYTES) bytes *= 2;
     const next = this.arena.allocate(bytes);
     this.copyEntries(block, kept, next);
     this.setCount(block, kept);
@@ -529,6 +529,6 @@ export class NodeSequence {
  * @param entry - Where it grows.
  */
 function keptBySplit(entry: number): number {
-  if (entry >= MOST_ENTRIES - 1) return MOST_ENTRIES - 1;
-  return entry === 0 ? 1 : MOST_ENTRIES >> 1;
+  if (entry >= MAX_ENTRIES - 1) return MAX_ENTRIES - 1;
+  return entry === 0 ? 1 : MAX_ENTRIES >> 1;
 }

@@ -17,9 +17,9 @@ import { byteLimit, exceedsLimit, isHuge, ListNode, ListNodes, takesOneMore } fr
 import { NodeSequence, SEQUENCE_STATE_WORDS } from './node-sequence.js';
 
 // The real server clips the configured limits to these.
-const LARGEST_COUNT_LIMIT = 0x7fff;
+const MAX_COUNT_LIMIT = 0x7fff;
 const SMALLEST_LIMIT = -5;
-const LARGEST_DEPTH = 0xffff;
+const MAX_DEPTH = 0xffff;
 /** The header and the end of a listpack, which two listpacks need only once when they are joined. */
 const SHARED_BYTES = 7;
 /**
@@ -54,8 +54,8 @@ export class Quicklist extends Collection {
 
   /** Sets the limits of an empty list: `list-max-listpack-size` and `list-compress-depth`. */
   setLimits(limit: number, depth: number): this {
-    const clipped = Math.max(Math.min(limit, LARGEST_COUNT_LIMIT), SMALLEST_LIMIT);
-    this.limits = (clipped << 16) | Math.min(depth, LARGEST_DEPTH);
+    const clipped = Math.max(Math.min(limit, MAX_COUNT_LIMIT), SMALLEST_LIMIT);
+    this.limits = (clipped << 16) | Math.min(depth, MAX_DEPTH);
     this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + 1 + LIMITS] = this.limits;
     return this;
   }

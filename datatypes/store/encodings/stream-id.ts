@@ -10,11 +10,11 @@ const TWO_32 = 2 ** 32;
 /** A number whose high half is below this is a safe integer. */
 const SAFE_HIGH = 2 ** 21;
 /** The real server refuses longer texts. */
-const LONGEST_TEXT = 127;
+const MAX_TEXT = 127;
 /** The words that an ID takes in the arena. */
 export const ID_WORDS = 4;
 /** The most bytes that `writeText` writes. */
-export const LONGEST_ID = 41;
+export const MAX_ID = 41;
 const DASH = 0x2d;
 const STAR = 0x2a;
 const PLUS = 0x2b;
@@ -144,7 +144,7 @@ export class StreamId {
    * @returns False when the text is not an ID.
    */
   parse(bytes: Uint8Array, start: number, end: number): boolean {
-    if (end - start > LONGEST_TEXT) return false;
+    if (end - start > MAX_TEXT) return false;
     let dash = -1;
     let stop = start;
     // The real server reads a C string, which a zero byte ends.
@@ -220,7 +220,7 @@ export class StreamId {
     }
   }
 
-  /** Writes `ms-seq`, at most LONGEST_ID bytes. Returns the offset after it. */
+  /** Writes `ms-seq`, at most MAX_ID bytes. Returns the offset after it. */
   writeText(into: Uint8Array, at: number): number {
     const dash = writeHalf(this.msHigh, this.msLow, into, at);
     into[dash] = DASH;

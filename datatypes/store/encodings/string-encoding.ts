@@ -3,9 +3,9 @@ import { parseBigInt64, parseSafeInteger } from '../../../protocol/bytes/numbers
 import { Encoding } from '../entry.js';
 
 /** The longest decimal int64, sign included. */
-const LONGEST_INTEGER = 20;
+const MAX_INTEGER = 20;
 /** The real server embeds a value in its key's object if both together take at most this many bytes. */
-const LARGEST_EMBEDDED_BYTES = 128;
+const MAX_EMBEDDED_BYTES = 128;
 const OBJECT_BYTES = 8;
 const EXPIRY_BYTES = 8;
 
@@ -24,7 +24,7 @@ export function stringEncoding(
   expires: boolean,
 ): Encoding {
   const length = end - start;
-  if (length <= LONGEST_INTEGER && isInt64(bytes, start, end)) return Encoding.int;
+  if (length <= MAX_INTEGER && isInt64(bytes, start, end)) return Encoding.int;
   return embeddedOrRaw(length, keyLength, expires);
 }
 
@@ -33,7 +33,7 @@ export function embeddedOrRaw(length: number, keyLength: number, expires: boolea
   const keyBytes = 1 + keyHeaderBytes(keyLength) + keyLength + 1;
   const valueBytes = 3 + length + 1;
   const total = OBJECT_BYTES + (expires ? EXPIRY_BYTES : 0) + keyBytes + valueBytes;
-  return total <= LARGEST_EMBEDDED_BYTES ? Encoding.embstr : Encoding.raw;
+  return total <= MAX_EMBEDDED_BYTES ? Encoding.embstr : Encoding.raw;
 }
 
 /** Whether the bytes are an int64 in canonical form. */

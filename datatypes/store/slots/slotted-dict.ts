@@ -237,7 +237,7 @@ export class SlottedDict implements KeyDict {
   /** The slot of a random element. The table must have one. */
   private randomSlot(random: Random): number {
     const { groups } = this;
-    let left = random.below(this.size);
+    let left = random.int(this.size);
     let group = 0;
     while (left >= groups[group]!) left -= groups[group++]!;
     let slot = group << GROUP_SHIFT;

@@ -5,7 +5,7 @@
  * bytes above 127 are copied unchanged.
  */
 
-import { fail, MAXIMUM_STACK } from '../../auxiliary/arguments.js';
+import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
 import { TextBuilder } from '../../auxiliary/text-builder.js';
 import type { LuaError } from '../../machine/error.js';
 import { Bytes } from '../../machine/heap.js';
@@ -29,7 +29,7 @@ const ZERO = 0x30;
 const LETTER_U = 0x75;
 
 /** Only this many characters are looked at to find the end of a hexadecimal number. */
-const LONGEST_NUMBER = 512;
+const MAX_NUMBER = 512;
 
 const DECIMAL = /[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?/y;
 
@@ -128,7 +128,7 @@ export class JsonDecoder {
   private open(isList: boolean): Table {
     const slots = isList ? 2 : 3;
     this.depth++;
-    if (this.depth > this.settings.decodeMaxDepth || this.used + slots > MAXIMUM_STACK) {
+    if (this.depth > this.settings.decodeMaxDepth || this.used + slots > MAX_STACK) {
       const where = `(${this.depth}) at character ${this.at + 1}`;
       throw fail(this.thread, `Found too many nested data structures ${where}`);
     }
@@ -250,7 +250,7 @@ export class JsonDecoder {
         return Number(decimal[0]);
       }
     }
-    const read = readDouble(text.slice(at, at + LONGEST_NUMBER));
+    const read = readDouble(text.slice(at, at + MAX_NUMBER));
     if (read === null) throw this.error(expected, 'invalid number', at);
     this.at = at + read.length;
     return read.value;

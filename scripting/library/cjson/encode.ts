@@ -1,6 +1,6 @@
 /** Encodes values as JSON. Nested tables are kept in a list of our own, not on JavaScript's stack. */
 
-import { fail, MAXIMUM_STACK } from '../../auxiliary/arguments.js';
+import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
 import { listExtent } from '../../auxiliary/list-extent.js';
 import { replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
 import { typeName } from '../../machine/describe.js';
@@ -106,7 +106,7 @@ export class JsonEncoder {
     const outer = this.level;
     const depth = outer === null ? 1 : outer.depth + 1;
     const used = outer === null ? 1 : outer.used + (outer.length > 0 ? 1 : 2);
-    if (depth > this.settings.encodeMaxDepth || used + 3 > MAXIMUM_STACK) {
+    if (depth > this.settings.encodeMaxDepth || used + 3 > MAX_STACK) {
       throw fail(this.thread, `Cannot serialise, excessive nesting (${depth})`);
     }
     const length = this.arrayLength(table);

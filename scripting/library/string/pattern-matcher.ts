@@ -9,7 +9,7 @@
 import { type ByteSet, type Item, Kind, type Pattern, Repeat } from './pattern.js';
 
 /** Maximum number of captures of a pattern. */
-export const MAXIMUM_CAPTURES = 32;
+export const MAX_CAPTURES = 32;
 
 /** Special lengths of captures: not closed yet, and a position capture. */
 export const UNFINISHED = -1;
@@ -271,7 +271,7 @@ export class Matcher {
   }
 
   private open(length: number): void {
-    if (this.level >= MAXIMUM_CAPTURES) throw this.broken('too many captures');
+    if (this.level >= MAX_CAPTURES) throw this.broken('too many captures');
     this.starts[this.level] = this.position;
     this.lengths[this.level] = length;
     this.level++;

@@ -7,7 +7,7 @@ import {
   checkInteger,
   checkString,
   fail,
-  MAXIMUM_STACK,
+  MAX_STACK,
   optionalInteger,
   register,
 } from '../../auxiliary/arguments.js';
@@ -78,7 +78,7 @@ const byte: NativeBody = (thread) => {
   const to = Math.min(end, text.length);
   const count = to - from + 1;
   if (count <= 0) return 0;
-  if (thread.argc + count > MAXIMUM_STACK) {
+  if (thread.argc + count > MAX_STACK) {
     throw fail(thread, 'stack overflow (string slice too long)');
   }
   thread.reserve(count);

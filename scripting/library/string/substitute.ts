@@ -19,7 +19,7 @@ import type { PatternCache } from './pattern.js';
 import { Matcher, Outcome, PatternError } from './pattern-matcher.js';
 
 /** Longest chain of `__index`. */
-const MAXIMUM_CHAIN = 100;
+const MAX_CHAIN = 100;
 
 /** The state of a `gsub` in progress. */
 class Substitution {
@@ -111,7 +111,7 @@ class Substitution {
   private lookUp(thread: Thread, table: Table): boolean {
     const key = this.matcher.capture(0);
     let from: LuaValue = table;
-    for (let loop = 0; loop < MAXIMUM_CHAIN; loop++) {
+    for (let loop = 0; loop < MAX_CHAIN; loop++) {
       const found: LuaValue = from instanceof Table ? from.get(key) : undefined;
       const handler: LuaValue =
         found === undefined ? findMetamethod(thread.machine, from, '__index') : undefined;

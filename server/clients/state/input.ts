@@ -7,7 +7,7 @@ const SMALLEST_BYTES = 16 * 1024;
 /** Beyond this size a buffer grows as the bytes come, not at once to the size that the request announces. */
 const LARGE_REQUEST_BYTES = 1024 * 1024;
 /** Up to this size a client keeps its buffer while it is not idle. */
-const LARGEST_KEPT_BYTES = 32 * 1024;
+const MAX_KEPT_BYTES = 32 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /** Receives a client's input in place of the request parser, e.g. during a debugging session. */
@@ -92,7 +92,7 @@ export class ClientInput {
     const { bytes, end } = this;
     const peak = Math.max(this.peakBytes, end, this.announcedBytes);
     this.peakBytes = end;
-    const isExcessive = bytes.length > LARGEST_KEPT_BYTES && bytes.length > peak * 2;
+    const isExcessive = bytes.length > MAX_KEPT_BYTES && bytes.length > peak * 2;
     if (!isIdle && !isExcessive) return;
     if (isIdle && end === 0) {
       this.bytes = NO_BYTES;

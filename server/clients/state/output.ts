@@ -5,15 +5,15 @@ import type { BlockHolder } from '../../../protocol/reply-buffer.js';
 import type { Transport } from './transport.js';
 
 /** The size of a new client's reply buffer: see `ReplyBuffers`. */
-export const LARGEST_REPLY_BUFFER_BYTES = 16 * 1024;
+export const MAX_REPLY_BUFFER_BYTES = 16 * 1024;
 /** Initial size of the buffer for pushes. */
 const PUSH_BUFFER_BYTES = 512;
 
 export class ClientOutput {
   /** Size of the reply buffer. Replies in it do not count against the output limit: see `ReplyBuffers`. */
-  bufferBytes = LARGEST_REPLY_BUFFER_BYTES;
+  bufferBytes = MAX_REPLY_BUFFER_BYTES;
   /** The most bytes of the reply buffer that were recently used in one turn. */
-  peakBytes = LARGEST_REPLY_BUFFER_BYTES;
+  peakBytes = MAX_REPLY_BUFFER_BYTES;
   /** When `peakBytes` was last set. ms. */
   peakAtMs = 0;
   /** Since when the output has exceeded the soft limit; 0 while it does not. ms. */

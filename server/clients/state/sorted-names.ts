@@ -5,7 +5,7 @@
  * then in one row. Adding or removing a name moves only the others of its row. A full row is split in halves, unless
  * the new name comes after all of it: then a new row begins, as names often arrive in order.
  *
- * Cost: find O(log n); add and remove O(LONGEST_ROW), and sometimes a native move of n / LONGEST_ROW rows.
+ * Cost: find O(log n); add and remove O(MAX_ROW), and sometimes a native move of n / MAX_ROW rows.
  */
 import { compareBytes } from '../../../protocol/bytes/bytes.js';
 
@@ -13,7 +13,7 @@ export interface Named {
   readonly name: Uint8Array;
 }
 
-const LONGEST_ROW = 256;
+const MAX_ROW = 256;
 
 export class SortedNames<T extends Named> {
   size = 0;
@@ -47,11 +47,11 @@ export class SortedNames<T extends Named> {
     this.size++;
     const row = rows[this.row];
     if (row === undefined) rows.push([object]);
-    else if (row.length < LONGEST_ROW) row.splice(this.index, 0, object);
-    else if (this.index === LONGEST_ROW) rows.splice(this.row + 1, 0, [object]);
+    else if (row.length < MAX_ROW) row.splice(this.index, 0, object);
+    else if (this.index === MAX_ROW) rows.splice(this.row + 1, 0, [object]);
     else {
       row.splice(this.index, 0, object);
-      rows.splice(this.row + 1, 0, row.splice(LONGEST_ROW >>> 1));
+      rows.splice(this.row + 1, 0, row.splice(MAX_ROW >>> 1));
     }
   }
 

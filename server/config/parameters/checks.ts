@@ -61,10 +61,10 @@ export function nodeName(name: string): string | undefined {
 }
 
 /** The longest text for an address in packets. */
-const LONGEST_ADDRESS = 45;
+const MAX_ADDRESS = 45;
 
 export function announcedAddress(address: string): string | undefined {
-  if (address.length > LONGEST_ADDRESS) return 'cluster-announce-ip is too long';
+  if (address.length > MAX_ADDRESS) return 'cluster-announce-ip is too long';
   return NOT_IN_NODE_LINE.test(address)
     ? 'cluster-announce-ip contains invalid character'
     : undefined;

@@ -1,7 +1,7 @@
 /** Makes servers of a test's process the nodes of a cluster that is ready at once. */
 import { type NewNode, newCluster, primaryIndex } from '../../../cluster/new-cluster.js';
 import type { SavedState } from '../../../cluster/saved-state.js';
-import { turns } from '../../../datatypes/event-loop.js';
+import { loopIterations } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import { noteListening } from '../connection/claimed-addresses.js';
@@ -12,7 +12,7 @@ import type { ValkeyServer } from '../valkey-server.js';
 /** The bus of the first node. Other programs cannot reach it, so it does not matter whether the port is in use. */
 export const FIRST_BUS_PORT = 10_001;
 /** The links of a cluster are open after far fewer rounds of the event loop. */
-const MOST_ROUNDS = 1000;
+const MAX_ROUNDS = 1000;
 
 /** @returns The part of a server that makes it a node: a server of `createCluster` has it. */
 export function clusterOf({ engine: { cluster } }: ValkeyServer): ServerCluster {
@@ -89,7 +89,7 @@ async function meet(servers: readonly ValkeyServer[]): Promise<void> {
     }
   };
   tick();
-  for (let i = 0; i < MOST_ROUNDS && !clusters.every(knowsAll); i++) await turns(1);
+  for (let i = 0; i < MAX_ROUNDS && !clusters.every(knowsAll); i++) await loopIterations(1);
 }
 
 function knowsAll({ state }: ServerCluster): boolean {

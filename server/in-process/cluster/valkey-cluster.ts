@@ -18,14 +18,14 @@ import { clusterOf } from './begin.js';
 import { moveSlots } from './move-slots.js';
 
 /** A request that is sent on is sent this many times at most. */
-const MOST_REDIRECTS = 16;
+const MAX_REDIRECTS = 16;
 /** How much the clock is moved between two looks at the nodes: they do their work ten times a second. */
 const STEP_MS = 100;
 /** Real time between two looks. */
 const WAIT_MS = 5;
 /** After a cut, nodes agree within 5 node timeouts and 10 s. */
-const LONGEST_TIMEOUTS = 5;
-const LONGEST_MS = 10_000;
+const MAX_TIMEOUTS = 5;
+const MAX_MS = 10_000;
 
 function slotOf(key: string): number {
   const bytes = Buffer.from(key);
@@ -85,7 +85,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
       } catch (error) {
         const [, word, port] = /^(MOVED|ASK) \d+ .*:(\d+)$/.exec((error as Error).message) ?? [];
         const next = this.nodes.find((other) => other.port === Number(port));
-        if (!(error instanceof ReplyError) || next === undefined || i === MOST_REDIRECTS) {
+        if (!(error instanceof ReplyError) || next === undefined || i === MAX_REDIRECTS) {
           throw error;
         }
         node = next;
@@ -176,7 +176,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
   private async until(obstacle: () => string | null): Promise<void> {
     const real = new SystemClock();
     const { clusterNodeTimeout } = this.informed.engine.context.config.values;
-    const longestMs = LONGEST_TIMEOUTS * clusterNodeTimeout + LONGEST_MS;
+    const longestMs = MAX_TIMEOUTS * clusterNodeTimeout + MAX_MS;
     const startMs = this.clock.elapsedMs();
     for (let found = obstacle(); found !== null; found = obstacle()) {
       if (this.clock.elapsedMs() - startMs > longestMs) {

@@ -5,7 +5,7 @@
  * it. Asynchronous events here take one turn of the real event loop, like those of a socket.
  */
 import { EventEmitter } from 'node:events';
-import { nextTurn, queueMicrotask } from '../../../datatypes/event-loop.js';
+import { nextIteration, queueMicrotask } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
 import { EngineConnection, noEffect, type ReplyReader } from './engine-connection.js';
@@ -41,7 +41,7 @@ export class EngineSocket extends EventEmitter implements ReplyReader {
     target.then(
       (server) => {
         this.isServerFound = true;
-        nextTurn(() => this.connect(server));
+        nextIteration(() => this.connect(server));
       },
       (error: Error) => this.destroy(error),
     );
@@ -70,7 +70,7 @@ export class EngineSocket extends EventEmitter implements ReplyReader {
     this.writable = false;
     this.sendSoon();
     // The promise of the server may never resolve, e.g. when a test helper was to choose one.
-    if (this.connecting) nextTurn(() => this.isServerFound || this.destroy());
+    if (this.connecting) nextIteration(() => this.isServerFound || this.destroy());
     return this;
   }
 
@@ -81,7 +81,7 @@ export class EngineSocket extends EventEmitter implements ReplyReader {
     this.writable = false;
     this.connection?.disconnect();
     this.idle.stop();
-    nextTurn(() => {
+    nextIteration(() => {
       if (error !== undefined) this.emit('error', error);
       this.emit('close', error !== undefined);
     });
@@ -145,7 +145,7 @@ export class EngineSocket extends EventEmitter implements ReplyReader {
   private finish(): void {
     if (this.finishing) return;
     this.finishing = true;
-    nextTurn(() => {
+    nextIteration(() => {
       if (this.destroyed) return;
       this.emit('end');
       this.destroy();

@@ -7,7 +7,7 @@
  */
 import { isIPv6, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { nextTurn } from '../../../datatypes/event-loop.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
 import type { Server } from '../../server.js';
 import type { Address } from './address.js';
 import { ipOf } from './connect-error.js';
@@ -43,7 +43,7 @@ export function linkSocket(socket: Socket, options: LinkOptions): Socket {
   // The listener that `tls.connect` passes would start the TLS handshake.
   if (options.listener && !link.isSecure) socket.once('connect', options.listener);
   // The owner adds its event listeners first.
-  nextTurn(() => link.connect(options));
+  nextIteration(() => link.connect(options));
   return socket;
 }
 
@@ -149,7 +149,7 @@ class SocketLink {
       _destroy: (error: Error | null, done: Done) => {
         socket.connecting = false;
         done(error);
-        nextTurn(() => socket.emit('close', error !== null));
+        nextIteration(() => socket.emit('close', error !== null));
       },
     };
   }

@@ -20,7 +20,7 @@ interface Packet {
 }
 
 /** Node reads at most this many bytes from a socket at once. */
-const LONGEST_READ_BYTES = 64 * 1024;
+const MAX_READ_BYTES = 64 * 1024;
 /** With more bytes than this under way, the sender has to wait, as when the buffers of the system are full. */
 const WINDOW_BYTES = 256 * 1024;
 
@@ -163,7 +163,7 @@ export class Pipe {
   }
 
   private deliverBytes(bytes: Uint8Array, sentAtMs: number): void {
-    const count = this.route.pass(Math.min(bytes.length, LONGEST_READ_BYTES));
+    const count = this.route.pass(Math.min(bytes.length, MAX_READ_BYTES));
     if (count < bytes.length) this.packets.unshift({ content: bytes.subarray(count), sentAtMs });
     this.bytesUnderWay -= count;
     this.receiver?.receive(bytes.subarray(0, count));

@@ -11,7 +11,7 @@ import { showLuaValue } from './values.js';
 /** The chunk name of evaluated code in error messages. */
 const EVALUATED = 'ldb_eval';
 /** Time limit for evaluated code, which blocks all clients. ms. */
-const LONGEST_EVALUATION_MS = 5000;
+const MAX_EVALUATION_MS = 5000;
 const TOOK_TOO_LONG = 'the evaluation took too long';
 
 /** A formatted result, or an error message. */
@@ -66,7 +66,7 @@ export class DebuggedScript {
   }
 
   private run(callee: Closure | NativeFunction, args: readonly LuaValue[]): Outcome {
-    const endsAtMs = this.elapsedMs() + LONGEST_EVALUATION_MS;
+    const endsAtMs = this.elapsedMs() + MAX_EVALUATION_MS;
     const tick = (): boolean => {
       this.machine.checkMemory(0);
       if (this.elapsedMs() > endsAtMs) throw new LuaError(TOOK_TOO_LONG, true);

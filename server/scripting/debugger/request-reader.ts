@@ -6,9 +6,9 @@
 /** A line with a number. Anything between the number and the end of the line is ignored. */
 const HEADER = /^([*$])(\d*)[^\r\n]*\r\n/;
 /** A longer line is malformed. */
-const LONGEST_HEADER = 64;
-const MOST_WORDS = 1024 * 1024;
-const LONGEST_WORD = 1024 * 1024;
+const MAX_HEADER = 64;
+const MAX_WORDS = 1024 * 1024;
+const MAX_WORD = 1024 * 1024;
 
 export class RequestReader {
   /** Input that has not been parsed yet, one character per byte. */
@@ -30,12 +30,12 @@ export class RequestReader {
 
   private read(): readonly string[] | 'malformed' | null {
     const { rest } = this;
-    const count = readHeader(rest, 0, '*', MOST_WORDS);
+    const count = readHeader(rest, 0, '*', MAX_WORDS);
     if (count === null || count === 'malformed') return count;
     const words: string[] = [];
     let { end } = count;
     for (let i = 0; i < count.value; i++) {
-      const length = readHeader(rest, end, '$', LONGEST_WORD);
+      const length = readHeader(rest, end, '$', MAX_WORD);
       if (length === null || length === 'malformed') return length;
       const stop = length.end + length.value;
       const close = rest.slice(stop, stop + 2);
@@ -63,9 +63,9 @@ function readHeader(
 ): Header | 'malformed' | null {
   if (at === text.length) return null;
   if (text[at] !== mark) return 'malformed';
-  const line = text.slice(at, at + LONGEST_HEADER);
+  const line = text.slice(at, at + MAX_HEADER);
   const found = HEADER.exec(line);
-  if (found === null) return line.length === LONGEST_HEADER ? 'malformed' : null;
+  if (found === null) return line.length === MAX_HEADER ? 'malformed' : null;
   const value = Number(found[2]);
   if (value < 1 || value > most) return 'malformed';
   return { value, end: at + found[0].length };

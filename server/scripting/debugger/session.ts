@@ -5,7 +5,7 @@
  * slow script: see `Scripts`. When the script ends, the connection is closed, and the client must reconnect to debug
  * again.
  */
-import { nextTurn } from '../../../datatypes/event-loop.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
@@ -94,7 +94,7 @@ export class DebugSession implements ScriptWatcher, InputHandler {
     if (this.script !== null) this.script.showsCalls = false;
     if (!this.isStopped) return;
     this.isStopped = false;
-    nextTurn(() => this.parts.scripts.resumeInTurn());
+    nextIteration(() => this.parts.scripts.resumeInTurn());
   }
 
   /** Ends the session. The reply of the script follows, and then the connection is closed. */
@@ -226,11 +226,11 @@ export class DebugSession implements ScriptWatcher, InputHandler {
 const ERROR_MARK = 45;
 
 /** Maximum number of words logged for a command. */
-const MOST_WORDS = 10;
+const MAX_WORDS = 10;
 
 function commandText(request: Request): string {
   const { argc } = request;
-  const count = Math.min(argc, MOST_WORDS);
+  const count = Math.min(argc, MAX_WORDS);
   const words = Array.from({ length: count }, (_, i) => wordOf(request, i));
   // The real server's count is one too low, too.
   if (argc > count) words.push(`... (${argc - count - 1} more)`);

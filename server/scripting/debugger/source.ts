@@ -1,6 +1,6 @@
 /** The source code of a debugged script, with its breakpoints. */
 
-const MOST_BREAKPOINTS = 64;
+const MAX_BREAKPOINTS = 64;
 /** Lines listed before and after a line by default. */
 const CONTEXT = 5;
 
@@ -44,7 +44,7 @@ export class DebuggedSource {
   /** Sets a breakpoint. Returns an error message, or null. */
   setBreakpoint(line: number): string | null {
     const { breakpoints } = this;
-    if (breakpoints.length >= MOST_BREAKPOINTS) return 'Too many breakpoints set.';
+    if (breakpoints.length >= MAX_BREAKPOINTS) return 'Too many breakpoints set.';
     if (line > this.lines.length || breakpoints.includes(line)) return 'Wrong line number.';
     breakpoints.push(line);
     return null;

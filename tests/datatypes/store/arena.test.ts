@@ -32,8 +32,8 @@ function make(
   random: Random,
   largest = SIZES[Math.floor(random.unit() ** 4 * SIZES.length)] as number,
 ): Model {
-  const bytes = BLOCK_HEADER_BYTES + random.below(largest);
-  const block = { ref: arena.allocate(bytes), bytes, fill: random.below(256), owners: 1 };
+  const bytes = BLOCK_HEADER_BYTES + random.int(largest);
+  const block = { ref: arena.allocate(bytes), bytes, fill: random.int(256), owners: 1 };
   contents(arena, block).fill(block.fill);
   return block;
 }
@@ -45,13 +45,13 @@ function exercise(arena: Arena, random: Random): { live: Model[]; damaged: numbe
   for (let i = 0; i < OPERATIONS; i++) {
     // More blocks are allocated than released for 10,000 operations, then fewer, and so on.
     const growing = Math.floor(i / 10_000) % 2 === 0;
-    if (live.length === 0 || random.below(100) < (growing ? 60 : 35)) {
+    if (live.length === 0 || random.int(100) < (growing ? 60 : 35)) {
       live.push(make(arena, random));
       continue;
     }
-    const at = random.below(live.length);
+    const at = random.int(live.length);
     const block = live[at] as Model;
-    if (random.below(5) === 0) {
+    if (random.int(5) === 0) {
       arena.retain(block.ref);
       block.owners++;
       continue;

@@ -77,11 +77,11 @@ t.test('FieldTable agrees with a Map over random changes', async (t) => {
   const twin = new Twin();
   const values = ['', 'v', 'x'.repeat(70), 'y'.repeat(3000)];
   for (let step = 0; step < 12_000; step++) {
-    const name = `field ${random.below(700)}`;
-    const atMs = random.below(2) === 0 ? NEVER : 1 + random.below(3000);
-    const choice = random.below(10);
+    const name = `field ${random.int(700)}`;
+    const atMs = random.int(2) === 0 ? NEVER : 1 + random.int(3000);
+    const choice = random.int(10);
     const grows = Math.floor(step / 3000) % 2 === 0;
-    if (choice < (grows ? 5 : 1)) twin.put(name, values[random.below(4)] ?? '', atMs);
+    if (choice < (grows ? 5 : 1)) twin.put(name, values[random.int(4)] ?? '', atMs);
     else if (choice < 7) twin.expire(name, atMs);
     else twin.remove(name);
     if (step % 500 === 499) checkTwin(t, twin);

@@ -69,14 +69,14 @@ function agree(t: Test, random: Random): void {
   const model = new Set<string>();
   const most = oneOf(random, [20, 40_000, 5e9, 1e17]);
   const draw = () => {
-    if (random.below(20) === 0) return oneOf(random, EDGES);
-    return String(BigInt(random.below(most)) - BigInt(Math.floor(most / 2)));
+    if (random.int(20) === 0) return oneOf(random, EDGES);
+    return String(BigInt(random.int(most)) - BigInt(Math.floor(most / 2)));
   };
   for (let i = 0; i < 400; i++) {
     const text = draw();
     const had = model.has(text);
     if (parsed(intset, text).has() !== had) t.fail(`has ${text}`);
-    if (random.below(3) > 0) {
+    if (random.int(3) > 0) {
       if (parsed(intset, text).add() === had) t.fail(`add ${text}`);
       model.add(text);
     } else {

@@ -114,10 +114,10 @@ for (const seed of [1, 2, 3]) {
     const model: string[] = [];
     let wrong = 0;
     for (let i = 0; i < 3000; i++) {
-      const text = TEXTS[random.below(TEXTS.length)] ?? '';
-      const at = random.below(model.length + 1);
+      const text = TEXTS[random.int(TEXTS.length)] ?? '';
+      const at = random.int(model.length + 1);
       const p = at === model.length ? listpack.endPosition : listpack.seek(at);
-      const choice = random.below(10);
+      const choice = random.int(10);
       if (choice < 5) {
         listpack.insert(p, latin1(text), 0, text.length);
         model.splice(at, 0, text);
@@ -128,7 +128,7 @@ for (const seed of [1, 2, 3]) {
         listpack.replaceInteger(p, i * 1_000_003);
         model[at] = `${i * 1_000_003}`;
       } else if (at < model.length) {
-        const count = 1 + random.below(4);
+        const count = 1 + random.int(4);
         const next = listpack.remove(p, count);
         model.splice(at, count);
         if (next !== listpack.seek(at)) wrong++;
@@ -151,7 +151,7 @@ for (const seed of [1, 2, 3]) {
     let refused = 0;
     for (let i = 0; i < 5000; i++) {
       const damaged = Buffer.from(whole);
-      damaged[random.below(damaged.length)] = random.below(256);
+      damaged[random.int(damaged.length)] = random.int(256);
       const count = checkListpack(damaged, 0, damaged.length);
       if (count < 0) {
         refused++;

@@ -33,7 +33,7 @@ class Twin {
 
   insert(place: number, random: Random): void {
     const node = new ListNode();
-    const mark = random.below(2 ** 30);
+    const mark = random.int(2 ** 30);
     node.block = this.newBlock(mark);
     node.count = oneOf(random, COUNTS);
     this.sequence.insert(place, node);
@@ -49,7 +49,7 @@ class Twin {
 
   change(place: number, random: Random): void {
     const node = this.sequence.own(place, new ListNode());
-    const mark = random.below(2 ** 30);
+    const mark = random.int(2 ** 30);
     this.arena.release(node.block);
     node.block = this.newBlock(mark);
     node.count = oneOf(random, COUNTS);
@@ -78,7 +78,7 @@ class Twin {
       const { block } = sequence.read(place, node);
       const own = this.wordsOf(block)[((block & 0xffff) << 2) + 1];
       if (own !== mark || node.count !== count) found.push(`node ${place} is another`);
-      const offset = random.below(count);
+      const offset = random.int(count);
       const at = sequence.locate(index + offset);
       if (at.place !== place || at.offset !== offset) found.push(`element ${index + offset}`);
       index += count;
@@ -91,9 +91,9 @@ class Twin {
 /** The next change of `twin`, which grows by `growth` nodes in 10 on average. */
 function step(twin: Twin, random: Random, growth: number): void {
   const { length } = twin.model;
-  const place = oneOf(random, [0, length, random.below(length + 1)]);
-  if (random.below(3) === 0 && place < length) twin.change(place, random);
-  else if (length === 0 || random.below(20) < 10 + growth) twin.insert(place, random);
+  const place = oneOf(random, [0, length, random.int(length + 1)]);
+  if (random.int(3) === 0 && place < length) twin.change(place, random);
+  else if (length === 0 || random.int(20) < 10 + growth) twin.insert(place, random);
   else twin.remove(Math.min(place, length - 1));
 }
 

@@ -4,7 +4,7 @@ import { NONE, type Ref } from '../../../datatypes/store/arena.js';
 import { Intset } from '../../../datatypes/store/encodings/intset.js';
 import { Listpack } from '../../../datatypes/store/encodings/listpack.js';
 import { Encoding, Type } from '../../../datatypes/store/entry.js';
-import { LONGEST_PACKED_ENTRY } from '../../../datatypes/store/packed-contents.js';
+import { MAX_PACKED_ENTRY } from '../../../datatypes/store/packed-contents.js';
 import { startKeyspace } from '../../helpers/keyspace.js';
 import { startServer } from '../../helpers/server.js';
 
@@ -34,7 +34,7 @@ t.test('a short listpack grows in the block of its entry, then gets one of its o
     t.equal(find(database), ref);
     t.equal(entries.openPacked(ref, new Listpack(keyspace.arena)).count, count);
     const isLong = entries.hasExternalValue(ref);
-    t.equal(isLong, 20 + 7 + 12 * count > LONGEST_PACKED_ENTRY, `${count} elements`);
+    t.equal(isLong, 20 + 7 + 12 * count > MAX_PACKED_ENTRY, `${count} elements`);
     t.equal(keyspace.arena.liveBlocks, isLong ? 3 : 2, 'the entry, the table and the value');
     if (isLong) t.equal(keyspace.arena.capacity(ref), 32, 'the entry has no room left');
   }

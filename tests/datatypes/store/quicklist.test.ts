@@ -47,10 +47,8 @@ function faults(list: Quicklist): string[] {
 const isRepetitive = (bytes: number, count: number) => bytes > 60 && bytes / count > 100;
 
 function element(random: Random): string {
-  if (random.below(3) > 0) return String(random.below(9));
-  return oneOf(random, ['x', 'y', 'z']).repeat(
-    random.below(oneOf(random, [10, 300, 3000, 12_000])),
-  );
+  if (random.int(3) > 0) return String(random.int(9));
+  return oneOf(random, ['x', 'y', 'z']).repeat(random.int(oneOf(random, [10, 300, 3000, 12_000])));
 }
 
 class Twin {
@@ -66,8 +64,8 @@ class Twin {
     const { list, model } = this;
     const text = element(random);
     const bytes = latin1(text);
-    const index = random.below(Math.max(model.length, 1));
-    const choice = model.length === 0 ? random.below(2) : random.below(10);
+    const index = random.int(Math.max(model.length, 1));
+    const choice = model.length === 0 ? random.int(2) : random.int(10);
     if (choice === 0) {
       list.push(true, bytes, 0, bytes.length);
       model.unshift(text);
@@ -90,10 +88,7 @@ class Twin {
       list.removeEnd(false);
       model.pop();
     } else {
-      const count = Math.min(
-        1 + random.below(random.below(8) === 0 ? 40 : 4),
-        model.length - index,
-      );
+      const count = Math.min(1 + random.int(random.int(8) === 0 ? 40 : 4), model.length - index);
       list.removeRange(index, count);
       model.splice(index, count);
     }

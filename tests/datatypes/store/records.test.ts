@@ -33,16 +33,16 @@ t.test('an index of IDs agrees with a sorted map, at whatever end it grows', asy
   for (let i = 0; i < 60_000; i++) {
     const phase = Math.floor(i / 10_000) % 3;
     // New IDs are at the end, as in a queue, or anywhere. In the last phase most are removed.
-    const ms = phase === 0 && random.below(2) === 0 ? ++newest : random.below(newest);
+    const ms = phase === 0 && random.int(2) === 0 ? ++newest : random.int(newest);
     const known = index.seek(idOf(ms), place);
     if (known !== model.has(ms)) t.fail(`${ms} is ${known ? '' : 'not '}found`);
-    if (!known && random.below(10) < (GROWTH[phase] ?? 0)) {
+    if (!known && random.int(10) < (GROWTH[phase] ?? 0)) {
       index.insert(idOf(ms), place);
       index.setWord(place, 0, i);
       model.set(ms, i);
     } else if (index.isAt(place)) {
       const removed = index.readId(place, new StreamId()).msLow;
-      if (phase === 0 && random.below(3) > 0) continue;
+      if (phase === 0 && random.int(3) > 0) continue;
       index.removeAt(place);
       model.delete(removed);
     }
@@ -84,8 +84,8 @@ t.test('numbers of removed blocks are given again', async (t) => {
   const model = new Map<number, Ref>();
   let greatest = 0;
   for (let i = 0; i < 20_000; i++) {
-    const grows = random.below(10) < (i % 4000 < 2000 ? 7 : 3);
-    const number = random.below(greatest + 1);
+    const grows = random.int(10) < (i % 4000 < 2000 ? 7 : 3);
+    const number = random.int(greatest + 1);
     if (grows) {
       const block = arena.allocate(16);
       const given = table.add(block);

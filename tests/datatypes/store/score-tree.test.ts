@@ -50,21 +50,21 @@ t.test('ScoreTree agrees with a sorted array over random changes', async (t) => 
   const twin = new Twin();
   for (let step = 0; step < 12_000; step++) {
     const grows = Math.floor(step / 3000) % 2 === 0;
-    const choice = random.below(10);
+    const choice = random.int(10);
     if (choice < (grows ? 7 : 2) || twin.rows.length === 0) {
-      const score = SCORES[random.below(40)] ?? random.below(500);
+      const score = SCORES[random.int(40)] ?? random.int(500);
       twin.add(score, `m${step}`);
     } else if (choice < 8) {
-      twin.removeAt(random.below(twin.rows.length));
+      twin.removeAt(random.int(twin.rows.length));
     } else {
-      const row = twin.rows[random.below(twin.rows.length)] as Row;
-      const next = random.below(2) === 0 ? row.score + random.below(3) / 2 : random.below(500);
+      const row = twin.rows[random.int(twin.rows.length)] as Row;
+      const next = random.int(2) === 0 ? row.score + random.int(3) / 2 : random.int(500);
       twin.tree.rescore(row.score, row.element, next);
       row.score = next;
     }
     if (step % 500 === 499) checkTwin(t, twin, random);
   }
-  while (twin.rows.length > 0) twin.removeAt(random.below(twin.rows.length));
+  while (twin.rows.length > 0) twin.removeAt(random.int(twin.rows.length));
   twin.tree.check();
   t.equal(twin.tree.bytes, 0);
   t.equal(twin.arena.liveBlocks, 0);
@@ -77,8 +77,8 @@ function checkTwin(t: Test, twin: Twin, random: Random): void {
   const refs = sorted.map((row) => row.element);
   t.strictSame(twin.walked(0, refs.length, false), refs);
   t.strictSame(twin.walked(0, refs.length, true), [...refs].reverse());
-  const from = random.below(refs.length);
-  const count = random.below(200);
+  const from = random.int(refs.length);
+  const count = random.int(200);
   t.strictSame(twin.walked(from, count, false), refs.slice(from, from + count));
   t.strictSame(twin.walked(from, count, true), [...refs].reverse().slice(from, from + count));
   sorted.forEach((row, i) => {
@@ -115,11 +115,11 @@ t.test('ScoreTree has full nodes when it is filled in order, and is freed in ste
 t.test('ScoreTree.removeSome removes elements by rank until none is left', async (t) => {
   const random = new Random(3);
   const twin = new Twin();
-  for (let i = 0; i < 3000; i++) twin.add(random.below(700), `m${i}`);
+  for (let i = 0; i < 3000; i++) twin.add(random.int(700), `m${i}`);
   const sorted = [...twin.rows].sort(compare);
   for (let round = 0; sorted.length > 0; round++) {
-    const rank = [0, sorted.length - 1, random.below(sorted.length)][round % 3] ?? 0;
-    const most = 1 + random.below(Math.min(round % 7 === 0 ? 100 : 4, sorted.length - rank));
+    const rank = [0, sorted.length - 1, random.int(sorted.length)][round % 3] ?? 0;
+    const most = 1 + random.int(Math.min(round % 7 === 0 ? 100 : 4, sorted.length - rank));
     const found: Ref[] = [];
     const removed = twin.tree.removeSome(rank, most, (element) => found.push(element));
     if (removed < 1 || removed > most) t.fail(`${removed} of ${most} were removed`);
@@ -135,10 +135,10 @@ t.test('orderByScore sorts by score, then member, as ScoreTree.append needs it',
   const random = new Random(5);
   const twin = new Twin();
   const scoreOf = [
-    () => random.below(300),
-    () => -random.below(2 ** 31) / 1024,
-    () => SCORES[random.below(SCORES.length)] ?? 0,
-    () => random.uint32() * 2 ** (random.below(1500) - 750),
+    () => random.int(300),
+    () => -random.int(2 ** 31) / 1024,
+    () => SCORES[random.int(SCORES.length)] ?? 0,
+    () => random.uint32() * 2 ** (random.int(1500) - 750),
   ] as const;
   for (let i = 0; i < 5000; i++) twin.add((scoreOf[i % 4] ?? scoreOf[0])(), `m${i}`);
   const refs = Uint32Array.from(twin.rows, (row) => row.element);
@@ -159,18 +159,18 @@ t.test('one ScoreTree object shows several trees in turn', async (t) => {
   const state = new Int32Array(3 * SCORE_TREE_STATE_WORDS);
   const models: Ref[][] = [[], [], []];
   for (let step = 0; step < 6000; step++) {
-    const n = random.below(3);
+    const n = random.int(3);
     const model = models[n] as Ref[];
     tree.open(state, n * SCORE_TREE_STATE_WORDS);
     // The trees stay at some 5, 100 and 600 elements.
     const most = [5, 100, 600][n] as number;
-    if (random.below(2 * most) >= model.length) {
+    if (random.int(2 * most) >= model.length) {
       const member = Buffer.from(`m${step}`);
-      const element = elements.create(member, 0, member.length, random.below(50));
+      const element = elements.create(member, 0, member.length, random.int(50));
       tree.insert(elements.score(element), element);
       model.push(element);
     } else {
-      const [element] = model.splice(random.below(model.length), 1) as [Ref];
+      const [element] = model.splice(random.int(model.length), 1) as [Ref];
       tree.remove(elements.score(element), element);
       arena.release(element);
     }

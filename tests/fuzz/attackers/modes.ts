@@ -70,7 +70,7 @@ export function modeAttacker({ random, client }: Means): Attacker {
     mutateOneIn: 30,
   });
   const next = (): Step => {
-    const kind = random.below(12);
+    const kind = random.int(12);
     if (kind === 0) return { action: 'leave', client: client(), texts: [] };
     if (kind === 1)
       return { action: 'read', client: client(), texts: [[oneOf('no', 'yes')(random)]] };

@@ -12,7 +12,7 @@ import { ask } from '../step.js';
 
 export function payloadAttacker({ random, client, request, values }: Means): Attacker {
   const payload = (value: Buffer) => {
-    const bytes = random.below(3) === 0 ? value : damaged(random, value);
+    const bytes = random.int(3) === 0 ? value : damaged(random, value);
     return Buffer.from(dumpPayload(bytes[0] ?? 0, bytes.subarray(1))).toString('latin1');
   };
   const library = () => {
@@ -23,7 +23,7 @@ export function payloadAttacker({ random, client, request, values }: Means): Att
   };
   return {
     next() {
-      if (random.below(8) === 0) {
+      if (random.int(8) === 0) {
         const policy = oneOf(random, ['FLUSH', 'APPEND', 'REPLACE']);
         return [ask(client(), ['FUNCTION', 'RESTORE', payload(library()), policy])];
       }

@@ -47,7 +47,7 @@ const FOREIGN = [
   ],
 ];
 
-const MOST_READS = 6;
+const MAX_READS = 6;
 
 function lying(random: Random, text: string): string {
   const places = [...text.matchAll(/[*$]-?\d+\r\n/g)];
@@ -61,8 +61,8 @@ function lying(random: Random, text: string): string {
 function cut(random: Random, text: string): string[] {
   const reads: string[] = [];
   let rest = text;
-  while (reads.length < random.below(MOST_READS) && rest.length > 1) {
-    const length = 1 + random.below(rest.length - 1);
+  while (reads.length < random.int(MAX_READS) && rest.length > 1) {
+    const length = 1 + random.int(rest.length - 1);
     reads.push(rest.slice(0, length));
     rest = rest.slice(length);
   }
@@ -72,9 +72,9 @@ function cut(random: Random, text: string): string[] {
 export function protocolAttacker({ random, request, client }: Means): Attacker {
   const encoded = () => encodeRequest(request().map((word) => Buffer.from(word, 'latin1')));
   const spoilt = () => {
-    const bytes = Buffer.concat(Array.from({ length: 1 + random.below(4) }, encoded));
+    const bytes = Buffer.concat(Array.from({ length: 1 + random.int(4) }, encoded));
     const text = bytes.toString('latin1');
-    const kind = random.below(4);
+    const kind = random.int(4);
     if (kind === 0) return text;
     if (kind === 1) return lying(random, text);
     return kind === 2 ? damaged(random, bytes).toString('latin1') : text + oneOf(random, FOREIGN);

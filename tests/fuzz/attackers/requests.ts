@@ -2,12 +2,12 @@
 import type { Attacker, Means } from '../attackers.js';
 import { ask } from '../step.js';
 
-const LONGEST_PIPELINE = 20;
+const MAX_PIPELINE = 20;
 
 export function requestAttacker({ random, request, client }: Means): Attacker {
   return {
     next() {
-      const count = random.below(2) === 0 ? 1 + random.below(LONGEST_PIPELINE) : 1;
+      const count = random.int(2) === 0 ? 1 + random.int(MAX_PIPELINE) : 1;
       return [ask(client(), ...Array.from({ length: count }, request))];
     },
   };

@@ -94,11 +94,11 @@ export function scriptAttacker({ random, request, client }: Means): Attacker {
     return ask(client(), ['EVAL', script, '0', ...args]);
   };
   const functionCall = () => {
-    const args = Array.from({ length: random.below(5) }, () => oneOf(random, VALUES)).join(', ');
+    const args = Array.from({ length: random.int(5) }, () => oneOf(random, VALUES)).join(', ');
     return `${PRELUDE} return {pcall(${oneOf(random, FUNCTIONS)}, ${args || 'nil'})}`;
   };
   const next = (): readonly Step[] => {
-    if (random.below(ENDLESS_ONE_IN) === 0) {
+    if (random.int(ENDLESS_ONE_IN) === 0) {
       const endless = evaluate(`${PRELUDE} ${oneOf(random, ENDLESS)}`);
       return [
         endless,
@@ -107,7 +107,7 @@ export function scriptAttacker({ random, request, client }: Means): Attacker {
         ask(client(), ['SCRIPT', 'KILL']),
       ];
     }
-    switch (random.below(9)) {
+    switch (random.int(9)) {
       case 0:
         return [evaluate(randomProgram(unit, 5))];
       case 1:

@@ -10,7 +10,7 @@ export function settingAttacker({ random, client, settable }: Means): Attacker {
     return [name, oneOf(random, values)];
   };
   const next = (): Step => {
-    switch (random.below(30)) {
+    switch (random.int(30)) {
       case 0:
         return ask(client(), ['CONFIG', 'REWRITE']);
       case 1:

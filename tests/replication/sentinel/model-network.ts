@@ -103,8 +103,8 @@ export class Network {
   }
 
   delay(): number {
-    const isLong = this.isSlow && this.random.below(200) === 0;
-    return 1 + this.random.below(isLong ? LONG_DELAY_MS : USUAL_DELAY_MS);
+    const isLong = this.isSlow && this.random.int(200) === 0;
+    return 1 + this.random.int(isLong ? LONG_DELAY_MS : USUAL_DELAY_MS);
   }
 }
 

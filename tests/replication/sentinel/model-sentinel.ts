@@ -60,7 +60,7 @@ export class ModelSentinel implements Place, SentinelHost {
   }
 
   private tickLater(start: number): void {
-    this.network.time.after(Math.floor(1000 / (10 + this.below(10))), () => {
+    this.network.time.after(Math.floor(1000 / (10 + this.randomInt(10))), () => {
       if (!this.isUp || start !== this.starts) return;
       this.now.tick();
       this.tickLater(start);
@@ -145,8 +145,8 @@ export class ModelSentinel implements Place, SentinelHost {
 
   runScript(): void {}
 
-  below(limit: number): number {
-    return this.network.random.below(limit);
+  randomInt(limit: number): number {
+    return this.network.random.int(limit);
   }
 
   crash(): void {

@@ -33,7 +33,7 @@ export class ModelServer implements Place {
   /** Writes, as a primary, or reads what its primary wrote. */
   private live(): void {
     const { network } = this;
-    if (this.isUp && this.follows === '') this.offset += network.random.below(100);
+    if (this.isUp && this.follows === '') this.offset += network.random.int(100);
     const primary = this.linkedPrimary();
     if (primary !== undefined) {
       this.offset = primary.offset;

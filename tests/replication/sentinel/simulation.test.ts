@@ -13,7 +13,7 @@ import { ModelServer, SERVER_PORT } from './model-server.js';
 const NAME = 'mymaster';
 const RUNS = Number(process.env.SIMULATIONS ?? 30);
 const CHAOS_STEPS = 30;
-const LONGEST_STEP_MS = 12_000;
+const MAX_STEP_MS = 12_000;
 /** The time that is enough for all to agree again. */
 const CALM_MS = 180_000;
 
@@ -31,8 +31,8 @@ class World {
   constructor(seed: number) {
     this.random = new Random(seed);
     this.network = new Network(this.time, this.random);
-    const serverCount = 2 + this.random.below(3);
-    const sentinelCount = 3 + this.random.below(3);
+    const serverCount = 2 + this.random.int(3);
+    const sentinelCount = 3 + this.random.int(3);
     const ips = (from: number, count: number) =>
       Array.from({ length: count }, (_, i) => `10.0.0.${from + i}`);
     const [first = '', ...others] = ips(1, serverCount);
@@ -40,7 +40,7 @@ class World {
       new ModelServer(this.network, first, ''),
       ...others.map((ip) => new ModelServer(this.network, ip, first)),
     ];
-    const quorum = 1 + this.random.below(Math.floor(sentinelCount / 2) + 1);
+    const quorum = 1 + this.random.int(Math.floor(sentinelCount / 2) + 1);
     this.sentinels = ips(100, sentinelCount).map((ip) => this.addSentinel(ip, first, quorum));
   }
 
@@ -71,7 +71,7 @@ class World {
     const { network, random, sentinels, servers } = this;
     const all = [...servers, ...sentinels];
     const place = oneOf(random, all);
-    const kind = random.below(10);
+    const kind = random.int(10);
     if (kind < 3) {
       if (place.isUp) network.stop(place);
       else place.start();
@@ -82,7 +82,7 @@ class World {
     } else if (kind === 6) {
       network.heal();
     } else if (kind === 7) {
-      oneOf(random, sentinels).sleep(random.below(5000));
+      oneOf(random, sentinels).sleep(random.int(5000));
     } else {
       this.coordinate(oneOf(random, sentinels));
     }
@@ -148,7 +148,7 @@ t.test(
       world.time.advance(15_000);
       for (let step = 0; step < CHAOS_STEPS; step++) {
         world.disturb();
-        world.time.advance(world.random.below(LONGEST_STEP_MS));
+        world.time.advance(world.random.int(MAX_STEP_MS));
       }
       world.calm();
       const [ip = ''] = world.views;

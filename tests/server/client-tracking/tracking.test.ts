@@ -110,16 +110,16 @@ const OPTIONS = [
 ];
 
 function randomOptions(random: Random): string[] {
-  const words = ['CLIENT', 'TRACKING', random.below(8) === 0 ? 'OFF' : 'ON'];
-  if (random.below(40) === 0) words[2] = 'MAYBE';
-  for (let count = random.below(5); count > 0; count--) {
-    words.push(...(OPTIONS[random.below(OPTIONS.length)] ?? '').split(' '));
+  const words = ['CLIENT', 'TRACKING', random.int(8) === 0 ? 'OFF' : 'ON'];
+  if (random.int(40) === 0) words[2] = 'MAYBE';
+  for (let count = random.int(5); count > 0; count--) {
+    words.push(...(OPTIONS[random.int(OPTIONS.length)] ?? '').split(' '));
   }
   return words;
 }
 
 const randomChoice = (random: Random): string[] => {
-  return ['CLIENT', 'CACHING', ['YES', 'NO', 'yes', 'MAYBE'][random.below(4)] ?? ''];
+  return ['CLIENT', 'CACHING', ['YES', 'NO', 'yes', 'MAYBE'][random.int(4)] ?? ''];
 };
 
 t.test('CLIENT TRACKING accepts and refuses random options like the real server', async (t) => {
@@ -128,7 +128,7 @@ t.test('CLIENT TRACKING accepts and refuses random options like the real server'
   const server = await start(t);
   const random = seeded(t);
   const requests = Array.from({ length: 1500 }, () =>
-    random.below(6) === 0 ? randomChoice(random) : randomOptions(random),
+    random.int(6) === 0 ? randomChoice(random) : randomOptions(random),
   );
   const answers: string[][] = [];
   for (const port of [server.port, reference.port]) {
@@ -229,10 +229,10 @@ t.test('names stay sorted while others are added and removed', async (t) => {
   const model = new Set<string>();
   const bytesOf = (text: string) => Buffer.from(text, 'latin1');
   for (let i = 0; i < 20_000; i++) {
-    const text = String.fromCharCode(random.below(256), random.below(8)).repeat(random.below(3));
+    const text = String.fromCharCode(random.int(256), random.int(8)).repeat(random.int(3));
     const name = bytesOf(text);
     // At first more names are added than removed, then the other way round.
-    const grows = random.below(10) < (i < 10_000 ? 7 : 3);
+    const grows = random.int(10) < (i < 10_000 ? 7 : 3);
     if (names.find(name, 0, name.length) === undefined && grows) names.add({ name });
     else if (!grows) names.remove({ name });
     if (grows) model.add(text);

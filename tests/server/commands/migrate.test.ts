@@ -1,6 +1,6 @@
 /** MIGRATE between servers of one process, in virtual time, and from and to the real server. */
 import t, { type Test } from 'tap';
-import { turns } from '../../../datatypes/event-loop.js';
+import { loopIterations } from '../../../datatypes/event-loop.js';
 import { noOpenssl } from '../../helpers/certificates.js';
 import { needReference } from '../../helpers/reference.js';
 import { type StartedServer, startServer } from '../../helpers/server.js';
@@ -70,7 +70,7 @@ t.test('while MIGRATE waits for the target, reads go on and writes wait', async 
   await source.call('SET', 'a', 1);
   delay(100);
   const moved = noted(source.server.client().call('MIGRATE', ...to, 'a', 0, 1000));
-  await turns(2);
+  await loopIterations(2);
   t.equal(await source.call('GET', 'a'), '1');
   t.equal(await source.call('PING'), 'PONG');
   const written = noted(source.server.client().call('SET', 'a', 2));
@@ -93,7 +93,7 @@ t.test('the keys of MIGRATE stay what they were when other requests come meanwhi
   const [wire, other] = [await connect(port), await connect(port)];
   t.teardown(() => [wire, other].map((each) => each.close()));
   const moved = wire.send(['MIGRATE', host, `${targetPort}`, 'a', '0', '1000']);
-  while (server.engine.pause.scope === null) await turns(1);
+  while (server.engine.pause.scope === null) await loopIterations(1);
   // All connections are read into the same buffer.
   await other.send(['PING', 'x'.repeat(1000)]);
   await clock.advance(500);
@@ -112,7 +112,7 @@ t.test('nobody sees the first half of a transaction that waits in MIGRATE', asyn
   await client.call('MIGRATE', ...to, 'b', 0, 1000);
   await client.call('DBSIZE');
   const replies = noted(client.call('EXEC'));
-  await turns(2);
+  await loopIterations(2);
   const seen = noted(source.server.client().call('DBSIZE'));
   await source.clock.advance(500);
   t.same([replies.value, seen.value], ['none yet', 'none yet']);
@@ -148,7 +148,7 @@ t.test('requests after MIGRATE wait for it, and CLIENT REPLY SKIP drops its repl
   stream.on('data', (bytes: Buffer) => replies.push(bytes.toString()));
   const move = `MIGRATE ${to.join(' ')} a 0 1000 REPLACE\r\nEXISTS a\r\n`;
   stream.write(`SET a 1\r\n${move}SET a 2\r\nCLIENT REPLY SKIP\r\n${move}PING\r\n`);
-  while (!replies.join('').includes('PONG')) await turns(1);
+  while (!replies.join('').includes('PONG')) await loopIterations(1);
   t.equal(replies.join(''), '+OK\r\n+OK\r\n:0\r\n+OK\r\n:0\r\n+PONG\r\n');
   stream.destroy();
 });
@@ -208,14 +208,14 @@ t.test('the client of a MIGRATE may leave, and the server may close', async (t) 
   delay(100);
   const client = source.server.client();
   const left = noted(client.call('MIGRATE', ...to, 'a', 0, 1000));
-  await turns(2);
+  await loopIterations(2);
   client.close();
   await source.clock.advance(1000);
   t.match(left.value, /closed/i);
   t.equal(await source.call('EXISTS', 'a'), 0);
   t.equal(await target.call('GET', 'a'), '1');
   noted(source.call('MIGRATE', ...to, 'b', 0, 1000));
-  await turns(2);
+  await loopIterations(2);
 });
 
 t.test('with tls-cluster, MIGRATE connects by TLS', { skip: noOpenssl }, async (t) => {

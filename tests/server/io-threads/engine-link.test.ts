@@ -98,16 +98,16 @@ class PlayedThread {
 /** Sends something, as the engine does in its several ways. Returns what was sent, and counts parts not let go of. */
 function send(random: Random, transport: ThreadTransport, held: { count: number }): Buffer {
   const longest = oneOf(random, [10, 10, 1000, 50_000, 700_000]);
-  const bytes = Buffer.alloc(random.below(longest) + 1, random.below(256));
-  bytes.writeUInt8(random.below(256), random.below(bytes.length));
-  if (random.below(3) === 0) {
+  const bytes = Buffer.alloc(random.int(longest) + 1, random.int(256));
+  bytes.writeUInt8(random.int(256), random.int(bytes.length));
+  if (random.int(3) === 0) {
     held.count++;
     const done = () => void held.count--;
     transport.sendAll([{ bytes, done }, { bytes: bytes.subarray(0, 1) }]);
     return Buffer.concat([bytes, bytes.subarray(0, 1)]);
   }
   const sent = Buffer.from(bytes);
-  if (random.below(3) === 0) return sent.subarray(0, transport.sendSome(bytes, 0, bytes.length));
+  if (random.int(3) === 0) return sent.subarray(0, transport.sendSome(bytes, 0, bytes.length));
   transport.send(bytes);
   // The memory belongs to the engine again.
   bytes.fill(0);
@@ -121,12 +121,12 @@ t.test('slow threads and slow clients get all replies in order', async (t) => {
   const sent = Array.from({ length: CONNECTIONS }, (): Buffer[] => []);
   const transports = sent.map((_, i) => thread.accept(i));
   for (let step = 0; step < STEPS; step++) {
-    const number = random.below(CONNECTIONS);
+    const number = random.int(CONNECTIONS);
     const transport = transports[number] as ThreadTransport;
-    const doing = random.below(8);
+    const doing = random.int(8);
     if (doing < 2 && transport.unsentBytes < 3_000_000) {
       sent[number]?.push(send(random, transport, held));
-    } else if (doing < 6) thread.read(random.below(20));
+    } else if (doing < 6) thread.read(random.int(20));
     else thread.write(number);
   }
   for (const transport of transports) transport.end();

@@ -16,9 +16,9 @@ interface Message {
 }
 
 function randomMessage(random: Random): Message {
-  const bytes = Buffer.alloc(random.below(random.below(4) === 0 ? LONGEST + 1 : 24));
-  for (let i = 0; i < bytes.length; i++) bytes[i] = random.below(256);
-  return { kind: random.below(100), connection: random.below(2 ** 24), bytes };
+  const bytes = Buffer.alloc(random.int(random.int(4) === 0 ? LONGEST + 1 : 24));
+  for (let i = 0; i < bytes.length; i++) bytes[i] = random.int(256);
+  return { kind: random.int(100), connection: random.int(2 ** 24), bytes };
 }
 
 function send(writer: RingWriter, { kind, connection, bytes }: Message): boolean {
@@ -43,7 +43,7 @@ t.test('a ring gives the messages back as a plain queue does', async (t) => {
   let timesFull = 0;
   for (let step = 0; step < 30_000; step++) {
     const message = randomMessage(random);
-    if (random.below(2) === 0) {
+    if (random.int(2) === 0) {
       if (send(writer, message)) queue.push(message);
       else {
         timesFull++;
@@ -53,7 +53,7 @@ t.test('a ring gives the messages back as a plain queue does', async (t) => {
       continue;
     }
     if (reader.look() !== queue.length > 0) t.fail('look() says whether there are messages');
-    for (let left = random.below(4); left > 0 && reader.next(); left--) {
+    for (let left = random.int(4); left > 0 && reader.next(); left--) {
       const expected = queue.shift();
       if (!read(reader).bytes.equals(expected?.bytes ?? Buffer.from('none')))
         t.same(read(reader), expected);
@@ -130,7 +130,7 @@ t.test('two threads pass messages to and fro, and sleep in between', async (t) =
       wakes++;
       do {
         // Bursts of some messages, so that both threads sleep now and then.
-        for (let burst = random.below(40); burst > 0 && sent < messages.length; burst--) {
+        for (let burst = random.int(40); burst > 0 && sent < messages.length; burst--) {
           const message = messages[sent] as Message;
           if (!send(writer, message) && (writer.waitForRoom() || !send(writer, message))) break;
           expected.push(message);

@@ -19,22 +19,22 @@ const AT_A_TIME = 40;
 
 /** A value that only this client has, in this place. Some are longer than what is under way at a time. */
 function uniqueValue(random: Random, client: number, place: number): string {
-  const longest = [20, 2000, 100_000, 1_000_000][random.below(random.below(8) === 0 ? 4 : 2)] ?? 0;
-  return `${client}:${place}:`.padEnd(random.below(longest), `<${client}.${place}>`);
+  const longest = [20, 2000, 100_000, 1_000_000][random.int(random.int(8) === 0 ? 4 : 2)] ?? 0;
+  return `${client}:${place}:`.padEnd(random.int(longest), `<${client}.${place}>`);
 }
 
 /** Requests of one client, and the replies that belong to them. */
 function makePipeline(random: Random, client: number): { requests: Buffer[]; replies: string[] } {
   const requests: Buffer[] = [];
   const replies: string[] = [];
-  if (random.below(8) === 0) {
+  if (random.int(8) === 0) {
     // Meanwhile the threads have to wait with what others send.
     requests.push(encodeRequest(['DEBUG', 'SLEEP', '0.03']));
     replies.push('+OK\r\n');
   }
-  for (let place = 0; place < random.below(30) + 1; place++) {
+  for (let place = 0; place < random.int(30) + 1; place++) {
     const value = uniqueValue(random, client, place);
-    if (random.below(2) === 0) {
+    if (random.int(2) === 0) {
       requests.push(encodeRequest(['ECHO', value]));
       replies.push(`$${value.length}\r\n${value}\r\n`);
     } else {
@@ -52,9 +52,9 @@ async function live(random: Random, port: number, client: number): Promise<strin
   const bytes = Buffer.concat(requests);
   const expected = replies.join('');
   const [breaksOff, endsEarly, stalls] = [
-    random.below(4) === 0,
-    random.below(3) === 0,
-    random.below(3) === 0,
+    random.int(4) === 0,
+    random.int(3) === 0,
+    random.int(3) === 0,
   ];
   const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
   const chunks: Buffer[] = [];
@@ -64,18 +64,18 @@ async function live(random: Random, port: number, client: number): Promise<strin
   socket.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     received += chunk.length;
-    if (stalls && random.below(10) === 0) {
+    if (stalls && random.int(10) === 0) {
       socket.pause();
-      void setTimeout(random.below(20)).then(() => socket.resume());
+      void setTimeout(random.int(20)).then(() => socket.resume());
     }
     if (received >= expected.length && !endsEarly) socket.end();
     if (breaksOff && received > expected.length / 2) socket.destroy();
   });
   // In pieces that end anywhere.
   for (let at = 0; at < bytes.length; ) {
-    const end = at + random.below(random.below(3) === 0 ? 100 : 200_000) + 1;
+    const end = at + random.int(random.int(3) === 0 ? 100 : 200_000) + 1;
     socket.write(bytes.subarray(at, end));
-    if (random.below(4) === 0) await setTimeout(1);
+    if (random.int(4) === 0) await setTimeout(1);
     at = end;
   }
   if (endsEarly) socket.end();

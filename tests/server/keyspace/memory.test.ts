@@ -275,7 +275,7 @@ t.test('MEMORY MALLOC-STATS lists the size classes in use', async (t) => {
 
 const DEBUGGABLE = { config: { 'enable-debug-command': 'yes' } };
 
-const LONGEST_SWEEP_MS = 20_000;
+const MAX_SWEEP_MS = 20_000;
 
 t.test('MEMORY PURGE returns free memory to the operating system', async (t) => {
   const { call, server } = await startServer(t, DEBUGGABLE);
@@ -289,7 +289,7 @@ t.test('MEMORY PURGE returns free memory to the operating system', async (t) => 
   // V8 releases memory in another thread, which takes a while. To wait by the event loop would create garbage, and so
   // start a collection.
   const word = new Int32Array(new SharedArrayBuffer(4));
-  for (let ms = 0; ms < LONGEST_SWEEP_MS && rss() > wanted; ms++) Atomics.wait(word, 0, 0, 1);
+  for (let ms = 0; ms < MAX_SWEEP_MS && rss() > wanted; ms++) Atomics.wait(word, 0, 0, 1);
   t.ok(rss() <= wanted, `${rss()} bytes`);
 });
 
@@ -342,7 +342,7 @@ function thinOut(engine: Server): void {
 }
 
 /** Unused memory that may remain: a page of each size class. */
-const MOST_UNUSED_BYTES = 10 * 1024 * 1024;
+const MAX_UNUSED_BYTES = 10 * 1024 * 1024;
 const unusedBytes = ({ context: { arena } }: Server) => arena.reservedBytes - arena.usedBytes;
 
 t.test('activedefrag moves the remaining values to fewer pages', async (t) => {
@@ -352,12 +352,12 @@ t.test('activedefrag moves the remaining values to fewer pages', async (t) => {
   const { engine } = server;
   thinOut(engine);
   const before = unusedBytes(engine);
-  t.ok(before > 3 * MOST_UNUSED_BYTES, `${before} bytes are unused`);
+  t.ok(before > 3 * MAX_UNUSED_BYTES, `${before} bytes are unused`);
   await clock.advance(5000);
   t.equal(unusedBytes(engine), before, 'nothing is moved while activedefrag is no');
   await call('CONFIG', 'SET', 'activedefrag', 'yes');
   await clock.advance(2000);
-  t.ok(unusedBytes(engine) < MOST_UNUSED_BYTES, `${unusedBytes(engine)} bytes are still unused`);
+  t.ok(unusedBytes(engine) < MAX_UNUSED_BYTES, `${unusedBytes(engine)} bytes are still unused`);
   t.equal(await call('GET', '800:4200'), 'v'.repeat(800));
   const info = String(await call('INFO', 'stats'));
   t.match(info, /active_defrag_hits:[1-9]/);
@@ -371,14 +371,14 @@ t.test('MEMORY PURGE moves the remaining values to fewer pages', async (t) => {
   thinOut(server.engine);
   await call('MEMORY', 'PURGE');
   await clock.advance(1);
-  t.ok(unusedBytes(server.engine) < MOST_UNUSED_BYTES);
+  t.ok(unusedBytes(server.engine) < MAX_UNUSED_BYTES);
 });
 
 t.test('fragmented pages are emptied when they far exceed maxmemory', async (t) => {
   const { call, clock, server } = await startServer(t);
   const { engine } = server;
   thinOut(engine);
-  const limit = engine.memoryUsage.usedBytes + MOST_UNUSED_BYTES;
+  const limit = engine.memoryUsage.usedBytes + MAX_UNUSED_BYTES;
   t.ok(engine.context.arena.reservedBytes > limit * 2);
   await call('CONFIG', 'SET', 'maxmemory', limit);
   await clock.advance(2000);
@@ -390,7 +390,7 @@ t.test('pages are not emptied while eviction is far behind', async (t) => {
   const { call, server } = await startServer(t, { config: { 'maxmemory-policy': 'allkeys-lru' } });
   const { engine } = server;
   thinOut(engine);
-  await call('CONFIG', 'SET', 'maxmemory', engine.memoryUsage.usedBytes + MOST_UNUSED_BYTES);
+  await call('CONFIG', 'SET', 'maxmemory', engine.memoryUsage.usedBytes + MAX_UNUSED_BYTES);
   t.ok(engine.maxmemory.isFragmented);
   await call('CONFIG', 'SET', 'maxmemory', Math.floor(engine.memoryUsage.usedBytes / 2));
   t.notOk(engine.maxmemory.isFragmented);

@@ -182,10 +182,8 @@ t.test('random bytes cause nothing but protocol errors', async (t) => {
   const random = seeded(t);
   const { server, call } = await startServer(t);
   for (let i = 0; i < 2000; i++) {
-    const bytes = Buffer.from(
-      Array.from({ length: 1 + random.below(200) }, () => random.below(256)),
-    );
-    const start = random.below(2) ? '*2\r\n$' : '';
+    const bytes = Buffer.from(Array.from({ length: 1 + random.int(200) }, () => random.int(256)));
+    const start = random.int(2) ? '*2\r\n$' : '';
     outcomeOf(server, [start + bytes.toString('latin1')]);
   }
   t.equal(await call('PING'), 'PONG');

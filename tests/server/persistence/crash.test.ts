@@ -177,10 +177,10 @@ t.test('a killed server loses no acknowledged write with appendfsync always', as
   const crashes = new Crashes(t, await freePort());
   for (let round = 0; round < ROUNDS; round++) {
     const rewrite = async (control: WireConnection) => {
-      await setTimeout(random.below(150));
+      await setTimeout(random.int(150));
       await control.send(['BGREWRITEAOF']);
     };
-    const life = () => setTimeout(random.below(400));
+    const life = () => setTimeout(random.int(400));
     const everything = (writer: Writer) => writer.acknowledgedBy(Infinity);
     await crashes.round(appending('always', round), life, rewrite, everything);
   }
@@ -194,7 +194,7 @@ t.test('a killed server loses no synced write with appendfsync everysec', async 
     /** All writes acknowledged until then are on disk. */
     let syncedAtMs = -Infinity;
     const rewriteAndAsk = async (control: WireConnection) => {
-      await setTimeout(random.below(150));
+      await setTimeout(random.int(150));
       await control.send(['BGREWRITEAOF']);
       for (;;) {
         const askedAtMs = performance.now();
@@ -207,7 +207,7 @@ t.test('a killed server loses no synced write with appendfsync everysec', async 
     // Mostly so short that the kill interrupts a rewrite, sometimes long enough for an fsync.
     const life = async () => {
       if (round % 3 === 2) await until(() => syncedAtMs > 0);
-      await setTimeout(random.below(400));
+      await setTimeout(random.int(400));
     };
     const synced = (writer: Writer) => writer.acknowledgedBy(syncedAtMs);
     await crashes.round(appending('everysec', round), life, rewriteAndAsk, synced);
@@ -231,7 +231,7 @@ t.test('a server killed during BGSAVE loads the last complete, consistent save',
     };
     const life = async () => {
       if (round % 3 === 2) await until(() => savedAtMs > 0);
-      await setTimeout(random.below(600));
+      await setTimeout(random.int(600));
     };
     await crashes.round([], life, save, (writer) => writer.acknowledgedBy(savedAtMs));
   }

@@ -165,19 +165,19 @@ for (const appendfsync of ['always', 'everysec']) {
         const server = await startOn(t, disk, dir, { appendonly: 'yes', appendfsync });
         const { aof: appendOnly } = server.engine;
         disk.before = () => {
-          if (random.below(6) === 0) cut();
+          if (random.int(6) === 0) cut();
         };
         for (let step = 0; step < 12; step++) {
           await server.call(...oneOf(random, CHANGES)).catch(() => {});
-          for (let i = random.below(12); i > 0; i--) {
+          for (let i = random.int(12); i > 0; i--) {
             await server.call('INCR', 'n');
             count++;
             const { state, writer } = appendOnly;
             if (state === 'on' && writer.isIdle) promised = count;
-            if (random.below(3) === 0) await turn();
+            if (random.int(3) === 0) await turn();
           }
           // Sometimes wait for the rewrite, and sometimes start the next one while data is not synced yet.
-          if (random.below(2) === 0) await until(() => !isBusy(server));
+          if (random.int(2) === 0) await until(() => !isBusy(server));
         }
         await server.call('CONFIG', 'SET', 'appendonly', 'yes');
         await until(() => appendOnly.state === 'on');

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type net from 'node:net';
 import t, { type Test } from 'tap';
-import { turns } from '../../../../datatypes/event-loop.js';
+import { loopIterations } from '../../../../datatypes/event-loop.js';
 import type { ValkeyServer } from '../../../../server/index.js';
 import { RawReplica } from '../../../helpers/raw-replica.js';
 import { type StartedServer, startServer } from '../../../helpers/server.js';
@@ -44,7 +44,7 @@ t.test(
     const socket = connect();
     const replies = received(socket);
     socket.write('PING\r\nCLIENT INFO\r\n');
-    while (!replies.text.includes('cmd=')) await turns(1);
+    while (!replies.text.includes('cmd=')) await loopIterations(1);
     t.match(
       replies.text,
       /^\+PONG\r\n\$\d+\r\nid=\d+ addr=127\.1\.0\.1:\d+ laddr=127\.1\.0\.2:6379 /,
@@ -61,7 +61,7 @@ t.test('between servers with a port, addresses are those of the system', async (
   const socket = connect();
   const replies = received(socket);
   socket.write('CLIENT INFO\r\n');
-  while (!replies.text.includes('cmd=')) await turns(1);
+  while (!replies.text.includes('cmd=')) await loopIterations(1);
   t.match(replies.text, new RegExp(`laddr=127.0.0.1:${other.port} fd=-1 `));
 });
 
@@ -88,7 +88,7 @@ t.test('what is delayed arrives in order while the clock advances', async (t) =>
   await clock.advance(1);
   t.equal(replies.text, '+OK\r\n');
   server.network.heal();
-  while (replies.text === '+OK\r\n') await turns(1);
+  while (replies.text === '+OK\r\n') await loopIterations(1);
   t.equal(replies.text, '+OK\r\n$1\r\n1\r\n');
 });
 
@@ -134,11 +134,11 @@ t.test('a server that takes nothing makes the sender wait', async (t) => {
   await once(socket, 'connect');
   socket.pause();
   socket.write('GET a\r\n'.repeat(20));
-  await turns(20);
+  await loopIterations(20);
   t.match(await other.call('CLIENT', 'LIST'), /omem=[1-9]\d{7}/);
   const replies = received(socket);
   socket.resume();
-  while (replies.text.length < 20_000_000) await turns(1);
+  while (replies.text.length < 20_000_000) await loopIterations(1);
   t.equal(replies.text.length, 20 * (1_000_000 + '$1000000\r\n\r\n'.length));
 });
 

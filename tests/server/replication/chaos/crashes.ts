@@ -83,10 +83,10 @@ class Crashes {
 
   private request(): string[] {
     const { random } = this;
-    const [key, value] = [`${random.below(KEYS)}`, `${random.below(1000)}`];
+    const [key, value] = [`${random.int(KEYS)}`, `${random.int(1000)}`];
     return oneOf(random, [
       ['INCR', `n:${key}`],
-      ['RPUSH', `l:${key}`, value, 'x'.repeat(random.below(3000))],
+      ['RPUSH', `l:${key}`, value, 'x'.repeat(random.int(3000))],
       ['LPOP', `l:${key}`],
       ['SADD', `s:${key}`, value],
       ['SPOP', `s:${key}`],
@@ -99,8 +99,8 @@ class Crashes {
 
   private async disturb(): Promise<void> {
     const { random } = this;
-    await setTimeout(random.below(1500));
-    const kind = random.below(7);
+    await setTimeout(random.int(1500));
+    const kind = random.int(7);
     if (kind === 0) await this.restart(oneOf(random, this.replicas));
     else if (kind === 1) await this.restartPrimary();
     else if (kind < 4) await this.replacePrimary();
@@ -115,7 +115,7 @@ class Crashes {
   private async restart(replica: ServerProcess): Promise<void> {
     this.note(`kills the replica ${replica.port}`);
     await replica.kill();
-    await setTimeout(this.random.below(500));
+    await setTimeout(this.random.int(500));
     await replica.start(this.primary);
   }
 

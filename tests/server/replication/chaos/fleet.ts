@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ManualClock } from '../../../../datatypes/clock.js';
-import { turns } from '../../../../datatypes/event-loop.js';
+import { loopIterations } from '../../../../datatypes/event-loop.js';
 import { NONE } from '../../../../datatypes/store/arena.js';
 import { traceOf } from '../../../../protocol/thrown.js';
 import type { Address } from '../../../../server/context/network.js';
@@ -113,7 +113,7 @@ export class Fleet {
       case 'advance':
         return clock.advance(step.ms);
       case 'rounds':
-        return turns(step.count);
+        return loopIterations(step.count);
       case 'delay':
         return this.between(step, (one, other) =>
           network.delay(one, other, step.ms, { oneWay: step.oneWay }),

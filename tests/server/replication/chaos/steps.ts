@@ -84,12 +84,12 @@ const SETTINGS: readonly (readonly [name: string, values: readonly string[]])[] 
 
 type Maker = (random: Random, request: () => readonly string[]) => Step;
 
-const any = (random: Random) => random.below(60);
-const isOneWay = (random: Random) => random.below(3) === 0;
+const any = (random: Random) => random.int(60);
+const isOneWay = (random: Random) => random.int(3) === 0;
 
 /** A request to the primary that adds or deletes many keys, so that tables grow and shrink during full syncs. */
 function many(command: string, random: Random): Step {
-  const code = `for i = 1, ${1 + random.below(3000)} do server.call(${command}) end`;
+  const code = `for i = 1, ${1 + random.int(3000)} do server.call(${command}) end`;
   return { kind: 'request', server: -1, client: 0, words: ['eval', code, '0'] };
 }
 
@@ -103,14 +103,14 @@ const WORK: readonly Kind[] = [
     // Most writes go to the primary, which is server 0.
     (random, request) => ({
       kind: 'request',
-      server: random.below(6) === 0 ? any(random) : -1,
-      client: random.below(3),
+      server: random.int(6) === 0 ? any(random) : -1,
+      client: random.int(3),
       words: request(),
     }),
   ],
-  [8, (random) => ({ kind: 'mark', replicas: 1 + random.below(3) })],
-  [10, (random) => ({ kind: 'advance', ms: 10 ** random.below(3) * (1 + random.below(4)) })],
-  [8, (random) => ({ kind: 'rounds', count: 1 + random.below(4) })],
+  [8, (random) => ({ kind: 'mark', replicas: 1 + random.int(3) })],
+  [10, (random) => ({ kind: 'advance', ms: 10 ** random.int(3) * (1 + random.int(4)) })],
+  [8, (random) => ({ kind: 'rounds', count: 1 + random.int(4) })],
   [4, () => ({ kind: 'heal' })],
 ];
 
@@ -119,7 +119,7 @@ const WORK: readonly Kind[] = [
  * is restarted all the time never shows that it has missed a write.
  */
 const TROUBLES: readonly Kind[] = [
-  [2, (random) => ({ kind: 'advance', ms: 1000 * (1 + random.below(4)) })],
+  [2, (random) => ({ kind: 'advance', ms: 1000 * (1 + random.int(4)) })],
   [
     3,
     (random) => ({
@@ -132,16 +132,16 @@ const TROUBLES: readonly Kind[] = [
     (random) => ({
       ...{ kind: 'cut', from: any(random), to: any(random) },
       // A full sync is some thousand bytes long.
-      ...{ afterBytes: random.below(oneOf(random, [1, 400, 5000])), oneWay: isOneWay(random) },
+      ...{ afterBytes: random.int(oneOf(random, [1, 400, 5000])), oneWay: isOneWay(random) },
     }),
   ],
   [0.3, () => ({ kind: 'flush' })],
   [0.5, (random) => ({ kind: 'save', server: any(random) })],
-  [1, (random) => ({ kind: 'promote', server: any(random), isComplete: random.below(3) > 0 })],
-  [0.5, (random) => ({ kind: 'failover', server: any(random), isForced: random.below(3) === 0 })],
+  [1, (random) => ({ kind: 'promote', server: any(random), isComplete: random.int(3) > 0 })],
+  [0.5, (random) => ({ kind: 'failover', server: any(random), isForced: random.int(3) === 0 })],
   [2, (random) => ({ kind: 'follow', server: any(random), primary: any(random) })],
   [0.3, (random) => ({ kind: 'restart', server: any(random) })],
-  [1, (random) => ({ kind: 'interrupt', server: any(random), afterBytes: random.below(5000) })],
+  [1, (random) => ({ kind: 'interrupt', server: any(random), afterBytes: random.int(5000) })],
   [0.3, (random) => ({ kind: 'reboot', server: any(random) })],
   [
     3,
@@ -167,18 +167,18 @@ const MANY_KEYS: readonly Kind[] = [
 /** One run in so many is a storm, with all kinds of steps. The others have about half of the troubles. */
 const STORM_ONE_IN = 16;
 /** Only in a storm do requests have more arguments. */
-const MOST_WORDS = 1000;
+const MAX_WORDS = 1000;
 
 export function makeSteps(random: Random, count: number): Step[] {
-  const isStorm = random.below(STORM_ONE_IN) === 0;
-  const troubles = isStorm ? [...TROUBLES, ...MANY_KEYS] : TROUBLES.filter(() => random.below(2));
+  const isStorm = random.int(STORM_ONE_IN) === 0;
+  const troubles = isStorm ? [...TROUBLES, ...MANY_KEYS] : TROUBLES.filter(() => random.int(2));
   const kinds = [...WORK, ...troubles];
   const total = kinds.reduce((sum, [weight]) => sum + weight, 0);
   const next = randomRequests(random);
   const request = () => {
     for (;;) {
       const words = next();
-      if (words.length > MOST_WORDS && !isStorm) continue;
+      if (words.length > MAX_WORDS && !isStorm) continue;
       if (NAMES.has((words[0] ?? '').toLowerCase())) return words;
     }
   };
