@@ -7,8 +7,9 @@
  *
  * Lines that begin with # are annotations and are skipped.
  */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Request } from '../../protocol/request.js';
+import { readFully } from '../disk.js';
 
 export const AofRead = { request: 0, end: 1, truncated: 2, invalid: 3 } as const;
 export type AofRead = (typeof AofRead)[keyof typeof AofRead];
@@ -101,7 +102,7 @@ export class AofReader {
     const { buffer, descriptor } = this;
     for (let end = size; end > start; ) {
       const from = Math.max(start, end - buffer.length);
-      let length = readSync(descriptor, buffer, 0, end - from, from);
+      let length = readFully(descriptor, buffer, 0, end - from, from);
       while (length > 0 && buffer[length - 1] === 0) length--;
       if (length > 0) return from + length;
       end = from;
@@ -191,7 +192,7 @@ export class AofReader {
     const { descriptor, buffer, end } = this;
     const from = this.origin + end;
     const count = Math.min(buffer.length - end, this.fileBytes - from);
-    const read = count > 0 ? readSync(descriptor, buffer, end, count, from) : 0;
+    const read = count > 0 ? readFully(descriptor, buffer, end, count, from) : 0;
     this.end += read;
     return read > 0;
   }
