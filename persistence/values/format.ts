@@ -1,9 +1,20 @@
-/** The interface of a type's format in RDB: a writer, and a reader per type byte. */
+/**
+ * What persistence knows about a data type, in one record: its forms in RDB and in an AOF, and its digest.
+ *
+ * What is written depends on the value alone, never on the clock: a command that follows the snapshot in the AOF or the
+ * replication stream may renew a hash field whose time has passed by now.
+ *
+ * A command that is about to change a key can make a snapshot write it. So writers use views of their own where a
+ * command may be in the middle of using the shared one.
+ */
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
+import type { Type } from '../../datatypes/store/entry.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
-import type { FrozenValue } from './frozen-value.js';
+import type { AofRequests } from './aof-requests.js';
+import type { Digest } from './digest.js';
+import type { FrozenRequests, FrozenValue } from './frozen-value.js';
 
 /** The key of a new entry, and its metadata. */
 export interface KeyMetadata {
@@ -18,7 +29,7 @@ export interface KeyMetadata {
   readonly dropFieldsBeforeMs?: number;
 }
 
-/** Writes the values of a type. */
+/** Writes the values of a type in RDB files and DUMP payloads. */
 export interface ValueWriter {
   /** The type byte for the value of `ref`, which also tells its encoding. */
   typeOf(keyspace: Keyspace, ref: Ref): number;
@@ -30,3 +41,21 @@ export interface ValueWriter {
 
 /** Reads a value into a new entry, which is not in a database yet. NONE when the value is invalid or empty. */
 export type ValueReader = (keyspace: Keyspace, reader: RdbReader, facts: KeyMetadata) => Ref;
+
+/** Writes the values of a type as requests: for an AOF without RDB preamble, and for slot migration. */
+export interface ValueRewriter {
+  /** Writes the requests that create `key` with the value of `ref`. */
+  write(keyspace: Keyspace, ref: Ref, key: Uint8Array, out: AofRequests): void;
+  /** Freezes a value that is too large to be written at once; null for others. */
+  freeze(keyspace: Keyspace, ref: Ref): FrozenRequests | null;
+}
+
+export interface ValueFormat {
+  readonly type: Type;
+  readonly rdb: ValueWriter;
+  /** A reader for each type byte of RDB that stands for this type. */
+  readonly readers: readonly (readonly [typeByte: number, read: ValueReader])[];
+  readonly aof: ValueRewriter;
+  /** Adds the value of `ref` to a digest, as Valkey's DEBUG DIGEST does. */
+  digest(keyspace: Keyspace, ref: Ref, into: Digest): void;
+}

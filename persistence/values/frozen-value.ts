@@ -9,11 +9,20 @@ import type { Arena, Ref } from '../../datatypes/store/arena.js';
 import { isCollection } from '../../datatypes/store/collection.js';
 import type { FrozenDict } from '../../datatypes/store/frozen-dict.js';
 import type { RdbWriter } from '../rdb/writer.js';
+import type { AofRequests, RequestParts } from './aof-requests.js';
 
 export interface FrozenValue {
   /** Writes the next part, some tens of kilobytes. Returns true after the last one. */
   writeSome(out: RdbWriter): boolean;
   /** Releases the shared memory, when everything is written or the snapshot is aborted. */
+  release(): void;
+}
+
+/** A frozen value that is written as requests. */
+export interface FrozenRequests {
+  /** Writes the requests that create `key`, some tens of kilobytes at each step. */
+  parts(key: Uint8Array, out: AofRequests): RequestParts;
+  /** See `FrozenValue.release`. */
   release(): void;
 }
 
@@ -43,8 +52,22 @@ export function frozenTable(
   };
 }
 
+/** The elements of a table as requests, in no particular order. `begin` returns what writes one element. */
+export function frozenTableRequests(
+  table: FrozenDict,
+  begin: (key: Uint8Array, out: AofRequests, size: number) => (element: Ref) => void,
+): FrozenRequests {
+  return {
+    *parts(key, out) {
+      const write = begin(key, out, table.size);
+      while (!table.takeSome(write)) yield;
+    },
+    release: () => table.release(),
+  };
+}
+
 /** Size of a part of a string, in bytes. */
-const STRING_PART_BYTES = 256 * 1024;
+export const STRING_PART_BYTES = 256 * 1024;
 /** Strings from this size on are frozen. They are not compressed, which would take too long at once. */
 export const FROZEN_FROM_BYTES = 256 * 1024;
 

@@ -1,6 +1,6 @@
-/** Hashes in RDB files and DUMP payloads: as listpack, as pairs, as pairs with expire times, and two old encodings. */
+/** The format of hashes. In RDB: a listpack, pairs, pairs with expire times, and two old encodings. */
 
-import { HashValue } from '../../datatypes/hash/value.js';
+import { HashValue, type PairVisitor } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { type FieldExpireTime, FieldTable } from '../../datatypes/store/encodings/field-table.js';
@@ -11,8 +11,21 @@ import { copied } from '../../protocol/bytes/bytes.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
-import type { KeyMetadata, ValueReader, ValueWriter } from './format.js';
-import { FROZEN_FROM_ELEMENTS, frozenTable, isCollectionFrom } from './frozen-value.js';
+import { type AofRequests, Batch } from './aof-requests.js';
+import type { Digest } from './digest.js';
+import type {
+  KeyMetadata,
+  ValueFormat,
+  ValueReader,
+  ValueRewriter,
+  ValueWriter,
+} from './format.js';
+import {
+  FROZEN_FROM_ELEMENTS,
+  frozenTable,
+  frozenTableRequests,
+  isCollectionFrom,
+} from './frozen-value.js';
 import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
 import { readZipmap } from './zipmap.js';
@@ -25,7 +38,7 @@ const RDB_HASH_LISTPACK = 16;
 /** Each pair is followed by the field's expire time: an int64, ms since 1970, or -1. */
 const RDB_HASH_WITH_EXPIRY = 22;
 
-export const HASH_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
     const { entries } = keyspace;
     if (entries.encoding(ref) === Encoding.listpack) return RDB_HASH_LISTPACK;
@@ -250,10 +263,81 @@ function readZipmapHash(keyspace: Keyspace, reader: RdbReader, metadata: KeyMeta
   return builder.finish(true);
 }
 
-export const HASH_READERS: readonly (readonly [number, ValueReader])[] = [
-  [RDB_HASH, pairsReader(false)],
-  [RDB_HASH_WITH_EXPIRY, pairsReader(true)],
-  [RDB_HASH_LISTPACK, readPacked],
-  [RDB_HASH_ZIPMAP, readZipmapHash],
-  [RDB_HASH_ZIPLIST, readZiplist],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const hash = keyspace.singleton(SavedHash).open(keyspace, ref);
+    if (hash.table?.hasVolatileFields) return rewriteWithExpiry(hash.table, key, out);
+    hash.forEach(pairRequests(key, out, hash.size));
+  },
+  freeze(keyspace, ref) {
+    if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
+    const table = keyspace.collection(ref, FieldTable);
+    const { hasVolatileFields } = table;
+    return frozenTableRequests(table.freeze(), (key, out, size) => {
+      // A request begins with its number of fields, and a frozen table does not know how many of them have a TTL.
+      if (hasVolatileFields) return (field) => rewriteField(table, field, key, out);
+      return fieldVisitor(table, pairRequests(key, out, size));
+    });
+  },
+};
+
+/** Writes the fields that have a TTL, each with a request of its own, then the others. */
+function rewriteWithExpiry(table: FieldTable, key: Uint8Array, out: AofRequests): void {
+  const persistent: Ref[] = [];
+  table.fields.forEach((field) => {
+    if (table.expireTimeOf(field) === NEVER) persistent.push(field);
+    else rewriteField(table, field, key, out);
+  });
+  persistent.forEach(fieldVisitor(table, pairRequests(key, out, persistent.length)));
+}
+
+/** Writes one field with its TTL, even if that has passed: a later HPEXPIREAT or HPERSIST may renew it. */
+function rewriteField(table: FieldTable, field: Ref, key: Uint8Array, out: AofRequests): void {
+  const pair = [
+    bytesOf(table.viewField(field, new ValueView())),
+    bytesOf(table.viewValue(field, new ValueView())),
+  ];
+  const expireAt = table.expireTimeOf(field);
+  if (expireAt === NEVER) out.request('HMSET', key, ...pair);
+  else out.request('HSETEX', key, 'PXAT', String(expireAt), 'FIELDS', '1', ...pair);
+}
+
+function pairRequests(key: Uint8Array, out: AofRequests, size: number): PairVisitor {
+  const batch = new Batch(out, 'HMSET', key, size, 2);
+  return (field, value) => {
+    batch.next();
+    out.wordOf(field.bytes, field.start, field.end);
+    out.wordOf(value.bytes, value.start, value.end);
+  };
+}
+
+function fieldVisitor(table: FieldTable, visit: PairVisitor): (field: Ref) => void {
+  const [name, value] = [new ValueView(), new ValueView()];
+  return (field) => visit(table.viewField(field, name), table.viewValue(field, value));
+}
+
+function bytesOf({ bytes, start, end }: ValueView): Uint8Array {
+  return bytes.subarray(start, end);
+}
+
+/** Leaves out expired fields, as Valkey does. */
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  const hash = keyspace.singleton(SavedHash).open(keyspace, ref);
+  hash.forEach((field, value) => {
+    into.xorPair(bytesOf(field), bytesOf(value));
+  });
+}
+
+export const HASH_FORMAT: ValueFormat = {
+  type: Type.hash,
+  rdb: RDB_WRITER,
+  readers: [
+    [RDB_HASH, pairsReader(false)],
+    [RDB_HASH_WITH_EXPIRY, pairsReader(true)],
+    [RDB_HASH_LISTPACK, readPacked],
+    [RDB_HASH_ZIPMAP, readZipmapHash],
+    [RDB_HASH_ZIPLIST, readZiplist],
+  ],
+  aof: AOF_WRITER,
+  digest,
+};

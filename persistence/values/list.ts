@@ -1,13 +1,14 @@
 /**
- * Lists in RDB files and DUMP payloads.
+ * The format of lists.
  *
- * They are written as a quicklist: the number of nodes, and for each node its kind (one plain element, or a listpack)
+ * In RDB they are written as a quicklist: the number of nodes, and for each node its kind (one plain element, or a listpack)
  * and its bytes as a string. Three older encodings are read, too.
  */
 
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { type Lists, listsOf } from '../../datatypes/list/value.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import { ListCursor } from '../../datatypes/store/encodings/list-cursor.js';
 import type { ListNode } from '../../datatypes/store/encodings/list-node.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
@@ -16,7 +17,15 @@ import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js'
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
-import type { KeyMetadata, ValueReader, ValueWriter } from './format.js';
+import { Batch } from './aof-requests.js';
+import type { Digest } from './digest.js';
+import type {
+  KeyMetadata,
+  ValueFormat,
+  ValueReader,
+  ValueRewriter,
+  ValueWriter,
+} from './format.js';
 import type { FrozenValue } from './frozen-value.js';
 import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
@@ -30,10 +39,11 @@ export const RDB_LIST_QUICKLIST_2 = 18;
 const PLAIN = 1;
 const PACKED = 2;
 /** Lists with this many nodes are frozen. */
-export const FROZEN_FROM_NODES = 16;
+const FROZEN_FROM_NODES = 16;
 const NODES_AT_ONCE = 8;
+const ELEMENTS_AT_ONCE = 512;
 
-export const LIST_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf: () => RDB_LIST_QUICKLIST_2,
   write(keyspace, ref, out) {
     const lists = listsOf(keyspace);
@@ -49,13 +59,17 @@ export const LIST_WRITER: ValueWriter = {
   },
   freeze(keyspace, ref) {
     const lists = listsOf(keyspace);
-    const list = lists.large(ref);
-    if (list === null || list.size < FROZEN_FROM_NODES) return null;
-    return new FrozenList(lists, list.duplicate());
+    const copy = frozenCopy(lists, ref);
+    return copy && new FrozenList(lists, copy);
   },
 };
 
-/** A frozen copy of a list, which shares its nodes. */
+/** A copy that shares the nodes of a large list; null for a small one. */
+function frozenCopy(lists: Lists, ref: Ref): Quicklist | null {
+  const list = lists.large(ref);
+  return list === null || list.size < FROZEN_FROM_NODES ? null : list.duplicate();
+}
+
 class FrozenList implements FrozenValue {
   private readonly lists: Lists;
   private readonly list: Quicklist;
@@ -192,9 +206,59 @@ function createList(
   return keyspace.entries.createCollection(key, keyStart, keyEnd, shape, value);
 }
 
-export const LIST_READERS: readonly (readonly [number, ValueReader])[] = [
-  [RDB_LIST, listReader(readElementPart)],
-  [RDB_LIST_ZIPLIST, readZiplistList],
-  [RDB_LIST_QUICKLIST, listReader(readZiplistPart)],
-  [RDB_LIST_QUICKLIST_2, listReader(readNodePart)],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const lists = listsOf(keyspace);
+    const batch = new Batch(out, 'RPUSH', key, lists.length(ref), 1);
+    const cursor = lists.open(ref);
+    for (let at = cursor.moveTo(0); at; at = cursor.next()) {
+      cursor.read();
+      batch.next();
+      out.wordOf(cursor.source, cursor.start, cursor.end);
+    }
+    cursor.close();
+  },
+  freeze(keyspace, ref) {
+    const lists = listsOf(keyspace);
+    const copy = frozenCopy(lists, ref);
+    if (copy === null) return null;
+    return {
+      *parts(key, out) {
+        const { head, length } = copy;
+        const batch = new Batch(out, 'RPUSH', key, length, 1);
+        for (let from = 0; from < length; from += ELEMENTS_AT_ONCE) {
+          // Opened anew each time, as defragmentation may have moved blocks.
+          const cursor = new ListCursor(lists.nodes).openQuicklist(copy.open(head));
+          let more = cursor.moveTo(from);
+          for (let i = 0; more && i < ELEMENTS_AT_ONCE; i++, more = cursor.next()) {
+            cursor.read();
+            batch.next();
+            out.wordOf(cursor.source, cursor.start, cursor.end);
+          }
+          cursor.close();
+          yield;
+        }
+      },
+      release: () => copy.free(),
+    };
+  },
+};
+
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  const cursor = listsOf(keyspace).open(ref);
+  for (let at = cursor.moveTo(0); at; at = cursor.next()) into.mix(cursor.copy());
+  cursor.close();
+}
+
+export const LIST_FORMAT: ValueFormat = {
+  type: Type.list,
+  rdb: RDB_WRITER,
+  readers: [
+    [RDB_LIST, listReader(readElementPart)],
+    [RDB_LIST_ZIPLIST, readZiplistList],
+    [RDB_LIST_QUICKLIST, listReader(readZiplistPart)],
+    [RDB_LIST_QUICKLIST_2, listReader(readNodePart)],
+  ],
+  aof: AOF_WRITER,
+  digest,
+};

@@ -1,4 +1,4 @@
-/** Sets in RDB files and DUMP payloads: an intset or listpack as one string, or a count followed by the members. */
+/** The format of sets. In RDB: an intset or listpack as one string, or a count followed by the members. */
 
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { SetValue, SetValues } from '../../datatypes/set/value.js';
@@ -9,22 +9,29 @@ import { MemberTable } from '../../datatypes/store/encodings/member-table.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
-import type { KeyMetadata, ValueReader, ValueWriter } from './format.js';
-import { FROZEN_FROM_ELEMENTS, frozenTable, isCollectionFrom } from './frozen-value.js';
+import { type AofRequests, Batch } from './aof-requests.js';
+import type { Digest } from './digest.js';
+import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
+import {
+  FROZEN_FROM_ELEMENTS,
+  frozenTable,
+  frozenTableRequests,
+  isCollectionFrom,
+} from './frozen-value.js';
 
 /** The type bytes of sets. */
 export const RDB_SET = 2;
 export const RDB_SET_INTSET = 11;
 export const RDB_SET_LISTPACK = 20;
 
-export const SET_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
     const encoding = keyspace.entries.encoding(ref);
     if (encoding === Encoding.hashtable) return RDB_SET;
     return encoding === Encoding.intset ? RDB_SET_INTSET : RDB_SET_LISTPACK;
   },
   write(keyspace, ref, out) {
-    const set = keyspace.singleton(SavedSets).at(keyspace, 0).open(ref);
+    const set = savedSet(keyspace, ref);
     if (set.encoding !== Encoding.hashtable) return out.string(set.packed);
     out.length(set.size);
     set.forEach((bytes, start, end) => {
@@ -42,6 +49,10 @@ export const SET_WRITER: ValueWriter = {
 
 /** The set that is being written: not that of commands, whose changes can make a snapshot write another one. */
 class SavedSets extends SetValues {}
+
+function savedSet(keyspace: Keyspace, ref: Ref): SetValue {
+  return keyspace.singleton(SavedSets).at(keyspace, 0).open(ref);
+}
 
 /** Makes an entry with this set. It is not in a database yet. */
 function entryOf(keyspace: Keyspace, set: SetValue, metadata: KeyMetadata): Ref {
@@ -102,8 +113,43 @@ function readSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetada
   return entryOf(keyspace, set, metadata);
 }
 
-export const SET_READERS: readonly (readonly [number, ValueReader])[] = [
-  [RDB_SET, readSetValue],
-  [RDB_SET_INTSET, readIntsetValue],
-  [RDB_SET_LISTPACK, readPackedSetValue],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const set = savedSet(keyspace, ref);
+    set.forEach(memberWriter(key, out, set.size));
+  },
+  freeze(keyspace, ref) {
+    if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
+    const table = keyspace.collection(ref, MemberTable);
+    return frozenTableRequests(table.freeze(), (key, out, size) => {
+      const write = memberWriter(key, out, size);
+      return (member) => table.visitBlock(member, write);
+    });
+  },
+};
+
+function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
+  const batch = new Batch(out, 'SADD', key, size, 1);
+  return (bytes: Uint8Array, start: number, end: number): void => {
+    batch.next();
+    out.wordOf(bytes, start, end);
+  };
+}
+
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  savedSet(keyspace, ref).forEach((bytes, start, end) => {
+    into.xor(bytes.subarray(start, end));
+  });
+}
+
+export const SET_FORMAT: ValueFormat = {
+  type: Type.set,
+  rdb: RDB_WRITER,
+  readers: [
+    [RDB_SET, readSetValue],
+    [RDB_SET_INTSET, readIntsetValue],
+    [RDB_SET_LISTPACK, readPackedSetValue],
+  ],
+  aof: AOF_WRITER,
+  digest,
+};

@@ -1,5 +1,5 @@
 /**
- * Sorted sets in RDB files and DUMP payloads: a listpack as one string, or a count followed by members and scores,
+ * The format of sorted sets. In RDB: a listpack as one string, or a count followed by members and scores,
  * the highest score first. Scores are doubles of 8 bytes, little-endian; in older files they are text.
  */
 
@@ -17,11 +17,25 @@ import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
-import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { formatScientific, formatShortest } from '../../protocol/bytes/doubles.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
-import type { KeyMetadata, ValueReader, ValueWriter } from './format.js';
-import { FROZEN_FROM_ELEMENTS, frozenTable, isCollectionFrom } from './frozen-value.js';
+import { type AofRequests, Batch } from './aof-requests.js';
+import type { Digest } from './digest.js';
+import type {
+  KeyMetadata,
+  ValueFormat,
+  ValueReader,
+  ValueRewriter,
+  ValueWriter,
+} from './format.js';
+import {
+  FROZEN_FROM_ELEMENTS,
+  frozenTable,
+  frozenTableRequests,
+  isCollectionFrom,
+} from './frozen-value.js';
 import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
 
@@ -38,7 +52,7 @@ const TEXT_NAN = 253;
 const TEXT_INFINITE = 254;
 const TEXT_MINUS_INFINITE = 255;
 
-export const SORTED_SET_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
     const isLarge = keyspace.entries.encoding(ref) === Encoding.skiplist;
     return isLarge ? RDB_ZSET_2 : RDB_ZSET_LISTPACK;
@@ -170,10 +184,46 @@ function addMembers(
   return true;
 }
 
-/** The readers by type byte. */
-export const SORTED_SET_READERS: readonly (readonly [type: number, reader: ValueReader])[] = [
-  [RDB_ZSET, memberReader(readTextScore)],
-  [RDB_ZSET_2, memberReader(readBinaryScore)],
-  [RDB_ZSET_ZIPLIST, readZiplistSortedSet],
-  [RDB_ZSET_LISTPACK, readListpackSortedSet],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const set = openSortedSet(keyspace, ref);
+    set.walk(0, set.size, false, memberWriter(key, out, set.size));
+  },
+  freeze(keyspace, ref) {
+    if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
+    const set = keyspace.collection(ref, LargeSortedSet);
+    return frozenTableRequests(set.freeze(), (key, out, size) => {
+      const write = memberWriter(key, out, size);
+      return (element) => set.show(element, write);
+    });
+  },
+};
+
+function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
+  const batch = new Batch(out, 'ZADD', key, size, 2);
+  return (bytes: Uint8Array, start: number, end: number, score: number): void => {
+    batch.next();
+    out.word(formatShortest(score));
+    out.wordOf(bytes, start, end);
+  };
+}
+
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  const set = openSortedSet(keyspace, ref);
+  set.walk(0, set.size, false, (bytes, start, end, score) => {
+    into.xorPair(bytes.subarray(start, end), latin1(formatScientific(score)));
+  });
+}
+
+export const SORTED_SET_FORMAT: ValueFormat = {
+  type: Type.zset,
+  rdb: RDB_WRITER,
+  readers: [
+    [RDB_ZSET, memberReader(readTextScore)],
+    [RDB_ZSET_2, memberReader(readBinaryScore)],
+    [RDB_ZSET_ZIPLIST, readZiplistSortedSet],
+    [RDB_ZSET_LISTPACK, readListpackSortedSet],
+  ],
+  aof: AOF_WRITER,
+  digest,
+};

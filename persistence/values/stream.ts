@@ -1,5 +1,5 @@
 /**
- * Streams in RDB files and DUMP payloads.
+ * The format of streams. In RDB:
  *
  *   nodes     count, then for each: its ID (a string of 16 bytes), its listpack (a string)
  *   counts    entries; last ID; (from type 19 on) first ID, greatest deleted ID, entries ever added
@@ -11,13 +11,15 @@
  * Other IDs are two RDB lengths. Streams whose parts do not fit together are refused.
  */
 
-import { NONE } from '../../datatypes/store/arena.js';
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
+import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { StreamId } from '../../datatypes/store/encodings/stream-id.js';
 import { checkStreamNode } from '../../datatypes/store/encodings/stream-node.js';
 import { Encoding, Type } from '../../datatypes/store/entry.js';
 import { RecordPlace } from '../../datatypes/store/records/record-list.js';
 import type { Consumer } from '../../datatypes/stream/consumers.js';
+import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { Group } from '../../datatypes/stream/group.js';
 import { addedUpTo } from '../../datatypes/stream/lag.js';
 import { Stream } from '../../datatypes/stream/value.js';
@@ -25,8 +27,10 @@ import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
-import type { ValueReader, ValueWriter } from './format.js';
+import type { Digest } from './digest.js';
+import type { ValueFormat, ValueReader, ValueRewriter, ValueWriter } from './format.js';
 import { type FrozenValue, isCollectionFrom } from './frozen-value.js';
+import { streamRequests } from './stream-requests.js';
 
 /** The type bytes of streams, oldest first. The last one is written. */
 export const RDB_STREAM = 15;
@@ -35,12 +39,12 @@ export const RDB_STREAM_3 = 21;
 
 const ID_BYTES = 16;
 /** Streams with this many nodes, pending entries, groups and consumers are frozen. */
-export const FROZEN_FROM_SIZE = 64;
+const FROZEN_FROM_SIZE = 64;
 const NODES_AT_ONCE = 8;
 /** Pending entries in a part, which take about half a millisecond. */
 const IDS_AT_ONCE = 1024;
 
-export const STREAM_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf: () => RDB_STREAM_3,
   write(keyspace, ref, out) {
     const parts = streamParts(keyspace.peek(ref, Stream), out);
@@ -325,8 +329,43 @@ function moveToConsumer(
   return true;
 }
 
-export const STREAM_READERS: readonly (readonly [number, ValueReader])[] = [
-  [RDB_STREAM, streamReader(RDB_STREAM)],
-  [RDB_STREAM_2, streamReader(RDB_STREAM_2)],
-  [RDB_STREAM_3, streamReader(RDB_STREAM_3)],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const parts = streamRequests(out, key, keyspace.peek(ref, Stream));
+    while (!parts.next().done);
+  },
+  freeze(keyspace, ref) {
+    if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_SIZE)) return null;
+    const copy = keyspace.peek(ref, Stream).duplicate();
+    return { parts: (key, out) => streamRequests(out, key, copy), release: () => copy.free() };
+  },
+};
+
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  const stream = keyspace.collection(ref, Stream);
+  const cursor = new StreamCursor(stream.node);
+  cursor.begin(stream, new StreamId(), new StreamId().toMax(), false);
+  while (cursor.next()) {
+    const { node } = cursor;
+    into.mix(Buffer.from(node.id.toString().replace('-', '.')));
+    node.startFields();
+    while (node.nextField()) {
+      node.readField();
+      into.mix(node.listpack.source.subarray(node.listpack.start, node.listpack.end));
+      node.readValue();
+      into.mix(node.listpack.source.subarray(node.listpack.start, node.listpack.end));
+    }
+  }
+}
+
+export const STREAM_FORMAT: ValueFormat = {
+  type: Type.stream,
+  rdb: RDB_WRITER,
+  readers: [
+    [RDB_STREAM, streamReader(RDB_STREAM)],
+    [RDB_STREAM_2, streamReader(RDB_STREAM_2)],
+    [RDB_STREAM_3, streamReader(RDB_STREAM_3)],
+  ],
+  aof: AOF_WRITER,
+  digest,
+};

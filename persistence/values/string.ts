@@ -1,31 +1,30 @@
-/** Strings in RDB files and DUMP payloads. */
+/** The format of strings. */
+
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { stringEncoding } from '../../datatypes/store/encodings/string-encoding.js';
 import { NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
 import type { RdbReader } from '../rdb/reader.js';
-import type { KeyMetadata, ValueReader, ValueWriter } from './format.js';
-import { FROZEN_FROM_BYTES, frozenString } from './frozen-value.js';
+import type { Digest } from './digest.js';
+import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
+import { FROZEN_FROM_BYTES, frozenString, STRING_PART_BYTES } from './frozen-value.js';
 
 export const RDB_STRING = 0;
 
-export const STRING_WRITER: ValueWriter = {
+const RDB_WRITER: ValueWriter = {
   typeOf: () => RDB_STRING,
   write(keyspace, ref, out) {
-    const { bytes, start, end } = keyspace.entries.view(ref, keyspace.singleton(ValueView));
+    const { bytes, start, end } = viewOf(keyspace, ref);
     out.stringOf(bytes, start, end);
   },
   freeze(keyspace, ref) {
-    const { bytes, start, length, block } = keyspace.entries.view(
-      ref,
-      keyspace.singleton(ValueView),
-    );
+    const { bytes, start, length, block } = viewOf(keyspace, ref);
     if (length < FROZEN_FROM_BYTES) return null;
     return frozenString(keyspace.arena, block, bytes, start, length);
   },
 };
 
-export function readStringValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+function readStringValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
   const { entries } = keyspace;
   if (!reader.text()) return NONE;
   const { textBytes, textStart, textEnd } = reader;
@@ -35,11 +34,53 @@ export function readStringValue(keyspace: Keyspace, reader: RdbReader, metadata:
   const length = textEnd - textStart;
   const { string } = Type;
   const ref = entries.create(key, keyStart, keyEnd, string, encoding, expireAtMs, access, length);
-  const view = entries.view(ref, keyspace.singleton(ValueView));
+  const view = viewOf(keyspace, ref);
   entries.write(view.block, view.start, textBytes, textStart, length);
   return ref;
 }
 
-export const STRING_READERS: readonly (readonly [number, ValueReader])[] = [
-  [RDB_STRING, readStringValue],
-];
+const AOF_WRITER: ValueRewriter = {
+  write(keyspace, ref, key, out) {
+    const { bytes, start, end } = viewOf(keyspace, ref);
+    out.begin(3);
+    out.word('SET');
+    out.word(key);
+    out.wordOf(bytes, start, end);
+  },
+  freeze(keyspace, ref) {
+    const { bytes, start, end, length, block } = viewOf(keyspace, ref);
+    if (length < FROZEN_FROM_BYTES) return null;
+    keyspace.arena.retain(block);
+    return {
+      *parts(key, out) {
+        out.begin(3);
+        out.word('SET');
+        out.word(key);
+        out.beginWord(length);
+        for (let at = start; at < end; at += STRING_PART_BYTES) {
+          out.out.raw(bytes.subarray(at, Math.min(end, at + STRING_PART_BYTES)));
+          yield;
+        }
+        out.endWord();
+      },
+      release: () => keyspace.arena.release(block),
+    };
+  },
+};
+
+function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
+  const { bytes, start, end } = viewOf(keyspace, ref);
+  into.mix(bytes.subarray(start, end));
+}
+
+function viewOf(keyspace: Keyspace, ref: Ref): ValueView {
+  return keyspace.entries.view(ref, keyspace.singleton(ValueView));
+}
+
+export const STRING_FORMAT: ValueFormat = {
+  type: Type.string,
+  rdb: RDB_WRITER,
+  readers: [[RDB_STRING, readStringValue]],
+  aof: AOF_WRITER,
+  digest,
+};

@@ -1,9 +1,9 @@
 /** The keys of a trial. Each is used mostly for one type, so that most requests find a value of their type. */
-import { HASH_READERS } from '../../persistence/values/hash.js';
-import { LIST_READERS } from '../../persistence/values/list.js';
-import { SET_READERS } from '../../persistence/values/set.js';
-import { SORTED_SET_READERS } from '../../persistence/values/sorted-set.js';
-import { STREAM_READERS } from '../../persistence/values/stream.js';
+import { HASH_FORMAT } from '../../persistence/values/hash.js';
+import { LIST_FORMAT } from '../../persistence/values/list.js';
+import { SET_FORMAT } from '../../persistence/values/set.js';
+import { SORTED_SET_FORMAT } from '../../persistence/values/sorted-set.js';
+import { STREAM_FORMAT } from '../../persistence/values/stream.js';
 import type { Pool } from '../helpers/request-generator.js';
 import { KEYS, mixed, oneOf } from '../helpers/request-pools.js';
 
@@ -23,11 +23,11 @@ const SAME_GROUP: Readonly<Record<string, string>> = {
 };
 
 const READERS = [
-  ['list', LIST_READERS],
-  ['set', SET_READERS],
-  ['sorted-set', SORTED_SET_READERS],
-  ['hash', HASH_READERS],
-  ['stream', STREAM_READERS],
+  ['list', LIST_FORMAT.readers],
+  ['set', SET_FORMAT.readers],
+  ['sorted-set', SORTED_SET_FORMAT.readers],
+  ['hash', HASH_FORMAT.readers],
+  ['stream', STREAM_FORMAT.readers],
 ] as const;
 
 const anyKey = oneOf(...Object.values(KEYS_BY_GROUP).flat());

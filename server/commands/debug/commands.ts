@@ -7,6 +7,7 @@ import { ENCODING_NAMES, NEVER, Type } from '../../../datatypes/store/entry.js';
 import { Destination } from '../../../persistence/propagation.js';
 import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { Digest } from '../../../persistence/values/digest.js';
 import { compressorOf, valueWriterOf } from '../../../persistence/values/formats.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { parseDouble } from '../../../protocol/bytes/doubles.js';
@@ -33,7 +34,7 @@ import {
   skipReconnects,
 } from './cluster.js';
 import { assertion, panic, segfault } from './crash.js';
-import { addValue, Digest, dataDigest } from './digest.js';
+import { addValue, dataDigest } from './digest.js';
 import { DEBUG_HELP } from './help.js';
 import { debugListpack, debugQuicklist, setPackedThreshold } from './lists.js';
 import { replyTestValue } from './protocol.js';

@@ -138,21 +138,23 @@ t.test('a rewrite in AOF format keeps pending entries, consumers and field expir
   t.equal(await second.call('PEXPIRETIME', 's'), 9999999999999);
 });
 
-t.test('a rewrite in AOF format leaves out fields that have expired', async (t) => {
-  const dir = temporaryFolder(t);
-  const server = await startAppending(t, dir, { 'aof-use-rdb-preamble': 'no' });
-  await server.call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
-  await server.call('HSET', 'h', 'past', '1', 'present', '2', 'future', '3');
-  await server.call('HPEXPIRE', 'h', '1', 'FIELDS', '1', 'past');
-  await server.call('HPEXPIRE', 'h', '100000', 'FIELDS', '1', 'future');
-  while ((await server.call('HGET', 'h', 'past')) !== null);
-  await server.call('BGREWRITEAOF');
-  await untilRewritten(server);
-  const base = readFileSync(join(folderOf(dir), 'appendonly.aof.2.base.aof'), 'latin1');
-  t.match(base, /present/);
-  t.match(base, /PXAT.*future/s);
-  t.notMatch(base, /past/);
-});
+// A command later in the file may renew such a field. A hash of 600 fields is written in parts.
+for (const others of [1, 600]) {
+  t.test(`a rewrite in AOF format keeps an expired field beside ${others} others`, async (t) => {
+    const dir = temporaryFolder(t);
+    const server = await startAppending(t, dir, { 'aof-use-rdb-preamble': 'no' });
+    await server.call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
+    const pairs = Array.from({ length: others }, (_, i) => [`present${i}`, 'v']).flat();
+    await server.call('HSET', 'h', 'past', '1', ...pairs);
+    await server.call('HPEXPIRE', 'h', '1', 'FIELDS', '1', 'past');
+    while ((await server.call('HGET', 'h', 'past')) !== null);
+    await server.call('BGREWRITEAOF');
+    await untilRewritten(server);
+    const base = readFileSync(join(folderOf(dir), 'appendonly.aof.2.base.aof'), 'latin1');
+    t.equal(base.match(/present/g)?.length, others);
+    t.match(base.replace(/\r\n(\$\d+\r\n)?/g, ' '), /HSETEX h PXAT \d+ FIELDS 1 past 1 /);
+  });
+}
 
 t.test('CONFIG SET appendonly yes starts a rewrite', async (t) => {
   const dir = temporaryFolder(t);

@@ -7,10 +7,7 @@ import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { Group } from '../../datatypes/stream/group.js';
 import type { Stream } from '../../datatypes/stream/value.js';
 import { copied } from '../../protocol/bytes/bytes.js';
-import type { AofRequests, Word } from './requests.js';
-
-/** Writes some requests at each step. */
-export type RequestParts = Generator<void, void>;
+import type { AofRequests, RequestParts, Word } from './aof-requests.js';
 
 /** Number of requests written in one step. */
 const REQUESTS_PER_PART = 64;

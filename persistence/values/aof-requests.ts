@@ -9,6 +9,9 @@ const LINE_END = '\r\n';
 
 export type Word = string | Uint8Array;
 
+/** Writes some requests at each step. */
+export type RequestParts = Generator<void, void>;
+
 export class AofRequests {
   readonly out: RdbWriter;
 
