@@ -21,6 +21,8 @@ export interface RdbContents {
   /** Whether the checksum is left out, as the connection has one of its own. */
   readonly skipsChecksum?: boolean;
   readonly version: number;
+  /** Whether the listpacks of streams get padded back lengths: see `rdb/back-lengths.ts`. */
+  readonly padsBackLengths?: boolean;
   readonly parts: 'all' | 'functions' | 'none';
 }
 

@@ -144,10 +144,11 @@ export class Snapshot implements SnapshotGuard {
     this.isRdb = parts.encoder === undefined;
     this.crc = checksum && this.isRdb ? new Crc64() : null;
     const compressor = compressorOf(keyspace);
-    this.out = new RdbWriter(compressor);
+    const { padsBackLengths } = facts.contents;
+    this.out = new RdbWriter(compressor, padsBackLengths);
     this.encoder =
       parts.encoder?.(keyspace, this.out) ?? new RdbEncoder(keyspace, this.out, facts.access);
-    const sideWriter = new RdbWriter(compressor);
+    const sideWriter = new RdbWriter(compressor, padsBackLengths);
     this.sideEncoder =
       parts.encoder?.(keyspace, sideWriter) ?? new RdbEncoder(keyspace, sideWriter, facts.access);
     this.headEncoder = new RdbEncoder(keyspace, new RdbWriter(compressor), facts.access);

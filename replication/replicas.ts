@@ -4,6 +4,7 @@
  * This part does no I/O. It is told what happened, with the number of the connection, and asks its host to act.
  */
 
+import { expectsPadding } from '../persistence/rdb/back-lengths.js';
 import { ALL_CONTENTS, OLDER_RDB_VERSION, type RdbContents } from '../persistence/rdb-encoder.js';
 
 const MAX_RETRY_MS = 60_000;
@@ -47,13 +48,23 @@ export function newTerms(): ReplicaTerms {
 const FIRST_WITH_NEW_RDB = 0x09_00_00;
 
 /** What to send to a replica. One that cannot read a mark gets the RDB file, which always has the newest version. */
-function contentsFor({ parts, readsMark, version }: ReplicaTerms): RdbContents {
+function contentsFor({ parts, readsMark, version, wantsDataOnly }: ReplicaTerms): RdbContents {
   const isOld = readsMark && version < FIRST_WITH_NEW_RDB;
-  return { version: isOld ? OLDER_RDB_VERSION : ALL_CONTENTS.version, parts };
+  // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes.
+  const isBackup = wantsDataOnly && version === 0;
+  return {
+    version: isOld ? OLDER_RDB_VERSION : ALL_CONTENTS.version,
+    padsBackLengths: !isBackup && expectsPadding(version),
+    parts,
+  };
 }
 
 function isSame(one: RdbContents, other: RdbContents): boolean {
-  return one.version === other.version && one.parts === other.parts;
+  return (
+    one.version === other.version &&
+    one.parts === other.parts &&
+    one.padsBackLengths === other.padsBackLengths
+  );
 }
 
 /** As INFO names them. */
@@ -283,7 +294,8 @@ export class Replicas {
     for (const replica of waiting) {
       const { servedBy, terms } = replica;
       if (!isStreamKept && !terms.wantsDataOnly) continue;
-      const wantsFile = isSame(contentsFor(terms), ALL_CONTENTS) && !terms.isDataChannel;
+      const wantsFile =
+        isSame(contentsFor(terms), contentsFor(first.terms)) && !terms.isDataChannel;
       if (servedBy === null && wantsFile) this.host.joinSync(replica, first.streamFrom);
     }
   }
@@ -303,7 +315,7 @@ export class Replicas {
       this.host.settings;
     const able = waiting.filter(({ terms }) => terms.readsMark);
     // The RDB file has all data, in the newest version.
-    const isForFile = isSame(contents, ALL_CONTENTS);
+    const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
     if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
       this.host.startSync(waiting, 'file', contents);
       return;

@@ -21,12 +21,15 @@ export class RdbWriter {
   bytes!: ViewedBytes;
   /** Null: strings are not compressed. */
   compressor: LzfCompressor | null;
+  /** Whether the reader expects padded back lengths in listpacks: see back-lengths.ts. */
+  readonly padsBackLengths: boolean;
   private view!: DataView;
   private at = 0;
 
   /** @param compressor - Null: strings are not compressed. */
-  constructor(compressor: LzfCompressor | null) {
+  constructor(compressor: LzfCompressor | null, padsBackLengths = false) {
     this.compressor = compressor;
+    this.padsBackLengths = padsBackLengths;
     this.continueIn(new Uint8Array(FIRST_BYTES));
   }
 

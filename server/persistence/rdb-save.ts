@@ -171,13 +171,13 @@ export class RdbSave {
   }
 
   /** Starts a background save. No other save or rewrite may be in progress. */
-  start(onEnd: Running['onEnd'] = null): void {
+  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS): void {
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
     this.warnIfShared();
     this.isScheduled = false;
     this.triedAtMs = this.context.clock.now();
-    this.begin(new BackgroundFile(this.fileOptions(name)), name, onEnd, ALL_CONTENTS);
+    this.begin(new BackgroundFile(this.fileOptions(name)), name, onEnd, contents);
     this.context.log.notice(`Background saving started by pid ${process.pid}`);
   }
 

@@ -89,7 +89,7 @@ export class FullSync {
       this.hasOwnFile = true;
       replicas.fileSaved(served());
       for (const link of links) void this.sendFile(link);
-    });
+    }, contents);
     this.processStop.stopIfWanted();
   }
 
