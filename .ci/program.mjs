@@ -1,12 +1,10 @@
 // Bundles the program, unless that was done from the same sources before: dist/bundle, what `npm start` runs.
 // It is made from TypeScript without a look at the types, in a fraction of a second.
-import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { isCurrent, writeStamp } from './stamp.mjs';
 
 const FOLDER = 'dist/bundle';
-/** The files that the bundle was made from, and what they held. Written last: a bundle without it is not whole. */
-const STAMP = `${FOLDER}/sources.json`;
 
 /** What all sources are bundled with. */
 export const OPTIONS = {
@@ -30,8 +28,11 @@ export const COMMON_JS = {
 };
 
 const PARAMETERS = 'require, module, exports, __filename';
-/** Run as a script, a file gives its function to the caller. Loaded by `require`, it calls the function itself. */
-const GIVE_OR_CALL = `((body) => (this === globalThis ? body : body(${PARAMETERS})))`;
+/**
+ * Run as a script, a file gives its function to the caller. Loaded by `require`, it calls the function itself. Only
+ * `arguments` tells the two apart: vitest's vm pools call a module without `this`, and `node -e` has a global `module`.
+ */
+const GIVE_OR_CALL = `((body) => (typeof arguments === 'undefined' ? body : body(${PARAMETERS})))`;
 
 /**
  * For the server, whose compiled code is kept: see compiled-script.ts. It includes the packages that every server needs,
@@ -67,7 +68,7 @@ const splitMain = {
 };
 
 export async function bundleProgram() {
-  if (isCurrent()) return;
+  if (isCurrent(FOLDER)) return;
   // Loaded only when needed: to load it takes as long as to see that nothing has changed.
   const { build } = await import('esbuild');
   rmSync(FOLDER, { recursive: true, force: true });
@@ -92,8 +93,7 @@ export async function bundleProgram() {
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
   writeLicenses(FOLDER, program.metafile);
   const inputs = [program, start].flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  const files = [...new Set(inputs), '.ci/program.mjs', 'tsconfig.json'];
-  writeFileSync(STAMP, JSON.stringify({ files, digest: digestOf(files) }));
+  writeStamp(FOLDER, [...inputs, '.ci/program.mjs', 'tsconfig.json']);
 }
 
 /** Puts the licenses of the packages in a bundle beside it. */
@@ -107,20 +107,4 @@ export function writeLicenses(folder, { inputs }) {
     return `${name}\n\n${file === undefined ? license : readFileSync(`${path}/${file}`, 'utf8')}\n`;
   });
   writeFileSync(`${folder}/LICENSES.txt`, texts.join('\n'));
-}
-
-function isCurrent() {
-  try {
-    const { files, digest } = JSON.parse(readFileSync(STAMP, 'utf8'));
-    return digestOf(files) === digest;
-  } catch {
-    // There is no bundle, or no whole one, or a source is gone.
-    return false;
-  }
-}
-
-function digestOf(files) {
-  const hash = createHash('sha256');
-  for (const file of files) hash.update(readFileSync(file)).update('\0');
-  return hash.digest('hex');
 }

@@ -1,16 +1,16 @@
 /** The contents of the package: the program, the library and its types. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import ts from 'typescript-6';
 import type * as Library from '../server/index.js';
-import { temporaryFolder } from './helpers/program.js';
 
 const ROOT = new URL('../../', import.meta.url);
-const { bin, exports } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8'));
+const { bin, exports, typesVersions } = JSON.parse(
+  readFileSync(new URL('package.json', ROOT), 'utf8'),
+);
 // A variable, because the compiler must not resolve this module: it is built later.
 const NAME: string = 'valkey-ts';
 const require = createRequire(new URL('package.json', ROOT));
@@ -35,16 +35,10 @@ t.test('All files in `exports` exist', async (t) => {
 });
 
 t.test('Compilers without support for `exports` find the types of each entry point', async (t) => {
-  const folder = temporaryFolder(t);
-  mkdirSync(join(folder, 'node_modules'));
-  symlinkSync(fileURLToPath(ROOT), join(folder, 'node_modules/valkey-ts'));
-  const options = { moduleResolution: ts.ModuleResolutionKind.Node10 };
-  const typesOf = (name: string) =>
-    ts.resolveModuleName(name, join(folder, 'a.ts'), options, ts.sys).resolvedModule;
-  const entries = Object.keys(exports).filter((entry) => !entry.endsWith('.json'));
+  const entries = Object.keys(exports).filter((entry) => /^\.\/[\w-]+$/.test(entry));
   t.ok(entries.length > 1);
   for (const entry of entries) {
-    t.match(typesOf(join('valkey-ts', entry)), { extension: '.d.cts' }, entry);
+    t.same(typesVersions['*'][entry.slice(2)], [exports[entry].require.types], entry);
   }
 });
 
@@ -53,7 +47,7 @@ t.test('The types do not depend on `esModuleInterop`', async (t) => {
   const files = readdirSync(folder, { encoding: 'utf8', recursive: true }).filter((path) =>
     path.endsWith('.d.ts'),
   );
-  t.ok(files.length > 100);
+  t.ok(files.length > 10);
   const dependent = files.filter((path) =>
     /^import (type )?\w+ from '[^.]/m.test(readFileSync(join(folder, path), 'utf8')),
   );

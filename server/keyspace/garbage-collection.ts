@@ -72,10 +72,14 @@ export class GarbageCollection {
   }
 }
 
-/** V8 has a function for it, which only contexts see that are made while this switch is on. */
+/** Only contexts that are made while `--expose-gc` is on see V8's `gc`. The flag is left as the host has set it. */
 function makeCollector(): () => void {
-  v8.setFlagsFromString('--expose-gc');
-  const collector: unknown = vm.runInNewContext('gc');
-  v8.setFlagsFromString('--no-expose-gc');
+  const find = (): unknown => vm.runInNewContext('globalThis.gc');
+  let collector = find();
+  if (collector === undefined) {
+    v8.setFlagsFromString('--expose-gc');
+    collector = find();
+    v8.setFlagsFromString('--no-expose-gc');
+  }
   return typeof collector === 'function' ? () => void collector() : () => {};
 }

@@ -58,7 +58,15 @@ function writeCode(path: string, code: Buffer): void {
     writeFileSync(temporary, Buffer.concat([digestOf(code), code]));
     renameSync(temporary, path);
   } catch {
-    // The package belongs to another user, or the disk is full: then each start compiles the code.
-    rmSync(temporary, { force: true });
+    // The package is read-only, or the disk is full: then each start compiles the code.
+    removeIfPossible(temporary);
+  }
+}
+
+function removeIfPossible(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch {
+    // Yarn's zip files and Node's permission model refuse this too. An error would change the host's exit code.
   }
 }

@@ -1,0 +1,175 @@
+// Bundles the library into dist/package, unless that was done from the same sources before.
+//
+// All code is CommonJS, with an ES module that re-exports it, so that `import` and `require` meet the same classes.
+// The server is in one bundle, the core, which runs once however often the entry points are loaded. An entry point
+// holds only the code that needs a peer (ioredis, a test runner). Whatever else it imports comes from the core, so no
+// module, and no state, exists twice.
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, join, relative, sep } from 'node:path';
+import { COMMON_JS, OPTIONS, WHOLE_SERVER, writeLicenses } from './program.mjs';
+import { isCurrent, writeStamp } from './stamp.mjs';
+
+const FOLDER = 'dist/package';
+const INDEX = 'server/index';
+/** The sources of the entry points, by their names in `exports`. */
+export const ENTRIES = {
+  index: INDEX,
+  ioredis: 'server/testing/ioredis',
+  jest: 'server/testing/jest',
+  'node-test': 'server/testing/node-test',
+  vitest: 'server/testing/vitest',
+};
+/** The sources that an entry point holds itself. */
+const NEEDS_A_PEER = /^server\/testing\/ioredis/;
+/** The sources whose classes users meet. */
+const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
+
+const write = (name, text) => writeFileSync(`${FOLDER}/${name}`, text);
+/** The name of a module of the core in dist/package. */
+const fileOf = (source) => (source === INDEX ? 'index' : source.replaceAll('/', '.'));
+
+export async function bundleLibrary() {
+  if (isCurrent(FOLDER)) return;
+  const { build } = await import('esbuild');
+  rmSync(FOLDER, { recursive: true, force: true });
+  const common = { outdir: FOLDER, entryNames: '[name]', metafile: true };
+  const commonJs = { ...COMMON_JS, ...common, outExtension: { '.js': '.cjs' } };
+  const shared = new Set([INDEX]);
+  const plugins = [importFromCore(shared), keepClassNames];
+  const entries = await Promise.all([
+    build({
+      ...commonJs,
+      entryPoints: ['ioredis', 'jest', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+      plugins,
+    }),
+    // vitest has no CommonJS: who requires it has its hooks as globals, as in jest.
+    build({
+      ...OPTIONS,
+      ...common,
+      entryPoints: [`${ENTRIES.vitest}.ts`],
+      outExtension: { '.js': '.mjs' },
+      format: 'esm',
+      plugins,
+    }),
+    build({ ...commonJs, entryPoints: ['server/program/compiled-script.ts'] }),
+  ]);
+  const modules = [...shared].sort();
+  const contents = modules.map((source) => `export * as '${source}' from './${source}.ts';`);
+  const core = await build({
+    ...commonJs,
+    ...WHOLE_SERVER,
+    stdin: { contents: contents.join('\n'), resolveDir: process.cwd(), sourcefile: 'core' },
+    entryNames: 'library-[hash]',
+    plugins: [keepClassNames],
+  });
+  writeLicenses(FOLDER, core.metafile);
+  writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
+  wrapDropIn();
+  writeReexports();
+  const inputs = [core, ...entries].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const tools = ['.ci/library.mjs', '.ci/program.mjs', 'package.json', 'tsconfig.json'];
+  writeStamp(FOLDER, [...inputs.filter((input) => input !== 'core'), ...tools]);
+}
+
+/** Leaves imports of an entry point to the core, and adds them to `shared`. */
+function importFromCore(shared) {
+  return {
+    name: 'import-from-core',
+    setup({ onResolve }) {
+      onResolve({ filter: /^\./ }, ({ path, resolveDir, kind }) => {
+        const source = relative('.', join(resolveDir, path.replace(/\.js$/, '')))
+          .split(sep)
+          .join('/');
+        if (kind === 'entry-point' || NEEDS_A_PEER.test(source)) return undefined;
+        shared.add(source);
+        return { path: `./${fileOf(source)}.cjs`, external: true };
+      });
+    },
+  };
+}
+
+/**
+ * esbuild renames a class whose name is taken (`Stream2`), and test runners write class names into stored snapshots.
+ * Its option `keepNames` would do this for every function of the server, at each start.
+ */
+const keepClassNames = {
+  name: 'keep-class-names',
+  setup({ onLoad }) {
+    onLoad({ filter: PUBLIC_CLASSES }, ({ path }) => {
+      const text = readFileSync(path, 'utf8');
+      const names = [...text.matchAll(/^export (?:class (\w+)|const (\w+) = class)/gm)]
+        .map(([, declared, assigned]) => declared ?? assigned)
+        .map((name) => `Object.defineProperty(${name}, 'name', { value: '${name}' });\n`);
+      return { contents: text + names.join(''), loader: 'ts' };
+    });
+  },
+};
+
+/** Writes the file that runs the core, and a small file for each of its modules that entry points import. */
+function writeLoaders(core, modules) {
+  // Compiled code belongs to the main context. jest, and vitest with `vmThreads`, run test files in others, where the
+  // library must use their clocks and classes.
+  write(
+    'library.cjs',
+    `'use strict';
+const { runInThisContext } = require('node:vm');
+if (runInThisContext('globalThis') !== globalThis) module.exports = require('./${core}');
+else {
+  const { runCompiled } = require('./compiled-script.cjs');
+  const { exports, keep } = runCompiled(require.resolve('./${core}'));
+  process.once('exit', keep);
+  module.exports = exports;
+}
+`,
+  );
+  // Test runners load a package again for the code under test (`jest.resetModules`, packages that vitest inlines):
+  // all copies of one version find the core that the first one ran. Each test file of jest has a `globalThis` of its
+  // own, so files of one worker share nothing.
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const found = `globalThis[Symbol.for('valkey-ts ${version}')] ??= require('./library.cjs')`;
+  // Not through library.cjs, which would keep the compiled code of this process, where no server runs.
+  const exported = createRequire(import.meta.url)(`../${FOLDER}/${core}`);
+  // Node searches a CommonJS file that is imported for the names of its exports: the file must be small, and name them.
+  for (const source of modules) {
+    const names = Object.keys(exported[source]).map((name) => `exports.${name} = all.${name};\n`);
+    write(
+      `${fileOf(source)}.cjs`,
+      `'use strict';\nconst all = (${found})['${source}'];\n${names.join('')}`,
+    );
+  }
+}
+
+/**
+ * Makes the drop-in look like ioredis: what is required is the class, with all exports on it. Where jest has put it in
+ * place of ioredis, it still builds on the actual one, which before 5.2.5 does not export `Redis` by name.
+ */
+function wrapDropIn() {
+  const before = `const actual = typeof jest === 'object' ? jest.requireActual('ioredis') : require('ioredis');
+const ioredis = actual.Redis ? actual : { ...actual, Redis: actual };
+`;
+  const after = `const all = module.exports;
+module.exports = all.Redis;
+Object.defineProperty(module.exports, '__esModule', { value: true });
+for (const name of Object.keys(all)) {
+  if (Object.hasOwn(module.exports, name)) continue;
+  Object.defineProperty(module.exports, name, { enumerable: true, get: () => all[name] });
+}
+// What modules that import this find here: Node reads it, and nothing runs it.
+0 && (module.exports = { ...require('ioredis') });
+`;
+  const code = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8');
+  write('ioredis.cjs', `${before}${code.replaceAll('require("ioredis")', 'ioredis')}${after}`);
+}
+
+/** Writes the ES module and the types of each entry point. */
+function writeReexports() {
+  for (const [name, source] of Object.entries(ENTRIES)) {
+    // ioredis is not imported by name: where a runner has put the drop-in in its place, that would lead back here.
+    const from = (path) =>
+      `export * from '${path}';\n${name === 'ioredis' ? `export { Redis as default } from '${path}';\n` : ''}`;
+    write(`${name}.d.mts`, from(`../types/${source}.js`));
+    write(`${name}.d.cts`, from(`../types/${source}.js`));
+    if (name !== 'vitest') write(`${name}.mjs`, from(`./${name}.cjs`));
+  }
+}
