@@ -28,10 +28,13 @@ export interface MachineFunction {
   body(): Code;
 }
 
+export const PAGE_BYTES = 64 * 1024;
+
 type Exports = Readonly<Record<string, unknown>>;
 
 /** The types of Node do not declare this. */
 declare const WebAssembly: {
+  readonly Memory: new (size: { initial: number }) => object;
   readonly Module: new (bytes: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: Exports };
 };
@@ -172,8 +175,41 @@ function codeOf({ locals, body }: MachineFunction): Code {
   return sized([declared, body(), END]);
 }
 
-/** Makes a module. Returns its functions by name, and `memory`: their memory, with `pages` pages of 64 KiB. */
-export function assemble(functions: readonly MachineFunction[], pages: number): Exports {
+/**
+ * Holds `'refused'` once the system has refused a memory. V8 reserves 8 to 10 GB of addresses for each, which `ulimit -v`
+ * may not allow, and collects garbage several times before it gives up. The limit is the process's, so this is too.
+ */
+const memories = new Set<'refused'>();
+
+function unlessRefused<T>(make: () => T): T | null {
+  // `node --jitless` has no WebAssembly.
+  if (typeof WebAssembly === 'undefined' || memories.has('refused')) return null;
+  try {
+    return make();
+  } catch (error) {
+    if ((error as Error).name !== 'RangeError') throw error;
+    memories.add('refused');
+    return null;
+  }
+}
+
+/** Whether this process can run WebAssembly. */
+export function hasWebAssembly(): boolean {
+  return unlessRefused(() => new WebAssembly.Memory({ initial: 1 })) !== null;
+}
+
+/**
+ * Makes a module. Returns its functions by name, and `memory`: their memory, with `pages` pages of 64 KiB. Returns null
+ * if this process cannot run WebAssembly: every caller has the same loops in JavaScript.
+ */
+export function assemble<T>(functions: readonly MachineFunction[], pages: number): T | null {
+  return unlessRefused(() => {
+    const module = new WebAssembly.Module(encode(functions, pages));
+    return new WebAssembly.Instance(module).exports as T;
+  });
+}
+
+function encode(functions: readonly MachineFunction[], pages: number): Uint8Array {
   const exported = functions.map(({ name }, i) => [named(name), Exported.function, i]);
   const bytes = bytesOf([
     [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
@@ -186,5 +222,5 @@ export function assemble(functions: readonly MachineFunction[], pages: number): 
     section(Section.exports, [...exported, [named('memory'), Exported.memory, 0]]),
     section(Section.code, functions.map(codeOf)),
   ]);
-  return new WebAssembly.Instance(new WebAssembly.Module(Uint8Array.from(bytes))).exports;
+  return Uint8Array.from(bytes);
 }

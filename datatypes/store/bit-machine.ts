@@ -17,6 +17,7 @@ import {
   leave,
   loop,
   type MachineFunction,
+  PAGE_BYTES,
   set,
   step,
   tee,
@@ -214,11 +215,59 @@ const PROGRAMS: readonly MachineFunction[] = [
   combining('xor', bits128.xor),
 ];
 
+/** The same functions for a process without WebAssembly. */
+function inJavaScript(): Programs {
+  const buffer = new ArrayBuffer(PAGES * PAGE_BYTES);
+  const [bytes, words] = [new Uint8Array(buffer), new Int32Array(buffer)];
+  const view = new DataView(buffer);
+  const combine = (operation: (first: number, second: number) => number) => (length: number) => {
+    for (let i = 0; i < length / 4; i++) words[i] = operation(words[i]!, words[SECOND / 4 + i]!);
+  };
+  /** The address of the group of four dense registers that begins with register `i`. */
+  const denseAt = (i: number) => SECOND + (i / 4) * FOUR_DENSE_BYTES;
+  return {
+    memory: { buffer },
+    ones(length) {
+      let sum = 0;
+      for (let i = 0; i < length / 4; i++) {
+        const pairs = words[i]! - ((words[i]! >>> 1) & 0x5555_5555);
+        const nibbles = (pairs & 0x3333_3333) + ((pairs >>> 2) & 0x3333_3333);
+        sum += Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f_0f0f, 0x0101_0101) >>> 24;
+      }
+      return sum;
+    },
+    firstOther(length, uniform) {
+      for (let at = 0; at < length; at += 4) if (words[at / 4] !== (uniform | 0)) return at;
+      return length;
+    },
+    and: combine((first, second) => first & second),
+    or: combine((first, second) => first | second),
+    xor: combine((first, second) => first ^ second),
+    not: combine((first) => ~first),
+    raise(length) {
+      for (let i = 0; i < length; i++) {
+        const dense = (view.getInt32(denseAt(i & ~3), true) >>> (6 * (i & 3))) & 0x3f;
+        bytes[i] = Math.max(bytes[i]!, dense);
+      }
+    },
+    pack(length) {
+      for (let i = 0; i < length; i += 4) {
+        let group = 0;
+        for (let k = 0; k < 4; k++) group |= (bytes[i + k]! & 0x3f) << (6 * k);
+        view.setInt32(denseAt(i), group, true);
+      }
+    },
+    count(length) {
+      for (let i = 0; i < length; i++) words[COUNTS / 4 + bytes[i]!]!++;
+    },
+  };
+}
+
 /** Rounds up to whole groups. */
 const whole = (bytes: number) => (bytes + GROUP_BYTES - 1) & -GROUP_BYTES;
 
 export class BitMachine {
-  private readonly programs = assemble(PROGRAMS, PAGES) as unknown as Programs;
+  private readonly programs = assemble<Programs>(PROGRAMS, PAGES) ?? inJavaScript();
   private readonly memory = new Uint8Array(this.programs.memory.buffer);
   private readonly counts = new Int32Array(
     this.programs.memory.buffer,

@@ -22,6 +22,7 @@ import {
   leave,
   loop,
   type MachineFunction,
+  PAGE_BYTES,
   set,
   when,
 } from './assembler.js';
@@ -310,4 +311,71 @@ interface Programs {
   literals(from: number, to: number, out: number): number;
 }
 
-export const makeLzfMachine = () => assemble([find, literals], PAGES) as unknown as Programs;
+/** The same functions, with the same output, for a process without WebAssembly. */
+function inJavaScript(): Programs {
+  const buffer = new ArrayBuffer(PAGES * PAGE_BYTES);
+  const [bytes, words] = [new Uint8Array(buffer), new Int32Array(buffer)];
+
+  /** Puts the position of the address `at` into the table. Returns the slot's old entry. */
+  function enter(at: number, shift: number): number {
+    const three = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
+    const slot = ((three >>> 8) - three * 5) & (TABLE_BYTES / 4 - 1);
+    const entry = words[slot]!;
+    words[slot] = ((at + shift) << THIRD_BITS) | bytes[at + 2]!;
+    return entry;
+  }
+
+  function literals(from: number, to: number, start: number): number {
+    let out = start;
+    for (let at = from; at < to; at += LITERALS_MAX) {
+      const run = Math.min(LITERALS_MAX, to - at);
+      bytes[out] = run - 1;
+      bytes.copyWithin(out + 1, at, at + run);
+      out += run + 1;
+    }
+    return out;
+  }
+
+  function matchLength(at: number, distance: number, end: number): number {
+    const left = Math.min(MATCH_MAX, end - at - 2);
+    const longest = left > EAGER_MATCH - 3 ? Math.max(left, EAGER_MATCH) : left;
+    let length = MATCH_MIN;
+    while (length < longest && bytes[at + length] === bytes[at + length - distance]) length++;
+    return length;
+  }
+
+  function reference(start: number, length: number, distance: number): number {
+    let out = start;
+    bytes[out++] = (Math.min(length - 2, 7) << 5) | ((distance - 1) >>> 8);
+    if (length > SHORT_MATCH) bytes[out++] = length - SHORT_MATCH - 1;
+    bytes[out++] = distance - 1;
+    return out;
+  }
+
+  const find: Programs['find'] = (from, stop, unwritten, start, limit, end, shift, first) => {
+    let [at, passed, out] = [from, unwritten, start];
+    while (at < stop) {
+      const entry = enter(at, shift);
+      const distance = (at + shift - (entry >>> THIRD_BITS)) >>> 0;
+      if ((entry & 0xff) !== bytes[at + 2] || distance > DISTANCE_MAX || distance >= at - first) {
+        at++;
+        continue;
+      }
+      const count = at - passed;
+      if (out + count + Math.ceil(count / LITERALS_MAX) + REFERENCE_ROOM > limit) return 0;
+      const length = matchLength(at, distance, end);
+      out = reference(literals(passed, at, out), length, distance);
+      at += length;
+      passed = at;
+      if (at > end - MATCH_MIN) break;
+      enter(at - 2, shift);
+      enter(at - 1, shift);
+    }
+    words[STATE / 4] = at;
+    words[STATE / 4 + 1] = passed;
+    return out;
+  };
+  return { memory: { buffer }, find, literals };
+}
+
+export const makeLzfMachine = () => assemble<Programs>([find, literals], PAGES) ?? inJavaScript();

@@ -63,14 +63,27 @@ interface Exports {
 }
 
 export class Crc64Machine {
-  private readonly exports = assemble([update], PAGES) as unknown as Exports;
-  private readonly memory = new Uint8Array(this.exports.memory.buffer);
+  private readonly exports: Exports;
+  private readonly memory: Uint8Array;
   /** The current checksum, low half first. */
-  readonly sum = new Uint32Array(this.exports.memory.buffer, SUM, 2);
+  readonly sum: Uint32Array;
 
-  /** @param low - The low halves of the entries of all eight tables, in order. */
-  constructor(low: Uint32Array, high: Uint32Array) {
-    const tables = new Uint32Array(this.exports.memory.buffer, 0, SUM / 4);
+  /**
+   * Null if this process cannot run WebAssembly.
+   *
+   * @param low - The low halves of the entries of all eight tables, in order.
+   */
+  static make(low: Uint32Array, high: Uint32Array): Crc64Machine | null {
+    const exports = assemble<Exports>([update], PAGES);
+    return exports === null ? null : new Crc64Machine(exports, low, high);
+  }
+
+  private constructor(exports: Exports, low: Uint32Array, high: Uint32Array) {
+    const { buffer } = exports.memory;
+    this.exports = exports;
+    this.memory = new Uint8Array(buffer);
+    this.sum = new Uint32Array(buffer, SUM, 2);
+    const tables = new Uint32Array(buffer, 0, SUM / 4);
     for (let i = 0; i < low.length; i++) {
       tables[2 * i] = low[i] as number;
       tables[2 * i + 1] = high[i] as number;

@@ -91,10 +91,11 @@ export class Crc64 {
     return this;
   }
 
-  /** Adds a long range except for a few bytes at its end. Returns their offset. */
+  /** Adds a long range except for a few bytes at its end, or nothing without WebAssembly. Returns the offset of the rest. */
   private updateLong(bytes: Uint8Array, start: number, end: number): number {
-    this.machine ??= new Crc64Machine(LOW, HIGH);
+    this.machine ??= Crc64Machine.make(LOW, HIGH);
     const { machine } = this;
+    if (machine === null) return start;
     machine.sum[0] = this.low;
     machine.sum[1] = this.high;
     const next = machine.update(bytes, start, end);

@@ -1,32 +1,48 @@
 /** Checks of the settings before the server starts: limits of the system, and parameters without effect. */
 
 import { readFileSync } from 'node:fs';
+import { hasWebAssembly } from '../../datatypes/store/assembler.js';
 import type { Config } from './config.js';
 import { type ConfigValues, PARAMETERS } from './parameters/table.js';
 
 /** File descriptors that the server needs besides those of its clients. */
 const RESERVED_FILES = 32;
+/** Those of an I/O thread, besides its listening sockets: its event loop, and the channel to a child for a moment. */
+const THREAD_FILES = 10;
+
+/** Descriptors that clients must leave free, or a save would fail when all of them are connected. */
+function reservedFiles({ ioThreads, bind, port, tlsPort }: ConfigValues): number {
+  const sockets = bind.length * [port, tlsPort].filter((one) => one !== 0).length;
+  return RESERVED_FILES + (ioThreads - 1) * (THREAD_FILES + sockets);
+}
 
 interface WarningLog {
   warning(message: string): void;
 }
 
-/** How many files this process may have open; infinity when the system does not say. */
-export function openFileLimit(): number {
+/** A soft limit of this process; infinity when there is none, or the system does not say. */
+function processLimit(name: string): number {
   try {
     const limits = readFileSync('/proc/self/limits', 'latin1');
-    return Number(/^Max open files\s+([0-9]+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
+    const limit = new RegExp(`^Max ${name}\\s+([0-9]+)`, 'm').exec(limits)?.[1];
+    return Number(limit ?? Number.POSITIVE_INFINITY);
   } catch {
     return Number.POSITIVE_INFINITY; // Not Linux.
   }
 }
 
+/** How many files this process may have open. */
+export function openFileLimit(): number {
+  return processLimit('open files');
+}
+
 /** Makes CONFIG SET refuse a `maxclients` above the limit of open files. */
 export function refuseTooManyClients(config: Config, limit = openFileLimit): void {
   config.onChange('maxclients', () => {
-    // The real server adds in 32 bits, so values close to 2^32 wrap around and pass.
-    if ((config.values.maxclients + RESERVED_FILES) % 2 ** 32 <= limit()) return undefined;
-    return `The operating system is not able to handle the specified number of clients, try with ${limit() - RESERVED_FILES}`;
+    const reserved = reservedFiles(config.values);
+    // Valkey adds in 32 bits, so values close to 2^32 wrap around and pass.
+    if ((config.values.maxclients + reserved) % 2 ** 32 <= limit()) return undefined;
+    return `The operating system is not able to handle the specified number of clients, try with ${limit() - reserved}`;
   });
 }
 
@@ -41,10 +57,11 @@ export function reduceMaxClients(
   limit: number,
   log: WarningLog,
 ): string | undefined {
-  const most = limit - RESERVED_FILES;
+  const reserved = reservedFiles(config.values);
+  const most = limit - reserved;
   const { maxclients } = config.values;
   if (maxclients <= most) return undefined;
-  const needed = maxclients + RESERVED_FILES;
+  const needed = maxclients + reserved;
   if (most <= 0) {
     return (
       `Your current 'ulimit -n' of ${limit} is not enough for the server to start. ` +
@@ -69,6 +86,16 @@ export function warnOfUnusedSettings(config: Config, log: WarningLog): void {
     if (effect !== 'none' || config.isDefault(name) || config.text(name) === '') continue;
     log.warning(`The parameter '${name}' is set, but nothing in this server depends on it yet.`);
   }
+}
+
+/** Logs a warning when the fast loops of WebAssembly cannot run. Trying takes time, so only where that is likely. */
+export function warnOfNoWebAssembly(log: WarningLog): void {
+  const isLimited = processLimit('address space') < Number.POSITIVE_INFINITY;
+  if ((!isLimited && 'WebAssembly' in globalThis) || hasWebAssembly()) return;
+  log.warning(
+    `WebAssembly is not available (${isLimited ? "'ulimit -v' is too low for it" : 'turned off in Node'}): ` +
+      'compression, checksums, bitmaps and HyperLogLogs use slower loops in JavaScript.',
+  );
 }
 
 const BACKLOG_LIMIT_FILE = '/proc/sys/net/core/somaxconn';

@@ -1,4 +1,5 @@
 /** Gives the program's server I/O threads. Servers inside other programs have none. */
+import { openFileLimit, reduceMaxClients } from '../config/startup-checks.js';
 import { IoThreads } from '../io-threads/io-threads.js';
 import type { Server } from '../server.js';
 
@@ -20,6 +21,9 @@ export async function useIoThreads(server: Server): Promise<void> {
   let count = config.values.ioThreads;
   config.onChange('io-threads', () => {
     const { ioThreads: wanted } = config.values;
+    if (wanted > count && reduceMaxClients(config, openFileLimit(), log) !== undefined) {
+      return "The limit of open files is too low for so many threads: raise 'ulimit -n'";
+    }
     if (wanted !== count) {
       log.notice(`Changing number of IO threads from ${count} to ${wanted}.`);
     }

@@ -57,3 +57,12 @@ t.test('parameters without effect are logged as a warning when they are set', as
     "The parameter 'syslog-enabled' is set, but nothing in this server depends on it yet.",
   ]);
 });
+
+t.test('I/O threads get their descriptors before the clients do', async (t) => {
+  const config = new Config();
+  config.load('io-threads', ['5']);
+  reduceMaxClients(config, 1000, startLog());
+  t.equal(config.values.maxclients, 1000 - 32 - 4 * 12);
+  refuseTooManyClients(config, () => 1000);
+  t.match(config.set([['maxclients', '921']])?.message, /try with 920$/);
+});
