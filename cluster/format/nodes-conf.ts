@@ -10,6 +10,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { endOfRun, markSlots, noSlots, slotRanges } from '../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
+import { contentLines, plainWords, suspicionIn } from '../../persistence/text-file.js';
 import { NodeFlag } from '../packet.js';
 import type { SavedNode, SavedState } from '../saved-state.js';
 import { isNodeIdText, isPlainText } from './texts.js';
@@ -108,14 +109,16 @@ function values({ extensions, ports }: SavedNode): string {
  */
 export function readNodesConf(text: string, usesTls: boolean): SavedState {
   const found = new Found(usesTls);
-  for (const [i, line] of text.split('\n').entries()) {
-    const words = line.split(' ').filter((word) => word !== '');
+  for (const { number, text: line } of contentLines(text)) {
+    // Only the address, with its host name and values, is case-sensitive.
+    const words = plainWords(line).map((word) => (word.includes(':') ? word : word.toLowerCase()));
     try {
       if (words[0] === 'vars') found.addVars(words);
-      else if (words.length > 0) found.addNode(words);
+      else found.addNode(words);
     } catch (error) {
       const { message } = error as Error;
-      throw new SyntaxError(`Line ${i + 1} is damaged, ${message}: ${line.slice(0, 200)}`);
+      const cause = suspicionIn(line) ?? message;
+      throw new SyntaxError(`Line ${number} is damaged, ${cause}: ${line.slice(0, 200)}`);
     }
   }
   const selves = found.nodes.filter(({ flags }) => flags & NodeFlag.myself);
@@ -142,9 +145,9 @@ class Found implements SavedState {
   addVars(words: readonly string[]): void {
     for (let i = 1; i < words.length; i += 2) {
       const value = wholeNumber(words[i + 1]);
-      if (words[i] === 'currentEpoch') this.currentEpoch = value;
-      if (words[i] === 'lastVoteEpoch') this.lastVoteEpoch = value;
-      if (words[i] === 'hasNeverRun') this.hasNeverRun = value === 1;
+      if (words[i] === 'currentepoch') this.currentEpoch = value;
+      if (words[i] === 'lastvoteepoch') this.lastVoteEpoch = value;
+      if (words[i] === 'hasneverrun') this.hasNeverRun = value === 1;
     }
   }
 

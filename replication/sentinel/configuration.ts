@@ -4,7 +4,7 @@
  * Each line is `sentinel`, an option and its values: `sentinel monitor mymaster 127.0.0.1 6379 2`. A restarted Sentinel
  * knows from them all replicas and Sentinels, and in which epochs it has voted.
  */
-import { isSameAddress } from './host.js';
+import { type Address, isSameAddress } from './host.js';
 import type { Primary } from './instances.js';
 import { addPeer, addPrimary, addReplica } from './membership.js';
 import type { SentinelState } from './state.js';
@@ -147,8 +147,9 @@ const KNOWN_REPLICA: Option<Primary> = {
   read(primary, [host = '', port], state) {
     const address = state.addressOf(host, integer(port));
     if (address === undefined) return addressError(state, host);
-    const isNew = addReplica(state, primary, address) !== undefined;
-    return isNew ? undefined : 'Duplicate hostname and port for replica.';
+    // Valkey refuses a replica that is listed twice, but writes such files in the middle of a failover.
+    addReplica(state, primary, address);
+    return undefined;
   },
 };
 
@@ -304,6 +305,11 @@ export function configurationLines(state: SentinelState): readonly Configuration
   ];
 }
 
+/** The host of an address in the file: a name only while `resolve-hostnames` lets the next start read one. */
+function savedName(state: SentinelState, address: Address): string {
+  return state.settings.resolveHostnames || address.ip === '' ? state.nameOf(address) : address.ip;
+}
+
 function linesOf(state: SentinelState, primary: Primary): readonly ConfigurationLine[] {
   const { currentAddress, name, settings } = primary;
   const { periods } = state;
@@ -313,7 +319,7 @@ function linesOf(state: SentinelState, primary: Primary): readonly Configuration
     value === '' ? [] : [line(option, [name, value], 1)];
   return [
     line('monitor', [
-      ...[name, state.nameOf(currentAddress), currentAddress.port],
+      ...[name, savedName(state, currentAddress), currentAddress.port],
       settings.quorum,
     ]),
     ...number('down-after-milliseconds', settings.downAfterMs, periods['default-down-after']),
@@ -339,12 +345,16 @@ function knownInstances(state: SentinelState, primary: Primary): readonly Config
   const replicaAddresses = [...replicas.values()].map(({ address }) =>
     isSameAddress(address, currentAddress) ? primary.address : address,
   );
+  const replicaLines = new Map(
+    replicaAddresses.map((address) => {
+      const values = [name, savedName(state, address), address.port];
+      return [values.join(' '), line('known-replica', values)];
+    }),
+  );
   return [
-    ...replicaAddresses.map((address) =>
-      line('known-replica', [name, state.nameOf(address), address.port]),
-    ),
+    ...replicaLines.values(),
     ...[...peers.values()].map(({ address, runId }) =>
-      line('known-sentinel', [name, state.nameOf(address), address.port, runId], 3),
+      line('known-sentinel', [name, savedName(state, address), address.port, runId], 3),
     ),
   ];
 }

@@ -9,18 +9,20 @@ import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import type { Request } from '../../protocol/request.js';
 import { isAclCategory } from '../command-table/facts.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
-import { InvalidRule, RuleFault } from './invalid-rule.js';
+import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
 
 export class CommandRights {
   private readonly commands: CommandTable;
   /** Whether all commands were allowed before the first of `rules`: so are commands to come. */
   private beginsWithAll = false;
-  /** In lower case, in the order in which they were given. */
-  private rules: readonly string[] = [];
+  /** Whether each rule allows or denies, by its name in lower case, in the order in which they were given. */
+  private readonly rules = new Map<string, boolean>();
+  /** By command: the names of the rules for its subcommands or first arguments. */
+  private readonly narrowerRules = new Map<string, Set<string>>();
   /** By the ID of a command: 1 if it is allowed. */
   private allowed = new Uint8Array(0);
   /** By the ID of a command that is not allowed: the first arguments with which it is, in lower case. */
-  private readonly firstArguments = new Map<number, readonly string[]>();
+  private readonly firstArguments = new Map<number, Set<string>>();
 
   constructor(commands: CommandTable) {
     this.commands = commands;
@@ -30,9 +32,9 @@ export class CommandRights {
   copy(): CommandRights {
     const copy = new CommandRights(this.commands);
     copy.beginsWithAll = this.beginsWithAll;
-    copy.rules = this.rules;
+    for (const [name, allows] of this.rules) copy.record(name, allows);
     copy.allowed = this.allowed.slice();
-    for (const [id, words] of this.firstArguments) copy.firstArguments.set(id, words);
+    for (const [id, words] of this.firstArguments) copy.firstArguments.set(id, new Set(words));
     return copy;
   }
 
@@ -50,7 +52,10 @@ export class CommandRights {
     if (this.allows(entry)) return true;
     const [start, end] = [request.starts[1] as number, request.ends[1] as number];
     const words = request.argc < 2 ? undefined : this.firstArguments.get(entry.id);
-    return words?.some((word) => equalsIgnoreCase(request.bytes, start, end, word)) ?? false;
+    for (const word of words ?? []) {
+      if (equalsIgnoreCase(request.bytes, start, end, word)) return true;
+    }
+    return false;
   }
 
   /** @param rule - It begins with `+` or `-`. @throws {InvalidRule} Nothing has changed then. */
@@ -62,30 +67,43 @@ export class CommandRights {
       return;
     }
     this.change(name, allows);
-    // An earlier rule for the same command has no effect any more, nor do those for its subcommands.
-    const others = this.rules.filter((earlier) => {
-      const known = earlier.slice(1);
-      return known !== name && !known.startsWith(`${name}|`);
-    });
-    this.rules = [...others, `${rule[0]}${name}`];
+    this.record(name, allows);
+  }
+
+  /** An earlier rule for the same command has no effect any more, nor do those for its subcommands. */
+  private record(name: string, allows: boolean): void {
+    for (const narrower of this.narrowerRules.get(name) ?? []) this.rules.delete(narrower);
+    this.narrowerRules.delete(name);
+    this.rules.delete(name);
+    this.rules.set(name, allows);
+    if (!name.includes('|')) return;
+    const command = name.slice(0, name.indexOf('|'));
+    this.narrowerRules.set(
+      command,
+      (this.narrowerRules.get(command) ?? new Set<string>()).add(name),
+    );
   }
 
   /** The rules that make these rights, as ACL LIST shows them. */
   toString(): string {
-    return [this.beginsWithAll ? '+@all' : '-@all', ...this.rules].join(' ');
+    const rules = [...this.rules].map(([name, allows]) => `${allows ? '+' : '-'}${name}`);
+    return [this.beginsWithAll ? '+@all' : '-@all', ...rules].join(' ');
   }
 
   /** Works the rights out again: the commands of the server have changed. */
   recompute(): void {
-    const { rules } = this;
+    const rules = [...this.rules];
     this.setAll(this.beginsWithAll);
-    for (const rule of rules) this.change(rule.slice(1), rule.startsWith('+'));
-    this.rules = rules;
+    for (const [name, allows] of rules) {
+      this.change(name, allows);
+      this.record(name, allows);
+    }
   }
 
   private setAll(isAllowed: boolean): void {
     this.beginsWithAll = isAllowed;
-    this.rules = [];
+    this.rules.clear();
+    this.narrowerRules.clear();
     this.allowed = new Uint8Array(this.commands.originals.size).fill(isAllowed ? 1 : 0);
     this.firstArguments.clear();
   }
@@ -127,8 +145,9 @@ export class CommandRights {
     if (entry.fullName.includes('|')) throw new InvalidRule(RuleFault.argumentOfSubcommand);
     if (bar === name.length - 1) throw new InvalidRule(RuleFault.syntax);
     if (entry.subcommands !== null) throw new InvalidRule(RuleFault.unknownCommand);
-    const words = this.firstArguments.get(entry.id) ?? [];
-    const word = name.slice(bar + 1);
-    if (!words.includes(word)) this.firstArguments.set(entry.id, [...words, word]);
+    // A blank or line end in the argument would become a rule or a user of its own in a saved file.
+    if (hasBlanks(name)) throw new InvalidRule(RuleFault.syntax);
+    const words = this.firstArguments.get(entry.id) ?? new Set<string>();
+    this.firstArguments.set(entry.id, words.add(name.slice(bar + 1)));
   }
 }

@@ -26,11 +26,10 @@ export class DeclaredUsers {
     if (this.rulesByName.has(name)) return faultIn(name, RuleFault.duplicateUser);
     const split = splitIntoRules(words);
     if ('open' in split) return faultIn(split.open, 'Wrong format');
-    const user = new User(name, this.settings);
-    for (const rule of split.rules) {
-      const fault = user.change([rule])?.fault;
-      if (fault !== undefined && fault !== RuleFault.unknownCommand) return faultIn(rule, fault);
-    }
+    const faulty = new User(name, this.settings)
+      .changeEach(split.rules)
+      .find(({ fault }) => fault !== RuleFault.unknownCommand);
+    if (faulty !== undefined) return faultIn(faulty.rule, faulty.fault);
     this.rulesByName.set(name, split.rules);
     return undefined;
   }

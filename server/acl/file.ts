@@ -1,15 +1,22 @@
-/**
- * The ACL file: a line `user NAME RULE ...` for each user. Comments are not allowed, since ACL SAVE would lose them.
- */
-import { readFileSync } from 'node:fs';
-import { BlockingFile, FileFailure, type FileStep } from '../../persistence/durable-file.js';
+/** The ACL file: a line `user NAME RULE ...` for each user, and comment lines. It has no quoting. */
+import { FileFailure, type FileStep } from '../../persistence/durable-file.js';
+import { replaceFile } from '../../persistence/replace-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
+import {
+  contentLines,
+  isComment,
+  lookalikeIn,
+  plainWords,
+  readTextFile,
+  TRAILING_COMMENT,
+  trimmed,
+} from '../../persistence/text-file.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
 import { splitIntoRules } from './rules.js';
-import type { User } from './user.js';
-import type { Users } from './users.js';
+import { DEFAULT_USER, type User } from './user.js';
+import { overriddenPassword, type Users } from './users.js';
 
 /** What an ACL file holds: its users, or all errors in one text. */
 export type AclFileContents = { readonly users: readonly User[] } | { readonly errors: string };
@@ -41,31 +48,50 @@ export class AclFile {
   }
 
   read(): AclFileContents {
-    const { aclfile } = this.context.config.values;
+    const { config, log } = this.context;
+    const { aclfile, requirepass } = config.values;
+    let text: string;
     try {
-      return readAclFile(readFileSync(this.path, 'latin1'), aclfile, this.users);
+      text = readTextFile(this.path);
     } catch (error) {
       const reason = systemErrorText(error);
       return { errors: `Error loading ACLs, opening file '${aclfile}': ${reason}` };
     }
+    const contents = readAclFile(text, aclfile, this.users, (warning) => log.warning(warning));
+    if ('errors' in contents) return contents;
+    const user = contents.users.find(({ name }) => name === DEFAULT_USER);
+    const warning = overriddenPassword(requirepass, user, `the ACL file ${aclfile}`);
+    if (warning !== undefined) log.warning(warning);
+    return contents;
   }
 
-  /** Replaces the file by one with the present users. Returns whether it worked; else the log has the reason. */
+  /**
+   * Replaces the file by one with the present users, and keeps its mode and comments. Returns whether it worked; else
+   * the log has the reason.
+   */
   write(): boolean {
-    const { disk, log } = this.context;
-    const text = this.users.all.map((user) => `user ${user.name} ${user}\n`).join('');
-    const temporaryPath = `${this.path}.${newTemporaryName('acl-', 'tmp')}`;
-    let file: BlockingFile | undefined;
+    const { above, atEnd } = commentsIn(this.presentText());
+    const lines = this.users.all.flatMap((user) => [
+      ...(above.get(user.name) ?? []),
+      `user ${user.name} ${user}`,
+    ]);
     try {
-      file = new BlockingFile({ disk, temporaryPath, syncsInPieces: false });
-      file.write(Buffer.from(text, 'latin1'));
-      file.commit(this.path);
+      replaceFile(this.path, `${[...lines, ...atEnd].join('\n')}\n`);
       return true;
     } catch (error) {
-      file?.discard();
       if (!(error instanceof FileFailure)) throw error;
-      log.warning(`${STEPS[error.step]} for ACL SAVE: ${systemErrorText(error.cause)}`);
+      this.context.log.warning(
+        `${STEPS[error.step]} for ACL SAVE: ${systemErrorText(error.cause)}`,
+      );
       return false;
+    }
+  }
+
+  private presentText(): string {
+    try {
+      return readTextFile(this.path);
+    } catch {
+      return ''; // There are no comments to keep.
     }
   }
 
@@ -75,30 +101,68 @@ export class AclFile {
   }
 }
 
+/** The comment lines above each user, by name, and those after the last user. */
+function commentsIn(text: string) {
+  const above = new Map<string, readonly string[]>();
+  const pending: string[] = [];
+  for (const line of text.split('\n').map(trimmed)) {
+    if (isComment(line)) pending.push(line);
+    else if (line !== '') above.set(wordsOf(line)[1] ?? '', pending.splice(0));
+  }
+  return { above, atEnd: pending };
+}
+
+/** A user may have the empty name: ACL SAVE then writes two spaces before `on` or `off`. */
+function wordsOf(line: string): string[] {
+  const words = plainWords(line);
+  return /^user {2}(on|off) (?!on |off )/.test(line) ? ['user', '', ...words.slice(1)] : words;
+}
+
+/** What is ambiguous in a line. */
+function suspicionOf(line: string, words: readonly string[]): string | undefined {
+  const rules = words.slice(2);
+  if (rules.some((word) => isComment(word) && !/^#[0-9a-f]{16}/i.test(word)))
+    return TRAILING_COMMENT;
+  if (words.some((word) => /^[>~&]?(["']).*\1$/.test(word))) {
+    return 'quotes are read as part of the word, as an ACL file has no quoting';
+  }
+  return lookalikeIn(line);
+}
+
 /**
  * Reads the text of an ACL file. The users in it are not among those of the server yet.
  *
  * @param path - For the error texts.
+ * @param warn - Is told of valid lines that may not mean what their author meant.
  */
-export function readAclFile(text: string, path: string, users: Users): AclFileContents {
+function readAclFile(
+  text: string,
+  path: string,
+  users: Users,
+  warn: (warning: string) => void,
+): AclFileContents {
   const found = new Map<string, User>();
   let errors = '';
-  for (const [i, raw] of text.split('\n').entries()) {
-    const line = raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '');
-    if (line === '') continue;
-    const [keyword, name, ...words] = line.split(' ');
-    const place = `${path}:${i + 1}`;
-    if (keyword !== 'user' || name === undefined) {
-      errors += `${place} should start with user keyword followed by the username. `;
+  for (const line of contentLines(text)) {
+    const words = wordsOf(line.text);
+    const [keyword = '', name, ...rules] = words;
+    const place = `${path}:${line.number}`;
+    let error: string;
+    if (keyword.toLowerCase() !== 'user' || name === undefined) {
+      error = `${place} should start with user keyword followed by the username. `;
     } else if (hasBlanks(name)) {
-      errors += `'${place}: username '${name}' contains invalid characters. `;
+      error = `'${place}: username '${name}' contains invalid characters. `;
     } else if (found.has(name)) {
-      errors += `WARNING: Duplicate user '${name}' found on line ${i + 1}. `;
+      error = `WARNING: Duplicate user '${name}' found on line ${line.number}. `;
     } else {
       const user = users.make(name);
       found.set(name, user);
-      errors += applyRules(user, words, place);
+      error = applyRules(user, rules, place);
     }
+    const suspicion = suspicionOf(line.text, words);
+    if (suspicion !== undefined && error === '') warn(`${place}: ${suspicion}.`);
+    else if (suspicion !== undefined) error += `${place}: ${suspicion}. `;
+    errors += error;
   }
   return errors === '' ? { users: [...found.values()] } : { errors: errors + NOTHING_CHANGED };
 }
@@ -109,10 +173,7 @@ function applyRules(user: User, words: readonly string[], place: string): string
   if ('open' in split) return `${place}: Unmatched parenthesis in selector definition.`;
   let errors = '';
   let hasOtherFault = false;
-  for (const raw of split.rules) {
-    const rule = raw.replace(/^[\t\r]+|[\t\r]+$/g, '');
-    const fault = user.change([rule])?.fault;
-    if (fault === undefined) continue;
+  for (const { rule, fault } of user.changeEach(split.rules)) {
     // Rules may hold passwords: only those with an unknown command are shown.
     if (fault === RuleFault.unknownCommand) {
       errors += `${place}: Error in applying operation '${rule}': ${fault}. `;

@@ -16,11 +16,12 @@ export class KeyPatterns {
   /** Whether all keys are allowed: `~*`. There are no patterns then. */
   allowsAll = false;
   private patterns: KeyPattern[] = [];
+  private readonly byText = new Map<string, KeyPattern>();
 
   copy(): KeyPatterns {
     const copy = new KeyPatterns();
     copy.allowsAll = this.allowsAll;
-    copy.patterns = this.patterns.map((pattern) => ({ ...pattern }));
+    for (const pattern of this.patterns) copy.append({ ...pattern });
     return copy;
   }
 
@@ -28,6 +29,12 @@ export class KeyPatterns {
   setAll(isAllowed: boolean): void {
     this.allowsAll = isAllowed;
     this.patterns = [];
+    this.byText.clear();
+  }
+
+  private append(pattern: KeyPattern): void {
+    this.patterns.push(pattern);
+    this.byText.set(pattern.text, pattern);
   }
 
   /** @param rule - `~pattern`, `%R~pattern`, `%W~pattern` or `%RW~pattern`. @throws {InvalidRule} */
@@ -38,9 +45,9 @@ export class KeyPatterns {
     if (parts === null || hasBlanks(text)) throw new InvalidRule(RuleFault.syntax);
     const reads = access === '' || /r/i.test(access) ? KeyAccess.read : 0;
     const writes = access === '' || /w/i.test(access) ? KeyAccess.write : 0;
-    const known = this.patterns.find((pattern) => pattern.text === text);
+    const known = this.byText.get(text);
     if (known !== undefined) known.access |= reads | writes;
-    else this.patterns.push({ text, glob: latin1(text), access: reads | writes });
+    else this.append({ text, glob: latin1(text), access: reads | writes });
   }
 
   /** Whether the key `bytes[start, end)` may be used so. @param access - Bits of `KeyAccess`. */
@@ -76,11 +83,13 @@ export class ChannelPatterns {
   allowsAll = false;
   /** In the order in which they were added. */
   patterns: string[] = [];
+  private known = new Set<string>();
 
   copy(): ChannelPatterns {
     const copy = new ChannelPatterns();
     copy.allowsAll = this.allowsAll;
     copy.patterns = [...this.patterns];
+    copy.known = new Set(this.known);
     return copy;
   }
 
@@ -88,6 +97,7 @@ export class ChannelPatterns {
   setAll(isAllowed: boolean): void {
     this.allowsAll = isAllowed;
     this.patterns = [];
+    this.known.clear();
   }
 
   /** @param rule - `&pattern`. @throws {InvalidRule} */
@@ -95,7 +105,8 @@ export class ChannelPatterns {
     if (this.allowsAll) throw new InvalidRule(RuleFault.channelsAfterAll);
     const text = rule.slice(1);
     if (hasBlanks(text)) throw new InvalidRule(RuleFault.syntax);
-    if (!this.patterns.includes(text)) this.patterns.push(text);
+    if (!this.known.has(text)) this.patterns.push(text);
+    this.known.add(text);
   }
 
   allows(channel: Uint8Array, isPattern: boolean): boolean {

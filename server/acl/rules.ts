@@ -15,7 +15,8 @@ export function splitIntoRules(
       rules.push(word);
       continue;
     }
-    parts = [...(parts ?? []), word];
+    parts ??= [];
+    parts.push(word);
     if (parts.length === 1 || !word.endsWith(')')) continue;
     rules.push(parts.join(' '));
     parts = null;

@@ -23,14 +23,13 @@ export class User {
   isOn = false;
   /** Whether any password is right. */
   needsNoPassword = false;
-  /** SHA-256 hashes in hexadecimal digits. */
-  passwords: readonly string[] = [];
   /** The first holds the rules that stand outside of parentheses. */
-  selectors: readonly [Selector, ...Selector[]];
+  selectors: [Selector, ...Selector[]];
   /** Whether it may do everything: then no request has to be checked. */
   isUnlimited = false;
 
   private readonly settings: UserSettings;
+  private hashes = new Set<string>();
 
   /** Makes a user without any right, who cannot log in. */
   constructor(name: string, settings: UserSettings) {
@@ -56,6 +55,21 @@ export class User {
     return undefined;
   }
 
+  /** Applies the valid rules, and returns the others. For a user who is thrown away if there are any. */
+  changeEach(rules: readonly string[]): { readonly rule: string; readonly fault: RuleFault }[] {
+    const faulty = rules.flatMap((rule) => {
+      const fault = this.tryApply(rule);
+      return fault === undefined ? [] : [{ rule, fault }];
+    });
+    this.updateLimits();
+    return faulty;
+  }
+
+  /** SHA-256 hashes in hexadecimal digits. */
+  get passwords(): readonly string[] {
+    return [...this.hashes];
+  }
+
   copy(): User {
     const copy = new User(this.name, this.settings);
     copy.become(this);
@@ -66,7 +80,7 @@ export class User {
   become(other: User): void {
     this.isOn = other.isOn;
     this.needsNoPassword = other.needsNoPassword;
-    this.passwords = other.passwords;
+    this.hashes = new Set(other.hashes);
     const [first, ...others] = other.selectors;
     this.selectors = [first.copy(), ...others.map((selector) => selector.copy())];
     this.updateLimits();
@@ -84,7 +98,7 @@ export class User {
     if (this.needsNoPassword) return true;
     const hash = Buffer.from(hashOf(password));
     let isKnown = false;
-    for (const known of this.passwords) {
+    for (const known of this.hashes) {
       if (timingSafeEqual(hash, Buffer.from(known))) isKnown = true;
     }
     return isKnown;
@@ -131,7 +145,7 @@ export class User {
     if (word === 'on' || word === 'off') this.isOn = word === 'on';
     else if (word === 'nopass' || word === 'resetpass') {
       this.needsNoPassword = word === 'nopass';
-      this.passwords = [];
+      this.hashes.clear();
     } else if (/^[>#]/.test(rule)) this.addPassword(hashIn(rule));
     else if (/^[<!]/.test(rule)) this.removePassword(hashIn(rule));
     else if (rule.startsWith('(') && rule.endsWith(')')) this.addSelector(rule.slice(1, -1));
@@ -139,26 +153,25 @@ export class User {
     else if (word === 'reset') {
       this.isOn = false;
       this.needsNoPassword = false;
-      this.passwords = [];
+      this.hashes.clear();
       this.selectors = [this.newSelector()];
     } else this.selectors[0].apply(rule);
   }
 
   private addPassword(hash: string): void {
-    if (!this.passwords.includes(hash)) this.passwords = [...this.passwords, hash];
+    this.hashes.add(hash);
     this.needsNoPassword = false;
   }
 
   private removePassword(hash: string): void {
-    if (!this.passwords.includes(hash)) throw new InvalidRule(RuleFault.unknownPassword);
-    this.passwords = this.passwords.filter((known) => known !== hash);
+    if (!this.hashes.delete(hash)) throw new InvalidRule(RuleFault.unknownPassword);
   }
 
   /** @param rules - What stands between the parentheses. */
   private addSelector(rules: string): void {
     const selector = this.newSelector();
     for (const rule of splitWords(rules) ?? []) selector.apply(rule);
-    this.selectors = [...this.selectors, selector];
+    this.selectors.push(selector);
   }
 }
 

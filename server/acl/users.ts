@@ -18,6 +18,22 @@ export function userSettings(commands: CommandTable, config: Config): UserSettin
   return { commands, allChannels: () => config.values.aclPubsubDefault === 'allchannels' };
 }
 
+/**
+ * A warning if `requirepass` has no effect, as `source` replaces the user `default`; else undefined.
+ *
+ * @param user - The new user `default`; undefined if `source` has none, which leaves it without a password.
+ */
+export function overriddenPassword(
+  requirepass: string,
+  user: User | undefined,
+  source: string,
+): string | undefined {
+  const isOpen = user === undefined || (user.isOn && user.needsNoPassword);
+  if (requirepass === '' || (!isOpen && user.accepts(requirepass))) return undefined;
+  const result = isOpen ? 'clients need NO password' : 'that password is not accepted';
+  return `WARNING: requirepass is overridden by ${source}: ${result}. Set the password there, in a line 'user default on >password ...'.`;
+}
+
 export class Users {
   /** The user of clients that have not logged in. It is never replaced or removed. */
   readonly default: User;

@@ -92,6 +92,7 @@ export class Bus<Link extends BusLink> {
     }
     this.handshakes.add(socket);
     this.context.network.secure(socket, {
+      needsCertificate: true,
       done: (secure) => {
         this.handshakes.delete(socket);
         this.welcome(secure);

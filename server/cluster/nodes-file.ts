@@ -4,7 +4,6 @@
  * The event loop never waits for the disk. What nobody may hear of before it is on disk waits instead: a node that has
  * forgotten its vote after a crash could vote twice.
  */
-import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { readNodesConf, writeNodesConf } from '../../cluster/format/nodes-conf.js';
 import type { Safety } from '../../cluster/host.js';
@@ -12,6 +11,7 @@ import type { SavedState } from '../../cluster/saved-state.js';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
 import { removeQuietly, writeWhole } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { readTextFile } from '../../persistence/text-file.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { filePath, newTemporaryName } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
@@ -63,7 +63,7 @@ export class NodesFile {
     const { clusterConfigFile: name, tlsCluster } = this.context.config.values;
     let text: string;
     try {
-      text = readFileSync(this.path, 'latin1');
+      text = readTextFile(this.path);
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return null;
       throw new StartRefused(

@@ -54,6 +54,8 @@ export class Config {
   readonly values: ConfigValues;
   /** The configuration file that CONFIG REWRITE writes, as an absolute path; undefined when there is none. */
   file: string | undefined;
+  /** Parameters whose lines CONFIG REWRITE leaves alone: `--shards` sets them for each node that shares the file. */
+  notRewritten: readonly ParameterName[] = [];
 
   private readonly current: Map<ParameterName, Setting<unknown>>;
   private readonly defaults: ReadonlyMap<ParameterName, Setting<unknown>>;

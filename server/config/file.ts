@@ -5,9 +5,11 @@
  * `save`: its lines add up, and `save ""` removes them. `include` inserts the lines of another file.
  */
 
-import { closeSync, readFileSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { cleanText, contentLines, readTextFile, suspicionIn } from '../../persistence/text-file.js';
+import { byteString } from '../../protocol/bytes/bytes.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { type Directive, readingOrder } from '../../replication/sentinel/configuration.js';
 import { openLogFile } from '../log/output.js';
@@ -17,6 +19,8 @@ import { InvalidSetting } from './parameters/parameter.js';
 import { splitWords } from './parameters/quoting.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from './parameters/table.js';
 import { expandGlob } from './path-glob.js';
+import { SHARD_DIRECTIVES, SIGNATURE } from './rewrite.js';
+import { sentinelUnitAdvice, unitAdvice } from './units.js';
 
 /** An invalid configuration. The program prints the message and exits with code 1. */
 export class FatalConfigError extends Error {
@@ -32,9 +36,13 @@ export class UnreadableConfigFile extends Error {
 export interface SentinelDirective {
   /** What follows `sentinel`. */
   readonly words: Directive;
-  /** Text for errors: the line and its number. */
+  /** Texts before and after an error: the line and its number; its file, and the likely cause. */
   readonly place: string;
+  readonly origin?: string;
 }
+
+/** The values of the lines `shards`, `replicas` and `join`. */
+export type ShardLines = Partial<Record<(typeof SHARD_DIRECTIVES)[number], string>>;
 
 /** The lines that do not set parameters, by name: the words after the name, in the order of the lines. */
 export interface Directives {
@@ -61,11 +69,31 @@ export interface LoadedConfiguration extends CommandLine {
   readonly directives: Directives;
   /** In the order in which they must be read. */
   readonly sentinel: readonly SentinelDirective[];
+  /** Empty for a node that `--shards` has started: it is one server. */
+  readonly shardLines: ShardLines;
+  /** For the log: lines that were accepted, but may not mean what their author meant. */
+  readonly warnings: readonly string[];
+}
+
+/** A text with lines of configuration. */
+interface Source {
+  readonly text: string;
+  /** The file's path, as a byte string; undefined for standard input and the command line. */
+  readonly path?: string;
+}
+
+interface Line {
+  readonly text: string;
+  readonly number: number;
+  readonly path: string | undefined;
+  /** Whether it is in the file that CONFIG REWRITE writes. */
+  readonly isInMainFile: boolean;
 }
 
 /** Limit of nested `include` lines, against files that include each other. */
 const MAX_INCLUDE_DEPTH = 64;
 
+const UNBALANCED = 'Unbalanced quotes in configuration line';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
 /** Parameters of older versions, each with one value: accepted and ignored. */
@@ -100,15 +128,18 @@ export function loadConfiguration(
   const commandLine = readCommandLine(args);
   const { file, stdin, lines } = commandLine;
   if (file !== undefined) config.file = resolve(config.path('dir'), nameOf(file));
-  let text = file === undefined ? '' : readFiles(file, config.path('dir'));
-  if (stdin) text += sources.readStdin();
-  if (lines !== '') text += `\n${lines}`;
+  const files = file === undefined ? [] : readFiles(file, config.path('dir'));
+  const input = stdin ? cleanText(Buffer.from(sources.readStdin(), 'latin1')) : '';
   const loader = new Loader(config, sources);
-  loader.load(text);
+  for (const source of files) loader.load(source);
+  // As in Valkey, these lines are numbered as if they followed the file's.
+  const linesBefore = files.reduce((sum, { text }) => sum + text.split('\n').length - 1, 0);
+  loader.load({ text: `${input}\n${lines}` }, linesBefore);
+  loader.finish();
   const reason = findConflict(config);
   if (reason !== undefined) throw new FatalConfigError(fatalText(sources.version, reason));
-  const sentinel = loader.sentinel.sort((a, b) => readingOrder(a.words) - readingOrder(b.words));
-  return { ...commandLine, directives: loader.directives, sentinel };
+  const { directives, sentinel, shardLines, warnings } = loader;
+  return { ...commandLine, directives, sentinel, shardLines, warnings };
 }
 
 /** Checks settings that are valid one by one but not together, and whether the log file can be written. */
@@ -137,29 +168,57 @@ function nameOf(bytes: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-/** Reads and joins all files that match a name or glob pattern. Relative names start at `folder`. */
-function readFiles(pattern: string, folder: string): string {
-  if (!/[*?[]/.test(pattern)) return readOne(nameOf(pattern), folder);
-  const paths = expandGlob(resolve(folder, nameOf(pattern)));
-  return paths.map((path) => readOne(path, folder)).join('');
+/** Reads all files that match a name or glob pattern. Relative names start at `folder`. */
+function readFiles(pattern: string, folder: string): Source[] {
+  const name = nameOf(pattern);
+  const names = /[*?[]/.test(pattern) ? expandGlob(resolve(folder, name)) : [name];
+  return names.map((one) => {
+    const path = resolve(folder, one);
+    try {
+      return { text: readTextFile(path), path: byteString(path) };
+    } catch (error) {
+      const reason = systemErrorText(error);
+      throw new UnreadableConfigFile(`Fatal error, can't open config file '${one}': ${reason}`);
+    }
+  });
 }
 
-function readOne(path: string, folder: string): string {
-  try {
-    return readFileSync(resolve(folder, path), 'latin1');
-  } catch (error) {
-    const reason = systemErrorText(error);
-    throw new UnreadableConfigFile(`Fatal error, can't open config file '${path}': ${reason}`);
-  }
+/** What is ambiguous in a line. The password hashes of a `user` line begin with `#` too. */
+function suspicionOf({ text }: Line): string | undefined {
+  return suspicionIn(/^user\s/i.test(text) ? text.replace(/[ \t]#[0-9a-f]{64}\b/g, '') : text);
+}
+
+function placeOf({ number, path }: Line): string {
+  return `${path ?? 'Standard input or command line'}, line ${number}`;
+}
+
+/** What stands around an error: before it Valkey's text, which programs match; after it the file and the likely cause. */
+function errorFrame(line: Line, advice = suspicionOf(line)) {
+  const place = `Reading the configuration file, at line ${line.number}\n>>> '${line.text}'\n`;
+  if (advice !== undefined) return { place, origin: `\n${placeOf(line)}: ${advice}` };
+  return { place, origin: line.path === undefined ? '' : `\n${placeOf(line)}` };
+}
+
+interface WordsOfLine {
+  readonly words: readonly string[];
+  readonly line: Line;
 }
 
 class Loader {
   readonly directives: Directives = { 'rename-command': [], user: [], loadmodule: [] };
-  readonly sentinel: SentinelDirective[] = [];
+  readonly warnings: string[] = [];
+  /** These two are complete after `finish`. */
+  sentinel: readonly SentinelDirective[] = [];
+  shardLines: ShardLines = {};
   private readonly config: Config;
   private readonly sources: ConfigSources;
   /** Parameters that an earlier line has set. */
   private readonly seen = new Set<string>();
+  private readonly sentinelLines: WordsOfLine[] = [];
+  /** The `user` lines that a Sentinel has appended to its file. */
+  private readonly savedUsers: WordsOfLine[] = [];
+  /** The number of the main file's line after which rewrites append. */
+  private signatureLine = Number.POSITIVE_INFINITY;
   private includeDepth = 0;
 
   constructor(config: Config, sources: ConfigSources) {
@@ -167,33 +226,89 @@ class Loader {
     this.sources = sources;
   }
 
-  load(text: string): void {
-    for (const [index, raw] of text.split('\n').entries()) {
-      const line = raw.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, '');
-      if (line === '' || line.startsWith('#')) continue;
-      const place = `Reading the configuration file, at line ${index + 1}\n>>> '${line}'\n`;
-      const reason = this.loadLine(line, place);
-      if (reason === undefined) continue;
-      throw new FatalConfigError(fatalText(this.sources.version, place + reason));
+  load({ text, path }: Source, linesBefore = 0): void {
+    const isInMainFile = path !== undefined && this.includeDepth === 0;
+    if (isInMainFile && text.includes(SIGNATURE)) {
+      this.signatureLine = text.slice(0, text.indexOf(SIGNATURE)).split('\n').length;
+    }
+    for (const { number, text: content } of contentLines(text)) {
+      const line = { text: content, number: linesBefore + number, path, isInMainFile };
+      this.check(line, this.loadLine(line));
+      this.warn(line, suspicionOf(line));
     }
   }
 
-  private loadLine(line: string, place: string): string | undefined {
-    const words = splitWords(line);
-    if (words === null) return 'Unbalanced quotes in configuration line';
+  /**
+   * A Sentinel writes all that it knows into its main file, also what an included file or the command line said. At the
+   * next start it has that twice. Of a primary, the main file knows the present state; a user is as its author says.
+   */
+  finish(): void {
+    const declared = new Set(this.directives.user.map(([name]) => name));
+    for (const { line, words } of this.savedUsers) {
+      if (!declared.has(words[0])) this.check(line, this.addDirective('user', words));
+    }
+    const optionOf = ({ words }: WordsOfLine) => words[0]?.toLowerCase() ?? '';
+    const inMainFile = this.sentinelLines.filter(({ line }) => line.isInMainFile);
+    const wasSaved = inMainFile.some((one) => optionOf(one) === 'config-epoch');
+    const monitors = inMainFile.filter((one) => wasSaved && optionOf(one) === 'monitor');
+    const saved = new Set(monitors.map(({ words }) => words[1]));
+    const isSuperseded = (one: WordsOfLine) =>
+      !one.line.isInMainFile &&
+      saved.has(one.words[1]) &&
+      /^(monitor|known-\w+|rename-command)$/.test(optionOf(one));
+    for (const { line } of this.sentinelLines.filter(isSuperseded)) {
+      this.warn(line, `ignored, as ${this.config.file} has the present state of this primary`);
+    }
+    this.sentinel = this.sentinelLines
+      .filter((one) => !isSuperseded(one))
+      .sort((a, b) => readingOrder(a.words) - readingOrder(b.words))
+      .map(({ line, words }) => ({ words, ...errorFrame(line) }));
+    if (this.config.notRewritten.length > 0) this.shardLines = {};
+  }
+
+  private check(line: Line, reason: string | undefined): void {
+    if (reason === undefined) return;
+    const advice = suspicionOf(line) ?? unitAdvice(reason, splitWords(line.text)?.slice(1) ?? []);
+    const { place, origin } = errorFrame(line, advice);
+    throw new FatalConfigError(fatalText(this.sources.version, place + reason + origin));
+  }
+
+  private warn(line: Line, cause: string | undefined): void {
+    if (cause !== undefined) this.warnings.push(`${nameOf(placeOf(line))}: ${cause}.`);
+  }
+
+  private loadLine(line: Line): string | undefined {
+    const words = splitWords(line.text);
+    if (words === null) return UNBALANCED;
     const [given = '', ...values] = words;
     const name = given.toLowerCase();
     const parameter = parameterNamed(name);
     if (parameter !== undefined) return this.loadParameter(parameter, values);
     if (OBSOLETE.includes(name)) return values.length === 1 ? undefined : BAD_DIRECTIVE;
-    if (name === 'sentinel') return this.addSentinelLine(values, place);
-    return this.loadDirective(name, words);
+    if (name === 'sentinel') return this.addSentinelLine(values, line);
+    if (name === 'include' && values.length === 1) return this.include(values[0] ?? '');
+    if (name === 'shard-node' && line.path === undefined) return this.becomeShardNode(values);
+    const shardDirective = SHARD_DIRECTIVES.find((one) => one === name);
+    if (shardDirective !== undefined && values.length === 1) {
+      this.shardLines[shardDirective] = values[0] ?? '';
+      return undefined;
+    }
+    if (!isDirective(name, words.length)) return BAD_DIRECTIVE;
+    const isAppended = line.isInMainFile && line.number > this.signatureLine;
+    if (name !== 'user' || !isAppended || !this.sources.isSentinel) {
+      return this.addDirective(name, values);
+    }
+    this.savedUsers.push({ words: values, line });
+    return undefined;
   }
 
   private loadParameter(name: ParameterName, values: readonly string[]): string | undefined {
     const parameter = PARAMETERS.get(name);
     const [only = ''] = values;
-    const words = values.length === 1 && parameter?.manyWords ? only.split(' ') : values;
+    // One argument may hold all words, written as in a line: `--save '""'`, `--save '900 1  300 10'`.
+    const isOneArgument = values.length === 1 && parameter?.manyWords && only !== '';
+    const words = isOneArgument ? splitWords(only) : values;
+    if (words === null) return UNBALANCED;
     const adds = parameter?.accumulates && this.seen.has(name) && words.join('') !== '';
     const earlier = adds ? this.config.text(name) : '';
     this.seen.add(name);
@@ -207,25 +322,28 @@ class Loader {
   }
 
   /** Without further words, it is the argument `--sentinel`. */
-  private addSentinelLine(words: readonly string[], place: string): string | undefined {
+  private addSentinelLine(words: readonly string[], line: Line): string | undefined {
     if (words.length === 0) return undefined;
     if (!this.sources.isSentinel) return 'sentinel directive while not in sentinel mode';
-    this.sentinel.push({ words, place });
+    this.sentinelLines.push({ words, line });
+    this.warn(line, sentinelUnitAdvice(words));
     return undefined;
   }
 
-  private loadDirective(name: string, words: readonly string[]): string | undefined {
-    if (name === 'include' && words.length === 2) return this.include(words[1] ?? '');
-    if (!isDirective(name, words.length)) return BAD_DIRECTIVE;
-    const rest = words.slice(1);
-    this.directives[name].push(rest);
-    return this.sources.checkDirective?.(name, rest);
+  /** `--shard-node port dir …`: the program of `--shards` tells a node which parameters it has set for it alone. */
+  private becomeShardNode(names: readonly string[]): undefined {
+    this.config.notRewritten = names.flatMap((name) => parameterNamed(name) ?? []);
+  }
+
+  private addDirective(name: keyof Directives, words: readonly string[]): string | undefined {
+    this.directives[name].push(words);
+    return this.sources.checkDirective?.(name, words);
   }
 
   private include(pattern: string): string | undefined {
     if (this.includeDepth === MAX_INCLUDE_DEPTH) return 'Too many files include one another';
     this.includeDepth++;
-    this.load(readFiles(pattern, this.config.path('dir')));
+    for (const source of readFiles(pattern, this.config.path('dir'))) this.load(source);
     this.includeDepth--;
     return undefined;
   }

@@ -1,5 +1,7 @@
 /** Loads the users at the start: those of the configuration file, or those of the ACL file. */
 import type { DeclaredUsers } from '../acl/declared-users.js';
+import { DEFAULT_USER } from '../acl/user.js';
+import { overriddenPassword } from '../acl/users.js';
 import type { Server } from '../server.js';
 
 /** Returns false when the server must not start; the log then has the reason. */
@@ -14,6 +16,10 @@ export function loadUsers({ accounts, acl, context }: Server, declared: Declared
   const users = declared.make(log);
   if (users === null) return false;
   for (const user of users) accounts.put(user);
+  const user = users.find(({ name }) => name === DEFAULT_USER);
+  const { requirepass } = context.config.values;
+  const warning = user && overriddenPassword(requirepass, user, 'the configuration file');
+  if (warning !== undefined) log.warning(warning);
   if (!acl.file.isSet) return true;
   const contents = acl.file.read();
   if ('errors' in contents) {

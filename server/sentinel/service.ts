@@ -64,9 +64,9 @@ export class SentinelService implements SentinelHost {
    */
   read(directives: readonly SentinelDirective[]): string | undefined {
     const { state } = this.sentinel;
-    for (const { place, words } of directives) {
+    for (const { place, origin = '', words } of directives) {
       const error = readDirective(state, words);
-      if (error !== undefined) return `${place}${error}`;
+      if (error !== undefined) return `${place}${error}${origin}`;
     }
     return undefined;
   }

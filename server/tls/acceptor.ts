@@ -13,6 +13,8 @@ import { SessionCache } from './session-cache.js';
 
 /** What becomes of a handshake: one of these is called, once. */
 export interface Handshake {
+  /** Whether the peer must show a certificate, whatever `tls-auth-clients` says: the cluster bus has no password. */
+  readonly needsCertificate?: boolean;
   /** Called when the peer has shown what it has to. */
   done(socket: TLSSocket): void;
   /** Called when the connection is closed, or about to be. @param reason - For the log. */

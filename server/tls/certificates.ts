@@ -1,7 +1,8 @@
 /** Reads certificates from files, and what INFO shows of them. */
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile, trimmed } from '../../persistence/text-file.js';
 
 /** What INFO shows of a certificate. */
 export interface CertificateFacts {
@@ -13,6 +14,11 @@ export interface CertificateFacts {
 
 const PEM_CERTIFICATE =
   /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]*-----END (?:TRUSTED |X509 )?CERTIFICATE-----/g;
+
+/** Reads a PEM file. Lines may be indented, as when they were copied out of YAML. @throws {Error} The system's. */
+export function readPemFile(path: string): string {
+  return readTextFile(path).split('\n').map(trimmed).join('\n');
+}
 
 /** The certificates in a PEM text, in order. Text around them, and what cannot be read as one, is skipped. */
 export function certificatesIn(pem: string): X509Certificate[] {
@@ -30,7 +36,7 @@ export function filesIn(folder: string): Map<string, string> {
   const texts = new Map<string, string>();
   for (const name of namesIn(folder)) {
     try {
-      texts.set(name, readFileSync(join(folder, name), 'latin1'));
+      texts.set(name, readPemFile(join(folder, name)));
     } catch {
       // A folder, or a file of somebody else.
     }

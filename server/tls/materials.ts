@@ -4,12 +4,17 @@
  * So the log can say which of them is wrong, in the words of the real server.
  */
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { filePath } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
-import { type CertificateFacts, certificatesIn, filesIn, firstToExpire } from './certificates.js';
+import {
+  type CertificateFacts,
+  certificatesIn,
+  filesIn,
+  firstToExpire,
+  readPemFile,
+} from './certificates.js';
 import { fileErrorText, tlsErrorText } from './error-text.js';
 import { loadTls } from './node-tls.js';
 
@@ -173,18 +178,32 @@ function readAuthorities(values: ConfigValues): Authorities {
   return { trusted, all };
 }
 
-/** The ciphers of all protocols in one list, as Node takes them: those of TLS 1.3 begin with `TLS_`. */
+/**
+ * The ciphers of all protocols in one list, as Node takes them: it splits at colons, and gives the parts that begin with
+ * `TLS_` to TLS 1.3. OpenSSL also splits at commas, so `tls-ciphers` passes through as one part.
+ */
 function readCiphers({ tlsCiphers, tlsCiphersuites }: ConfigValues): string {
-  const isSuite = (name: string) => name.startsWith('TLS_');
-  const older = (tlsCiphers || DEFAULT_CIPHERS).split(':').filter((name) => !isSuite(name));
-  const ciphersComplaint = `Failed to configure ciphers: ${tlsCiphers}`;
-  if (older.length === 0) throw new TlsRefused(ciphersComplaint);
-  tryOptions({ ciphers: older.join(':') }, ciphersComplaint, () => '');
-  if (tlsCiphersuites === '') return older.join(':');
+  const older = (tlsCiphers || DEFAULT_CIPHERS)
+    .replace(/TLS_\w+_WITH_\w+/g, openSslName)
+    .replaceAll(':', ',')
+    .replace(/^(?=!?TLS_)/, ',');
+  tryOptions({ ciphers: older }, `Failed to configure ciphers: ${tlsCiphers}`, () => '');
+  if (tlsCiphersuites === '') return older;
+  // OpenSSL skips names that it does not know, as long as one remains.
+  const names = tlsCiphersuites.split(':').map((name) => name.trim());
+  const suites = names.filter((name) => name.startsWith('TLS_')).join(':');
   const suitesComplaint = `Failed to configure ciphersuites: ${tlsCiphersuites}`;
-  if (!tlsCiphersuites.split(':').every(isSuite)) throw new TlsRefused(suitesComplaint);
-  tryOptions({ ciphers: tlsCiphersuites }, suitesComplaint, () => '');
-  return `${tlsCiphersuites}:${older.join(':')}`;
+  if (suites === '') throw new TlsRefused(suitesComplaint);
+  tryOptions({ ciphers: suites }, suitesComplaint, () => '');
+  return `${suites}:${older}`;
+}
+
+/** OpenSSL's name of an AES or ChaCha20 cipher with this IANA name, which only OpenSSL 3.2 and later know. */
+function openSslName(standard: string): string {
+  return standard
+    .replace(/^TLS_(RSA_WITH_)?|WITH_|CBC_|(?<=POLY1305)_SHA256/g, '')
+    .replace(/(?<=AES|CCM)_(?=\d)/g, '')
+    .replaceAll('_', '-');
 }
 
 /** The parameters of the Diffie-Hellman key exchange. Where no file gives them, OpenSSL has some. */
@@ -209,7 +228,7 @@ function read(
   reasonOf = fileErrorText,
 ): string {
   try {
-    return readFileSync(filePath(values, name), 'latin1');
+    return readPemFile(filePath(values, name));
   } catch (error) {
     throw new TlsRefused(`${complaint}: ${reasonOf(error)}`);
   }

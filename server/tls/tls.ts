@@ -57,6 +57,8 @@ export class Tls {
   private readonly log: LogWriter;
   private materials: Materials | null = null;
   private acceptor: Acceptor | null = null;
+  /** For peers that must show a certificate. Made when the first one connects. */
+  private strictAcceptor: Acceptor | null = null;
   /** Tells apart the files in use from later ones under the same names. */
   private fileMarks = '';
   /** When the files were last looked at, on the scale of `Clock.elapsedMs`. */
@@ -121,8 +123,14 @@ export class Tls {
 
   /** Does the handshake on a connection that a client has opened. */
   accept(accepted: net.Socket, handshake: Handshake): void {
-    if (this.acceptor === null) throw new Error('Cannot accept with TLS: it is not configured');
-    this.acceptor.begin(accepted, handshake);
+    const { acceptor, materials } = this;
+    if (acceptor === null || materials === null) {
+      throw new Error('Cannot accept with TLS: it is not configured');
+    }
+    if (!handshake.needsCertificate) return acceptor.begin(accepted, handshake);
+    const settings = { ...this.config.values, tlsAuthClients: 'yes' } as const;
+    this.strictAcceptor ??= new Acceptor(materials.accepting, settings);
+    this.strictAcceptor.begin(accepted, handshake);
   }
 
   /** Null when TLS is not configured. */
@@ -142,6 +150,7 @@ export class Tls {
   /** Encrypts later connections with these materials. */
   private use(materials: Materials): void {
     this.acceptor = new Acceptor(materials.accepting, this.config.values);
+    this.strictAcceptor = null;
     this.materials = materials;
     this.onChange();
   }

@@ -1,5 +1,5 @@
 /** The ACL file, and users in the configuration file. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
@@ -29,7 +29,7 @@ t.test('ACL SAVE writes what ACL LOAD reads', async (t) => {
 t.test('a file with errors changes nothing, and all errors are reported', async (t) => {
   const dir = t.testdir({ 'users.acl': 'user ada on' });
   const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
-  const lines = ['user ada on foo bar +nosuch', '# comment', 'user ada on', 'user bob (+get'];
+  const lines = ['user ada on foo bar +nosuch', 'users', 'user ada on', 'user bob (+get'];
   writeFileSync(join(dir, 'users.acl'), lines.join('\n'));
   t.equal(
     await refusalOf(call('ACL', 'LOAD')),
@@ -72,4 +72,33 @@ t.test('the option `users` refuses invalid rules, and `reset` restores its users
     'user default on nopass ~* &* +@all',
   ]);
   t.throws(() => server.client({ user: 'bob' }), /there is no user 'bob'/);
+});
+
+t.test(
+  'ACL SAVE keeps the mode and the comments, and writes only what can be loaded',
+  async (t) => {
+    const dir = t.testdir({ 'users.acl': '# for reports\nuser eve on\n# the end\n' });
+    const path = join(dir, 'users.acl');
+    chmodSync(path, 0o600);
+    const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
+    await call('ACL', 'SETUSER', '', 'on');
+    t.match(await refusalOf(call('ACL', 'SETUSER', 'eve', '+select|0\nuser x on')), /Syntax error/);
+    await call('ACL', 'SAVE');
+    t.equal(statSync(path).mode & 0o777, 0o600);
+    t.match(readFileSync(path, 'utf8'), /\n# for reports\nuser eve on [^\n]*\n# the end\n$/);
+    await call('ACL', 'LOAD');
+    t.same(await call('ACL', 'USERS'), ['', 'default', 'eve']);
+  },
+);
+
+// In quadratic time the file takes many minutes, and the test times out.
+t.test('long lists of rules are applied or refused in linear time', async (t) => {
+  const many = (rule: (i: number) => string) => Array.from({ length: 50_000 }, (_, i) => rule(i));
+  const kinds = [(i) => `~k${i}`, (i) => `&c${i}`, (i) => `>p${i}`, (i) => `+select|${i}`];
+  const rules = kinds.flatMap(many);
+  const dir = t.testdir({ 'users.acl': `user ada ${rules.join(' ')} ${'(+get) '.repeat(20_000)}` });
+  const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
+  t.equal(await call('ACL', 'DRYRUN', 'ada', 'SELECT', '15'), 'OK');
+  const open = call('ACL', 'SETUSER', 'bob', '(', ...Array(20_000).fill('+get'));
+  t.match(await refusalOf(open), /Unmatched parenthesis/);
 });

@@ -6,8 +6,10 @@ import t, { type Test } from 'tap';
 import { writeNodesConf } from '../../../cluster/format/nodes-conf.js';
 import { newCluster } from '../../../cluster/new-cluster.js';
 import type { SavedState } from '../../../cluster/saved-state.js';
+import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { connectSecure } from '../../helpers/tls-server.js';
 import { untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -174,3 +176,32 @@ t.test(
     t.match(await (await startNode(t, settings)).ask('SET b 2'), '-CLUSTERDOWN');
   },
 );
+
+t.test('the TLS bus wants a certificate, whatever clients need', { skip: noOpenssl }, async (t) => {
+  const authority = new Authority(t);
+  const own = authority.issue('node');
+  const [bus, tlsPort] = [await freePort(), await freePort()];
+  const program = startProgram(t, [
+    ...['--port', '0', '--tls-port', `${tlsPort}`, '--tls-auth-clients', 'no'],
+    ...[
+      '--tls-cert-file',
+      own.cert,
+      '--tls-key-file',
+      own.key,
+      '--tls-ca-cert-file',
+      authority.cert,
+    ],
+    ...['--cluster-enabled', 'yes', '--tls-cluster', 'yes', '--cluster-port', `${bus}`],
+    ...['--loglevel', 'verbose'],
+  ]);
+  await program.says('Ready to accept connections');
+  const client = await connectSecure(tlsPort, { ca: authority.trusted });
+  t.equal(`${await client.send(['PING'])}`, '+PONG\r\n');
+  client.close();
+  await (await connectSecure(bus, { ca: authority.trusted })).closed();
+  await program.says('peer did not return a certificate');
+  t.notMatch(program.stdout(), 'Accepting cluster node connection');
+  const peer = await connectSecure(bus, identityOf(authority, own));
+  await program.says('Accepting cluster node connection');
+  peer.close();
+});

@@ -98,7 +98,9 @@ function ourRefusal(args: readonly string[]): string {
   try {
     loadConfiguration(new Config(), args, { version: '9.1.2', readStdin: () => '' });
   } catch (error) {
-    if (error instanceof FatalConfigError) return error.message;
+    // We add a last line with the file and the likely cause.
+    if (error instanceof FatalConfigError)
+      return error.message.replace(/[^\n]*, line \d+(: .*)?\n$/, '');
     throw error;
   }
   return '';

@@ -1,6 +1,6 @@
 /** TLS is configured, refused, logged and shown in INFO as by the real server. */
 
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { Authority, noOpenssl, openssl } from '../../helpers/certificates.js';
 import { freePort } from '../../helpers/ports.js';
@@ -34,11 +34,44 @@ function changesWith(authority: Authority): readonly (readonly string[])[] {
       value,
     ]),
   ];
+  const both = authority.path('both.pem');
+  writeFileSync(both, Buffer.concat([readFileSync(other.key), readFileSync(other.cert)]));
+  const unusual = [
+    ...[
+      'HIGH,!aNULL',
+      'HIGH !aNULL',
+      'HIGH;!aNULL',
+      'DEFAULT:@SECLEVEL=0',
+      'HIGH::!MD5:',
+      'HIGH:!TLS_AES_128_GCM_SHA256',
+      'HIGH:TLS_AES_128_GCM_SHA256',
+      'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
+      '!aNULL',
+      '',
+    ].map((value) => ['tls-ciphers', value]),
+    ...[
+      'AES128-SHA:TLS_AES_128_GCM_SHA256',
+      'TLS_AES_128_GCM_SHA256:',
+      'no-such:TLS_AES_128_GCM_SHA256',
+      'TLS_AES_128_GCM_SHA256 : TLS_AES_256_GCM_SHA384',
+      'tls_aes_128_gcm_sha256',
+      'TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384',
+      ':',
+      '',
+    ].map((value) => ['tls-ciphersuites', value]),
+    ['tls-session-cache-timeout', '2147483647'],
+    ['tls-session-cache-size', '2147483647'],
+    ['tls-ca-cert-file', both],
+    ['tls-ca-cert-file', authority.cert],
+    ['tls-key-file-pass', 'needless'],
+  ];
   return [
     ...alone,
+    ...unusual,
     ['tls-key-file', other.key],
     ['tls-cert-file', other.cert, 'tls-key-file', locked, 'tls-key-file-pass', '12'],
     ['tls-cert-file', other.cert, 'tls-key-file', locked, 'tls-key-file-pass', '1234'],
+    ['tls-cert-file', both, 'tls-key-file', both],
     ['tls-client-cert-file', '/nowhere'],
     ['tls-client-key-file', '/nowhere'],
     ['tls-client-cert-file', other.cert, 'tls-client-key-file', other.key],

@@ -1,6 +1,8 @@
 /** The configuration file of a Sentinel: without one it does not start, and it is the same for the real program. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
-import { startProgram } from '../../helpers/program.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { findReference } from '../../helpers/reference.js';
 import { type SentinelProcess, startSentinel } from '../../helpers/sentinels.js';
 
@@ -38,6 +40,30 @@ t.test('a file of either program works for the other', async (t) => {
     before = next;
   }
   t.ok(ofSentinel(before).length > 12);
+});
+
+t.test('a Sentinel starts with every file that it writes', async (t) => {
+  const included = join(temporaryFolder(t), 'more.conf');
+  writeFileSync(included, 'sentinel monitor other 127.0.0.1 5 1\nuser ada on nopass +ping\n');
+  const first = await startSentinel(t, [
+    `include ${included}`,
+    'sentinel resolve-hostnames yes',
+    'sentinel announce-hostnames yes',
+    'sentinel monitor m localhost 1 1',
+    // As written in the middle of a failover.
+    'sentinel known-replica m 127.0.0.1 2',
+    'sentinel known-replica m 127.0.0.1 2',
+  ]);
+  await first.call('ACL', 'SETUSER', "o'hara", '~a"b');
+  await first.call('SENTINEL', 'MONITOR', '#à', '127.0.0.1', '3', '1');
+  await first.call('SENTINEL', 'CONFIG', 'SET', 'resolve-hostnames', 'no');
+  await first.stop();
+  const lines = first.file.split('\n').filter((line) => !/^(port|dir) /.test(line));
+  const second = await startSentinel(t, lines);
+  await second.call('SENTINEL', 'FLUSHCONFIG');
+  t.same(ofSentinel(second), ofSentinel(first));
+  t.equal(ofSentinel(second).filter((line) => /monitor|known-replica/.test(line)).length, 4);
+  t.same(await second.call('ACL', 'USERS'), ['ada', 'default', "o'hara"]);
 });
 
 /** The lines for a Sentinel, sorted. */
