@@ -31,6 +31,8 @@ export interface ClusterHost {
   promote(): void;
   /** How much of the primary's stream this server has, in bytes; 0 until the first sync with a new primary is done. */
   replicationOffset(): number;
+  /** False while a script or MIGRATE is unfinished: it may still add to the replication stream, pause or not. */
+  isStreamSettled(): boolean;
   /** For how long the primary has sent nothing; `Infinity` if it never has, 0 if this server is a primary. */
   primarySilentMs(): number;
 

@@ -204,7 +204,7 @@ export class ClusterState {
       replicationOffset: this.host.replicationOffset(),
       slots: this.slots.copyOf(owner),
       seesClusterDown: !this.isUp,
-      pausesWrites: self.isPrimary && this.manualFailover !== null,
+      pausesWrites: self.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
       forcesVote,
     };
   }

@@ -43,8 +43,6 @@ export interface FileOptions {
 
 /** What a snapshot in the background is written to. */
 export interface SnapshotTarget extends SnapshotSink {
-  /** Called with the first error, after which nothing is written. */
-  onFailure: (failure: FileFailure) => void;
   /** Completes the snapshot, under its final path if it is a file. @throws {FileFailure} */
   commit(path: string): Promise<void>;
   /** Gives up what was written so far. */
@@ -140,8 +138,7 @@ export class BlockingFile implements SnapshotSink {
  * nothing can leave the file open.
  */
 export class BackgroundFile implements SnapshotTarget {
-  /** Called with the first error, after which nothing is written. */
-  onFailure: (failure: FileFailure) => void = () => {};
+  private readonly onFailure: (failure: FileFailure) => void;
   private readonly options: FileOptions;
   private readonly queue: Uint8Array[] = [];
   private readonly spares = new BufferPool();
@@ -156,8 +153,10 @@ export class BackgroundFile implements SnapshotTarget {
   /** Resolves when the file is closed, after an error too. */
   private readonly closed: Promise<void>;
 
-  constructor(options: FileOptions) {
+  /** @param onFailure - Called with the first error, after which nothing is written. */
+  constructor(options: FileOptions, onFailure: (failure: FileFailure) => void) {
     this.options = options;
+    this.onFailure = onFailure;
     this.closed = this.writeAll();
   }
 

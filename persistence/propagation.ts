@@ -24,7 +24,7 @@ export interface PropagationSink {
    * @param database - The database they are for; -1 for MULTI and EXEC, which need none.
    */
   write(database: number, bytes: Uint8Array, start: number, end: number): void;
-  /** Drops everything received since the last MULTI: the rest of the unit is lost. */
+  /** Drops everything received since the last MULTI: the rest of the unit is lost. A sink that cannot is closed. */
   discardTransaction?(): void;
 }
 

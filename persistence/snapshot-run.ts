@@ -11,14 +11,20 @@ const SLICE_STEPS = 4096;
 /** Longer pauses are divided into pauses of this length. ms. */
 const MAX_PAUSE_MS = 50;
 
-export interface RunParts {
+/** One of the two is called, once, unless the run is stopped. */
+export interface RunEvents {
+  /** The sink has received everything. */
+  readonly onDone: () => void;
+  /** The snapshot cannot be completed, and is abandoned. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+export interface RunParts extends RunEvents {
   readonly snapshot: Snapshot;
   readonly clock: Clock;
   readonly schedule: Schedule;
   /** Number of commands run so far. While it does not change, slices follow each other without a pause. */
   readonly commandsRun: () => number;
-  /** Called once, when the sink has received everything. */
-  readonly onDone: () => void;
 }
 
 export class SnapshotRun {
@@ -55,12 +61,26 @@ export class SnapshotRun {
     this.snapshot.abandon();
   }
 
-  /** Writes the rest at once. If the sink is full before, or keys are to be delayed, it goes on in slices. */
-  hurry(): void {
-    if (!this.snapshot.step(() => false)) return;
-    this.timer?.cancel();
-    this.timer = null;
+  /** Writes on at once, for up to `ms`. If the sink is full before, or keys are to be delayed, it goes on in slices. */
+  hurry(ms = Number.POSITIVE_INFINITY): void {
+    const { clock } = this.parts;
+    const untilMs = clock.elapsedMs() + ms;
+    if (!this.snapshot.hasKeyDelay) this.step(() => clock.elapsedMs() >= untilMs);
+  }
+
+  /** Writes until `isOver`. Returns whether the run has ended. */
+  private step(isOver: () => boolean): boolean {
+    try {
+      if (!this.snapshot.step(isOver)) return this.isStopped;
+    } catch (error) {
+      this.stop();
+      this.parts.onFailure(error);
+      return true;
+    }
+    if (this.isStopped) return true;
+    this.stop();
     this.parts.onDone();
+    return true;
   }
 
   private scheduleSlice(delayMs: number): void {
@@ -68,7 +88,8 @@ export class SnapshotRun {
   }
 
   private slice(): void {
-    const { clock, commandsRun, onDone } = this.parts;
+    if (this.isStopped) return;
+    const { clock, commandsRun } = this.parts;
     const { sink } = this.snapshot;
     const commands = commandsRun();
     const isIdle = commands === this.lastCommands;
@@ -77,10 +98,8 @@ export class SnapshotRun {
     const nowMs = clock.elapsedMs();
     const wantedMs = (nowMs - this.untilMs) / 2;
     this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
-    if (this.snapshot.step(this.isSliceOver)) {
-      this.timer = null;
-      onDone();
-    } else if (sink.isFull && sink.whenReady !== undefined) {
+    if (this.step(this.isSliceOver)) return;
+    if (sink.isFull && sink.whenReady !== undefined) {
       // Asked again and again, a connection that takes nothing would keep a manual clock from advancing.
       sink.whenReady(() => {
         if (!this.isStopped) this.scheduleSlice(0);

@@ -12,21 +12,22 @@
  * cannot be interleaved in the file. Tables emptied by FLUSHALL or FLUSHDB are taken over, and freed when they are
  * written.
  *
- * Stamps have five bits. A completed snapshot leaves its stamp on every entry; an aborted one does not, so after
- * thirty aborted ones in a row all entries are stamped again.
+ * A snapshot knows how many keys it owes. If it has written another number from a table, or cannot encode an entry,
+ * `step` throws before the end of the file is written, so that the result replaces nothing.
  */
 
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+import { countKeysInSlot } from '../datatypes/keyspace/slot-keys.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
 import type { Ref } from '../datatypes/store/arena.js';
-import { STAMPS } from '../datatypes/store/entry.js';
 import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
 import { copied } from '../protocol/bytes/bytes.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
+import { Stamps } from './stamps.js';
 import { compressorOf, valueWriterOf } from './values/formats.js';
 import type { FrozenValue } from './values/frozen-value.js';
 
@@ -78,6 +79,9 @@ interface TableWalk {
   readonly keys: KeyDict;
   readonly size: number;
   readonly expires: number;
+  /** How many of its keys belong in the snapshot, and how many were written or frozen. */
+  readonly owed: number;
+  written: number;
   cursor: number;
   begun: boolean;
   /** Whether the database was flushed, so that the snapshot must free the table. */
@@ -90,11 +94,6 @@ interface LargeValue {
   /** The encoded bytes before the value: expiry, type, key. */
   readonly head: Uint8Array;
   readonly value: FrozenValue;
-}
-
-/** Number of snapshots aborted since the last complete one. */
-class AbandonedSnapshots {
-  count = 0;
 }
 
 export class Snapshot implements SnapshotGuard {
@@ -126,9 +125,12 @@ export class Snapshot implements SnapshotGuard {
   private readonly largeValues: LargeValue[] = [];
   private current: LargeValue | null = null;
   private tableIndex = 0;
-  private stamp = 0;
+  /** -1 for a snapshot that owes no keys, and so needs no stamp. */
+  private stamp = -1;
   private readonly isInBackground: boolean;
   private done = false;
+  /** What went wrong in `beforeChange`; `step` throws it. */
+  private failure: { readonly error: unknown } | null = null;
 
   /**
    * @param isInBackground - Whether commands run before everything is written. If not, `finish` must be called at
@@ -153,18 +155,20 @@ export class Snapshot implements SnapshotGuard {
       parts.encoder?.(keyspace, sideWriter) ?? new RdbEncoder(keyspace, sideWriter, facts.access);
     this.headEncoder = new RdbEncoder(keyspace, new RdbWriter(compressor), facts.access);
     const databases = facts.contents.parts === 'all' ? keyspace.databases : [];
-    this.keysTotal = databases.reduce((sum, { keys }) => sum + keys.size, 0);
     this.tables = databases
       .filter(({ keys }) => keys.size > 0)
-      .map(({ id, keys, expires }) => ({
-        database: id,
-        keys,
-        size: keys.size,
-        expires: expires.size,
+      .map((database) => ({
+        database: database.id,
+        keys: database.keys,
+        size: database.keys.size,
+        expires: database.expires.size,
+        owed: this.slots === null ? database.keys.size : countKeysIn(database, this.slots),
+        written: 0,
         cursor: this.slots?.from(0) ?? 0,
         begun: false,
         isOwned: false,
       }));
+    this.keysTotal = this.tables.reduce((sum, { owed }) => sum + owed, 0);
     this.encoder.head(facts);
     if (isInBackground) this.installGuard();
   }
@@ -172,22 +176,9 @@ export class Snapshot implements SnapshotGuard {
   /** Registers the snapshot with the keyspace, which reports changes from now on. */
   private installGuard(): void {
     const { keyspace } = this;
-    const { entries } = keyspace;
     if (keyspace.snapshot !== null) throw new Error('Cannot begin a snapshot: one is in progress');
-    if (keyspace.singleton(AbandonedSnapshots).count >= STAMPS - 2) this.stampAll(entries.newStamp);
-    this.stamp = (entries.newStamp + 1) % STAMPS;
-    entries.newStamp = this.stamp;
+    if (this.tables.length > 0) this.stamp = keyspace.singleton(Stamps).take(keyspace);
     keyspace.snapshot = this;
-  }
-
-  private stampAll(stamp: number): void {
-    const { entries } = this.keyspace;
-    for (const { keys } of this.tables) {
-      keys.forEach((ref) => {
-        entries.setStamp(ref, stamp);
-      });
-    }
-    this.keyspace.singleton(AbandonedSnapshots).count = 0;
   }
 
   /** Whether a delay after each key is still set. */
@@ -209,8 +200,10 @@ export class Snapshot implements SnapshotGuard {
    * Continues until `isOver` returns true or the sink is full.
    *
    * @returns True when everything is written and passed to the sink.
+   * @throws {Error} When the result would be incomplete. The caller must `abandon` the snapshot.
    */
   step(isOver: () => boolean): boolean {
+    if (this.failure !== null) throw this.failure.error;
     this.pauseMs = 0;
     while (!this.done) {
       if (this.isInBackground && this.sink.isFull) return false;
@@ -236,19 +229,22 @@ export class Snapshot implements SnapshotGuard {
 
   /** Aborts the snapshot. The bytes written so far are useless. */
   abandon(): void {
-    if (this.done) return;
-    this.keyspace.singleton(AbandonedSnapshots).count++;
-    this.cleanUp();
+    if (!this.done) this.cleanUp();
   }
 
+  /** An error fails the snapshot, not the command that is about to change the entry. */
   beforeChange(database: Database, ref: Ref): void {
     const { entries } = this.keyspace;
-    if (entries.stamp(ref) === this.stamp || !this.includes(ref)) return;
-    entries.setStamp(ref, this.stamp);
+    if (entries.stamp(ref) === this.stamp || this.failure !== null || !this.includes(ref)) return;
     const part = this.tables.find(({ keys }) => keys === database.keys);
     if (part === undefined) return;
-    this.copyOnWriteBytes += this.keyspace.entryBytes(ref, 1);
-    this.write(part.database, ref);
+    entries.setStamp(ref, this.stamp);
+    try {
+      this.copyOnWriteBytes += this.keyspace.entryBytes(ref, 1);
+      this.write(part, ref);
+    } catch (error) {
+      this.failure = { error };
+    }
   }
 
   takesTable(keys: KeyDict): boolean {
@@ -259,7 +255,9 @@ export class Snapshot implements SnapshotGuard {
   }
 
   /** Writes an entry, or freezes it if its value is large. */
-  private write(database: number, ref: Ref): void {
+  private write(part: TableWalk, ref: Ref): void {
+    const { database } = part;
+    part.written++;
     this.keysDone++;
     const waiting = this.isInBackground ? this.freeze(database, ref) : null;
     if (waiting !== null) this.largeValues.push(waiting);
@@ -299,7 +297,7 @@ export class Snapshot implements SnapshotGuard {
         if (entries.stamp(ref) === stamp) return;
         entries.setStamp(ref, stamp);
       }
-      this.write(part.database, ref);
+      this.write(part, ref);
     });
     part.cursor = this.slots === null ? next : skipTo(this.slots, next);
     if (part.cursor !== 0) return;
@@ -332,12 +330,15 @@ export class Snapshot implements SnapshotGuard {
   }
 
   private end(): void {
+    for (const { database, owed, written } of this.tables) {
+      if (written === owed) continue;
+      throw new Error(`The snapshot has ${written} keys of database ${database}, not ${owed}`);
+    }
     this.encoder.end();
     this.handOver(NOTHING);
     if (this.isRdb) this.writeChecksum();
-    const abandoned = this.keyspace.singleton(AbandonedSnapshots);
     // A snapshot of some slots leaves the stamps of all other keys as they are.
-    abandoned.count = this.slots === null ? 0 : abandoned.count + 1;
+    if (this.stamp >= 0 && this.slots === null) this.keyspace.singleton(Stamps).covered(this.stamp);
     this.cleanUp();
   }
 
@@ -369,6 +370,14 @@ export class Snapshot implements SnapshotGuard {
     }
     this.tableIndex = this.tables.length;
   }
+}
+
+function countKeysIn(database: Database, slots: SlotSet): number {
+  let count = 0;
+  for (let slot = slots.from(0); slot < SLOT_COUNT; slot = slots.from(slot + 1)) {
+    count += countKeysInSlot(database, slot);
+  }
+  return count;
 }
 
 /** The next cursor of a table by slot that leads to one of these slots; 0 when there are no more. */

@@ -1,8 +1,9 @@
 /**
  * A replica's side of replication: the dialogue with the primary, from the first PING to the stream.
  *
- * This part does no I/O. It is told what happened, and asks its host to act. A link that fails is opened again, at once
- * when the primary had begun to send data, else with the next tick.
+ * This part does no I/O. It is told what happened, and asks its host to act. A link that fails is opened again: at once
+ * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so one that cannot be loaded
+ * is retried with a backoff.
  */
 import type { HistoryPlace } from './history.js';
 
@@ -73,6 +74,10 @@ export function loginRequests({ password, user }: Introduction): string[][] {
   return [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
 }
 
+const MAX_BACKOFF_MS = 30_000;
+/** More reconnections than these between two ticks wait for the next. */
+const MAX_RECONNECTS_PER_TICK = 10;
+
 /** Reads one line of the primary. Returns false when the link is of no use. */
 type LineReader = (line: string) => boolean;
 
@@ -91,6 +96,10 @@ export class Following {
   private start: HistoryPlace | null = null;
   /** The place from which the primary was asked to go on; null for all data. */
   private asked: HistoryPlace | null = null;
+  /** Full syncs in a row that could not be loaded, and when the next may begin. */
+  private failedLoads = 0;
+  private retryAtMs = 0;
+  private reconnects = 0;
 
   constructor(host: FollowingHost) {
     this.host = host;
@@ -100,6 +109,8 @@ export class Following {
   follow(address: PrimaryAddress, nowMs: number): void {
     this.stop(nowMs);
     this.address = address;
+    this.failedLoads = 0;
+    this.retryAtMs = 0;
     this.state = 'connect';
     this.connect(nowMs);
   }
@@ -142,12 +153,22 @@ export class Following {
     }
     this.state = 'connect';
     // A primary that could answer is likely to be there again at once.
-    if (state === 'connected' || state === 'sync') this.connect(nowMs, 'Reconnecting');
+    if (state !== 'connected' || this.host.place === null) return;
+    if (this.reconnects++ < MAX_RECONNECTS_PER_TICK) this.connect(nowMs, 'Reconnecting');
+  }
+
+  /** The data of a full sync could not be stored or loaded. The next attempts wait 1, 1, 2, 4 ... seconds. */
+  loadFailed(nowMs: number): void {
+    const delayMs = this.failedLoads < 2 ? 0 : 1000 * 2 ** (this.failedLoads - 1);
+    this.failedLoads++;
+    this.retryAtMs = nowMs + Math.min(delayMs, MAX_BACKOFF_MS);
+    this.fail(nowMs);
   }
 
   /** All data is loaded, or the primary lets this server go on: the stream follows. */
   streamBegan(nowMs: number): void {
     this.state = 'connected';
+    this.failedLoads = 0;
     this.heardAtMs = nowMs;
   }
 
@@ -169,12 +190,13 @@ export class Following {
   /** To be called each second. */
   tick(nowMs: number): void {
     const { host, state } = this;
+    this.reconnects = 0;
     if (state === 'none') return;
     if (nowMs - this.heardAtMs > host.settings.replTimeout * 1000 && state !== 'connect') {
       host.warning(TIMEOUT_TEXTS[state]);
       this.fail(nowMs);
     }
-    if (this.state === 'connect') this.connect(nowMs);
+    if (this.state === 'connect' && nowMs >= this.retryAtMs) this.connect(nowMs);
   }
 
   private ask(requests: readonly (readonly string[])[], replies: readonly LineReader[]): void {

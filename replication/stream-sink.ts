@@ -6,8 +6,6 @@ const UNKNOWN = -1;
 
 export class StreamSink implements PropagationSink {
   readonly destination = Destination.replicas;
-  /** Called when a part of a transaction was written, and the rest is lost. */
-  onLost: () => void = () => {};
   private readonly log: StreamLog;
   private readonly onWritten: () => void;
   /** The database that the stream has selected. */
@@ -38,9 +36,5 @@ export class StreamSink implements PropagationSink {
     }
     this.log.append(bytes, start, end);
     this.onWritten();
-  }
-
-  discardTransaction(): void {
-    this.onLost();
   }
 }

@@ -376,8 +376,9 @@ async function begin(server: ValkeyServer, options: ServerOptions): Promise<void
   const hasFolder = Object.keys(config).some((name) => parameterNamed(name) === 'dir');
   try {
     server.listenAt(...[addresses].flat());
-    if (hasFolder || engine.context.config.values.appendonly) await engine.aof.begin();
-    else engine.aof.start();
+    if (hasFolder || engine.context.config.values.appendonly)
+      await engine.lifecycle.startFromDisk();
+    else engine.lifecycle.start();
     if (listen !== false) server.listen(port);
     else engine.listener.bind({ ...server.network.addressOf(server), isSecure: false });
     engine.primaryLink.start();

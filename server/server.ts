@@ -2,9 +2,9 @@
  * One server: makes its parts and ties them together. Two servers in one process share nothing.
  *
  * Each part says in an interface of its own which other parts it uses. A server has them all, so it hands itself over;
- * a test can hand over just those few.
+ * a test can hand over just those few. What several parts do in a fixed order is in lifecycle.ts.
  */
-import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
+
 import type { KeyWait } from '../datatypes/command/call.js';
 import { loopIterations } from '../datatypes/event-loop.js';
 import type { ReplyWriter } from '../protocol/reply.js';
@@ -45,6 +45,7 @@ import { KeyspaceHooks } from './keyspace/hooks.js';
 import { Maxmemory } from './keyspace/maxmemory.js';
 import { MemoryUsage } from './keyspace/memory-usage.js';
 import { Notifications } from './keyspace/notifications.js';
+import { ServerLifecycle, type ServerProcess } from './lifecycle.js';
 import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
@@ -73,6 +74,7 @@ import { SlotMigrations } from './slot-migration/migrations.js';
 
 export interface ServerParts extends ContextParts {
   readonly commands: CommandTable;
+  readonly process?: ServerProcess;
 }
 
 /** The call of a command about the server itself. */
@@ -96,6 +98,7 @@ export class ServerCall extends ClientCall {
 
 export class Server {
   readonly context: ServerContext;
+  readonly lifecycle: ServerLifecycle;
   readonly commands: CommandTable;
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
@@ -163,33 +166,31 @@ export class Server {
   /** Reports a crash, and ends the process by the signal; null where the server runs inside another program. */
   crash: ((crash: Crash, signal: NodeJS.Signals) => void) | null = null;
 
-  /** Called when this server has become a replica, or a primary. */
-  onRoleChange: () => void = () => {};
-
   constructor(parts: ServerParts) {
-    const context = new ServerContext(parts);
+    this.lifecycle = new ServerLifecycle(this, parts.process);
+    const context = new ServerContext(parts, this.lifecycle);
     const { config } = context;
     this.context = context;
     this.commands = parts.commands;
     this.commandLog = new CommandLog(config.values, context.arena);
 
-    this.clients = new Clients(context);
+    this.clients = new Clients(context, this);
     this.replies = new Replies(context, this.clients);
     this.acl = new Acl(context, parts.commands);
     this.denials = new Denials(context, this.clients, this.acl.log);
     this.authentication = new Authentication(config, this);
     this.accounts = new Accounts(this);
-    this.pause = new Pause(context, this.clients);
+    this.pause = new Pause(context, this);
 
-    this.memoryUsage = new MemoryUsage(context, this.clients);
-    this.maxmemory = new Maxmemory(context, this.memoryUsage, this.replies);
+    this.memoryUsage = new MemoryUsage(context, this);
+    this.maxmemory = new Maxmemory(context, this);
     this.clientEviction = new ClientEviction(context, this.clients);
     context.keyspace.observer = new KeyspaceHooks(context, this);
     this.expiryPolicy = new ExpiryPolicy(context, this.maxmemory);
     this.garbage = new GarbageCollection(context);
     this.defragmentation = makeDefragmentation(context, this.maxmemory, this.garbage);
 
-    this.loading = new Loading(context, this.expiryPolicy);
+    this.loading = new Loading(context, this);
     this.rdbSave = new RdbSave(context, this);
     this.aof = new Aof(context, this);
 
@@ -201,7 +202,6 @@ export class Server {
     this.ownExpiry = new OwnExpiry(context, this.clients);
     this.failover = new Failover(context, this);
     this.shutdownWait = new ShutdownWait(context, this);
-    // At the end of a unit these are notified in this order: clients hear of changes before blocked clients are served.
     this.acknowledgements = new Acknowledgements(context, this);
     this.pushes = new PushQueue(this.clients, this.replies);
     this.tracking = new Tracking(context, this);
@@ -224,74 +224,29 @@ export class Server {
     this.clientCron = new ClientCron(context, this.clients, this.replies);
     this.listener = new Listener(context, this);
 
+    if (config.values.clusterEnabled) this.makeClusterParts();
+    this.startBackgroundWork();
+  }
+
+  private startBackgroundWork(): void {
+    const { clock, config, cron, stats } = this.context;
     refuseTooManyClients(config);
-    this.tie();
-    context.cron.start();
+    rebindOnChange(this.context, this.listener);
+    cron.every('rates', () => this.rates.sample(stats, clock.elapsedMs()), Rates.PERIOD_MS);
+    cron.start();
   }
 
   readonly makeCall = (client: Client, reply = this.clients.reply): ServerCall =>
     new ServerCall(this, client, reply);
 
-  /** Connects parts that do not know each other. */
-  private tie(): void {
-    const {
-      aof,
-      clientEviction,
-      context,
-      listener,
-      loading,
-      pause,
-      primaryLink,
-      rdbSave,
-      replies,
-      replication,
-      tracking,
-    } = this;
-    const { functions } = this.scripts;
-    if (context.config.values.clusterEnabled) {
-      const cluster = new ServerCluster(context, clusterEffects(this));
-      this.cluster = cluster;
-      primaryLink.nodeId = () => cluster.state.self.id;
-      this.memoryUsage.parts.clusterLinks = () => cluster.bus.allQueueBytes;
-      this.slotMigrations = new SlotMigrations(context, { ...this, cluster });
-      rdbSave.additions.openSlots = () => openSlotsText(cluster.state);
-      loading.listeners.openSlots = (text) =>
-        cluster.now.change((state) => readOpenSlots(state, text));
-      this.redirects = new Redirects(context, { ...this, cluster });
-      context.config.onChange('cluster-slot-stats-enabled', () => this.measureSlots(cluster));
-      this.measureSlots(cluster);
-    }
-    rebindOnChange(context, listener);
-    pause.onChange = (isPaused) => {
-      this.expiryPolicy.hold('pause', isPaused);
-      // What the pause kept out of the replication stream goes with the next flush.
-      if (!isPaused && replication.log !== null) replies.flushSoon();
-    };
-    replies.beforeSending = () => aof.flush();
-    replies.beforeFlush = () => {
-      tracking.sendBroadcasts();
-      replication.feedAll();
-    };
-    replies.afterFlush = () => clientEviction.check();
-    aof.offset = () => replication.offset;
-    aof.onSynced = () => this.blockedClients.acknowledged();
-    primaryLink.serve = (...link) => listener.connections.servePrimary(...link);
-    primaryLink.port = () => listener.portFor(context.config.values.tlsReplication);
-    primaryLink.failover = this.failover;
-    replication.isOffsetFixed = () =>
-      this.failover.state !== 'no-failover' || this.cluster?.isHandingOver === true;
-    this.failover.onHandedOver = () => this.leaveBlockedClients();
-    primaryLink.onRoleChange = () => this.roleChanged();
-    rdbSave.additions.replicationPlace = () => replication.placeIn(this.primaryStream.database);
-    loading.listeners.place = (place) => primaryLink.resume(place);
-    // Function libraries are part of the data.
-    rdbSave.additions.functionLibraries = () => functions.sources;
-    loading.loadFunctionLibrary = (code, replaces) => functions.loadFromFile(code, replaces);
-    loading.replaceFunctions = (sources) => functions.replaceFromFile(sources);
-    loading.flushFunctions = () => functions.flush();
-    const { clock, cron, shutdown, stats } = context;
-    cron.every('rates', () => this.rates.sample(stats, clock.elapsedMs()), Rates.PERIOD_MS);
-    shutdown.end = () => void this.close();
+  private makeClusterParts(): void {
+    const { context } = this;
+    const cluster = new ServerCluster(context, clusterEffects(this));
+    this.cluster = cluster;
+    this.slotMigrations = new SlotMigrations(context, { ...this, cluster });
+    this.redirects = new Redirects(context, { ...this, cluster });
+    context.config.onChange('cluster-slot-stats-enabled', () => this.measureSlots(cluster));
+    this.measureSlots(cluster);
   }
 
   /** Begins or ends to measure the time and traffic of slots, as the setting says. */
@@ -302,22 +257,6 @@ export class Server {
     const isOn = context.config.values.clusterSlotStatsEnabled;
     const parts = { cluster, clients, pubsub, replication };
     accounting.slotStats = isOn ? new SlotStats(context, parts) : null;
-  }
-
-  /** This server has become a replica, or a primary. */
-  private roleChanged(): void {
-    this.expiryPolicy.roleChanged();
-    this.ownExpiry.update();
-    // In a failover, blocked clients wait until another server has taken over.
-    if (this.context.isReplica && !this.primaryLink.isHandingOver) this.leaveBlockedClients();
-    this.onRoleChange();
-  }
-
-  private leaveBlockedClients(): void {
-    const { redirects, replicaLimits } = this;
-    this.blockedClients.disconnectAll(
-      (blocked) => redirects?.refuseToWait(blocked) ?? replicaLimits.redirection(blocked.client),
-    );
   }
 
   /** CONFIG RESETSTAT. */
@@ -340,6 +279,8 @@ export class Server {
 
   /** Stops listening, and all work in the background. Clients stay, and their requests still run. */
   async stop(): Promise<void> {
+    this.context.dataset.stop();
+    this.loading.cancel();
     this.executor.interceptor?.stop();
     this.scripts.stop();
     await this.debugging.stop();

@@ -206,6 +206,10 @@ const CIRCLES: readonly { readonly files: readonly string[]; readonly reason: st
     reason: 'A client has subscriptions, a transaction and so on, and these know their clients',
   },
   {
+    files: ['server/lifecycle.ts', 'server/server.ts'],
+    reason: 'A server has its lifecycle, whose sequences call the parts of the server',
+  },
+  {
     files: [
       'server/persistence/aof-load.ts',
       'server/persistence/aof-rewrite.ts',

@@ -184,12 +184,13 @@ export function listForFound(call: Call, hash: HashValue): number[] | null {
   return hash.isVolatile && call.effects.propagates ? [] : null;
 }
 
-/** Propagates `words`, followed by the fields in arguments `fields`, in place of the request. */
+/** Propagates `words`, followed by the fields in arguments `fields`, in place of the request; without any, nothing. */
 export function propagateFields(
   call: Call,
   words: readonly (string | Uint8Array)[],
   fields: readonly number[],
 ): void {
+  if (fields.length === 0) return call.effects.propagateNothing();
   if (!call.effects.propagates) return;
   call.effects.propagateAs([...words, ...fields.map((i) => call.bytes(i))]);
 }

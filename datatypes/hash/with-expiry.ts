@@ -118,7 +118,6 @@ function removeAll(call: Call, { hash, first, count }: ExpiryRequest): void {
   call.effects.notify(call.db, EventClass.hash, 'hexpire', call.bytes(1));
   reportExpired(call, hash, deleted);
   call.keyspace.stats.expiredFields += count - deleted.length;
-  if (deleted.length === 0) call.effects.propagateNothing();
 }
 
 function setAll(call: Call, request: ExpiryRequest): void {

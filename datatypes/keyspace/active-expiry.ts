@@ -32,8 +32,6 @@ export class ActiveExpiry {
   timeCapReached = 0;
   /** Total time spent, in ms. */
   spentMs = 0;
-  /** Called after each slice with the time it took, in ms. */
-  onSlice: (spentMs: number) => void = () => {};
   private readonly keyspace: Keyspace;
   private readonly clock: Clock;
   /** Setting `active-expire-effort`, 1 to 10: more effort spends more time and leaves fewer expired keys. */
@@ -104,7 +102,7 @@ export class ActiveExpiry {
     const done = this.scanUntil(startMs + Math.min(SLICE_MS, this.budgetMs));
     const spentMs = this.clock.elapsedMs() - startMs;
     this.spentMs += spentMs;
-    this.onSlice(spentMs);
+    this.keyspace.observer.expiryCycleRan(spentMs);
     this.budgetMs -= spentMs;
     if (done || this.budgetMs <= 0) return this.endCycle(!done);
     this.timer = this.keyspace.schedule(0, () => this.slice());

@@ -38,6 +38,8 @@ export interface KeyspaceParts {
   /** Setting `active-expire-effort`, 1 to 10. Default: 1. */
   readonly activeExpireEffort?: () => number;
   readonly settings?: KeyspaceSettings;
+  /** Default: a timer of the clock. */
+  readonly schedule?: Schedule;
 }
 
 export class Keyspace extends KeyspaceMemory {
@@ -66,8 +68,6 @@ export class Keyspace extends KeyspaceMemory {
   onExpiry: OnExpiry = OnExpiry.remove;
   /** Whether RESTORE accepts payloads with a wrong checksum. Set by DEBUG SET-SKIP-CHECKSUM-VALIDATION. */
   skipsChecksums = false;
-  /** Maximum length of a string in bytes: setting `proto-max-bulk-len`. */
-  maxStringBytes: () => number = () => 512 * 1024 * 1024;
   /** The server sets this to be notified of expired, new and removed keys. */
   observer: KeyspaceObserver = NO_OBSERVER;
 
@@ -75,8 +75,8 @@ export class Keyspace extends KeyspaceMemory {
   readonly lazyFree: LazyFree;
   /** Deletes expired keys in the background. */
   readonly activeExpiry: ActiveExpiry;
-  /** Runs background work after a delay. By default a timer of the clock. */
-  schedule: Schedule;
+  /** Runs background work after a delay. */
+  readonly schedule: Schedule;
 
   private readonly owned = new Map<new () => object, object>();
   private readonly lastOwned: { maker: unknown; instance: unknown } = {
@@ -93,12 +93,8 @@ export class Keyspace extends KeyspaceMemory {
     this.hiddenSlots = this.settings.clusterEnabled ? new HiddenSlots() : null;
     this.accessClock = new AccessClock(parts.clock, parts.random);
     this.databases = Array.from({ length: parts.databaseCount }, (_, id) => new Database(this, id));
-    this.schedule = (delayMs, task) => parts.clock.after(delayMs, task);
-    this.lazyFree = new LazyFree(
-      parts.clock,
-      (delayMs, task) => this.schedule(delayMs, task),
-      (ref) => this.releaseEntry(ref),
-    );
+    this.schedule = parts.schedule ?? ((delayMs, task) => parts.clock.after(delayMs, task));
+    this.lazyFree = new LazyFree(parts.clock, this.schedule, (ref) => this.releaseEntry(ref));
     this.activeExpiry = new ActiveExpiry(this, parts.activeExpireEffort ?? (() => 1));
   }
 

@@ -1,5 +1,4 @@
 /** The memory of a keyspace: an arena with its entries, and the values that are too large for a block of it. */
-import type { Clock } from '../clock.js';
 import type { Arena, Ref } from '../store/arena.js';
 import {
   type Collection,
@@ -15,7 +14,6 @@ export abstract class KeyspaceMemory {
   readonly entries: Entries;
   readonly collections: Collections;
   abstract readonly hash: HashFunction;
-  abstract readonly clock: Clock;
 
   constructor(arena: Arena) {
     this.arena = arena;

@@ -26,6 +26,8 @@ export interface KeyspaceObserver {
   flushedAll(): void;
   /** A large value was freed by the command that removed it, which took `ms`. */
   freed(removal: RemovalReason, ms: number): void;
+  /** A slice of active expiry has taken `ms`. */
+  expiryCycleRan(ms: number): void;
   /** RESTORE was given a corrupt payload. `message` is for the log. */
   payloadRefused(message: string): void;
 }
@@ -42,5 +44,6 @@ export const NO_OBSERVER: KeyspaceObserver = {
   missed() {},
   flushedAll() {},
   freed() {},
+  expiryCycleRan() {},
   payloadRefused() {},
 };

@@ -1,5 +1,7 @@
 /** The settings that the keyspace and its commands use. They can change at any time, so do not keep copies. */
 export interface KeyspaceSettings {
+  /** The maximum length of a string, in bytes. */
+  readonly protoMaxBulkLen: number;
   readonly lazyfreeLazyEviction: boolean;
   readonly lazyfreeLazyExpire: boolean;
   readonly lazyfreeLazyServerDel: boolean;
@@ -26,6 +28,7 @@ export interface KeyspaceSettings {
 }
 
 export const DEFAULT_SETTINGS: KeyspaceSettings = {
+  protoMaxBulkLen: 512 * 1024 * 1024,
   lazyfreeLazyEviction: true,
   lazyfreeLazyExpire: true,
   lazyfreeLazyServerDel: true,

@@ -7,7 +7,6 @@
  * A `Collection` object shows one collection, and can turn to another one of the same class. So a command that works on
  * a million hashes, one after the other, needs a single object.
  */
-import type { Clock } from '../clock.js';
 import { type Arena, NONE, type Ref } from './arena.js';
 import type { Dict } from './dict.js';
 import { Encoding, type Type } from './entry.js';
@@ -27,7 +26,6 @@ export function isCollection(encoding: Encoding): boolean {
 export interface CollectionMemory {
   readonly arena: Arena;
   readonly hash: HashFunction;
-  readonly clock: Clock;
 }
 
 export abstract class Collection {

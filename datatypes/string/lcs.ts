@@ -190,7 +190,7 @@ export const lcs = command(
     const b = stringBytes(call, second);
     const options = readLcsOptions(call);
     const tableBytes = (a.length + 1) * (b.length + 1) * ENTRY_BYTES;
-    if (tableBytes > call.keyspace.maxStringBytes()) throw LCS_TOO_LARGE;
+    if (tableBytes > call.keyspace.settings.protoMaxBulkLen) throw LCS_TOO_LARGE;
     const table = new LcsTable(a, b, !options.len);
     if (options.len) call.reply.integer(table.length);
     else if (options.idx) replyMatches(call, table, options);

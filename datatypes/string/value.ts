@@ -19,13 +19,9 @@ export function replyString(call: Call, ref: Ref): void {
   call.reply.bulkFrom(value.block, value.bytes, value.start, value.end);
 }
 
-/** The longest string whatever the settings say, in bytes: lengths are stored as int32. */
-export const MAX_STRING_BYTES = 2 ** 31 - 1;
-
-/** @throws {Refusal} STRING_TOO_LONG when `bytes` exceeds `proto-max-bulk-len` or MAX_STRING_BYTES. */
+/** @throws {Refusal} STRING_TOO_LONG when `bytes` exceeds `Call.maxStringBytes`. */
 export function checkStringLength(call: Call, bytes: number): void {
-  const isAllowed = bytes <= call.keyspace.maxStringBytes() || call.mustObey;
-  if (!isAllowed || bytes > MAX_STRING_BYTES) throw STRING_TOO_LONG;
+  if (bytes > call.maxStringBytes) throw STRING_TOO_LONG;
 }
 
 /** Sets the key in argument `keyAt` to argument `valueAt`, and sends the keyspace event `set`. */

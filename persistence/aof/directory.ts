@@ -2,10 +2,17 @@
  * The directory of the AOF: the manifest and the files it lists. They are replaced so that a crash at any time leaves
  * either the old state or the new one.
  */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { latin1 } from '../../protocol/bytes/bytes.js';
-import { type Disk, removeQuietly, withFile, withFileAsync, writeWhole } from '../disk.js';
+import {
+  type Disk,
+  readWholeFile,
+  removeQuietly,
+  withFile,
+  withFileAsync,
+  writeWhole,
+} from '../disk.js';
 import { DiskAppendFile } from './append-file.js';
 import { AofManifest } from './manifest.js';
 
@@ -103,7 +110,7 @@ export class AofDirectory {
   readManifest(): AofManifest {
     const path = this.pathOf(this.manifestName);
     if (!this.has(this.manifestName)) return new AofManifest();
-    return AofManifest.parse(readFileSync(path, 'latin1'));
+    return AofManifest.parse(readWholeFile(path).toString('latin1'));
   }
 
   /** Replaces the manifest durably. @throws {StepError} */

@@ -3,9 +3,11 @@
  * loop, before its replies are sent, and synced as `appendfsync` says:
  *
  * - always: one fsync per iteration, and replies wait for it.
- * - everysec: an fsync per second in the background. A write that would block behind an unfinished fsync is
- *   delayed, by up to two seconds.
+ * - everysec: an fsync per second in the background.
  * - no: the system decides.
+ *
+ * A write never waits for an unfinished fsync, as it does in Valkey for up to two seconds: its reply would be sent
+ * meanwhile, and the end of the process alone would lose it.
  *
  * What could not be written stays in the buffer and is tried again. A long transaction is written before it is
  * complete, as buffering it would take its memory again.
@@ -42,6 +44,8 @@ export interface AofWriterHost {
   offset(): number;
   /** Requests a call of `flush` at the end of this event loop iteration. */
   scheduleFlush(): void;
+  /** `syncedOffset` has grown. */
+  synced(): void;
 }
 
 /** The server must exit, as it could not keep what it promised to clients. The message is for the log. */
@@ -50,7 +54,8 @@ export class AofFatalError extends Error {}
 /** With this many bytes buffered, they are written before the iteration ends. */
 const LONG_BYTES = 64 * 1024 * 1024;
 const SYNC_PERIOD_MS = 1000;
-const MAX_DELAY_MS = 2000;
+/** An fsync that takes longer than this is logged. */
+const SLOW_SYNC_MS = 2000;
 const ERROR_LOG_PERIOD_MS = 30_000;
 const NO_DATABASE = -1;
 const NO_SPACE = 'No space left on device';
@@ -61,7 +66,7 @@ export class AofWriter implements PropagationSink {
   fileBytes = 0;
   /** Total number of bytes written to all files. */
   appendedBytes = 0;
-  /** Number of writes that did not wait any longer for a slow fsync: `aof_delayed_fsync`. */
+  /** Number of writes that found an fsync unfinished for two seconds: `aof_delayed_fsync`. */
   delayedSyncs = 0;
   /** Number of unfinished fsyncs in the background. */
   pendingSyncs = 0;
@@ -73,8 +78,6 @@ export class AofWriter implements PropagationSink {
   flushDelayMs = 0;
   /** Number of requests received so far. */
   requestsReceived = 0;
-  /** Called when `syncedOffset` has grown. */
-  onSynced: () => void = () => {};
 
   private readonly host: AofWriterHost;
   private file: AppendFile | null = null;
@@ -89,15 +92,13 @@ export class AofWriter implements PropagationSink {
   /** Number of truncations. An fsync that began before one does not cover what was written after it. */
   private truncations = 0;
   private syncedAtMs = 0;
-  /** Since when a write is delayed; 0 when none is. */
-  private delayedSinceMs = 0;
+  /** When the unfinished fsync began, or was last reported as slow. */
+  private syncingSinceMs = 0;
   private errorLoggedAtMs = -Infinity;
   /** Position of the last MULTI: `appendedBytes` plus the bytes buffered at that time. */
   private transactionStart = 0;
   /** Whether MULTI was received but not yet its EXEC. */
   private isInTransaction = false;
-  /** See `switchFile`; null when there is no next file. */
-  private openNext: ((isSynced: boolean) => void) | null = null;
 
   constructor(host: AofWriterHost) {
     this.host = host;
@@ -133,47 +134,19 @@ export class AofWriter implements PropagationSink {
     this.syncedBytes = size;
     this.syncedAtMs = this.host.elapsedMs();
     if (this.buffer.used === 0) this.database = NO_DATABASE;
-    this.delayedSinceMs = 0;
   }
 
   /**
-   * Puts all further requests into the next file. All earlier ones must be written.
-   *
-   * The next file is opened when the current one is completely on disk. Otherwise a power cut could leave a gap
-   * between the two, and the AOF could not be loaded.
-   *
-   * @param openNext - Calls `open` with the next file. If the current file cannot be synced, it is called with
-   *   false and must not do so: writing continues in the current file.
+   * Syncs the file before the next one is opened: a power cut could otherwise leave a gap between the two. Returns
+   * whether all of it is on disk.
    */
-  switchFile(openNext: (isSynced: boolean) => void): void {
-    this.database = NO_DATABASE;
-    this.openNext = openNext;
-    this.delayedSinceMs = this.host.elapsedMs();
-    if (!this.switchIfDue(false)) void this.syncSoon();
-  }
-
-  /** Opens the next file if the current one is on disk, or if that took too long. Returns false while waiting. */
-  private switchIfDue(force: boolean): boolean {
-    const { openNext, host } = this;
-    if (openNext === null) return true;
-    if (!this.isSynced && this.syncError === null) {
-      // Only `everysec` may wait. Under `no`, too, replies are sent only after the write, so that killing the process
-      // loses nothing.
-      const mayWait = !force && host.settings.appendfsync === 'everysec';
-      if (mayWait && host.elapsedMs() - this.delayedSinceMs < MAX_DELAY_MS) return false;
-      this.trySync();
-    }
-    this.openNext = null;
-    openNext(this.isSynced);
-    return true;
-  }
-
-  private trySync(): void {
+  seal(): boolean {
     try {
-      this.syncNow();
+      if (!this.isSynced) this.syncNow();
     } catch (error) {
       this.syncFailed(error);
     }
+    return this.isSynced;
   }
 
   private syncFailed(error: unknown): void {
@@ -193,7 +166,6 @@ export class AofWriter implements PropagationSink {
     this.buffer.empty();
     this.isInTransaction = false;
     this.database = NO_DATABASE;
-    this.delayedSinceMs = 0;
     this.writeError = null;
     this.syncError = null;
     this.offsetWritten = 0;
@@ -246,7 +218,7 @@ export class AofWriter implements PropagationSink {
 
   /** Errors are ignored here: the write is tried again at the end of the iteration, which reports them. */
   private writeEarly(file: AppendFile): void {
-    if (this.openNext !== null || this.writeError !== null || this.mustWait()) return;
+    if (this.writeError !== null) return;
     const { written } = this.buffer.writeTo(file);
     this.noteWritten(written);
     this.buffer.drop(written);
@@ -270,16 +242,13 @@ export class AofWriter implements PropagationSink {
   /**
    * Writes the buffer, and syncs if `appendfsync` requires it now.
    *
-   * @param force - Do not wait for an unfinished background fsync.
    * @throws {AofFatalError} Under `always`, when writing or syncing fails.
    */
-  flush(force = false): void {
-    if (!this.switchIfDue(force)) return;
+  flush(): void {
     const { file } = this;
     if (file === null) return;
     if (this.buffer.used > 0) {
-      if (!force && this.mustWait()) return;
-      this.delayedSinceMs = 0;
+      if (this.pendingSyncs > 0) this.reportSlowSync();
       if (!this.writeBuffer(file)) return;
     }
     if (!this.isSynced) this.syncIfDue(file);
@@ -303,12 +272,13 @@ export class AofWriter implements PropagationSink {
 
   /** Whether nothing is left to write or to sync. */
   get isIdle(): boolean {
-    return this.buffer.used === 0 && this.isSynced && this.openNext === null;
+    return this.buffer.used === 0 && this.isSynced;
   }
 
   /** Syncs the file. @throws {Error} When the system cannot. */
   syncNow(): void {
     this.file?.sync();
+    this.syncError = null;
     this.noteSynced(this.fileBytes, this.offsetWritten);
   }
 
@@ -324,18 +294,14 @@ export class AofWriter implements PropagationSink {
     return new Promise((resolve) => this.syncInBackground(file, resolve));
   }
 
-  /** Whether to delay a write, since it would block behind an unfinished fsync. */
-  private mustWait(): boolean {
-    if (this.host.settings.appendfsync !== 'everysec') return false;
-    if (this.pendingSyncs === 0) return false;
+  private reportSlowSync(): void {
     const nowMs = this.host.elapsedMs();
-    if (this.delayedSinceMs === 0) this.delayedSinceMs = nowMs;
-    if (nowMs - this.delayedSinceMs < MAX_DELAY_MS) return true;
+    if (nowMs - this.syncingSinceMs < SLOW_SYNC_MS) return;
+    this.syncingSinceMs = nowMs;
     this.delayedSyncs++;
     this.host.notice(
       'Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer without waiting for fsync to complete, this may slow down the server.',
     );
-    return false;
   }
 
   /** Writes the buffer. Returns false when a part could not be written. */
@@ -442,7 +408,7 @@ export class AofWriter implements PropagationSink {
 
   private syncInBackground(file: AppendFile, done: () => void): void {
     const { host, fileBytes, offsetWritten, truncations } = this;
-    this.pendingSyncs++;
+    if (this.pendingSyncs++ === 0) this.syncingSinceMs = host.elapsedMs();
     file.syncInBackground((error) => {
       this.pendingSyncs--;
       if (error === null) {
@@ -452,8 +418,6 @@ export class AofWriter implements PropagationSink {
       } else {
         this.syncFailed(error);
       }
-      // Delayed writes need not wait for the next request.
-      if (this.buffer.used > 0 || this.openNext !== null) host.scheduleFlush();
       done();
     });
   }
@@ -462,6 +426,6 @@ export class AofWriter implements PropagationSink {
     this.syncedBytes = Math.max(this.syncedBytes, bytes);
     this.syncedAtMs = this.host.elapsedMs();
     this.offsetSynced = Math.max(this.offsetSynced, offset);
-    this.onSynced();
+    this.host.synced();
   }
 }

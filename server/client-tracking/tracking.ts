@@ -17,7 +17,6 @@ import type { Prefix, TrackingOptions } from '../clients/state/tracking-state.js
 import { findKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import type { UnitListener } from '../context/effects.js';
 import type { KeyListener } from '../context/key-changes.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
 import { TrackingBroadcast } from './broadcast.js';
@@ -41,7 +40,7 @@ const CHANNEL = latin1('__redis__:invalidate');
 const BROKEN = latin1('tracking-redir-broken');
 const NO_BYTES = new Uint8Array(0);
 
-export class Tracking implements KeyListener, UnitListener {
+export class Tracking implements KeyListener {
   readonly table: TrackingTable;
   readonly broadcast: TrackingBroadcast;
 
@@ -62,7 +61,6 @@ export class Tracking implements KeyListener, UnitListener {
     const { arena, hash } = context.keyspace;
     this.table = new TrackingTable(arena);
     this.broadcast = new TrackingBroadcast(arena, (...bytes) => hash.hash(...bytes));
-    context.effects.addUnitListener(this);
     context.cron.every('tracking', () => this.limit());
     clients.whenGone((client) => this.disable(client));
   }

@@ -8,6 +8,12 @@ import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
 import { memoryOf } from './state/memory.js';
 import type { Transport } from './state/transport.js';
 
+/** Parts that hold memory on behalf of a client. They are made later than this. */
+export interface ClientsParts {
+  readonly executor: { argumentBytesOf(client: Client): number };
+  readonly replication: { unsentBytesFor(replica: Client): number };
+}
+
 export class Clients {
   /** The client whose turn it is: its replies are written to `reply`. */
   serving: Client | null = null;
@@ -15,25 +21,24 @@ export class Clients {
   executing: Client | null = null;
   readonly reply: ReplyWriter;
   readonly replyBuffers = new ReplyBuffers();
-  readonly toResume = new ResumeQueue();
+  readonly toResume: ResumeQueue;
   /** Memory of all clients as last noted, in bytes. */
   notedBytes = 0;
   /** Whether the server was closed: nobody can connect any more. */
   isClosed = false;
-  /** Bytes of the arguments of the command that a client is running. Set by the executor. */
-  argumentBytesOf: (client: Client) => number = () => 0;
 
   private readonly context: ServerContext;
+  private readonly parts: ClientsParts;
   private readonly byId = new Map<number, Client>();
   /** The server's own client has 2: the first to connect gets 3, as on the real server. */
   private nextId = 2;
   private readonly arrivalListeners: ((client: Client) => void)[] = [];
   private readonly departureListeners: ((client: Client) => void)[] = [];
-  /** Returns how many bytes of the replication stream a replica was not sent yet. */
-  streamBytesFor: (replica: Client) => number = () => 0;
 
-  constructor(context: ServerContext) {
+  constructor(context: ServerContext, parts: ClientsParts) {
     this.context = context;
+    this.parts = parts;
+    this.toResume = new ResumeQueue(context.lifecycle);
     this.reply = new ReplyWriter(context.arena);
     const { config } = context;
     config.onChange('proto-max-bulk-len', () => this.bulkLimitChanged());
@@ -144,10 +149,10 @@ export class Clients {
 
   /** What CLIENT LIST shows of a client beside what the client knows itself. */
   usageOf(client: Client): ClientUsage {
-    const streamBytes = client.isReplica ? this.streamBytesFor(client) : 0;
+    const streamBytes = client.isReplica ? this.parts.replication.unsentBytesFor(client) : 0;
     return {
       nowMs: this.context.clock.now(),
-      argumentBytes: this.argumentBytesOf(client),
+      argumentBytes: this.parts.executor.argumentBytesOf(client),
       output: withStream(this.waitingOutput(client), streamBytes),
       streamBytes,
     };

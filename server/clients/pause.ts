@@ -27,23 +27,28 @@ interface OnePause {
 /** Timers take 31 bits of milliseconds: a longer pause starts its timer again. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+export interface PauseParts {
+  readonly clients: Clients;
+  /** `mustWait` tells whether a write has to wait in a pause for `slots`. Null without a cluster. */
+  readonly slotMigrations: {
+    mustWait(client: Client, entry: CommandEntry, request: Request): boolean;
+  } | null;
+}
+
 export class Pause {
   /** What is held, over all purposes; null while there is no pause. */
   scope: PauseScope | null = null;
   readonly held: HeldClients;
-  /** Called when a pause begins, and when the last one has ended. */
-  onChange: (isPaused: boolean) => void = () => {};
-
-  /** Whether a request that writes has to wait in a pause for `slots`. */
-  concernsSlots: (client: Client, entry: CommandEntry, request: Request) => boolean = () => true;
 
   private readonly context: ServerContext;
+  private readonly parts: PauseParts;
   private readonly pauses = new Map<PausePurpose, OnePause>();
   private timer: Timer | null = null;
 
-  constructor(context: ServerContext, clients: Clients) {
+  constructor(context: ServerContext, parts: PauseParts) {
     this.context = context;
-    this.held = new HeldClients(clients);
+    this.parts = parts;
+    this.held = new HeldClients(parts.clients);
   }
 
   /**
@@ -69,7 +74,7 @@ export class Pause {
       scope: before?.scope === 'all' ? 'all' : scope,
       endsAtMs: Math.max(before?.endsAtMs ?? 0, endsAtMs),
     });
-    this.onChange(true);
+    this.context.lifecycle.pauseChanged(true);
     this.update();
   }
 
@@ -91,7 +96,7 @@ export class Pause {
     const scopes = [...this.pauses.values()].map(({ scope }) => scope);
     this.scope = scopes.includes('all') ? 'all' : (scopes[0] ?? null);
     if (this.scope === null) {
-      if (before !== null) this.onChange(false);
+      if (before !== null) this.context.lifecycle.pauseChanged(false);
     } else this.startTimer();
     // Those that are still to wait are held again.
     if (before !== this.scope && before !== null && this.scope !== 'all') this.held.release();
@@ -115,7 +120,7 @@ export class Pause {
   private holdsDuringWritePause(client: Client, entry: CommandEntry, request: Request): boolean {
     if (demandsOf(client, entry, request).mayReplicate) {
       const isForSlots = this.pauses.size === 1 && this.pauses.has('slots');
-      return !isForSlots || this.concernsSlots(client, entry, request);
+      return !isForSlots || this.parts.slotMigrations?.mustWait(client, entry, request) === true;
     }
     if (!this.pauses.has('migrate')) return false;
     return entry.isExec || entry.runsScript || entry.command.spec.flags.includes('admin');

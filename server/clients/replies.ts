@@ -17,15 +17,6 @@ import type { Transport } from './state/transport.js';
 
 export class Replies {
   readonly limits: OutputLimits;
-  /**
-   * Called before anything is sent: writes the append-only file, so that no reply promises more than is safe.
-   * False when the server is about to end, and nothing may be sent.
-   */
-  beforeSending: () => boolean = () => true;
-  /** Called when a round of the event loop is over, before its replies are sent: more messages may join them. */
-  beforeFlush: () => void = () => {};
-  /** Called after all replies of a round were sent. */
-  afterFlush: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly clients: Clients;
@@ -158,7 +149,7 @@ export class Replies {
 
   /** Sends what is in the own buffers of clients inside the process. */
   flushInside(): void {
-    if (!this.beforeSending()) return;
+    if (!this.context.lifecycle.beforeReply()) return;
     for (const client of this.toFlush) {
       this.toFlush.delete(client);
       if (client.closed || client.transport === null) continue;
@@ -179,10 +170,12 @@ export class Replies {
   }
 
   private flushSockets(): void {
-    if (!this.beforeSending()) return;
-    this.beforeFlush();
+    this.context.lifecycle.beforeSleep();
+  }
+
+  /** Writes what waits for sockets. Only for `Lifecycle.beforeSleep`, which sees to the AOF first. */
+  writeSockets(): void {
     this.outbox.write(this.clients.reply);
-    this.afterFlush();
   }
 
   private flushPushesOf(client: Client): void {
@@ -221,7 +214,7 @@ export class Replies {
   /** Sends replies that do not stand in one piece, or go to a client inside the process. */
   private sendNow(client: Client, transport: Transport): void {
     if (transport.isSocket) this.flushSockets();
-    if (!this.beforeSending()) return;
+    if (!this.context.lifecycle.beforeReply()) return;
     this.context.stats.writesProcessed++;
     this.clients.reply.flush(transport);
     if (transport.unsentBytes > 0) this.limits.check(client);

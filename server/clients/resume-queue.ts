@@ -1,12 +1,16 @@
 /** Clients that go on with requests that had to wait, in this order, once no other client is being served. */
+
 import Denque from 'denque';
+import type { Lifecycle } from '../context/lifecycle.js';
 import type { Client } from './state/client.js';
 
 export class ResumeQueue {
-  /** Called when clients were added. */
-  onAdded: () => void = () => {};
-
+  private readonly lifecycle: Lifecycle;
   private readonly clients = new Denque<Client>();
+
+  constructor(lifecycle: Lifecycle) {
+    this.lifecycle = lifecycle;
+  }
 
   get isEmpty(): boolean {
     return this.clients.length === 0;
@@ -14,7 +18,7 @@ export class ResumeQueue {
 
   add(clients: readonly Client[]): void {
     for (const client of clients) this.clients.push(client);
-    this.onAdded();
+    this.lifecycle.clientsUnblocked();
   }
 
   /** Removes and returns the next client. */

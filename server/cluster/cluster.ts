@@ -11,7 +11,7 @@ import { restoreState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { slotsWithKeys } from '../../datatypes/keyspace/slot-keys.js';
 import type { ServerContext } from '../context/context.js';
-import type { ShutdownOptions } from '../context/shutdown.js';
+import type { ShutdownOptions } from '../context/lifecycle.js';
 import { Bus } from './bus.js';
 import { replicationPortOf } from './endpoint.js';
 import { LogicTime } from './logic-time.js';
@@ -47,8 +47,6 @@ export class ServerCluster {
   /** Where the configuration is kept; a test keeps it in memory. */
   file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
   readonly cleaner: SlotCleaner;
-  /** Called after events that may have changed owners of slots, or the role of this node. */
-  onChanged: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly effects: ClusterEffects;
@@ -59,7 +57,7 @@ export class ServerCluster {
   private isIrreplaceable = false;
   /** `Config.revision` when the settings were last taken over. */
   private settingsRevision = -1;
-  /** The `ClusterState.changes` that `onChanged` was last called for. */
+  /** The `ClusterState.changes` that were last reported to the lifecycle. */
   private reportedChanges = -1;
   private readonly time: LogicTime;
 
@@ -88,6 +86,7 @@ export class ServerCluster {
       follow: (primary, needsFullSync) => effects.follow(primary, needsFullSync),
       promote: () => effects.promote(),
       replicationOffset: () => effects.replicationOffset(),
+      isStreamSettled: () => !context.effects.isMidTransaction,
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),
       resumeWrites: () => effects.resumeWrites(),
@@ -184,9 +183,10 @@ export class ServerCluster {
       this.reportChanges();
     };
     context.cron.every('the cluster', tick, TICK_MS, true);
-    const { steps } = context.shutdown;
-    steps.unshift((options) => this.mayEnd(options));
-    steps.push((options) => this.end(options));
+  }
+
+  get isStarted(): boolean {
+    return this.clientPorts !== null;
   }
 
   private get hasNews(): boolean {
@@ -196,11 +196,11 @@ export class ServerCluster {
   private reportChanges(): void {
     if (!this.hasNews) return;
     this.reportedChanges = this.logic.state.changes;
-    this.onChanged();
+    this.context.lifecycle.clusterChanged();
   }
 
   /** SHUTDOWN SAFE: a primary with slots goes on, unless it is forced to end. */
-  private mayEnd(options: ShutdownOptions): boolean {
+  mayShutDown(options: ShutdownOptions): boolean {
     const { self } = this.state;
     if (!options.has('safe') || !self.isPrimary || self.slotCount === 0) return true;
     const isForced = options.has('force');
@@ -210,7 +210,7 @@ export class ServerCluster {
     return isForced;
   }
 
-  private end(options: ShutdownOptions): Promise<boolean> {
+  beforeShutdown(options: ShutdownOptions): Promise<boolean> {
     if (options.has('failover') && this.state.self.isPrimary) this.effects.appointSuccessor();
     this.context.log.notice('Saving the cluster configuration file before exiting.');
     this.file.saveAgain();

@@ -31,7 +31,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
     },
     promote() {
       hasShardData = true;
-      if (context.isReplica) primaryLink.promote();
+      primaryLink.promote();
     },
     replicationOffset() {
       if (!context.isReplica) return replication.offset;
@@ -54,7 +54,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       following.fail(nowMs);
     },
     appointSuccessor: () => appointSuccessor(context, replication),
-    areWritesPaused: () => pause.scope !== null,
+    areWritesPaused: () => pause.scope !== null || context.effects.isSuspended,
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),
     resumeWrites: () => pause.end('failover'),
     deliver({ channel, message, type }) {

@@ -83,8 +83,8 @@ const configSet = command(
     const protectedAllowed =
       enableProtectedConfigs === 'yes' ||
       (enableProtectedConfigs === 'local' && isLocal(call.client));
-    const { inProgress, isBeside } = call.server.loading;
-    const loading = inProgress || isBeside;
+    const { isAsyncLoading, isLoading } = call.server.context.dataset;
+    const loading = isLoading || isAsyncLoading;
     const refused = config.set(pairs, { protectedAllowed, loading });
     if (refused !== undefined) throw refused;
     call.reply.ok();

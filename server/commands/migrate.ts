@@ -59,7 +59,7 @@ export const migrate = command(
     summary: 'Moves or copies keys to another server.',
   },
   (call: ServerCall) => {
-    const { loading, migrations, scripts } = call.server;
+    const { context, migrations, scripts } = call.server;
     const options = readOptions(call);
     const timeoutMs = call.int(5);
     const database = call.bigint(4);
@@ -68,7 +68,7 @@ export const migrate = command(
       if (call.read(i) !== NONE) keys.push(Uint8Array.from(call.bytes(i)));
     if (keys.length === 0) return call.reply.simple('NOKEY');
     const isDebugged = call.isFromScript && scripts.running?.watcher !== null;
-    if (isDebugged || loading.inProgress) throw CANNOT_WAIT;
+    if (isDebugged || context.dataset.isLoading) throw CANNOT_WAIT;
     migrations.begin(call, {
       ...options,
       host: call.text(1),

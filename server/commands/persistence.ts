@@ -56,7 +56,7 @@ const bgsave = command(
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
     // A snapshot must not contain half a transaction: the save waits for its end.
     const inTransaction = server.context.effects.isMidTransaction;
-    if (!inTransaction && !server.rdbSave.isBlocked()) {
+    if (server.context.dataset.maySnapshot) {
       server.rdbSave.start();
       reply.simple('Background saving started');
       return;
@@ -103,7 +103,7 @@ const bgrewriteaof = command(
   ({ server, reply }: ServerCall) => {
     const { rewrite } = server.aof;
     if (rewrite.inProgress) throw REWRITE_IN_PROGRESS;
-    if (rewrite.mustWait) {
+    if (!server.context.dataset.maySnapshot) {
       rewrite.isScheduled = true;
       server.context.log.notice('Background append only file rewriting scheduled.');
       reply.simple('Background append only file rewriting scheduled');

@@ -1,11 +1,14 @@
 /** Runs work that a timer begins, between the requests of clients: active expiry, the cron, the end of a rewrite. */
+
 import type { Clock, Timer } from '../../datatypes/clock.js';
 import type { ServerEffects } from './effects.js';
+import type { Lifecycle } from './lifecycle.js';
 
 /** What background work needs of the server's context. */
 export interface BackgroundContext {
   readonly clock: Clock;
   readonly effects: ServerEffects;
+  readonly lifecycle: Lifecycle;
   refreshClock(): number;
   attempt(where: string, work: () => void): void;
 }
@@ -13,10 +16,6 @@ export interface BackgroundContext {
 export class Background {
   /** Whether background work runs now. */
   isRunning = false;
-  /** Called when work of `later` is due: sends the replies that would otherwise wait for it. */
-  onDue: () => void = () => {};
-  /** Called after all such work: sends replies, and lets clients go on that it unblocked. */
-  onDone: () => void = () => {};
   /** Keeps work for later while a test holds the server; false when the work is to run now. */
   defers: (work: () => void) => boolean = () => false;
 
@@ -35,13 +34,13 @@ export class Background {
     context.attempt('in the background', work);
     context.effects.endBackgroundUnit();
     this.isRunning = false;
-    context.attempt('after work in the background', this.onDone);
+    context.attempt('after work in the background', () => context.lifecycle.afterBackgroundWork());
   }
 
   /** Runs `work` in `delayMs` milliseconds. */
   later(delayMs: number, work: () => void): Timer {
     return this.context.clock.after(delayMs, () => {
-      this.onDue();
+      this.context.lifecycle.beforeBackgroundWork();
       this.run(work);
     });
   }

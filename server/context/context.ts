@@ -3,6 +3,7 @@
  *
  * Parts that only a few others need are not in here: `server.ts` hands them to those few.
  */
+
 import type { Clock } from '../../datatypes/clock.js';
 import { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { Random, type RandomSource, SystemRandom } from '../../datatypes/random.js';
@@ -19,7 +20,9 @@ import { Stats } from '../metrics/stats.js';
 import { Tls } from '../tls/tls.js';
 import { Background } from './background.js';
 import { Cron } from './cron.js';
+import { DatasetGate } from './dataset-gate.js';
 import { ServerEffects } from './effects.js';
+import type { Lifecycle } from './lifecycle.js';
 import { type Network, SystemNetwork } from './network.js';
 import { Shutdown } from './shutdown.js';
 
@@ -49,9 +52,9 @@ export class ServerContext {
   readonly requestCopies = new RequestCopies();
   readonly stats = new Stats();
   readonly latency: LatencyMonitor;
-  readonly effects = new ServerEffects((error) =>
-    this.unexpected('in what follows a command', error),
-  );
+  readonly lifecycle: Lifecycle;
+  readonly effects: ServerEffects;
+  readonly dataset = new DatasetGate(this);
   readonly background = new Background(this);
   readonly cron: Cron;
   readonly shutdown = new Shutdown(this);
@@ -65,7 +68,11 @@ export class ServerContext {
    */
   busy: Refusal | null = null;
 
-  constructor({ config, clock, log, disk, network, seed }: ContextParts) {
+  constructor({ config, clock, log, disk, network, seed }: ContextParts, lifecycle: Lifecycle) {
+    this.lifecycle = lifecycle;
+    this.effects = new ServerEffects(lifecycle, (error) =>
+      this.unexpected('in what follows a command', error),
+    );
     this.config = config;
     this.clock = clock;
     this.log = log;
@@ -86,8 +93,8 @@ export class ServerContext {
         : config.values.databases,
       activeExpireEffort: () => config.values.activeExpireEffort,
       settings: config.values,
+      schedule: (delayMs, task) => this.background.later(delayMs, task),
     });
-    this.keyspace.maxStringBytes = () => config.values.protoMaxBulkLen;
     this.latency = new LatencyMonitor(config.values, () => clock.now());
     this.cron = new Cron(this);
     this.cron.every('tls', () => this.network.tls.reloadIfDue(), 1000);

@@ -2,39 +2,34 @@
  * The effects of commands: changes of keys (see key-changes.ts), and propagation to replicas and the append-only file.
  *
  * An execution unit is a command, or a transaction or script with all its commands. When it ends, its requests are
- * propagated as a whole, and then unit listeners are called, e.g. to serve blocked clients.
+ * propagated as a whole, and then `Lifecycle.afterExecutionUnit` runs, e.g. to serve blocked clients.
  */
+
 import type { Effects } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { Destination, Propagation, type PropagationSink } from '../../persistence/propagation.js';
 import type { Request } from '../../protocol/request.js';
 import { KeyChanges } from './key-changes.js';
-
-/** Collects changes while an execution unit runs, and handles them when it ends. */
-export interface UnitListener {
-  unitEnded(): void;
-}
+import type { Lifecycle } from './lifecycle.js';
 
 type Words = readonly (string | Uint8Array)[];
 
 export class ServerEffects extends KeyChanges implements Effects {
   propagates = false;
-  /** Called when a change of the data may not have been propagated: the append-only file is then rewritten. */
-  onChangeLost: () => void = () => {};
+  /** Whether the unit is unfinished while the event loop goes on: a slow script, or MIGRATE. */
+  isSuspended = false;
 
   /** The `Destination` bits that commands may be propagated to. A script can restrict them with `redis.set_repl`. */
   destinations: number = Destination.all;
 
   private readonly propagation = new Propagation();
-  private readonly unitListeners: UnitListener[] = [];
+  private readonly lifecycle: Lifecycle;
   private isMuted = false;
   /** Nested commands that are running, e.g. 2 for a command within EXEC. */
   private depth = 0;
   /** Whether `finishUnit` must run when the unit ends. */
   private hasWorkAtEnd = false;
-  /** Whether the unit belongs to a slow script that is suspended. */
-  private isSuspended = false;
-  /** Tasks of `afterTransaction`. */
+  /** Tasks of `afterUnit`. */
   private postponed: (() => void)[] = [];
   /** The index of the running command's database. */
   private database = 0;
@@ -45,12 +40,12 @@ export class ServerEffects extends KeyChanges implements Effects {
   /** The `Destination` bits to propagate the running command to even if it changes no data. */
   private forcedDestinations = 0;
 
-  /** Adds a listener for the end of units after `notifyAtUnitEnd`. Listeners are called in the order added. */
-  addUnitListener(listener: UnitListener): void {
-    this.unitListeners.push(listener);
+  constructor(lifecycle: Lifecycle, reportError: (error: unknown) => void) {
+    super(reportError);
+    this.lifecycle = lifecycle;
   }
 
-  /** Has the unit listeners called when the current unit ends. */
+  /** Has `Lifecycle.afterExecutionUnit` run when the current unit ends. */
   notifyAtUnitEnd(): void {
     this.hasWorkAtEnd = true;
   }
@@ -58,6 +53,11 @@ export class ServerEffects extends KeyChanges implements Effects {
   /** How many requests were propagated so far. */
   get propagatedCount(): number {
     return this.propagation.totalCount;
+  }
+
+  /** Whether the unit has made changes that are not propagated yet. */
+  get hasPendingWrites(): boolean {
+    return this.propagation.isPending;
   }
 
   /** Whether no command is running. */
@@ -81,7 +81,13 @@ export class ServerEffects extends KeyChanges implements Effects {
 
   /** Runs `task` when no transaction or script is halfway: now, or when the unit ends. */
   afterTransaction(task: () => void): void {
-    if (!this.isMidTransaction) return task();
+    if (this.isMidTransaction) this.afterUnit(task);
+    else task();
+  }
+
+  /** Runs `task` when the current unit has ended and is propagated; outside of commands, now. */
+  afterUnit(task: () => void): void {
+    if (this.depth === 0) return task();
     this.postponed.push(task);
     this.hasWorkAtEnd = true;
   }
@@ -144,7 +150,7 @@ export class ServerEffects extends KeyChanges implements Effects {
   private abandonPropagation(error: unknown): void {
     this.reportError(error);
     this.attempt(() => this.propagation.discardUnit());
-    this.onChangeLost();
+    this.attempt(() => this.lifecycle.propagationFailed());
   }
 
   private queueWords(database: number, request: Words, destinations?: number): void {
@@ -169,18 +175,16 @@ export class ServerEffects extends KeyChanges implements Effects {
     if (this.hasWorkAtEnd && this.depth === 0) this.finishUnit();
   }
 
-  /** Propagates the unit, calls the unit listeners, and runs postponed tasks. */
+  /** Propagates the unit, tells the lifecycle, and runs postponed tasks. */
   private finishUnit(): void {
     this.hasWorkAtEnd = false;
     this.isSuspended = false;
     this.isSeparate = false;
     if (this.propagation.isPending) this.propagatePending();
-    for (const listener of this.unitListeners) {
-      try {
-        listener.unitEnded();
-      } catch (error) {
-        this.reportError(error);
-      }
+    try {
+      this.lifecycle.afterExecutionUnit();
+    } catch (error) {
+      this.reportError(error);
     }
     if (this.postponed.length === 0) return;
     for (const task of this.postponed.splice(0)) this.attempt(task);

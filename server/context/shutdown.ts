@@ -1,18 +1,15 @@
 /**
  * Shutdown by SHUTDOWN, SIGTERM or SIGINT.
  *
- * Other parts register steps, e.g. saving the data, each of which can cancel the shutdown; and cleanups, which run once
- * all steps have succeeded. At the end a program exits, while a server inside another program only closes.
+ * `Lifecycle.prepareForShutdown` has the steps, e.g. saving the data, each of which can cancel the shutdown. At the end a
+ * program exits, while a server inside another program only closes.
  */
+
 import type { Clock, Timer } from '../../datatypes/clock.js';
-import type { ShutdownOption } from '../config/parameters/composite.js';
+import { traceOf } from '../../protocol/thrown.js';
 import type { LogWriter } from '../log/log.js';
 import type { ServerEffects } from './effects.js';
-
-export type ShutdownOptions = ReadonlySet<ShutdownOption>;
-
-/** A step of the shutdown. Returns false to cancel the shutdown, after logging the reason. */
-export type ShutdownStep = (options: ShutdownOptions) => boolean | Promise<boolean>;
+import type { Lifecycle, ShutdownOptions, ShutdownSteps } from './lifecycle.js';
 
 /**
  * Delay between a signal and the shutdown, in ms. The real server checks for signals ten times a second, and until then
@@ -25,17 +22,12 @@ export interface ShutdownContext {
   readonly clock: Clock;
   readonly log: LogWriter;
   readonly effects: ServerEffects;
+  readonly lifecycle: Lifecycle;
 }
 
 export class Shutdown {
-  /** Run one after the other. */
-  readonly steps: ShutdownStep[] = [];
-  /** Run in this order when all steps have succeeded. */
+  /** Remove what the process has left in the system, e.g. its PID file. Their order does not matter. */
   readonly cleanups: (() => void)[] = [];
-  /** Run when the shutdown is cancelled, or a step has failed. */
-  readonly whenGivenUp: (() => void)[] = [];
-  /** Exits the program, or closes a server that runs inside another program. */
-  end: (exitCode: number) => void = () => {};
   /** What ends, for the log. */
   subject: 'Sentinel' | 'Valkey' = 'Valkey';
 
@@ -101,7 +93,7 @@ export class Shutdown {
     this.running = true;
     this.attempt++;
     this.context.log.notice(`User requested shutdown...${asker}`);
-    this.runSteps(options, 0);
+    this.runSteps(this.context.lifecycle.prepareForShutdown(options));
   }
 
   /** SHUTDOWN ABORT. Returns false when there is no shutdown to cancel. */
@@ -114,33 +106,39 @@ export class Shutdown {
     return true;
   }
 
-  /** Runs the steps from index `from` on, synchronously up to the first that returns a promise. */
-  private runSteps(options: ShutdownOptions, from: number): void {
-    for (let i = from; i < this.steps.length; i++) {
-      const outcome = this.steps[i]?.(options) ?? true;
-      if (typeof outcome === 'object') {
-        this.continueAfter(outcome, options, i + 1);
-        return;
+  /** Exits the program, or closes a server that runs inside another program. Nothing is saved. */
+  end(exitCode: number): void {
+    this.context.lifecycle.exit(exitCode);
+  }
+
+  /** Runs the remaining steps, synchronously up to the first that yields a promise. */
+  private runSteps(steps: ShutdownSteps): void {
+    try {
+      for (let step = steps.next(); !step.done; step = steps.next()) {
+        if (typeof step.value === 'object') return this.continueAfter(step.value, steps);
+        if (!step.value) return this.refuse();
       }
-      if (!outcome) {
-        this.refuse();
-        return;
-      }
+    } catch (error) {
+      return this.stepFailed(error);
     }
     this.finish();
   }
 
-  private continueAfter(outcome: Promise<boolean>, options: ShutdownOptions, next: number): void {
-    const attempt = this.attempt;
-    const proceed = (succeeded: boolean) => {
-      if (attempt !== this.attempt) return;
-      if (succeeded) this.runSteps(options, next);
-      else this.refuse();
-    };
-    outcome.then(proceed, (error: unknown) => {
-      this.context.log.warning(`A step of the shutdown failed: ${error}`);
-      proceed(false);
-    });
+  private continueAfter(outcome: Promise<boolean>, steps: ShutdownSteps): void {
+    const { attempt } = this;
+    outcome.then(
+      (succeeded) => {
+        if (attempt !== this.attempt) return;
+        if (succeeded) this.runSteps(steps);
+        else this.refuse();
+      },
+      (error: unknown) => attempt === this.attempt && this.stepFailed(error),
+    );
+  }
+
+  private stepFailed(error: unknown): void {
+    this.context.log.warning(`A step of the shutdown failed: ${traceOf(error)}`);
+    this.refuse();
   }
 
   private refuse(): void {
@@ -153,11 +151,12 @@ export class Shutdown {
   private giveUp(): void {
     this.running = false;
     this.attempt++;
-    for (const task of this.whenGivenUp) task();
+    this.context.lifecycle.shutdownAborted();
     for (const refused of this.abortListeners.splice(0)) refused();
   }
 
   private finish(): void {
+    this.context.lifecycle.beforeExit();
     for (const task of this.cleanups) task();
     this.context.log.warning(`${this.subject} is now ready to exit, bye bye...`);
     this.end(0);

@@ -2,7 +2,7 @@
 
 import type { Clients } from '../clients/clients.js';
 import type { ServerContext } from '../context/context.js';
-import type { ServerEffects, UnitListener } from '../context/effects.js';
+import type { ServerEffects } from '../context/effects.js';
 import type { Aof } from '../persistence/aof.js';
 import type { Replication } from '../replication/replication.js';
 
@@ -21,7 +21,7 @@ export interface AcknowledgementsParts {
   readonly replication: Replication;
 }
 
-export class Acknowledgements implements UnitListener {
+export class Acknowledgements {
   private readonly clients: Clients;
   private readonly aof: Aof;
   private readonly replication: Replication;
@@ -34,7 +34,6 @@ export class Acknowledgements implements UnitListener {
     this.aof = aof;
     this.replication = replication;
     this.effects = context.effects;
-    context.effects.addUnitListener(this);
   }
 
   /** Counts the servers that have all writes before this replication offset. */

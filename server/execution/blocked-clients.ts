@@ -33,7 +33,6 @@ import {
 import type { Client } from '../clients/state/client.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import type { UnitListener } from '../context/effects.js';
 import type { DatabaseListener } from '../context/key-changes.js';
 import { TimeoutTable } from '../context/timeout-table.js';
 import type { Executor } from './executor.js';
@@ -52,7 +51,7 @@ export interface BlockedClientsParts {
   readonly executor: Executor;
 }
 
-export class BlockedClients implements UnitListener, DatabaseListener {
+export class BlockedClients implements DatabaseListener {
   /** Clients that are blocked. */
   count = 0;
   /** Keys with requests that are also unblocked when the key is deleted. */
@@ -79,7 +78,6 @@ export class BlockedClients implements UnitListener, DatabaseListener {
     this.replies = replies;
     this.executor = executor;
     this.timeouts = new TimeoutTable(context, (blocked) => this.end(blocked, blocked.timedOut));
-    context.effects.addUnitListener(this);
     context.effects.addDatabaseListener(this);
     clients.whenGone((client) => this.forget(client));
   }

@@ -113,7 +113,6 @@ export class Executor implements CommandRunner {
     this.queued = makeCall(nobody);
     this.call.mayBlock = true;
     this.again.mayBlock = true;
-    clients.argumentBytesOf = (client) => this.argumentBytesOf(client);
   }
 
   /** Called before the first request of a turn. @param atMs - On the scale of `Clock.elapsedMs`. */
@@ -361,7 +360,8 @@ export class Executor implements CommandRunner {
     if (options.isAsking && entry?.fullName !== 'asking') options.isAsking = false;
   }
 
-  private argumentBytesOf(client: Client): number {
+  /** Bytes of the arguments of the command that a client is running. */
+  argumentBytesOf(client: Client): number {
     const { call } = this;
     const blocked = client.waiting ?? client.postponed;
     if (blocked !== null) return blocked.argumentBytes;
@@ -493,7 +493,7 @@ export class Executor implements CommandRunner {
     call.reply.truncate(replyStart);
     this.context.unexpected(`in command '${entry.fullName}'`, error);
     // The command may have changed data before the error, and such a change was not propagated.
-    if (entry.isWrite) this.effects.onChangeLost();
+    if (entry.mayReplicate) this.context.lifecycle.propagationFailed();
     call.reply.error(error instanceof OutOfMemoryError ? NO_MEMORY : INTERNAL_ERROR);
   }
 

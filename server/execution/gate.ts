@@ -22,7 +22,6 @@ import { serverIdentity } from '../context/version.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Aof } from '../persistence/aof.js';
-import type { Loading } from '../persistence/loading.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { ReplicaLimits } from '../replication/replica-limits.js';
@@ -40,7 +39,6 @@ export interface GateParts {
   readonly pause: Pick<Pause, 'scope'>;
   readonly maxmemory: Pick<Maxmemory, 'refuse'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies'>;
-  readonly loading: Pick<Loading, 'inProgress' | 'isBeside'>;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly aof: Pick<Aof, 'diskError'>;
   readonly replication: { readonly replicas: { readonly isShort: boolean } };
@@ -122,7 +120,7 @@ export class Gate {
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
     if (client.transaction?.isOpen || client.subscriptions !== null || client.isMonitor)
       return false;
-    if (parts.loading.inProgress || context.busy !== null || this.session !== null) return false;
+    if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
     if (this.diskRefusal !== null) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;
     if (parts.replication.replicas.isShort || client.isReplica) return false;
@@ -133,9 +131,9 @@ export class Gate {
   }
 
   private isRefusedWhileLoading(demands: Demands): boolean {
-    const { loading } = this.parts;
-    if (loading.inProgress) return !demands.runsWhileLoading;
-    return loading.isBeside && !demands.runsWhileLoadingBeside;
+    const { dataset } = this.context;
+    if (dataset.isLoading) return !demands.runsWhileLoading;
+    return dataset.isAsyncLoading && !demands.runsWhileLoadingBeside;
   }
 
   /** A change that cannot be saved is refused, unless the primary has made it already. */

@@ -44,13 +44,13 @@ export function memoryStats(server: Server): MemoryFields {
 }
 
 function partFields(
-  { memoryUsage, replication }: Server,
+  { memoryUsage, primaryLink, replication }: Server,
   { clientsBytes }: MemoryReport,
 ): MemoryFields {
   const { parts } = memoryUsage;
   return [
     ['replication.backlog', parts.replicationBacklog()],
-    ['replicas.repl.buffer', replication.earlyBytes()],
+    ['replicas.repl.buffer', primaryLink.earlyBytes],
     ['clients.slaves', replication.surplusBytes],
     ['clients.normal', clientsBytes],
     ['cluster.links', parts.clusterLinks()],

@@ -11,15 +11,15 @@ export const PERSISTENCE: InfoSection = {
     snapshots(server) +
     appendOnlyFile(server) +
     (server.aof.state === 'off' ? '' : appendOnlySizes(server)) +
-    (server.loading.inProgress ? loadingProgress(server) : ''),
+    (server.context.dataset.isLoading ? loadingProgress(server) : ''),
 };
 
-function saving({ aof, loading, rdbSave, slotMigrations }: Server): string {
+function saving({ aof, context, rdbSave, slotMigrations }: Server): string {
   const snapshot = rdbSave.snapshot ?? aof.rewrite.snapshot ?? slotMigrations?.snapshot;
   // The real server counts copied memory pages; here it is values that a snapshot saved just before they changed.
   const copyOnWriteBytes = snapshot?.copyOnWriteBytes ?? 0;
-  return `loading:${loading.inProgress ? 1 : 0}\r
-async_loading:${loading.isBeside ? 1 : 0}\r
+  return `loading:${context.dataset.isLoading ? 1 : 0}\r
+async_loading:${context.dataset.isAsyncLoading ? 1 : 0}\r
 current_cow_peak:${copyOnWriteBytes}\r
 current_cow_size:${copyOnWriteBytes}\r
 current_cow_size_age:0\r

@@ -59,7 +59,7 @@ master_last_io_seconds_ago:${isUp ? secondsSince(heardAtMs) : -1}\r
 master_sync_in_progress:${state === 'sync' ? 1 : 0}\r
 slave_read_repl_offset:${hasPlace ? replication.readOffset : NO_OFFSET}\r
 slave_repl_offset:${hasPlace ? replication.offset : NO_OFFSET}\r
-replicas_repl_buffer_size:${replication.earlyBytes()}\r
+replicas_repl_buffer_size:${primaryLink.earlyBytes}\r
 replicas_repl_buffer_peak:${primaryLink.mostKeptBytes}\r
 ${state === 'sync' ? sync : ''}${isUp ? '' : down}slave_priority:${replicaPriority}\r
 slave_read_only:${replicaReadOnly ? 1 : 0}\r

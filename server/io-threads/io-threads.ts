@@ -81,7 +81,6 @@ export class IoThreads implements AcceptingThreads {
     context.network.tls.onChange = () => {
       for (const thread of this.threads) if (thread !== null) this.sendTlsSettings(thread);
     };
-    context.shutdown.cleanups.push(() => this.finish());
   }
 
   /** Number of I/O threads that are to accept connections. */
@@ -249,7 +248,7 @@ export class IoThreads implements AcceptingThreads {
   }
 
   /** Blocks this thread until the others have done all that they were told, such as to write replies. */
-  private finish(): void {
+  finish(): void {
     for (const thread of this.threads) thread?.link.finish();
   }
 

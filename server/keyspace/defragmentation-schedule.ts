@@ -14,14 +14,14 @@ export function makeDefragmentation(
   garbage: GarbageCollection,
 ): Defragmentation {
   const { config, cron, keyspace, latency } = context;
-  const defragmentation = new Defragmentation(keyspace, config.values);
-  defragmentation.need = (): DefragmentationNeed => {
-    if (maxmemory.isFragmented) return 'urgent';
-    return config.values.activedefrag ? 'wanted' : 'none';
-  };
-  defragmentation.onSlice = (ms) => latency.note('active-defrag-cycle', ms);
-  defragmentation.onPagesEmptied = () => garbage.purgeMuch();
-  maxmemory.defragment = (bytes) => defragmentation.work(bytes);
+  const defragmentation = new Defragmentation(keyspace, config.values, {
+    need(): DefragmentationNeed {
+      if (maxmemory.isFragmented) return 'urgent';
+      return config.values.activedefrag ? 'wanted' : 'none';
+    },
+    sliceRan: (ms) => latency.note('active-defrag-cycle', ms),
+    pagesEmptied: () => garbage.purgeMuch(),
+  });
   cron.every('defragmentation', () => defragmentation.check(), PERIOD_MS);
   return defragmentation;
 }

@@ -69,13 +69,17 @@ interface FoundEntry {
 /** After a pass that failed to empty most of its pages, the next one waits for this many times its duration. */
 const PAUSE_FACTOR = 10;
 
+export interface DefragmentationHost {
+  /** Whether there is a reason to defragment now. */
+  need(): DefragmentationNeed;
+  /** A slice has taken `ms`. */
+  sliceRan(ms: number): void;
+  /** A pass has emptied some pages. */
+  pagesEmptied(): void;
+}
+
 export class Defragmentation {
-  /** Called before each pass and each slice. */
-  need: () => DefragmentationNeed = () => 'none';
-  /** Called after each slice with the time it took. */
-  onSlice: (ms: number) => void = () => {};
-  /** Called after a pass that emptied any pages. */
-  onPagesEmptied: () => void = () => {};
+  private readonly host: DefragmentationHost;
 
   /** Share of the CPU time that the current pass may use, in percent. 0 when there is none. */
   effortPercent = 0;
@@ -102,7 +106,8 @@ export class Defragmentation {
   private pastMs = 0;
   private pausedUntilMs = 0;
 
-  constructor(keyspace: Keyspace, settings: DefragmentationSettings) {
+  constructor(keyspace: Keyspace, settings: DefragmentationSettings, host: DefragmentationHost) {
+    this.host = host;
     this.keyspace = keyspace;
     this.clock = keyspace.clock;
     this.settings = settings;
@@ -128,7 +133,7 @@ export class Defragmentation {
 
   /** Starts a pass if enough memory is unused, and updates its share of the CPU time. Called by the cron. */
   check(): void {
-    const need = this.need();
+    const need = this.host.need();
     if (need === 'none') return;
     const { arena } = this.keyspace;
     const unused = arena.reservedBytes - arena.usedBytes;
@@ -205,7 +210,7 @@ export class Defragmentation {
     this.pastMs += currentMs;
     this.steps = null;
     this.effortPercent = 0;
-    if (outcome.emptied > 0) this.onPagesEmptied();
+    if (outcome.emptied > 0) this.host.pagesEmptied();
   }
 
   /** Ends a pass that has done all it can. */
@@ -213,7 +218,7 @@ export class Defragmentation {
     const { clock, currentMs, outcome } = this;
     this.stop();
     // When memory is short, other pages have become sparse meanwhile.
-    if (this.need() === 'urgent' && outcome.emptied > 0) this.check();
+    if (this.host.need() === 'urgent' && outcome.emptied > 0) this.check();
     else if (outcome.left > outcome.emptied) {
       this.pausedUntilMs = clock.elapsedMs() + PAUSE_FACTOR * currentMs;
     }
@@ -224,7 +229,7 @@ export class Defragmentation {
   }
 
   private slice(): void {
-    const need = this.need();
+    const need = this.host.need();
     if (need === 'none' && !this.isForced) return this.stop();
     if (need === 'urgent') this.raiseEffort(need);
     const startMs = this.clock.elapsedMs();
@@ -234,7 +239,7 @@ export class Defragmentation {
     } finally {
       this.idleSinceMs = this.clock.elapsedMs();
       const spentMs = this.idleSinceMs - startMs;
-      this.onSlice(spentMs);
+      this.host.sliceRan(spentMs);
       if (isOver) this.finish();
       else this.continueIn(Math.ceil((spentMs * (100 - this.effortPercent)) / this.effortPercent));
     }
@@ -297,7 +302,7 @@ export class Defragmentation {
     for (const page of this.pages) {
       if (arena.isEmptying(page)) bytes += (arena.bytes[page] as Uint8Array).length;
     }
-    return this.isWorth(bytes, this.need());
+    return this.isWorth(bytes, this.host.need());
   }
 
   /** Lets some of the selected pages be used for new blocks again. */

@@ -88,9 +88,7 @@ class Pool {
 }
 
 export class Eviction {
-  /** Called before a key is evicted. */
-  onEvicted: (database: Database, ref: Ref) => void = () => {};
-
+  private readonly onEvicted: (database: Database, ref: Ref) => void;
   private readonly keyspace: Keyspace;
   private readonly settings: EvictionSettings;
   private pool = new Pool();
@@ -110,7 +108,9 @@ export class Eviction {
     return true;
   };
 
-  constructor(keyspace: Keyspace, settings: EvictionSettings) {
+  /** @param onEvicted - Called before a key is evicted. */
+  constructor(keyspace: Keyspace, settings: EvictionSettings, onEvicted: Eviction['onEvicted']) {
+    this.onEvicted = onEvicted;
     this.keyspace = keyspace;
     this.settings = settings;
   }

@@ -23,6 +23,8 @@ export class ExpiryPolicy {
   private readonly holds = new Set<ExpiryHold>();
   /** For all clients but those that import. */
   private usual: OnExpiry = OnExpiry.remove;
+  /** Whether requests of the primary, or of the source of a slot migration, are running. */
+  private isObeying = false;
 
   constructor(context: ServerContext, maxmemory: Pick<Maxmemory, 'suspended'>) {
     this.context = context;
@@ -33,11 +35,13 @@ export class ExpiryPolicy {
 
   /** Sets the policy for what `client` is about to do. */
   choose(client: Client): void {
-    this.context.keyspace.onExpiry = client.options.isImportSource ? OnExpiry.ignore : this.usual;
+    const seesAll = this.isObeying || client.options.isImportSource;
+    this.context.keyspace.onExpiry = seesAll ? OnExpiry.ignore : this.usual;
   }
 
   /** The primary's requests begin to run, or end: for them no key has expired that the primary has not deleted. */
   obey(isObeying: boolean): void {
+    this.isObeying = isObeying;
     this.context.keyspace.onExpiry = isObeying ? OnExpiry.ignore : this.usual;
   }
 
@@ -61,7 +65,7 @@ export class ExpiryPolicy {
     const { isReplica } = this.context;
     const hides = this.varies || isPaused || isReplica ? OnExpiry.hide : OnExpiry.remove;
     this.usual = holds.has('loading') ? OnExpiry.ignore : hides;
-    keyspace.onExpiry = this.usual;
+    this.obey(this.isObeying);
     keyspace.activeExpiry.suspended = this.varies || isReplica || holds.size > 0;
     this.maxmemory.suspended = holds.size > 0;
   }

@@ -24,9 +24,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   constructor(context: ServerContext, parts: KeyspaceHooksParts) {
     this.context = context;
     this.parts = parts;
-    const { background, config, cron, keyspace, latency } = context;
-    keyspace.schedule = (delayMs, task) => background.later(delayMs, task);
-    keyspace.activeExpiry.onSlice = (ms) => latency.note('expire-cycle', ms);
+    const { config, cron, keyspace } = context;
     this.applyPolicy();
     config.onChange(['maxmemory-policy', 'lfu-log-factor', 'lfu-decay-time'], () =>
       this.applyPolicy(),
@@ -94,6 +92,10 @@ export class KeyspaceHooks implements KeyspaceObserver {
     const { latency } = this.context;
     if (removal === RemovalReason.expired) latency.note('expire-del', ms);
     else if (removal === RemovalReason.evicted) latency.note('eviction-del', ms);
+  }
+
+  expiryCycleRan(ms: number): void {
+    this.context.latency.note('expire-cycle', ms);
   }
 
   payloadRefused(message: string): void {

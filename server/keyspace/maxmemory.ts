@@ -35,6 +35,13 @@ function lengthsOf({ argc, starts, ends }: Request): number[] {
   return lengths;
 }
 
+export interface MaxmemoryParts {
+  readonly memoryUsage: MemoryUsage;
+  readonly replies: Replies;
+  /** Made later than this. It works before writes while the arena's pages take intolerably more than the limit. */
+  readonly defragmentation: { work(requestBytes: number): void };
+}
+
 export class Maxmemory {
   /** Measures how long the limit was exceeded. */
   readonly overLimit = new OverLimitClock();
@@ -42,10 +49,9 @@ export class Maxmemory {
   outOfMemory = false;
   /** Whether eviction is off: while loading, or on a replica, whose primary evicts for it. */
   suspended = false;
-  /** Called before commands that write while the arena's pages take intolerably more than the limit. */
-  defragment: (requestBytes: number) => void = () => {};
 
   private readonly context: ServerContext;
+  private readonly parts: MaxmemoryParts;
   private readonly memoryUsage: MemoryUsage;
   private readonly replies: Replies;
   private readonly eviction: Eviction;
@@ -54,13 +60,13 @@ export class Maxmemory {
   /** Set while eviction goes on in the background. */
   private timer: Timer | null = null;
 
-  constructor(context: ServerContext, memoryUsage: MemoryUsage, replies: Replies) {
+  constructor(context: ServerContext, parts: MaxmemoryParts) {
+    this.parts = parts;
     this.context = context;
-    this.memoryUsage = memoryUsage;
-    this.replies = replies;
+    this.memoryUsage = parts.memoryUsage;
+    this.replies = parts.replies;
     const { config, effects, keyspace, stats } = context;
-    this.eviction = new Eviction(keyspace, config.values);
-    this.eviction.onEvicted = (database, ref) => {
+    this.eviction = new Eviction(keyspace, config.values, (database, ref) => {
       stats.evictedKeys++;
       if (!effects.propagates && !effects.hasListeners) return;
       const key = keyspace.entries.key(ref);
@@ -68,7 +74,7 @@ export class Maxmemory {
       effects.propagateBefore(database, [command, key]);
       effects.changedByServer(database, key);
       effects.notify(database, EventClass.evicted, 'evicted', key);
-    };
+    });
     config.onChange('maxmemory', () => this.limitChanged());
   }
 
@@ -109,8 +115,9 @@ export class Maxmemory {
     if (this.mustReserve(request) && !this.reserve(client, demands, request)) return NO_MEMORY;
     if (this.context.config.values.maxmemory === 0 || this.isIgnored) return null;
     if (demands.isDenyOom && this.pagesExceed(INTOLERABLE_FRAGMENTATION))
-      this.defragment(request.mostWireBytes);
-    if (this.evictToLimit() || !demands.isDenyOom) return null;
+      this.parts.defragmentation.work(request.mostWireBytes);
+    // The primary has made its write already.
+    if (this.evictToLimit() || !demands.isDenyOom || client.isPrimary) return null;
     return OUT_OF_MEMORY;
   }
 

@@ -20,20 +20,38 @@ const PEAK_PERIOD_MS = 100;
 /** Memory of the machine. It does not change, and `totalmem` reads a file. */
 const SYSTEM_BYTES = os.totalmem();
 
-/** Functions that return the memory of parts that are not data, in bytes. */
-export interface MemoryParts {
-  replicationBacklog: () => number;
-  /** What waits for replicas. It does not count for eviction. */
-  replicaBuffers: () => number;
-  clusterLinks: () => number;
-  /** Clients that are nodes whose slots come here, or go there, with what waits for them. */
-  slotImport: () => number;
-  slotExport: () => number;
-  /** The buffer of the append-only file. It does not count for eviction. */
-  appendOnlyBuffer: () => number;
-  scripts: () => number;
-  functions: () => number;
+/** The parts whose memory is not data, in bytes. Most are made later than `MemoryUsage`. */
+export interface MemoryUsageParts {
+  readonly clients: Clients;
+  readonly aof: { readonly bufferBytes: number };
+  readonly replication: { readonly backlogBytes: number; readonly surplusBytes: number };
+  readonly primaryLink: { readonly earlyBytes: number };
+  readonly cluster: { readonly bus: { readonly allQueueBytes: number } } | null;
+  readonly slotMigrations: { readonly importBytes: number; readonly exportBytes: number } | null;
+  readonly scripts: {
+    readonly cache: { readonly memoryBytes: number };
+    readonly functions: { readonly memoryBytes: number };
+  };
 }
+
+/** Functions that return the memory of parts that are not data, in bytes. */
+function memoryOfParts(parts: MemoryUsageParts) {
+  return {
+    replicationBacklog: (): number => parts.replication.backlogBytes,
+    /** What waits for replicas, or to be applied here. It does not count for eviction, whose deletions add to it. */
+    replicaBuffers: (): number => parts.replication.surplusBytes + parts.primaryLink.earlyBytes,
+    clusterLinks: (): number => parts.cluster?.bus.allQueueBytes ?? 0,
+    /** Clients that are nodes whose slots come here, or go there, with what waits for them. */
+    slotImport: (): number => parts.slotMigrations?.importBytes ?? 0,
+    slotExport: (): number => parts.slotMigrations?.exportBytes ?? 0,
+    /** The buffer of the append-only file. It does not count for eviction. */
+    appendOnlyBuffer: (): number => parts.aof.bufferBytes,
+    scripts: (): number => parts.scripts.cache.memoryBytes,
+    functions: (): number => parts.scripts.functions.memoryBytes,
+  } as const;
+}
+
+export type MemoryParts = ReturnType<typeof memoryOfParts>;
 
 /** What INFO and MEMORY STATS report about memory, all measured at the same time. In bytes. */
 export interface MemoryReport {
@@ -50,21 +68,10 @@ export interface MemoryReport {
   readonly rssBytes: number;
 }
 
-const nothing = () => 0;
-
 export class MemoryUsage {
   readonly startupBytes = STARTUP_BYTES;
   readonly totalSystemBytes = SYSTEM_BYTES;
-  readonly parts: MemoryParts = {
-    replicationBacklog: nothing,
-    replicaBuffers: nothing,
-    clusterLinks: nothing,
-    slotImport: nothing,
-    slotExport: nothing,
-    appendOnlyBuffer: nothing,
-    scripts: nothing,
-    functions: nothing,
-  };
+  readonly parts: MemoryParts;
 
   private readonly context: ServerContext;
   private readonly clients: Clients;
@@ -73,12 +80,13 @@ export class MemoryUsage {
   private peak = 0;
   private peakMs: number;
 
-  constructor(context: ServerContext, clients: Clients) {
+  constructor(context: ServerContext, parts: MemoryUsageParts) {
     this.context = context;
-    this.clients = clients;
+    this.clients = parts.clients;
+    this.parts = memoryOfParts(parts);
     this.peakMs = context.startedAtMs;
     context.cron.every('memory', () => this.note(), PEAK_PERIOD_MS);
-    this.updatePeak(this.currentBytes);
+    this.updatePeak(STARTUP_BYTES);
   }
 
   /** Resident memory of the whole process, measured now. That takes 50 µs, five times as long as all of the cron. */

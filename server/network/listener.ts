@@ -65,8 +65,6 @@ export class Listener {
   constructor(context: ServerContext, parts: ConnectionsParts) {
     this.context = context;
     this.connections = new Connections(context, parts);
-    // Clients must not reconnect between the close of their connection and the exit of the process.
-    context.shutdown.cleanups.push(() => void this.close());
   }
 
   get tcpSockets(): readonly ListeningSocket[] {

@@ -50,12 +50,6 @@ export class Turns {
     this.keyspace = context.keyspace;
     this.roundRobin = new RoundRobin(context, parts, (client) => this.resume(client));
     this.input = new Input(context, parts, this.roundRobin);
-    const { background } = context;
-    background.onDue = () => parts.replies.flushEarly();
-    background.onDone = () => this.finish();
-    parts.clients.toResume.onAdded = () => {
-      if (!this.isServing && !background.isRunning) this.resumeAll();
-    };
   }
 
   /** Whether a client is being served. */
@@ -153,8 +147,12 @@ export class Turns {
     this.clients.reply.discard();
   }
 
-  /** After work in the background. */
-  private finish(): void {
+  /** Lets unblocked clients go on, unless a turn or background work is under way: then its end does. */
+  resumeIfIdle(): void {
+    if (!this.isServing && !this.context.background.isRunning) this.resumeAll();
+  }
+
+  afterBackgroundWork(): void {
     if (this.replies.hasPushesInside) this.replies.flushInside();
     if (!this.clients.toResume.isEmpty) this.resumeAll();
   }

@@ -5,15 +5,15 @@
  * so that clients still get replies, e.g. the error LOADING. An incomplete request or transaction at the end of the
  * last file, left by a crash, is cut off if `aof-load-truncated` allows it.
  */
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import type { AofDirectory } from '../../persistence/aof/directory.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
 import { readPlaceLine, type StreamPlace } from '../../persistence/aof/place-line.js';
 import { AofRead, AofReader } from '../../persistence/aof/reader.js';
-import { withFile } from '../../persistence/disk.js';
+import { readFully, withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
-import { wrongArity } from '../../protocol/refusals/common.js';
+import { DB_OUT_OF_RANGE, wrongArity } from '../../protocol/refusals/common.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
@@ -194,7 +194,7 @@ export class AofLoader {
       const loader = loading.makeLoader(rules);
       while (!loader.isDone) {
         const room = loader.room();
-        const count = readSync(file, room, 0, room.length, null);
+        const count = readFully(file, room, 0, room.length, null);
         if (count === 0) loader.finish();
         else loader.take(count);
         loading.loadedBytes = this.loadedFilesBytes + loader.bytesTaken;
@@ -267,7 +267,9 @@ export class AofLoader {
   /** Runs a request, or keeps it until the EXEC of its transaction. */
   private handle(call: ClientCall, request: Request, name: string): void {
     const command = request.argc === 1 ? transactionCommandOf(request) : '';
-    if (command === 'multi' && this.transaction === null) {
+    if (isHdelWithoutFields(request)) {
+      this.context.log.warning(`Skipping an HDEL without fields in the append only file ${name}`);
+    } else if (command === 'multi' && this.transaction === null) {
       this.transaction = [];
     } else if (command === 'exec' && this.transaction !== null) {
       this.rest = this.transaction.reverse();
@@ -303,6 +305,8 @@ export class AofLoader {
       entry.command.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      // Further requests would go to the wrong database.
+      if (error === DB_OUT_OF_RANGE) throw this.tooFewDatabases(name);
       reply.error(error);
     }
     if (this.context.busy === null) this.finish(call, entry.fullName);
@@ -345,6 +349,14 @@ export class AofLoader {
       `This server panicked sending an error to its AOF-loading-client after processing the command '${command}'`,
     );
     throw new LoadFailure(false);
+  }
+
+  private tooFewDatabases(name: string): LoadFailure {
+    const { keyspace, log } = this.context;
+    log.warning(
+      `FATAL: The append only file ${name} was created by a server with more than ${keyspace.databases.length} databases. Exiting`,
+    );
+    return new LoadFailure(false);
   }
 
   private badFormat(name: string): LoadFailure {
@@ -399,11 +411,16 @@ function transactionCommandOf({ bytes, starts, ends }: Request): string {
   return TRANSACTION_COMMANDS.find((command) => equalsIgnoreCase(bytes, start, end, command)) ?? '';
 }
 
+/** Release 0.1.0 wrote this request for an HSETEX with a time in the past that found no field. It changed nothing. */
+function isHdelWithoutFields({ argc, bytes, starts, ends }: Request): boolean {
+  return argc === 2 && equalsIgnoreCase(bytes, starts[0] ?? 0, ends[0] ?? 0, 'hdel');
+}
+
 function isRdb(path: string): boolean {
   const file = openSync(path, 'r');
   try {
     const bytes = Buffer.alloc(RDB_HEAD_BYTES);
-    const head = bytes.toString('latin1', 0, readSync(file, bytes, 0, bytes.length, 0));
+    const head = bytes.toString('latin1', 0, readFully(file, bytes, 0, bytes.length, 0));
     return RDB_HEAD.test(head);
   } finally {
     closeSync(file);

@@ -5,26 +5,29 @@
  * files contain all data, and the older files can be deleted.
  *
  * Manifests are written in the background, because that may take the disk tens of milliseconds. Only renaming them, and
- * switching to the next file, is done synchronously.
+ * switching to the next file with an fsync of the last few writes, is done synchronously.
  */
+
 import { StepError } from '../../persistence/aof/directory.js';
 import { AofDraft } from '../../persistence/aof/draft.js';
 import { AofEncoder } from '../../persistence/aof/encoder.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
 import { BackgroundFile, BlockingFile } from '../../persistence/durable-file.js';
-import { Snapshot, type SnapshotParts, type SnapshotSink } from '../../persistence/snapshot.js';
-import { SnapshotRun } from '../../persistence/snapshot-run.js';
+import type { Snapshot, SnapshotParts, SnapshotSink } from '../../persistence/snapshot.js';
+import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { isError } from '../../protocol/thrown.js';
+import { isError, traceOf } from '../../protocol/thrown.js';
 import { filePath, newTemporaryName } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
+import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { Aof } from './aof.js';
 import { AofRewriteDelay } from './aof-rewrite-delay.js';
-import type { Loading } from './loading.js';
 import type { RdbSave } from './rdb-save.js';
 
 /** The format of a base file. */
 export type BaseFormat = 'rdb' | 'aof';
+
+const UNWRITTEN = 'Cannot rewrite the AOF before what waits to be written to it is written.';
 
 /** The state of a rewrite in progress. */
 interface Running {
@@ -39,11 +42,10 @@ interface Running {
 }
 
 export interface AofRewriteParts {
-  readonly loading: Loading;
   readonly rdbSave: RdbSave;
 }
 
-export class AofRewrite {
+export class AofRewrite implements SnapshotJob {
   /** Whether a rewrite begins as soon as no other background save or transaction is in progress. */
   isScheduled = false;
   /** Whether the last rewrite succeeded. */
@@ -57,7 +59,6 @@ export class AofRewrite {
   lastCopyOnWriteBytes = 0;
 
   private readonly context: ServerContext;
-  private readonly loading: Loading;
   private readonly rdbSave: RdbSave;
   private readonly owner: Aof;
   /** The next incremental file and its manifest, while they are being written before the snapshot begins. */
@@ -65,9 +66,8 @@ export class AofRewrite {
   private running: Running | null = null;
   private filesMade = 0;
 
-  constructor(context: ServerContext, owner: Aof, { loading, rdbSave }: AofRewriteParts) {
+  constructor(context: ServerContext, owner: Aof, { rdbSave }: AofRewriteParts) {
     this.context = context;
-    this.loading = loading;
     this.rdbSave = rdbSave;
     this.owner = owner;
     this.delay = new AofRewriteDelay(context);
@@ -87,23 +87,14 @@ export class AofRewrite {
     return this.running?.run.seconds ?? -1;
   }
 
-  /**
-   * Whether a rewrite cannot begin now: during another snapshot, and during a transaction or script, whose commands are
-   * written to the file together when it ends.
-   */
-  get mustWait(): boolean {
-    const { effects, keyspace } = this.context;
-    return this.rdbSave.inProgress || keyspace.snapshot !== null || effects.isMidTransaction;
-  }
-
-  /** Starts a rewrite. Returns false if that is not possible; an error is logged. */
+  /** Starts a rewrite; `DatasetGate.maySnapshot` must hold. Returns false if that fails; the error is logged. */
   start(): boolean {
-    if (this.inProgress || this.mustWait) return false;
     const { context, owner } = this;
+    context.dataset.admit(this);
     this.isScheduled = false;
     try {
       owner.makeFolder();
-      if (!this.flushBuffer()) return false;
+      if (!this.flushBuffer()) throw new Error(UNWRITTEN);
       if (owner.state === 'waiting') this.openTemporary();
     } catch (error) {
       this.failedToStart(error);
@@ -111,15 +102,14 @@ export class AofRewrite {
     }
     this.count++;
     context.stats.snapshots++;
-    const format = context.config.values.aofUseRdbPreamble ? 'rdb' : 'aof';
-    if (owner.state === 'on') void this.prepare(format);
-    else this.run(format);
+    if (owner.state === 'on') void this.prepare(owner.baseFormat);
+    else this.run(owner.baseFormat);
     return true;
   }
 
   private failedToStart(error: unknown): void {
-    this.lastSucceeded = false;
     this.context.log.warning(this.owner.failureText(error));
+    this.countFailure();
   }
 
   /**
@@ -127,12 +117,8 @@ export class AofRewrite {
    * and be applied again to a base that already contains them.
    */
   private flushBuffer(): boolean {
-    const { owner, context } = this;
-    if (owner.state === 'off') return true;
-    owner.flush(true);
-    if (owner.writer.bufferedBytes === 0) return true;
-    context.log.warning('Cannot rewrite the AOF before what waits to be written to it is written.');
-    return false;
+    const { owner } = this;
+    return owner.state === 'off' || (owner.flush() && owner.writer.bufferedBytes === 0);
   }
 
   /** Opens a temporary file for further changes. It is deleted if the rewrite fails. */
@@ -181,38 +167,38 @@ export class AofRewrite {
     if (draft.isDiscarded) return;
     const { owner, context } = this;
     this.preparing = null;
-    if (!this.flushBuffer()) return draft.discard();
+    if (!context.dataset.isSettled) {
+      // A load has begun meanwhile.
+      this.isScheduled = true;
+      return draft.discard();
+    }
     const { name, manifest } = this.nextIncrement();
+    try {
+      if (!this.flushBuffer() || !owner.writer.seal()) throw new Error(UNWRITTEN);
+      draft.adopt();
+    } catch (error) {
+      draft.discard();
+      return this.failedToStart(error);
+    }
+    owner.manifest = manifest;
+    owner.writer.open(draft.takeIncrement(), 0);
+    context.log.notice(`Creating AOF incr file ${name} on background rewrite`);
     this.run(format);
-    owner.writer.switchFile((isSynced) => {
-      try {
-        if (isSynced) draft.adopt();
-      } catch (error) {
-        owner.logFailure(error);
-        isSynced = false;
-      }
-      if (!isSynced) {
-        draft.discard();
-        return this.fail(null);
-      }
-      owner.manifest = manifest;
-      owner.writer.open(draft.takeIncrement(), 0);
-      context.log.notice(`Creating AOF incr file ${name} on background rewrite`);
-    });
   }
 
   /** Starts the snapshot for the base. */
   private run(format: BaseFormat): void {
     const { context } = this;
     const temporaryName = newTemporaryName('rewriteaof-bg-', 'aof');
-    const file = new BackgroundFile(this.fileOptions(temporaryName));
-    file.onFailure = (failure) => this.fail(failure.cause);
-    const run = new SnapshotRun({
-      snapshot: new Snapshot(this.snapshotParts(file, format), true),
-      clock: context.clock,
-      schedule: (delayMs, task) => context.keyspace.schedule(delayMs, task),
-      commandsRun: () => context.stats.commandsProcessed,
+    const file = new BackgroundFile(this.fileOptions(temporaryName), ({ cause }) =>
+      this.fail(cause),
+    );
+    const run = context.dataset.snapshot(this.snapshotParts(file, format), {
       onDone: () => void this.finish(),
+      onFailure: (error) => {
+        context.log.warning(`Cannot write the AOF base file: ${traceOf(error)}`);
+        this.fail(null);
+      },
     });
     const draft = new AofDraft(this.owner.directory);
     const onInstalled = this.owner.beginBase();
@@ -220,11 +206,11 @@ export class AofRewrite {
     context.log.notice(`Background append only file rewriting started by pid ${process.pid}`);
   }
 
-  /** Writes a base synchronously, for a server that starts without an append-only file. */
+  /** Writes a base synchronously: for a server that starts without an AOF, or ends with an incomplete one. */
   writeBaseNow(path: string, format: BaseFormat): void {
     const file = new BlockingFile(this.fileOptions(newTemporaryName('rewriteaof-bg-', 'aof')));
     try {
-      new Snapshot(this.snapshotParts(file, format), false).finish();
+      this.context.dataset.snapshotNow(this.snapshotParts(file, format));
       file.commit(path);
     } catch (error) {
       file.discard();
@@ -233,7 +219,7 @@ export class AofRewrite {
   }
 
   /** Cancels the rewrite in progress, if there is one. */
-  cancel(): void {
+  abort(): void {
     const { preparing, running, context } = this;
     if (preparing === null && running === null) return;
     context.log.notice(`Killing running AOF rewrite child: ${process.pid}`);
@@ -242,6 +228,7 @@ export class AofRewrite {
     if (running === null) return;
     this.abandon(running);
     this.removeTemporaryIncrement(false);
+    if (this.owner.state === 'waiting') this.isScheduled = true;
   }
 
   /** Stops a rewrite and deletes its files. */
@@ -269,8 +256,7 @@ export class AofRewrite {
   private async nameFiles(running: Running): Promise<void> {
     const { owner, context } = this;
     const { draft, temporaryName } = running;
-    // The new manifest must include the current incremental file. `flush` completes a pending switch to it.
-    if (draft.isDiscarded || !owner.flush(true) || draft.isDiscarded) return;
+    if (draft.isDiscarded || !owner.flush()) return;
     try {
       const { base, lastIncrement } = this.manifestWithBase(running);
       draft.moveIn(this.fileOptions(temporaryName).temporaryPath, base?.name ?? '');
@@ -374,7 +360,7 @@ export class AofRewrite {
 
   /** @param cause - The system's error; null if it is already logged. */
   private fail(cause: unknown): void {
-    const { running, owner, context } = this;
+    const { running, context } = this;
     if (running === null) return;
     this.abandon(running);
     if (cause !== null) {
@@ -383,10 +369,14 @@ export class AofRewrite {
       );
     }
     context.log.warning('Background AOF rewrite terminated with error');
+    this.removeTemporaryIncrement(true);
+    this.countFailure();
+  }
+
+  private countFailure(): void {
     this.lastSucceeded = false;
     this.delay.failuresInARow++;
-    this.removeTemporaryIncrement(true);
-    if (owner.state === 'waiting') this.isScheduled = true;
+    if (this.owner.state === 'waiting') this.isScheduled = true;
   }
 
   private ended(): void {
@@ -414,7 +404,7 @@ export class AofRewrite {
 
   /** Starts a rewrite if one is scheduled, or the file has grown enough. */
   tick(): void {
-    if (this.inProgress || this.mustWait || this.loading.inProgress) return;
+    if (!this.context.dataset.maySnapshot) return;
     if (this.isScheduled || this.owner.lacksChanges) {
       if (!this.delay.isActive()) this.start();
     } else if (this.isGrown() && !this.delay.isActive()) {

@@ -5,8 +5,7 @@
  * If it is turned on while the server is running, it begins with a rewrite. Until that is complete, changes are written
  * to a temporary file, and after a crash the server still finds the old files.
  */
-import { sleep } from '../../datatypes/clock.js';
-import { loopIterations } from '../../datatypes/event-loop.js';
+import type { DiskAppendFile } from '../../persistence/aof/append-file.js';
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
@@ -15,9 +14,9 @@ import { systemErrorText } from '../../persistence/strerror.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
-import type { MemoryUsage } from '../keyspace/memory-usage.js';
+import type { ShutdownOptions } from '../context/lifecycle.js';
 import { AofLoader, type AofLoaderParts, type SlicedWork } from './aof-load.js';
-import { AofRewrite, type AofRewriteParts } from './aof-rewrite.js';
+import { AofRewrite, type AofRewriteParts, type BaseFormat } from './aof-rewrite.js';
 import { LoadFailure } from './loading.js';
 
 /** `waiting` means turned on, but the first rewrite is not complete. */
@@ -26,7 +25,7 @@ export type AppendOnlyState = 'off' | 'waiting' | 'on';
 const REFUSED = 'Unable to turn on AOF. Check server logs.';
 
 export interface AofParts extends AofLoaderParts, AofRewriteParts {
-  readonly memoryUsage: MemoryUsage;
+  readonly replication: { readonly offset: number };
   readonly replies: Replies;
 }
 
@@ -39,11 +38,6 @@ export class Aof {
   baseBytes = 0;
   readonly writer: AofWriter;
   readonly rewrite: AofRewrite;
-
-  /** Returns the replication offset. */
-  offset: () => number = () => 0;
-  /** Called when more changes have been synced to disk. */
-  onSynced: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly parts: AofParts;
@@ -59,7 +53,7 @@ export class Aof {
     this.context = context;
     this.parts = parts;
     const { clock, config, log, latency } = context;
-    const { memoryUsage, rdbSave, replies } = parts;
+    const { rdbSave, replies } = parts;
     this.writer = new AofWriter({
       settings: config.values,
       now: () => clock.now(),
@@ -69,20 +63,22 @@ export class Aof {
       addLatency: (event, ms) => latency.note(event, ms),
       isSaving: () => rdbSave.inProgress || this.rewrite.inProgress,
       errorText: systemErrorText,
-      offset: () => this.offset(),
+      offset: () => parts.replication.offset,
       scheduleFlush: () => replies.flushSoon(),
+      synced: () => context.lifecycle.aofSynced(),
     });
     this.rewrite = new AofRewrite(context, this, parts);
-    this.writer.onSynced = () => this.onSynced();
-    memoryUsage.parts.appendOnlyBuffer = () => (this.state === 'off' ? 0 : this.writer.bufferBytes);
-    // Besides a rewrite, slots that move to another node may need a snapshot.
-    rdbSave.isBlocked = () => this.rewrite.inProgress || context.keyspace.snapshot !== null;
-    context.effects.onChangeLost = () => this.countLostChange();
     config.onChange('appendonly', () => this.settingChanged());
     context.cron.every('append-only file', () => this.tick());
-    // Runs before the RDB save, because an incomplete append-only file may cancel the shutdown.
-    context.shutdown.steps.unshift((options) => this.beforeShutdown(options.has('force')));
-    context.shutdown.cleanups.push(() => this.notePlace());
+  }
+
+  /** Memory of the buffer, in bytes. */
+  get bufferBytes(): number {
+    return this.state === 'off' ? 0 : this.writer.bufferBytes;
+  }
+
+  get baseFormat(): BaseFormat {
+    return this.context.config.values.aofUseRdbPreamble ? 'rdb' : 'aof';
   }
 
   /** The folder and file names according to the current settings. */
@@ -105,7 +101,8 @@ export class Aof {
     return this.state !== 'off' && this.lostChanges > this.recoveredChanges;
   }
 
-  private countLostChange(): void {
+  /** See `Lifecycle.propagationFailed`. */
+  changeLost(): void {
     if (this.state !== 'off' && !this.lacksChanges) {
       this.context.log.warning(
         'A change of the data may not have got into the append-only file, which is therefore rewritten.',
@@ -119,7 +116,7 @@ export class Aof {
     const { lostChanges } = this;
     return () => {
       this.recoveredChanges = lostChanges;
-      this.onSynced();
+      this.context.lifecycle.aofSynced();
     };
   }
 
@@ -129,18 +126,46 @@ export class Aof {
   }
 
   /**
-   * Loads the data when the server starts: from the append-only file if it is turned on, otherwise from the RDB file.
+   * Loads the files when the server starts. Resolves to false if the AOF is turned off, or has no files yet.
    *
    * @throws {LoadFailure} When the data cannot be loaded. The reason is logged.
-   * @throws {StartRefused} When the append-only file cannot be written.
+   * @throws {StartRefused} When another server uses the files.
    */
-  async begin(): Promise<void> {
-    const { config } = this.context;
+  async loadAtStart(): Promise<boolean> {
+    const { clock, config, lifecycle, log } = this.context;
+    const { loading } = this.parts;
     if (config.values.appendonly) this.lockAtStart();
     this.readManifest();
-    if (config.values.appendonly) await this.loadAtStart();
-    else await this.parts.loading.loadAtStart();
-    this.start();
+    if (!config.values.appendonly) return false;
+    const startMs = clock.elapsedMs();
+    const loader = new AofLoader(this.context, this, this.parts);
+    const slices = loader.load();
+    let slice = slices.next();
+    try {
+      for (; !slice.done; slice = slices.next()) await loading.pause(loading.current, slice.value);
+    } finally {
+      slices.return(false);
+    }
+    if (!slice.value) return false;
+    if (loader.place !== null) lifecycle.positionLoaded(loader.place);
+    const seconds = ((clock.elapsedMs() - startMs) / 1000).toFixed(3);
+    log.notice(`DB loaded from append only file: ${seconds} seconds`);
+    return true;
+  }
+
+  /** The server starts without an AOF: says so where the files on disk do not fit `appendonly`. */
+  noteStartFromRdb(hasRdb: boolean): void {
+    const { config, log } = this.context;
+    const { appendonly, dbfilename } = config.values;
+    if (appendonly && hasRdb) {
+      log.warning(
+        `appendonly is on, but there is no AOF yet: it is created from the data of ${dbfilename}.`,
+      );
+    } else if (!appendonly && !hasRdb && !this.manifest.isEmpty) {
+      log.warning(
+        `appendonly is off and there is no ${dbfilename}: the server starts empty, although ${this.directory.path} holds an AOF.`,
+      );
+    }
   }
 
   /** Locks the files before loading, which may already change them by cutting off an incomplete end. */
@@ -160,22 +185,6 @@ export class Aof {
     throw new StepError(`Can't use the append-only files in ${path}`, { cause });
   }
 
-  private async loadAtStart(): Promise<void> {
-    const { clock, log } = this.context;
-    const startMs = clock.elapsedMs();
-    const loader = new AofLoader(this.context, this, this.parts);
-    const slices = loader.load();
-    let slice = slices.next();
-    for (; !slice.done; slice = slices.next()) {
-      if (slice.value >= 1) await sleep(clock, slice.value);
-      else await loopIterations(1);
-    }
-    if (!slice.value) return;
-    if (loader.place !== null) this.parts.loading.listeners.place(loader.place);
-    const seconds = ((clock.elapsedMs() - startMs) / 1000).toFixed(3);
-    log.notice(`DB loaded from append only file: ${seconds} seconds`);
-  }
-
   /**
    * DEBUG LOADAOF: replaces the data by that in the files.
    *
@@ -183,7 +192,7 @@ export class Aof {
    */
   *reload(): SlicedWork<void> {
     const { effects } = this.context;
-    this.flush(true);
+    this.flush();
     const { state } = this;
     this.state = 'off';
     effects.removeSink(this.writer);
@@ -215,13 +224,13 @@ export class Aof {
 
   private openAtStart(): void {
     const { directory } = this;
-    const { log, config } = this.context;
+    const { log } = this.context;
     this.makeFolder(directory);
     directory.removeStaged();
     const manifest = this.manifest.copy();
     let isNew = false;
     if (manifest.isEmpty) {
-      const format = config.values.aofUseRdbPreamble ? 'rdb' : 'aof';
+      const format = this.baseFormat;
       const base = manifest.addBase(directory.names.prefix, format);
       this.rewrite.writeBaseNow(directory.pathOf(base.name), format);
       log.notice(`Creating AOF base file ${base.name} on server start`);
@@ -233,6 +242,7 @@ export class Aof {
     this.openIncrement(directory, file.name, isContinued ? 'a' : 'w');
     if (isNew || !isContinued) directory.writeManifest(manifest);
     this.manifest = manifest;
+    if (isNew && this.context.keyspace.size > 0) this.measureBase();
     log.notice(
       `${isContinued ? 'Opening' : 'Creating'} AOF incr file ${file.name} on server start`,
     );
@@ -305,11 +315,11 @@ export class Aof {
    *
    * @returns False if that failed in a way that ends the server, so that no replies may be sent.
    */
-  flush(force = false): boolean {
+  flush(): boolean {
     if (this.state === 'off') return true;
     const before = this.countedBytes;
     try {
-      this.writer.flush(force);
+      this.writer.flush();
     } catch (error) {
       if (!(error instanceof AofFatalError)) throw error;
       this.context.log.warning(error.message);
@@ -333,7 +343,9 @@ export class Aof {
       return undefined;
     }
     if (this.state !== 'off') return undefined;
-    return this.turnOn() ? undefined : REFUSED;
+    if (this.turnOn()) return undefined;
+    this.turnOff();
+    return REFUSED;
   }
 
   /** All data is about to be replaced: the files are of no use until `resume`. */
@@ -349,40 +361,66 @@ export class Aof {
   resume(rdbPath: string | null = null): void {
     const { appendonly, aofUseRdbPreamble } = this.context.config.values;
     if (!this.isStarted || this.state !== 'off' || !appendonly) return;
-    if (rdbPath === null || !aofUseRdbPreamble || !this.beginWith(rdbPath)) this.turnOn();
+    const { directory } = this;
+    const reuse = (name: string) => {
+      directory.moveIn(rdbPath as string, name);
+      this.context.log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
+    };
+    if (rdbPath !== null && aofUseRdbPreamble) {
+      this.rewrite.abort();
+      if (this.replaceFiles('rdb', reuse)) return;
+    }
+    // If the rewrite cannot start, it stays scheduled.
+    this.turnOn();
   }
 
-  /** Makes an RDB file the base. Returns false if that fails. */
-  private beginWith(rdbPath: string): boolean {
-    const { directory } = this;
+  /**
+   * Replaces all files by a base with the present data, synchronously. Returns false if that fails.
+   *
+   * @param makeBase - Puts the base into the folder under this name.
+   */
+  private replaceFiles(format: BaseFormat, makeBase: (name: string) => void): boolean {
+    const { directory, writer } = this;
     const { prefix } = directory.names;
     const manifest = this.manifest.copy();
+    let increment: DiskAppendFile | null = null;
     try {
       this.makeFolder(directory);
-      const base = manifest.addBase(prefix, 'rdb');
+      makeBase(manifest.addBase(prefix, format).name);
       manifest.retireIncrements(0);
-      directory.moveIn(rdbPath, base.name);
-      this.openIncrement(directory, manifest.addIncrement(prefix).name, 'w');
+      increment = directory.openIncrement(manifest.addIncrement(prefix).name, 'w');
       directory.writeManifest(manifest);
-      this.context.log.notice(`Reused RDB file from primary sync as AOF base file: ${base.name}`);
     } catch (error) {
       this.logFailure(error);
-      this.writer.close();
-      this.writer.reset();
+      increment?.close();
+      // The manifest on disk may be the new one, which does not list the file that is written.
+      this.lostChanges++;
       return false;
     }
     this.manifest = manifest;
-    this.baseBytes = directory.sizeOf(manifest.base?.name ?? '');
-    this.totalBytes = this.baseBytes;
+    writer.reset();
+    writer.open(increment, 0);
+    this.recoveredChanges = this.lostChanges;
+    this.measureBase();
+    if (this.state === 'off') this.context.effects.addSink(writer);
     this.state = 'on';
-    this.context.effects.addSink(this.writer);
-    this.removeHistory();
+    try {
+      this.removeHistory();
+    } catch (error) {
+      this.logFailure(error);
+    }
     return true;
+  }
+
+  /** The base is new, and holds all data. */
+  private measureBase(): void {
+    this.baseBytes = this.directory.sizeOf(this.manifest.base?.name ?? '');
+    this.totalBytes = this.baseBytes;
   }
 
   private turnOff(): void {
     const { log } = this.context;
-    this.flush(true);
+    this.flush();
     try {
       this.writer.syncNow();
     } catch (error) {
@@ -396,78 +434,79 @@ export class Aof {
       this.rewrite.isScheduled = false;
       log.notice('AOF was disabled but there is a scheduled AOF background, cancel it.');
     }
-    this.rewrite.cancel();
+    this.rewrite.abort();
     this.lock.release();
-    this.onSynced();
+    this.context.lifecycle.aofSynced();
   }
 
-  /** Turns the append-only file on. Returns false if the first rewrite cannot be started. */
+  /** Turns the append-only file on. Returns false if the first rewrite could not be started: it is then scheduled. */
   private turnOn(): boolean {
-    const { context } = this;
+    const { dataset, effects, log } = this.context;
+    if (this.rewrite.inProgress) {
+      log.notice(
+        'AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.',
+      );
+      this.rewrite.abort();
+    }
     this.state = 'waiting';
-    if (this.rewrite.mustWait) {
+    effects.addSink(this.writer);
+    if (!dataset.maySnapshot) {
       this.rewrite.isScheduled = true;
-      context.log.notice(
+      log.notice(
         'AOF was enabled but there is already another background operation. An AOF background was scheduled to start when possible.',
       );
-    } else {
-      if (this.rewrite.inProgress) {
-        context.log.notice(
-          'AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.',
-        );
-        this.rewrite.cancel();
-      }
-      if (!this.rewrite.start()) {
-        this.state = 'off';
-        context.log.warning(
-          "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. Check the above logs for more info about the error.",
-        );
-        return false;
-      }
+      return true;
     }
-    if (this.writer.writeError !== null) {
-      context.log.warning('AOF reopen, just ignore the last error.');
-      this.writer.writeError = null;
-    }
-    context.effects.addSink(this.writer);
-    return true;
+    if (this.rewrite.start()) return true;
+    log.warning(
+      "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. Check the above logs for more info about the error.",
+    );
+    return false;
   }
 
-  private beforeShutdown(isForced: boolean): boolean {
+  /** Brings all changes to disk. Returns false to cancel the shutdown, because the files would lack some. */
+  beforeShutdown(options: ShutdownOptions): boolean {
     const { log } = this.context;
-    if (this.state === 'off') return true;
+    const isForced = options.has('force');
+    const wasFirstRewrite = this.state === 'waiting' && this.rewrite.inProgress;
+    if (wasFirstRewrite) {
+      log.warning(`Writing initial AOF${isForced ? '. Exit anyway.' : ", can't exit."}`);
+      if (!isForced) return false;
+    }
     if (this.rewrite.inProgress) {
-      if (this.state === 'waiting' && !isForced) {
-        log.warning("Writing initial AOF, can't exit.");
-        return false;
-      }
-      if (this.state === 'waiting') log.warning('Writing initial AOF. Exit anyway.');
       log.warning('There is a child rewriting the AOF. Killing it!');
-      this.rewrite.cancel();
+      this.rewrite.abort();
     }
-    this.flush(true);
-    if (!this.writer.isOpen) return true;
-    log.notice('Calling fsync() on the AOF file.');
-    try {
-      this.writer.syncNow();
-    } catch (error) {
-      log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}.`);
-    }
-    return true;
+    if (this.state === 'off' || wasFirstRewrite) return true;
+    if (!this.flush()) return false;
+    if (this.writer.isOpen) log.notice('Calling fsync() on the AOF file.');
+    const isSynced = this.writer.seal() && this.writer.bufferedBytes === 0;
+    if (isSynced && this.state === 'on' && !this.lacksChanges) return true;
+    if (options.has('nosave') || this.rewriteNow()) return true;
+    log.warning(`The AOF is incomplete${isForced ? '. Exit anyway.' : ", can't exit."}`);
+    return isForced;
+  }
+
+  private rewriteNow(): boolean {
+    const { baseFormat: format, directory, rewrite } = this;
+    this.context.log.notice('The AOF lacks changes: rewriting it before exiting.');
+    return this.replaceFiles(format, (name) =>
+      rewrite.writeBaseNow(directory.pathOf(name), format),
+    );
   }
 
   /** The server ends: notes where the data stands in the replication stream, so that it can go on from there. */
-  private notePlace(): void {
-    this.flush(true);
+  notePlace(): void {
+    this.flush();
     const { writeError, syncError } = this.writer;
     if (this.state !== 'on' || this.lacksChanges || (writeError ?? syncError) !== null) return;
-    const place = this.parts.rdbSave.additions.replicationPlace();
+    const place = this.context.lifecycle.datasetExtras().replication;
     if (place !== null) this.writer.endWith(place);
   }
 
   /** Called when the server closes. */
   stop(): void {
-    this.rewrite.cancel();
+    this.rewrite.abort();
     this.notePlace();
     this.writer.close();
     this.lock.release();

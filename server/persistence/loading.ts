@@ -1,15 +1,17 @@
 /** Loads RDB files, when the server starts and for DEBUG RELOAD. Meanwhile most commands get the error LOADING. */
+
 import fs from 'node:fs';
 import { sleep } from '../../datatypes/clock.js';
 import { loopIterations } from '../../datatypes/event-loop.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import type { ImportedSlots } from '../../persistence/rdb-encoder.js';
+import { readFully } from '../../persistence/disk.js';
 import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { codeOf, traceOf } from '../../protocol/thrown.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
+import type { LoadMode } from '../context/dataset-gate.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 
 /** The data cannot be loaded. The reason is in the log. */
@@ -48,22 +50,19 @@ const IGNORED_AUX_FIELDS = new Set(['redis-bits', 'lua']);
 /** Maximum number of empty keys that are logged. */
 const MAX_LOGGED_KEYS = 10;
 
-export interface LoadingListeners {
-  /** Called when the server starts, and the RDB file tells where its data stands in the replication stream. */
-  place: (place: Loading['place']) => void;
-  /**
-   * Called when the data of a primary tells which slots of the cluster are on the move: see `FileMetadata.openSlots`.
-   */
-  openSlots: (text: string) => void;
-  /** The data has keys of slots that are on their way to this server, or to its primary. */
-  importedSlots: (slots: ImportedSlots) => void;
+export interface LoadingParts {
+  readonly expiryPolicy: Pick<ExpiryPolicy, 'hold'>;
+  /** Function libraries are part of the data. The methods return an error message, or null. */
+  readonly scripts: {
+    readonly functions: {
+      loadFromFile(code: Uint8Array, replaces: boolean): string | null;
+      replaceFromFile(sources: readonly string[]): string | null;
+      flush(): void;
+    };
+  };
 }
 
 export class Loading {
-  /** Whether data is being loaded, so that commands get the error LOADING. */
-  inProgress = false;
-  /** Whether data is being loaded beside the old, which clients can still read. */
-  isBeside = false;
   /** Whether no other client is served until the data is loaded, so that slow scripts need not be suspended. */
   blocksEventLoop = false;
   startedAtMs = 0;
@@ -76,29 +75,17 @@ export class Loading {
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
   keysExpired = 0;
-  readonly listeners: LoadingListeners = {
-    place: () => {},
-    openSlots: () => {},
-    importedSlots: () => {},
-  };
-  /** Loads a function library. Returns an error message, or null. */
-  loadFunctionLibrary: (code: Uint8Array, replaces: boolean) => string | null = () => null;
-  /** Puts these function libraries in place of all others. Returns an error message, or null. */
-  replaceFunctions: (sources: readonly string[]) => string | null = () => null;
-  /** All data is about to be replaced: that of slots on their way here, too. */
-  onReplace: () => void = () => {};
-  /** Deletes all function libraries. */
-  flushFunctions: () => void = () => {};
 
   private readonly context: ServerContext;
-  private readonly expiryPolicy: ExpiryPolicy;
-  private isCancelled = false;
+  private readonly parts: LoadingParts;
+  /** Changes when a load ends. One that finds another number after a pause was cancelled meanwhile. */
+  private generation = 0;
   /** Whether the server starts with this data. */
   private isStarting = false;
 
-  constructor(context: ServerContext, expiryPolicy: ExpiryPolicy) {
+  constructor(context: ServerContext, parts: LoadingParts) {
     this.context = context;
-    this.expiryPolicy = expiryPolicy;
+    this.parts = parts;
   }
 
   /** Estimated time until the data is loaded. */
@@ -113,25 +100,28 @@ export class Loading {
   }
 
   /**
-   * Loads the RDB file when the server starts, if there is one. Clients are served meanwhile.
+   * Loads the RDB file when the server starts. Resolves to whether there was one.
    *
    * @throws {LoadFailure}
    */
-  async loadAtStart(): Promise<void> {
-    const { clock, log } = this.context;
+  async loadAtStart(): Promise<boolean> {
+    const { clock, dataset, log } = this.context;
+    if (dataset.phase === 'stopping') return false;
     const startMs = clock.elapsedMs();
     this.isStarting = true;
     // A replica keeps expired keys until its primary deletes them.
     const dropsExpired = !this.context.isReplica;
     const isLoaded = await this.load({ empties: false, replaces: false, dropsExpired });
+    this.end();
     this.isStarting = false;
-    if (!isLoaded) return;
     const seconds = (clock.elapsedMs() - startMs) / 1000;
-    log.notice(`DB loaded from disk: ${seconds.toFixed(3)} seconds`);
+    if (isLoaded) log.notice(`DB loaded from disk: ${seconds.toFixed(3)} seconds`);
+    return isLoaded;
   }
 
   /**
-   * Loads the RDB file in slices, between which clients are served. Resolves to whether there was one.
+   * Loads the RDB file in slices, between which clients get LOADING. Resolves to whether there was one. The caller calls
+   * `end`, in the same step in which it makes use of the data.
    *
    * @param endsServer - Whether the server ends when that fails.
    * @throws {LoadFailure}
@@ -140,9 +130,8 @@ export class Loading {
     const { clock, config } = this.context;
     const file = this.open();
     if (file === null) return false;
-    this.isCancelled = false;
-    this.begin(fs.fstatSync(file).size);
     try {
+      const generation = this.begin(fs.fstatSync(file).size);
       const loader = this.makeLoader(rules);
       const interval = config.values.loadingProcessEventsIntervalBytes;
       let untilBytes = interval;
@@ -153,25 +142,33 @@ export class Loading {
         owedMs += this.delayMs(loader.keysLoaded - keys);
         if (loader.bytesTaken < untilBytes) continue;
         untilBytes = loader.bytesTaken + interval;
-        if (owedMs >= 1) await sleep(clock, owedMs);
-        else await loopIterations(1);
+        await this.pause(generation, owedMs);
         owedMs = 0;
         clock.refresh();
-        if (this.isCancelled) throw new LoadFailure(false);
       }
       this.summarize(loader);
     } catch (error) {
       throw error instanceof LoadFailure ? error : this.failure(error, endsServer);
     } finally {
       fs.closeSync(file);
-      this.end();
     }
     return true;
   }
 
-  /** Has `load` give up: it rejects with its next slice. */
+  /** Lets the event loop run between two slices. @throws {LoadFailure} When the load was cancelled meanwhile. */
+  async pause(generation: number, ms: number): Promise<void> {
+    await (ms >= 1 ? sleep(this.context.clock, ms) : loopIterations(1));
+    if (generation !== this.generation) throw new LoadFailure(false);
+  }
+
+  /** Has a load in slices give up before its next slice. It then touches nothing any more. */
   cancel(): void {
-    this.isCancelled = true;
+    this.generation++;
+  }
+
+  /** The number to give to `pause` for the load in progress. */
+  get current(): number {
+    return this.generation;
   }
 
   /** Loads the RDB file synchronously. @throws {LoadFailure} */
@@ -195,25 +192,30 @@ export class Loading {
    * Called before data is loaded.
    *
    * @param totalBytes - Its size; 0 if it is not known.
-   * @param isBeside - Whether it is loaded beside the old data.
+   * @returns The number to give to `pause`.
    */
-  begin(totalBytes: number, isBeside = false): void {
-    const { clock } = this.context;
-    this.inProgress = !isBeside;
-    this.isBeside = isBeside;
+  begin(totalBytes: number, mode: LoadMode = 'blocking'): number {
+    const { clock, dataset } = this.context;
+    dataset.beginLoad(mode);
     this.startedAtMs = clock.now();
     this.totalBytes = totalBytes;
     this.place = { database: 0, id: '', offset: 0 };
     this.loadedBytes = 0;
     this.rdbUsedMemory = 0;
-    if (!isBeside) this.expiryPolicy.hold('loading', true);
+    if (mode === 'blocking') this.parts.expiryPolicy.hold('loading', true);
+    return this.generation;
   }
 
   /** Called after data is loaded, or loading has failed. */
   end(): void {
-    this.inProgress = false;
-    this.isBeside = false;
-    this.expiryPolicy.hold('loading', false);
+    this.cancel();
+    this.context.dataset.endLoad();
+    this.parts.expiryPolicy.hold('loading', false);
+  }
+
+  /** Puts these function libraries in place of all others. Returns an error message, or null. */
+  replaceFunctions(sources: readonly string[]): string | null {
+    return this.parts.scripts.functions.replaceFromFile(sources);
   }
 
   /** Opens the RDB file. Returns null if there is none. @throws {LoadFailure} When it cannot be opened. */
@@ -233,7 +235,7 @@ export class Loading {
 
   private readSome(file: number, loader: RdbLoader, maxBytes: number): void {
     const room = loader.room();
-    const count = fs.readSync(file, room, 0, Math.min(room.length, maxBytes), null);
+    const count = readFully(file, room, 0, Math.min(room.length, maxBytes), null);
     if (count === 0) loader.finish();
     else loader.take(count);
     this.loadedBytes = loader.bytesTaken;
@@ -262,31 +264,28 @@ export class Loading {
   }
 
   private listener(rules: LoadRules): LoadListener {
-    const { config, log } = this.context;
+    const { config, effects, lifecycle, log } = this.context;
+    const { functions } = this.parts.scripts;
     const { beside } = rules;
     let emptyKeys = 0;
     return {
       started: () => {
-        if (rules.empties || beside !== undefined) this.onReplace();
+        if (rules.empties || beside !== undefined) lifecycle.beforeRdbLoaded();
         if (!rules.empties) return;
         log.notice('RDB signature and version check passed. Flushing old data');
         this.empty();
       },
       auxField: (name, value) => this.handleAuxField(name, toLatin1(value, 0, value.length)),
       functionLibrary: (code) => {
-        if (beside === undefined) return this.loadFunctionLibrary(code, rules.replaces);
+        if (beside === undefined) return functions.loadFromFile(code, rules.replaces);
         beside.functionLibraries.push(toLatin1(code, 0, code.length));
         return null;
       },
-      importedSlots: (slots) => this.listeners.importedSlots(slots),
-      expiredKey: (database, key) => {
-        // Replicas that go on from the place in the file still have the key.
-        if (this.isStarting) this.context.effects.propagateBefore(database, ['UNLINK', key]);
-      },
-      expiredFields: (database, key, fields) => {
-        if (this.isStarting)
-          this.context.effects.propagateBefore(database, ['HDEL', key, ...fields]);
-      },
+      importedSlots: (slots) => lifecycle.slotImportLoaded(slots),
+      // Replicas still have what is dropped here.
+      expiredKey: (database, key) => effects.propagateBefore(database, ['UNLINK', key]),
+      expiredFields: (database, key, fields) =>
+        effects.propagateBefore(database, ['HDEL', key, ...fields]),
       emptyKey: (key) => {
         if (++emptyKeys > MAX_LOGGED_KEYS) return;
         const shown = config.values.hideUserDataFromLog ? '' : `: ${toLatin1(key, 0, key.length)}`;
@@ -309,11 +308,11 @@ export class Loading {
       if (this.context.isReplica && config.values.replicaLazyFlush) database.clearLater();
       else database.clear();
     }
-    this.flushFunctions();
+    this.parts.scripts.functions.flush();
   }
 
   private handleAuxField(name: string, value: string): void {
-    const { clock, log } = this.context;
+    const { clock, lifecycle, log } = this.context;
     if (name.startsWith('%')) log.notice(`RDB '${name}': ${value}`);
     else if (name === 'valkey-ver') log.notice(`Loading RDB produced by Valkey version ${value}`);
     else if (name === 'redis-ver') log.notice(`Loading RDB produced by Redis version ${value}`);
@@ -331,9 +330,9 @@ export class Loading {
     else if (name === 'repl-id') this.place.id = value;
     else if (name === 'repl-offset') {
       this.place.offset = Number(value);
-      if (this.isStarting) this.listeners.place(this.place);
+      if (this.isStarting) lifecycle.positionLoaded(this.place);
     } else if (name === 'cluster-slot-states') {
-      if (!this.isStarting) this.listeners.openSlots(value);
+      if (!this.isStarting) lifecycle.openSlotsLoaded(value);
     } else if (!IGNORED_AUX_FIELDS.has(name)) log.debug(`Unrecognized RDB AUX field: '${name}'`);
   }
 

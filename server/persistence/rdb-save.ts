@@ -3,9 +3,8 @@
  *
  * A background save is a snapshot that is written in slices, between the requests of clients; see `Snapshot`.
  */
-import { sleep } from '../../datatypes/clock.js';
-import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
-import { removeQuietly } from '../../persistence/disk.js';
+
+import { nextIteration } from '../../datatypes/event-loop.js';
 import {
   BackgroundFile,
   BlockingFile,
@@ -13,35 +12,33 @@ import {
   type SnapshotTarget,
 } from '../../persistence/durable-file.js';
 import { FileLock } from '../../persistence/file-lock.js';
-import type { ImportedSlots } from '../../persistence/rdb-encoder.js';
 import {
   ALL_CONTENTS,
   type FileMetadata,
   type RdbContents,
 } from '../../persistence/rdb-encoder.js';
-import { Snapshot, type SnapshotParts, type SnapshotSink } from '../../persistence/snapshot.js';
-import { SnapshotRun } from '../../persistence/snapshot-run.js';
+import type { Snapshot, SnapshotParts, SnapshotSink } from '../../persistence/snapshot.js';
+import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { traceOf } from '../../protocol/thrown.js';
-import type { Pause } from '../clients/pause.js';
 import { filePath, newTemporaryName } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
-import type { ShutdownOptions } from '../context/shutdown.js';
+import type { SnapshotJob } from '../context/dataset-gate.js';
+import type { ShutdownOptions } from '../context/lifecycle.js';
 import { VERSION } from '../context/version.js';
 import type { MemoryUsage } from '../keyspace/memory-usage.js';
-import type { Loading } from './loading.js';
 
 const CHECK_PERIOD_MS = 100;
 /** Minimum time between a failed background save and the next automatic one. */
 const RETRY_DELAY_SECONDS = 5;
-/** The final save lets the event loop run after slices of this length. */
+/** The final save begins with a slice of this length, in which most datasets of tests are written. */
 const FINAL_SLICE_MS = 8;
 
 /** A background save in progress. */
 interface Running {
   readonly run: SnapshotRun;
   readonly file: SnapshotTarget;
-  /** Called once at the end, with whether it succeeded; null for the RDB file. */
+  /** Called once at the end, with whether it succeeded; null unless it is for replicas. */
   readonly onEnd: ((succeeded: boolean) => void) | null;
   readonly dirtyBefore: number;
   /** Whether it was cancelled or has failed, so that its result must be ignored. */
@@ -49,23 +46,10 @@ interface Running {
 }
 
 export interface RdbSaveParts {
-  readonly pause: Pause;
   readonly memoryUsage: MemoryUsage;
-  readonly loading: Loading;
 }
 
-export interface Additions {
-  /** Returns where the data stands in the replication stream; null when no replica could use it. */
-  replicationPlace: () => FileMetadata['replication'];
-  /** Returns the source code of all function libraries. */
-  functionLibraries: () => readonly Uint8Array[];
-  /** Returns `FileMetadata.openSlots`. */
-  openSlots: () => string;
-  /** The slots that are on their way here, to be written into files. */
-  importedSlots: () => readonly ImportedSlots[];
-}
-
-export class RdbSave {
+export class RdbSave implements SnapshotJob {
   /** Time of the last successful save, initially the start of the server. ms since 1970. */
   lastSavedAtMs: number;
   /** Whether the last background save succeeded. */
@@ -78,38 +62,22 @@ export class RdbSave {
   lastCopyOnWriteBytes = 0;
   /** Whether a background save begins as soon as nothing blocks it. */
   isScheduled = false;
-  /** Whether a rewrite of the append-only file is in progress, during which no background save begins. */
-  isBlocked: () => boolean = () => false;
-  /** What other parts add to the data. */
-  readonly additions: Additions = {
-    replicationPlace: () => null,
-    functionLibraries: () => [],
-    openSlots: () => '',
-    importedSlots: () => [],
-  };
-  /** Called when a background save has ended: replicas that wait for one go before scheduled saves. */
-  onFree: () => void = () => {};
 
   private readonly context: ServerContext;
-  private readonly pause: Pause;
   private readonly memoryUsage: MemoryUsage;
-  private readonly loading: Loading;
   private running: Running | null = null;
   private triedAtMs = 0;
   private readonly lock = new FileLock();
   /** The server that `warnIfShared` last warned about. */
   private otherServer: string | null = null;
-  /** The temporary file of the final save, while it is being written. */
-  private unfinishedPath: string | null = null;
+  /** The save before the exit, while it is being written. */
+  private finalSave: { readonly run: SnapshotRun; readonly file: BlockingFile } | null = null;
 
-  constructor(context: ServerContext, { pause, memoryUsage, loading }: RdbSaveParts) {
+  constructor(context: ServerContext, { memoryUsage }: RdbSaveParts) {
     this.context = context;
-    this.pause = pause;
     this.memoryUsage = memoryUsage;
-    this.loading = loading;
     this.lastSavedAtMs = context.startedAtMs;
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
-    context.shutdown.steps.push((options) => this.beforeShutdown(options));
   }
 
   /** Logs a warning if another server uses the same RDB file. As with the real server, the last save wins. */
@@ -158,7 +126,7 @@ export class RdbSave {
     const name = newTemporaryName('', 'rdb');
     try {
       file = new BlockingFile(this.fileOptions(name));
-      new Snapshot(this.snapshotParts(file), false).finish();
+      context.dataset.snapshotNow(this.snapshotParts(file));
       file.commit(this.path);
     } catch (error) {
       file?.discard();
@@ -170,31 +138,29 @@ export class RdbSave {
     return true;
   }
 
-  /** Starts a background save. No other save or rewrite may be in progress. */
-  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS): void {
+  /** Starts a background save; `DatasetGate.maySnapshot` must hold. Returns the path that the file will have. */
+  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS): string {
+    this.context.dataset.admit(this);
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
     this.warnIfShared();
     this.isScheduled = false;
     this.triedAtMs = this.context.clock.now();
-    this.begin(new BackgroundFile(this.fileOptions(name)), name, onEnd, contents);
+    const file = new BackgroundFile(this.fileOptions(name), (failure) => this.fail(failure, name));
+    this.begin(file, name, onEnd, contents);
     this.context.log.notice(`Background saving started by pid ${process.pid}`);
+    return this.path;
   }
 
   /** As `start`, but writes the data to the connections of replicas. The RDB file stays as it is. */
   sendTo(target: SnapshotTarget, contents: RdbContents, onEnd: (succeeded: boolean) => void): void {
+    this.context.dataset.admit(this);
     this.begin(target, '', onEnd, contents);
   }
 
   /** Writes the rest of the background save in progress at once, as far as possible. */
   hurry(): void {
     this.running?.run.hurry();
-  }
-
-  /** Whether a background save, or a sync of replicas, can begin now. */
-  get mayBegin(): boolean {
-    if (this.running !== null || this.loading.inProgress || this.isBlocked()) return false;
-    return !this.context.effects.isMidTransaction;
   }
 
   /** @param name - The temporary name of the RDB file; empty when it is not written. */
@@ -204,15 +170,13 @@ export class RdbSave {
     onEnd: Running['onEnd'],
     contents: RdbContents,
   ): void {
-    const { clock, effects, keyspace, stats } = this.context;
-    file.onFailure = (failure) => this.fail(failure, name);
+    const { dataset, effects, stats } = this.context;
+    // CONFIG SET may change the name meanwhile.
+    const { path } = this;
     stats.snapshots++;
-    const run = new SnapshotRun({
-      snapshot: new Snapshot(this.snapshotParts(file, contents, onEnd !== null), true),
-      clock,
-      schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
-      commandsRun: () => stats.commandsProcessed,
-      onDone: () => void this.commit(file, name),
+    const run = dataset.snapshot(this.snapshotParts(file, contents, onEnd !== null), {
+      onDone: () => void this.commit(file, name, path),
+      onFailure: (error) => this.fail(error, name),
     });
     this.running = { run, file, onEnd, dirtyBefore: effects.dirty, isAborted: false };
   }
@@ -246,13 +210,14 @@ export class RdbSave {
   /** Called when the server closes. */
   stop(): void {
     this.abort();
+    this.abortFinalSave();
     this.lock.release();
   }
 
-  private async commit(file: SnapshotTarget, name: string): Promise<void> {
+  private async commit(file: SnapshotTarget, name: string, path: string): Promise<void> {
     const { running } = this;
     try {
-      await file.commit(this.path);
+      await file.commit(path);
     } catch (error) {
       if (this.running === running) this.fail(error, name);
       return;
@@ -276,10 +241,8 @@ export class RdbSave {
     running.isAborted = true;
     running.run.stop();
     running.file.discard();
-    if (name !== '') {
-      this.logFailure(error, name);
-      this.lastSucceeded = false;
-    }
+    this.logFailure(error, name);
+    if (name !== '') this.lastSucceeded = false;
     this.ended();
     this.context.log.warning('Background saving error');
     running.onEnd?.(false);
@@ -291,13 +254,16 @@ export class RdbSave {
     this.lastSeconds = running.run.seconds;
     this.lastCopyOnWriteBytes = running.run.snapshot.copyOnWriteBytes;
     this.running = null;
-    nextIteration(() => this.context.attempt('after a save', this.onFree));
+    const { context } = this;
+    nextIteration(() =>
+      context.attempt('after a save', () => context.lifecycle.backgroundSaveEnded()),
+    );
   }
 
   /** Called after a successful save. @param changes - The dirty counter when the saved data was current. */
   private markSaved(changes: number): void {
     const { context } = this;
-    context.effects.dirty -= changes;
+    context.effects.dirty = Math.max(0, context.effects.dirty - changes);
     this.lastSavedAtMs = context.clock.now();
     this.lastSucceeded = true;
   }
@@ -306,34 +272,32 @@ export class RdbSave {
   private check(): void {
     const { clock, config, effects, log } = this.context;
     const { lastSavedAtMs } = this;
-    if (!this.mayBegin) return;
+    if (!this.context.dataset.maySnapshot) return;
     if (!this.lastSucceeded && clock.now() - this.triedAtMs <= RETRY_DELAY_SECONDS * 1000) return;
-    if (this.isScheduled) return this.start();
+    if (this.isScheduled) return void this.start();
     const elapsed = Math.floor(clock.now() / 1000) - Math.floor(lastSavedAtMs / 1000);
     for (const { seconds, changes } of config.values.save) {
       if (effects.dirty < changes || elapsed <= seconds) continue;
       log.notice(`${changes} changes in ${seconds} seconds. Saving...`);
-      return this.start();
+      return void this.start();
     }
   }
 
   /** FLUSHALL: replaces the RDB file, and cancels a save in progress, as both contain the deleted data. */
   flushedAll(): void {
     this.abort();
-    if (this.context.config.values.save.length > 0) {
-      this.context.effects.afterTransaction(() => this.save());
-    }
+    const { config, dataset, effects } = this.context;
+    // After it is propagated, so that the replication offset in the file includes it. Not while the AOF is replayed.
+    if (config.values.save.length > 0 && !dataset.isLoading) effects.afterUnit(() => this.save());
   }
 
-  private beforeShutdown(options: ShutdownOptions): boolean | Promise<boolean> {
-    const { config, log } = this.context;
-    const { loading } = this;
+  /** Saves if that is configured or asked for. Returns false to cancel the shutdown. */
+  beforeShutdown(options: ShutdownOptions): boolean | Promise<boolean> {
+    const { config, dataset, log } = this.context;
+    if (this.running !== null) log.warning('There is a child saving an .rdb. Killing it!');
+    dataset.abortJob();
     // Only a part of the data is loaded. It must not replace the complete file.
-    if (loading.inProgress) return true;
-    if (this.running !== null) {
-      log.warning('There is a child saving an .rdb. Killing it!');
-      this.abort();
-    }
+    if (dataset.isLoading || dataset.isAsyncLoading) return true;
     const isWanted =
       options.has('save') || (config.values.save.length > 0 && !options.has('nosave'));
     if (!isWanted) return true;
@@ -346,43 +310,45 @@ export class RdbSave {
     });
   }
 
-  /** Saves while all clients are paused. The event loop continues, so that a second signal is handled. */
+  /** Saves in slices while all clients are paused, so that a second signal is handled. */
   private async saveFinally(): Promise<boolean> {
-    const { pause } = this;
-    const { clock } = this.context;
+    const { dataset, effects, log } = this.context;
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
     this.warnIfShared();
-    pause.begin('shutdown', 'all');
-    let file: BlockingFile | null = null;
-    const { temporaryPath } = this.fileOptions(name);
+    let opened: BlockingFile | null = null;
     try {
-      file = new BlockingFile(this.fileOptions(name));
-      this.unfinishedPath = temporaryPath;
-      const snapshot = new Snapshot(this.snapshotParts(file), false);
-      let untilMs = clock.elapsedMs() + FINAL_SLICE_MS;
-      while (!snapshot.step(() => clock.elapsedMs() >= untilMs)) {
-        if (snapshot.pauseMs > 0) await sleep(clock, snapshot.pauseMs);
-        else await loopIterations(1);
-        untilMs = clock.elapsedMs() + FINAL_SLICE_MS;
-      }
+      const file = new BlockingFile(this.fileOptions(name));
+      opened = file;
+      await new Promise<void>((onDone, onFailure) => {
+        const run = dataset.snapshot(this.snapshotParts(file), { onDone, onFailure });
+        this.finalSave = { run, file };
+        run.hurry(FINAL_SLICE_MS);
+      });
       file.commit(this.path);
     } catch (error) {
-      file?.discard();
+      opened?.discard();
       this.logFailure(error, name);
       return false;
     } finally {
-      this.unfinishedPath = null;
+      this.finalSave = null;
     }
-    this.context.log.notice('DB saved on disk');
-    this.markSaved(this.context.effects.dirty);
+    log.notice('DB saved on disk');
+    this.markSaved(effects.dirty);
     return true;
+  }
+
+  /** The shutdown is aborted, or the process exits at once: the final save never ends, and its file is deleted. */
+  abortFinalSave(): void {
+    this.finalSave?.run.stop();
+    this.finalSave?.file.discard();
+    this.finalSave = null;
   }
 
   /** Deletes unfinished files when the process exits at once. */
   removeUnfinished(): void {
     this.running?.file.discard();
-    if (this.unfinishedPath !== null) removeQuietly(this.context.disk, this.unfinishedPath);
+    this.abortFinalSave();
   }
 
   private get path(): string {
@@ -408,35 +374,31 @@ export class RdbSave {
     return {
       keyspace,
       sink,
-      facts: {
-        ...this.facts(false),
-        contents,
-        openSlots: isForReplicas ? this.additions.openSlots() : '',
-      },
+      facts: { ...this.facts(false, isForReplicas), contents },
       checksum: config.values.rdbchecksum && !contents.skipsChecksum,
       keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
     };
   }
 
   /** Returns the metadata for the header of an RDB file. */
-  facts(isAofBase: boolean): FileMetadata {
+  facts(isAofBase: boolean, isForReplicas = false): FileMetadata {
     const { clock, config } = this.context;
     const { memoryUsage } = this;
+    const extras = this.context.lifecycle.datasetExtras();
     const { maxmemoryPolicy } = config.values;
     let access: FileMetadata['access'] = 'none';
     if (maxmemoryPolicy.endsWith('-lru')) access = 'idle';
     if (maxmemoryPolicy.endsWith('-lfu')) access = 'frequency';
     return {
+      ...extras,
       serverVersion: VERSION,
       createdAtSeconds: Math.floor(clock.now() / 1000),
       usedMemoryBytes: memoryUsage.usedBytes,
       isAofBase,
-      replication: isAofBase ? null : this.additions.replicationPlace(),
-      openSlots: '',
+      replication: isAofBase ? null : extras.replication,
+      openSlots: isForReplicas ? extras.openSlots : '',
       access,
       contents: ALL_CONTENTS,
-      functionLibraries: this.additions.functionLibraries(),
-      importedSlots: this.additions.importedSlots(),
     };
   }
 

@@ -161,10 +161,16 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
     process.exitCode = 1;
     return false;
   }
-  const server = new Server({ config, clock, log, commands, seed: undefined });
+  const server: Server = new Server({
+    config,
+    clock,
+    log,
+    commands,
+    seed: undefined,
+    process: { exit: (code) => process.exit(code), roleChanged: () => oomScore.apply() },
+  });
   crashes.follow(server);
   if (sentinel !== null && !isMadeSentinel(server, sentinel)) return false;
-  server.context.shutdown.end = (exitCode) => process.exit(exitCode);
   handleSignals(server, log);
   const pidFile = pidFilePath(values);
   if (pidFile !== undefined) keepPidFile(server, filePath(values, pidFile));
@@ -180,7 +186,6 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
     path: OOM_SCORE_FILE,
     isReplica: () => server.context.isReplica,
   });
-  server.onRoleChange = () => oomScore.apply();
   await open(server);
   oomScore.apply();
   return true;
@@ -234,12 +239,15 @@ function isMadeSentinel(server: Server, directives: readonly SentinelDirective[]
 
 async function open(server: Server): Promise<void> {
   try {
+    // Clients can connect before the data is loaded. They get LOADING until the lifecycle has started.
     if (server.sentinel === null) await useIoThreads(server);
+    else server.lifecycle.start();
     const kinds = await openPorts(server.context, server.listener);
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');
     if (server.cluster !== null) loadCluster(server.context, server.cluster);
-    await server.aof.begin();
+    await server.lifecycle.startFromDisk();
+    if (server.context.dataset.phase === 'stopping') return;
     if (server.context.config.values.save.length > 0) server.rdbSave.warnIfShared();
     if (server.cluster === null) server.primaryLink.start();
     else startCluster(server.context, server.cluster, server.listener);

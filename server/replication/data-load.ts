@@ -3,8 +3,6 @@
 export interface SyncOptions {
   /** Whether the data of this server is an earlier state of the new data. */
   readonly isSameHistory: boolean;
-  /** Called before the old data is replaced. */
-  replacing(): void;
   /** Lets no more data come for so many ms. */
   delay(ms: number): void;
 }
@@ -17,7 +15,7 @@ export interface DataLoad {
   readonly path: string | null;
   /** Called when all data has come. Does what takes time and changes nothing: the sync may be given up meanwhile. */
   prepare(): Promise<void>;
-  /** Called after `prepare`. Resolves when the data is in place. */
+  /** Called after `prepare`. Resolves when the data is in place; the caller then ends the load. */
   finish(): Promise<void>;
   /** Gives up what was received, and leaves no half of it behind. */
   discard(): void;

@@ -9,14 +9,13 @@ import type { DataHeader } from '../../replication/following.js';
 import type { ServerContext } from '../context/context.js';
 import type { Aof } from '../persistence/aof.js';
 import { LoadFailure, type Loading } from '../persistence/loading.js';
-import type { RdbSave } from '../persistence/rdb-save.js';
 import type { DataLoad, SyncOptions } from './data-load.js';
 import { DirectLoad } from './direct-load.js';
 import { FileLoad } from './file-load.js';
 
 const KEEP_ALIVE_MS = 1000;
-/** How often to look whether a slow script has ended. */
-const SCRIPT_CHECK_MS = 100;
+/** How often to ask the gate again whether the dataset may be replaced. */
+const GATE_CHECK_MS = 100;
 
 /** What the owner of the connection does for a sync, and is told. */
 export interface SyncOwner extends SyncOptions {
@@ -33,7 +32,6 @@ export interface SyncOwner extends SyncOptions {
 export interface DataSyncParts {
   readonly aof: Aof;
   readonly loading: Loading;
-  readonly rdbSave: RdbSave;
 }
 
 /** A sync under way. `load` is null until its first bytes are here. */
@@ -113,26 +111,14 @@ export class DataSync {
 
   private open({ header, isDirect, owner }: Sync): DataLoad {
     const { context, parts } = this;
-    const options: SyncOptions = {
-      isSameHistory: owner.isSameHistory,
-      delay: (ms) => owner.delay(ms),
-      replacing: () => {
-        const { size } = context.keyspace;
-        if (size > 0) {
-          context.log.notice(`PRIMARY <-> REPLICA sync: Replacing the ${size} keys of this server`);
-        }
-        parts.aof.suspend();
-        parts.rdbSave.abort();
-        owner.replacing();
-      },
-    };
-    // The data must not change under a script that is halfway.
-    const Way = isDirect && !context.effects.isMidTransaction ? DirectLoad : FileLoad;
-    return new Way(context, parts.loading, header, options);
+    // While a script is halfway or the server is stopping, the data waits in a file.
+    return isDirect && context.dataset.isSettled
+      ? new DirectLoad(context, parts.loading, header, owner)
+      : new FileLoad(context, parts.loading, header);
   }
 
   private async finish(sync: Sync, load: DataLoad): Promise<void> {
-    const { clock, log } = this.context;
+    const { clock, dataset, log } = this.context;
     this.isFinishing = true;
     sync.owner.pause();
     this.timer = clock.every(
@@ -141,11 +127,12 @@ export class DataSync {
     );
     try {
       await load.prepare();
-      while (this.context.effects.isMidTransaction) await sleep(clock, SCRIPT_CHECK_MS);
+      while (this.sync === sync && !dataset.mayReplace) await sleep(clock, GATE_CHECK_MS);
       if (this.sync !== sync) return;
       await load.finish();
       if (this.sync !== sync) return;
       this.end();
+      this.parts.loading.end();
       this.context.effects.dirty++;
       sync.owner.ended(true);
       log.notice('PRIMARY <-> REPLICA sync: Finished with success');
@@ -170,7 +157,9 @@ export class DataSync {
     this.end();
     // Data that is loaded while it comes is lost with the link.
     if (sync?.load?.path === null) this.logFailure('socket');
-    sync?.load?.discard();
+    if (!sync?.load) return;
+    sync.load.discard();
+    this.parts.loading.end();
   }
 
   private logFailure(source: 'disk' | 'socket'): void {

@@ -35,12 +35,17 @@ export class DirectLoad implements DataLoad {
     if (isBeside) {
       const databases = keyspace.databases.map(({ id }) => new Database(keyspace, id));
       this.beside = { databases, functionLibraries: [] };
-    } else options.replacing();
+    } else context.dataset.beginReplace();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     // Clients can go on with the old data only if it is an earlier state of the new.
-    loading.begin(Math.max(0, header.size), isBeside && options.isSameHistory);
+    loading.begin(
+      Math.max(0, header.size),
+      isBeside && options.isSameHistory ? 'async' : 'blocking',
+    );
     this.loader = loading.makeLoader({
-      ...{ empties: !isBeside, replaces: false, dropsExpired: false },
+      empties: !isBeside,
+      replaces: false,
+      dropsExpired: false,
       mayLackChecksum: header.size < 0 && context.config.values.tlsReplication,
       ...(this.beside && { beside: this.beside }),
     });
@@ -105,20 +110,19 @@ export class DirectLoad implements DataLoad {
   async prepare(): Promise<void> {}
 
   async finish(): Promise<void> {
-    const { beside, context, loading, options } = this;
+    const { beside, context, loading } = this;
     loading.summarize(this.loader);
     if (beside !== undefined) {
+      context.dataset.beginReplace();
       const refused = loading.replaceFunctions(beside.functionLibraries);
       if (refused !== null) {
         context.log.warning(`Failed loading library, ${refused}`);
         throw new LoadFailure(false);
       }
-      options.replacing();
       context.log.notice('PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB');
       this.exchange(beside.databases);
       context.log.notice('PRIMARY <-> REPLICA sync: Discarding old DB in background');
     }
-    loading.end();
   }
 
   private exchange(databases: readonly Database[]): void {
@@ -149,7 +153,6 @@ export class DirectLoad implements DataLoad {
     const { beside, context, loader, loading } = this;
     const { log } = context;
     this.logShortRead();
-    loading.end();
     if (beside !== undefined) {
       for (const database of beside.databases) database.clearLater();
       log.notice('PRIMARY <-> REPLICA sync: Discarding temporary DB in background');

@@ -32,8 +32,6 @@ export interface FailoverParts {
 
 export class Failover {
   state: FailoverState = 'no-failover';
-  /** Called when another server has taken over. */
-  onHandedOver: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly parts: FailoverParts;
@@ -75,7 +73,7 @@ export class Failover {
   }
 
   private check(): void {
-    if (this.state !== 'waiting-for-sync') return;
+    if (this.state !== 'waiting-for-sync' || !this.context.dataset.isSettled) return;
     const { clock, log } = this.context;
     const { isForced, target, timeoutMs } = this.options;
     if (timeoutMs > 0 && clock.elapsedMs() - this.beganAtMs >= timeoutMs) {
@@ -105,7 +103,7 @@ export class Failover {
     if (this.state !== 'failover-in-progress') return;
     if (!hasTakenOver) return this.abort('Failover target rejected psync request');
     this.end();
-    this.onHandedOver();
+    this.context.lifecycle.failoverCompleted();
   }
 
   /** Gives up: this server is the primary again, or still. */

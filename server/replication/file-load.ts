@@ -7,7 +7,7 @@ import { filePath, newTemporaryName } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
 import { LoadFailure, type Loading } from '../persistence/loading.js';
-import type { DataLoad, SyncOptions } from './data-load.js';
+import type { DataLoad } from './data-load.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
 
@@ -21,7 +21,6 @@ export class FileLoad implements DataLoad {
   private readonly context: ServerContext;
   private readonly loading: Loading;
   private readonly header: DataHeader;
-  private readonly options: SyncOptions;
   private readonly temporaryPath: string;
   private readonly file: DiskFile;
   private writtenBytes = 0;
@@ -30,11 +29,10 @@ export class FileLoad implements DataLoad {
   /** Whether the old data is gone, at least in part. */
   private hasReplaced = false;
 
-  constructor(context: ServerContext, loading: Loading, header: DataHeader, options: SyncOptions) {
+  constructor(context: ServerContext, loading: Loading, header: DataHeader) {
     this.context = context;
     this.loading = loading;
     this.header = header;
-    this.options = options;
     const { values } = context.config;
     this.path = filePath(values, values.dbfilename);
     this.temporaryPath = filePath(values, newTemporaryName('', 'rdb'));
@@ -75,9 +73,10 @@ export class FileLoad implements DataLoad {
   }
 
   async finish(): Promise<void> {
-    const { context, loading, options, path } = this;
+    const { context, loading, path } = this;
     const { config, disk, log } = context;
     const name = config.values.dbfilename;
+    context.dataset.beginReplace();
     // Nothing else may run until the file is open: a save would put the old data in its place.
     this.attempt(`Failed trying to rename the temp DB into ${name} ${IN_SYNC}`, () =>
       disk.rename(this.temporaryPath, path),
@@ -85,11 +84,11 @@ export class FileLoad implements DataLoad {
     this.attempt(`Failed trying to sync DB directory ${name} ${IN_SYNC}`, () =>
       disk.syncFolder(dirname(path)),
     );
-    options.replacing();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     this.hasReplaced = true;
     try {
-      await loading.load({ empties: true, replaces: false, dropsExpired: false }, false);
+      const rules = { empties: true, replaces: false, dropsExpired: false };
+      if (!(await loading.load(rules, false))) throw new Error(`${path} has disappeared`);
     } catch (error) {
       // The version of the file is not supported: the old data is still there.
       if (error instanceof LoadFailure && error.isHarmless) this.hasReplaced = false;
@@ -112,8 +111,8 @@ export class FileLoad implements DataLoad {
   discard(): void {
     const { context, loading } = this;
     this.file.close();
-    if (!this.hasReplaced) return removeQuietly(context.disk, this.temporaryPath);
-    loading.cancel();
+    removeQuietly(context.disk, this.temporaryPath);
+    if (!this.hasReplaced) return;
     context.log.notice('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');
     loading.empty();
   }

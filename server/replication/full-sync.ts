@@ -48,7 +48,7 @@ export class FullSync {
     this.nameOf = (replica) => owner.nameOf(replica);
   }
 
-  /** Starts the snapshot. `RdbSave.mayBegin` must hold. */
+  /** Starts the snapshot. `DatasetGate.maySnapshot` must hold. */
   begin(links: PayloadLink[], way: SyncWay, contents: RdbContents): void {
     const { context, parts, replicas } = this;
     const { rdbSave } = parts;
@@ -83,12 +83,12 @@ export class FullSync {
       this.processStop.stopIfWanted();
       return;
     }
-    rdbSave.start((isSaved) => {
+    const path = rdbSave.start((isSaved) => {
       snapshotEnded(isSaved);
       if (!isSaved) return;
       this.hasOwnFile = true;
       replicas.fileSaved(served());
-      for (const link of links) void this.sendFile(link);
+      for (const link of links) void this.sendFile(path, link);
     }, contents);
     this.processStop.stopIfWanted();
   }
@@ -110,10 +110,10 @@ export class FullSync {
   }
 
   /** Each replica gets the file at its own pace, and the next snapshot may begin meanwhile. */
-  private async sendFile(link: PayloadLink): Promise<void> {
+  private async sendFile(path: string, link: PayloadLink): Promise<void> {
     this.fileLinks.add(link);
     try {
-      await sendFile(this.path, link);
+      await sendFile(path, link);
       this.sent(link);
     } catch (error) {
       this.context.unexpected('while the RDB file was sent to a replica', error);

@@ -1,7 +1,7 @@
 /** Sends all data to replicas: straight from the snapshot, or from the RDB file. */
-import { promises as files } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
-import { blockThread } from '../../datatypes/event-loop.js';
+import { closeSync, fstatSync, openSync } from 'node:fs';
+import { blockThread, loopIterations } from '../../datatypes/event-loop.js';
+import { readFully } from '../../persistence/disk.js';
 import type { SnapshotTarget } from '../../persistence/durable-file.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
@@ -76,7 +76,6 @@ function sendBlocking(transport: Transport, bytes: Uint8Array): number {
 
 /** A snapshot that goes to several replicas at once. Its length is not known before, so a mark ends it. */
 export class ConnectionsTarget implements SnapshotTarget {
-  onFailure = () => {};
   private readonly links: readonly PayloadLink[];
   private readonly mark: Buffer;
 
@@ -112,25 +111,26 @@ export class ConnectionsTarget implements SnapshotTarget {
   discard(): void {}
 }
 
-/** Sends the RDB file, with its length before it. @throws {Error} The error of the file system. */
+/**
+ * Sends the RDB file, with its length before it. It is opened before this returns: the next save may replace it.
+ *
+ * @throws {Error} The error of the file system.
+ */
 export async function sendFile(path: string, link: PayloadLink): Promise<void> {
-  const file = await files.open(path);
+  const file = openSync(path, 'r');
   try {
-    const { size } = await file.stat();
-    await sendPieces(file, size, link);
+    const { size } = fstatSync(file);
+    link.send(Buffer.from(`$${size}\r\n`));
+    for (let at = 0; at < size && link.isOpen; at += FILE_PIECE_BYTES) {
+      if (at > 0) await loopIterations(1);
+      const piece = Buffer.allocUnsafe(Math.min(FILE_PIECE_BYTES, size - at));
+      if (readFully(file, piece, 0, piece.length, at) < piece.length) {
+        throw new Error(`The RDB file ends before byte ${size}`);
+      }
+      link.send(piece);
+      await link.sent();
+    }
   } finally {
-    await file.close();
-  }
-}
-
-async function sendPieces(file: FileHandle, size: number, link: PayloadLink): Promise<void> {
-  link.send(Buffer.from(`$${size}\r\n`));
-  for (let at = 0; at < size && link.isOpen; ) {
-    const length = Math.min(FILE_PIECE_BYTES, size - at);
-    const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, at);
-    if (bytesRead === 0) throw new Error(`The RDB file ends before byte ${size}`);
-    link.send(buffer.subarray(0, bytesRead));
-    await link.sent();
-    at += bytesRead;
+    closeSync(file);
   }
 }

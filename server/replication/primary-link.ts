@@ -39,12 +39,15 @@ export interface PrimaryLinkParts {
   readonly replication: Replication;
   readonly dataSync: DataSync;
   readonly loading: Pick<Loading, 'place'>;
-}
-
-/** A failover, as far as this part has to know of it. */
-interface Handover {
-  readonly state: string;
-  answered(hasTakenOver: boolean): void;
+  /** The rest is made later than this. */
+  readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
+  readonly cluster: { readonly state: { readonly self: { readonly id: string } } } | null;
+  readonly listener: {
+    portFor(isSecure: boolean): number;
+    readonly connections: {
+      servePrimary(socket: net.Socket, early: Buffer, database: number): Client;
+    };
+  };
 }
 
 /** A place in the stream, and the database that is selected there. */
@@ -54,21 +57,6 @@ interface DatabasePlace extends HistoryPlace {
 
 export class PrimaryLink implements FollowingHost {
   readonly following = new Following(this);
-  /**
-   * Serves the connection as a client from now on. `early` is what it has sent already, `database` the one that is
-   * selected.
-   */
-  serve: (socket: net.Socket, early: Buffer, database: number) => Client = () => {
-    throw new Error('Cannot serve a primary: the server has no connections');
-  };
-  /** The port at which this server can be reached. */
-  port: () => number = () => 0;
-  /** This server's ID in the cluster; empty without one. */
-  nodeId: () => string = () => '';
-  /** A failover of this server; `Failover` is made after this part. */
-  failover: Handover | null = null;
-  /** Called when this server has become a primary, or a replica. */
-  onRoleChange: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryLinkParts;
@@ -79,7 +67,7 @@ export class PrimaryLink implements FollowingHost {
   private dataChannel: DataChannel | null = null;
   /** What the primary has sent of the stream before the client was made; null before the stream. */
   private early: Buffer[] | null = null;
-  private earlyBytes = 0;
+  earlyBytes = 0;
   /** The most that `earlyBytes` has been. */
   mostKeptBytes = 0;
   /** Whether the data came over a second connection, and was loaded before the primary let the stream go on. */
@@ -93,9 +81,6 @@ export class PrimaryLink implements FollowingHost {
     parts.clients.whenGone((client) => {
       if (client === parts.primaryStream.client) this.lost();
     });
-    parts.primaryStream.onReceived = () => this.heard();
-    parts.primaryStream.onMalformed = () => this.losePlace('the stream is malformed');
-    parts.replication.earlyBytes = () => this.earlyBytes;
     context.cron.every('the link to the primary', () => this.tick(), TICK_MS);
   }
 
@@ -105,7 +90,8 @@ export class PrimaryLink implements FollowingHost {
     this.following.tick(this.nowMs);
   }
 
-  private heard(): void {
+  /** Something came from the primary. */
+  heard(): void {
     this.following.heardAtMs = this.nowMs;
   }
 
@@ -138,15 +124,25 @@ export class PrimaryLink implements FollowingHost {
 
   /** REPLICAOF host port. */
   follow(address: PrimaryAddress): void {
-    const { context } = this;
-    // What this server has is a place in its own history, from which another one may go on.
-    if (!context.isReplica) {
-      this.hasPlace = true;
-      context.log.notice(
-        'Before turning into a replica, using my own primary parameters to synthesize a cached primary: I may be able to synchronize with the new primary with just a partial transfer.',
-      );
-    }
-    this.begin(address);
+    this.context.dataset.changeRole(() => {
+      if (!this.context.isReplica) this.demote();
+      this.begin(address);
+    });
+  }
+
+  /** What a primary has is a place in its own history, from which another one may go on. */
+  private demote(): void {
+    const { effects, log } = this.context;
+    this.hasPlace = true;
+    log.notice(
+      'Before turning into a replica, using my own primary parameters to synthesize a cached primary: I may be able to synchronize with the new primary with just a partial transfer.',
+    );
+    // The writes of a transaction around REPLICAOF are in no stream.
+    const { dirty, hasPendingWrites } = effects;
+    effects.afterUnit(() => {
+      if (hasPendingWrites || effects.dirty !== dirty)
+        this.losePlace('a transaction was not replicated');
+    });
   }
 
   private begin(address: PrimaryAddress): void {
@@ -154,20 +150,25 @@ export class PrimaryLink implements FollowingHost {
     this.disconnect();
     context.config.override('replicaof', `${address.host} ${address.port}`);
     parts.replication.becameReplica();
-    this.onRoleChange();
+    context.lifecycle.roleChanged();
     this.following.follow(address, this.nowMs);
   }
 
   /** REPLICAOF NO ONE: this server is a primary from now on. */
   promote(): void {
+    this.context.dataset.changeRole(() => this.becomePrimary());
+  }
+
+  private becomePrimary(): void {
     const { context, parts } = this;
+    if (!context.isReplica) return;
     this.following.stop(this.nowMs);
     this.following.downSinceMs = -1;
     this.disconnect();
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();
     parts.dataSync.restartAof();
-    this.onRoleChange();
+    context.lifecycle.roleChanged();
   }
 
   /** Ends the link for good: the server closes. */
@@ -181,7 +182,21 @@ export class PrimaryLink implements FollowingHost {
     return this.hasPlace ? { id: replication.history.id, offset: replication.offset } : null;
   }
 
-  private losePlace(reason: string): void {
+  /** See `Lifecycle.propagationFailed`. On a replica, the change may be half of one of the primary's. */
+  changeLost(): void {
+    if (this.parts.clients.serving?.isPrimary) this.resync('a write of the primary failed');
+  }
+
+  /** The data differs from the primary's: drops the link, and asks for a full resync. */
+  resync(reason: string): void {
+    if (!this.hasPlace) return;
+    this.warning(`A full resynchronization is needed: ${reason}.`);
+    this.losePlace(reason);
+    this.following.fail(this.nowMs);
+  }
+
+  /** The data is no longer that of its position in the stream. */
+  losePlace(reason: string): void {
     this.hasPlace = false;
     this.parts.replication.leaveHistory(reason);
   }
@@ -191,19 +206,19 @@ export class PrimaryLink implements FollowingHost {
     return {
       user: primaryuser,
       password: primaryauth,
-      port: replicaAnnouncePort || this.port(),
+      port: replicaAnnouncePort || this.parts.listener.portFor(this.settings.tlsReplication),
       address: replicaAnnounceIp,
       version: VERSION,
-      nodeId: this.nodeId(),
+      nodeId: this.parts.cluster?.state.self.id ?? '',
     };
   }
 
   get isHandingOver(): boolean {
-    return this.failover?.state === 'failover-in-progress';
+    return this.parts.failover.state === 'failover-in-progress';
   }
 
   handedOver(succeeded: boolean): void {
-    this.failover?.answered(succeeded);
+    this.parts.failover.answered(succeeded);
   }
 
   notice(text: string): void {
@@ -328,15 +343,14 @@ export class PrimaryLink implements FollowingHost {
       if (this.dataChannel !== channel) return;
       this.context.attempt('in a sync over two channels', work);
     };
-    let place: HistoryPlace | null = null;
+    let place: DatabasePlace | null = null;
     const channel = new DataChannel(
       (opened) => network.connect(address, this.settings.tlsReplication, opened),
       this.introduce(),
       {
         began: (start, database, client) =>
           ifCurrent(() => {
-            place = start;
-            this.parts.primaryStream.database = database;
+            place = { ...start, database };
             this.following.claimStream(start, client);
           }),
         header: (line) => {
@@ -363,7 +377,11 @@ export class PrimaryLink implements FollowingHost {
   }
 
   /** @param source - The connection that the data comes from. */
-  private beginSync(place: HistoryPlace, header: DataHeader, source: net.Socket): void {
+  private beginSync(
+    place: HistoryPlace & { readonly database?: number },
+    header: DataHeader,
+    source: net.Socket,
+  ): void {
     const { dataSync, loading, primaryStream, replication } = this.parts;
     const { socket } = this;
     if (socket === null) return;
@@ -378,11 +396,11 @@ export class PrimaryLink implements FollowingHost {
       received: () => {
         if (source === socket) this.early = [];
       },
-      replacing: () => this.losePlace('all data is replaced'),
       ended: (succeeded) => {
-        if (!succeeded) return this.following.fail(this.nowMs);
+        if (!succeeded) return this.following.loadFailed(this.nowMs);
         replication.adopt(place);
-        if (source === socket) primaryStream.database = loading.place.database;
+        // Only now: a sync that breaks off leaves the old position, with its database.
+        primaryStream.database = place.database ?? loading.place.database;
         this.hasPlace = true;
         this.dataChannel?.close();
         this.dataChannel = null;
@@ -419,7 +437,11 @@ export class PrimaryLink implements FollowingHost {
         this.earlyBytes = 0;
         this.following.streamBegan(this.nowMs);
         const { primaryStream } = this.parts;
-        const client = this.serve(socket, early, primaryStream.database);
+        const client = this.parts.listener.connections.servePrimary(
+          socket,
+          early,
+          primaryStream.database,
+        );
         if (client.closed) return this.lost();
         primaryStream.client = client;
         primaryStream.acknowledge();

@@ -5,6 +5,8 @@
  * What has run goes unchanged into this server's own stream, so that offsets agree along a chain of replicas. A request
  * that is not whole, and a transaction without its EXEC, wait: after a cut they come again.
  */
+import type { FileMetadata } from '../../persistence/rdb-encoder.js';
+import { DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import type { Clients } from '../clients/clients.js';
@@ -20,20 +22,21 @@ const TICK_MS = 1000;
 /** How much of the stream the log shows after an error. */
 const SHOWN_BYTES = 256;
 
+/** Errors that come from this server's limits: the request was right, and a full resync can mend the difference. */
+const OWN_FAULTS: readonly Refusal[] = [DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY];
+
 export interface PrimaryStreamParts {
   readonly clients: Clients;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'obey'>;
   readonly replication: Replication;
   readonly aof: Pick<Aof, 'syncedOffset'>;
+  /** Made later than this. */
+  readonly primaryLink: { heard(): void; resync(reason: string): void };
 }
 
 export class PrimaryStream {
   /** The primary; null while there is no stream. */
   client: Client | null = null;
-  /** Called when something came. */
-  onReceived: () => void = () => {};
-  /** Called when what came is no request: nobody knows what was lost. */
-  onMalformed: () => void = () => {};
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryStreamParts;
@@ -68,6 +71,13 @@ export class PrimaryStream {
     this.selected = index;
   }
 
+  /** Where the dataset stands in the replication stream; null without one, and while the primary's requests run. */
+  get position(): FileMetadata['replication'] {
+    const { clients, replication } = this.parts;
+    // The offset moves only at the end of the primary's turn.
+    return clients.serving?.isPrimary ? null : replication.placeIn(this.database);
+  }
+
   /** The stream ends. What came and did not run is dropped. */
   end(): void {
     this.selected = this.database;
@@ -77,7 +87,7 @@ export class PrimaryStream {
 
   /** The primary is about to be served. @param bytes - What it has sent: `bytes[0, end)`. */
   received(bytes: Uint8Array, end: number): void {
-    this.onReceived();
+    this.parts.primaryLink.heard();
     this.parts.replication.log?.prepare(bytes, 0, end);
   }
 
@@ -92,8 +102,7 @@ export class PrimaryStream {
     this.parts.expiryPolicy.obey(false);
     if (closed) return;
     if (closing && input.parser.error !== null) {
-      this.onMalformed();
-      return this.parts.clients.closeNow(primary);
+      return this.parts.primaryLink.resync('the stream is malformed');
     }
     this.parts.replication.release(input.unservedBytes + (transaction?.openBytes ?? 0));
     if (!this.isAsked) return;
@@ -117,7 +126,11 @@ export class PrimaryStream {
     this.logLatestBytes();
     stats.errorRepliesToPeers++;
     const { propagationErrorBehavior, replicaReadOnly } = config.values;
-    if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) return;
+    if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) {
+      if (OWN_FAULTS.includes(error))
+        this.parts.primaryLink.resync('a request of the primary failed');
+      return;
+    }
     log.warning(
       `This replica panicked sending an error to its primary after processing the command '${command}'`,
     );

@@ -26,7 +26,6 @@ import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
-import type { MemoryUsage } from '../keyspace/memory-usage.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { Feed } from './feed.js';
@@ -47,7 +46,9 @@ export interface ReplicationParts {
   readonly pause: Pick<Pause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
-  readonly memoryUsage: MemoryUsage;
+  /** These two are made later than this. */
+  readonly failover: { readonly state: string };
+  readonly cluster: { readonly isHandingOver: boolean } | null;
 }
 
 export class Replication implements ReplicasHost {
@@ -67,10 +68,6 @@ export class Replication implements ReplicasHost {
   readonly processStop: ProcessStop;
   /** Writes what commands propagate into the log; null on a replica. */
   private sink: StreamSink | null = null;
-  /** Whether nothing may be added to the stream but writes: a failover waits for replicas. */
-  isOffsetFixed: () => boolean = () => false;
-  /** Returns how much of the stream this server keeps while it loads the data, as a replica. */
-  earlyBytes: () => number = () => 0;
   /** See `offset`. */
   private offsetBefore = 0;
   private readonly fullSync: FullSync;
@@ -92,17 +89,11 @@ export class Replication implements ReplicasHost {
     this.fullSync = new FullSync(context, parts, this);
     this.history = new History(this.newId());
     parts.clients.whenGone((client) => this.forget(client));
-    const { parts: memory } = parts.memoryUsage;
-    // What the log keeps for slow replicas does not count for eviction, whose own deletions go into the log.
-    memory.replicationBacklog = () => (this.log ? this.log.memoryBytes - this.log.surplusBytes : 0);
-    memory.replicaBuffers = () => this.surplusBytes + this.earlyBytes();
-    parts.clients.streamBytesFor = (client) => this.feeds.get(client)?.behindBytes ?? 0;
     for (const name of ['min-replicas-to-write', 'min-replicas-max-lag'] as const) {
       context.config.onChange(name, () => this.settingChanged());
     }
     context.config.onChange('repl-backlog-size', () => this.backlogResized());
     this.replicas.count(context.clock.elapsedMs());
-    parts.rdbSave.onFree = () => this.startSyncs();
     context.cron.every('replicas', () => this.tick(), TICK_MS);
     context.cron.every('slow replicas', () => this.closeSlowOnes());
   }
@@ -126,6 +117,16 @@ export class Replication implements ReplicasHost {
   /** As `offset`, with what has come from the primary and was not applied yet. */
   get readOffset(): number {
     return this.log?.written ?? 0;
+  }
+
+  /** Memory of the backlog, in bytes. */
+  get backlogBytes(): number {
+    return this.log === null ? 0 : this.log.memoryBytes - this.log.surplusBytes;
+  }
+
+  /** How many bytes of the stream a replica was not sent yet. */
+  unsentBytesFor(replica: Client): number {
+    return this.feeds.get(replica)?.behindBytes ?? 0;
   }
 
   /** Memory of the stream that only slow replicas need, in bytes. */
@@ -223,7 +224,8 @@ export class Replication implements ReplicasHost {
     this.log?.resized();
   }
 
-  private startSyncs(): void {
+  /** Starts a full sync for the replicas that wait for one, if it is due. */
+  startSyncs(): void {
     if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.clock.elapsedMs());
   }
 
@@ -263,7 +265,7 @@ export class Replication implements ReplicasHost {
   }
 
   /** A change is not in the stream: replicas cannot go on from here. */
-  lostChange(): void {
+  changeLost(): void {
     if (this.sink === null) return;
     this.context.log.warning(
       'A change may be missing in the replication stream: replicas start anew.',
@@ -273,9 +275,8 @@ export class Replication implements ReplicasHost {
 
   startSync(replicas: readonly Replica[], way: SyncWay, contents: RdbContents): void {
     const { context, parts } = this;
-    const { rdbSave, replies } = parts;
     const log = this.begin();
-    if (!rdbSave.mayBegin) return;
+    if (!context.dataset.maySnapshot) return;
     if (!this.fullSync.fits(contents, replicas)) return;
     const links = replicas.flatMap(({ link }) => {
       const client = parts.clients.get(link);
@@ -284,7 +285,7 @@ export class Replication implements ReplicasHost {
     this.sink?.forgetDatabase();
     const offset = log.end;
     for (const { client } of links) this.announceData(client, log, offset);
-    replies.flush();
+    parts.replies.flush();
     this.replicas.syncBegan(replicas, way, offset);
     this.fullSync.begin(links, way, contents);
   }
@@ -318,8 +319,8 @@ export class Replication implements ReplicasHost {
 
   /** Tells where the stream has to go on behind the data: over the replica's first connection. */
   private dataChannelHeader(client: Client, offset: number): string {
-    const { context, history, parts } = this;
-    const database = parts.rdbSave.additions.replicationPlace()?.database ?? 0;
+    const { context, history } = this;
+    const database = context.lifecycle.datasetExtras().replication?.database ?? 0;
     context.log.notice(
       `Dual channel replication: Sending to replica ${this.nameOf(client)} RDB end offset ${offset} and client-id ${client.id}`,
     );
@@ -404,7 +405,6 @@ export class Replication implements ReplicasHost {
 
   private attachSink(log: StreamLog): void {
     const sink = new StreamSink(log, () => this.parts.replies.flushSoon());
-    sink.onLost = () => this.lostChange();
     this.context.effects.addSink(sink);
     this.sink = sink;
     this.pingedAtMs = this.context.clock.elapsedMs();
@@ -546,7 +546,9 @@ export class Replication implements ReplicasHost {
 
   /** Adds a PING to the stream of a primary. */
   private ping(): void {
-    if (this.isReplica || this.isOffsetFixed()) return;
+    const { cluster, failover } = this.parts;
+    // A failover waits for a replica to reach the offset, which must therefore stand still.
+    if (this.isReplica || failover.state !== 'no-failover' || cluster?.isHandingOver) return;
     this.pingedAtMs = this.context.clock.elapsedMs();
     this.log?.append(PING, 0, PING.length);
     this.parts.replies.flushSoon();

@@ -3,7 +3,7 @@ import type { Timer } from '../../datatypes/clock.js';
 import type { Replica } from '../../replication/replicas.js';
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
-import type { ShutdownOptions } from '../context/shutdown.js';
+import type { ShutdownOptions } from '../context/lifecycle.js';
 import type { Replication } from './replication.js';
 
 const CHECK_PERIOD_MS = 10;
@@ -23,14 +23,6 @@ export class ShutdownWait {
   constructor(context: ServerContext, parts: ShutdownWaitParts) {
     this.context = context;
     this.parts = parts;
-    // Before the data is saved, which may take long.
-    context.shutdown.steps.unshift((options) => this.wait(options));
-    // The process ends before this round does.
-    context.shutdown.cleanups.push(() => parts.replication.feedAll());
-    context.shutdown.whenGivenUp.push(() => {
-      this.stop();
-      parts.pause.end('shutdown');
-    });
   }
 
   /** Milliseconds until it gives up waiting; null when it does not wait. */
@@ -43,7 +35,8 @@ export class ShutdownWait {
     this.timer = null;
   }
 
-  private wait(options: ShutdownOptions): boolean | Promise<boolean> {
+  /** Resolves when the replicas have caught up, or the time is over. */
+  wait(options: ShutdownOptions): boolean | Promise<boolean> {
     const { clock, config, log } = this.context;
     const { pause, replication } = this.parts;
     const { shutdownTimeout } = config.values;

@@ -35,7 +35,6 @@ import type { Executor } from '../execution/executor.js';
 import type { UnitTime } from '../execution/unit-time.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
-import type { MemoryUsage } from '../keyspace/memory-usage.js';
 import type { CommandLog } from '../metrics/command-log.js';
 import type { Loading } from '../persistence/loading.js';
 import type { LibraryFunction } from './function-library.js';
@@ -82,7 +81,6 @@ export interface ScriptsParts extends ScriptLimitsParts {
   readonly executor: Executor;
   readonly access: Access;
   readonly unitTime: UnitTime;
-  readonly memoryUsage: MemoryUsage;
   readonly maxmemory: Maxmemory;
   readonly expiryPolicy: ExpiryPolicy;
   readonly garbage: { collect(): void };
@@ -116,14 +114,12 @@ export class Scripts implements ScriptHost {
     this.context = context;
     this.parts = parts;
     this.limits = new ScriptLimits(context, parts);
-    const { commands, memoryUsage } = parts;
+    const { commands } = parts;
     const demands = new ScriptDemands((entry, request) => this.flagsOf(entry, request));
     for (const entry of commands.all) {
       if (entry.runsScript) entry.demandsOfRequest = (entry, request) => demands.of(entry, request);
     }
     this.functions = new Functions(() => new FunctionState(this.stateParts()));
-    memoryUsage.parts.scripts = () => this.cache.memoryBytes;
-    memoryUsage.parts.functions = () => this.functions.memoryBytes;
     context.config.onChange(INSECURE_SETTING, () => this.flushScripts());
   }
 

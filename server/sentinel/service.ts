@@ -82,10 +82,7 @@ export class SentinelService implements SentinelHost {
     this.sentinel.start();
     const delayMs = () => 1000 / (LOWEST_HZ + this.randomInt(LOWEST_HZ));
     this.timer = clock.every(delayMs, () => this.context.background.run(() => this.tick()));
-    // There is no data to save.
-    shutdown.steps.length = 0;
     shutdown.subject = 'Sentinel';
-    shutdown.cleanups.push(() => this.stop());
   }
 
   private tick(): void {

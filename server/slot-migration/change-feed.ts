@@ -20,8 +20,6 @@ export interface ChangeFeedParts {
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
   /** Takes whole requests. The bytes stay valid. */
   readonly write: (bytes: Uint8Array) => void;
-  /** Called when changes are lost, so that the other node cannot get them. */
-  readonly onLost: () => void;
 }
 
 export class ChangeFeed implements PropagationSink {
@@ -62,9 +60,5 @@ export class ChangeFeed implements PropagationSink {
     const index = entry.onlyKey || findKeys(entry.command, args)?.[0]?.index || 0;
     if (index === 0 || index >= request.argc) return -1;
     return keySlot(request.bytes, request.starts[index], request.ends[index]);
-  }
-
-  discardTransaction(): void {
-    this.parts.onLost();
   }
 }

@@ -5,21 +5,24 @@
  * these slots wait here. The target gets the last changes, and leave to take the slots. When it says on the bus that it
  * has them, clients that waited are sent there.
  */
+
 import type net from 'node:net';
 import { grantSlots } from '../../cluster/administration.js';
 import { broadcastPong } from '../../cluster/gossip.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { AofEncoder } from '../../persistence/aof/encoder.js';
-import { Snapshot } from '../../persistence/snapshot.js';
-import { SnapshotRun } from '../../persistence/snapshot-run.js';
+import type { Snapshot, SnapshotParts } from '../../persistence/snapshot.js';
+import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { Request } from '../../protocol/request.js';
+import { traceOf } from '../../protocol/thrown.js';
 import type { Clients } from '../clients/clients.js';
 import type { Pause } from '../clients/pause.js';
 import type { Client } from '../clients/state/client.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
+import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { ChangeFeed } from './change-feed.js';
 import { type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
@@ -38,7 +41,7 @@ export interface ExportParts {
   readonly cluster: ServerCluster;
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
   readonly pause: Pause;
-  readonly rdbSave: Pick<RdbSave, 'facts' | 'mayBegin'>;
+  readonly rdbSave: Pick<RdbSave, 'facts'>;
   /** DEBUG SLOTMIGRATION PREVENT-PAUSE. */
   readonly debug: { readonly preventsPause: boolean };
   /** Called when the job has ended. */
@@ -54,10 +57,8 @@ class SlotEncoder extends AofEncoder {
   }
 }
 
-export class SlotExport {
+export class SlotExport implements SnapshotJob {
   readonly job: SlotJob;
-  /** The one in progress. */
-  snapshot: Snapshot | null = null;
 
   private readonly context: ServerContext;
   private readonly parts: ExportParts;
@@ -77,6 +78,26 @@ export class SlotExport {
     this.context = context;
     this.parts = parts;
     this.job = job;
+  }
+
+  /** The one in progress. */
+  get snapshot(): Snapshot | null {
+    return this.run?.snapshot ?? null;
+  }
+
+  /** Whether the snapshot is being written. */
+  get inProgress(): boolean {
+    return this.run !== null;
+  }
+
+  /** The target cannot get all data. */
+  abort(): void {
+    this.fail('Failed to perform snapshot');
+  }
+
+  /** See `Lifecycle.propagationFailed`. */
+  changeLost(): void {
+    if (this.feed !== null) this.abort();
   }
 
   /** Whether writes to this slot have to wait. */
@@ -171,44 +192,39 @@ export class SlotExport {
   /** Begins the snapshot, unless another one is in progress. From then on the target gets all changes. */
   private beginSnapshot(): void {
     const { context, job, link, parts } = this;
-    const { clock, config, effects, keyspace, stats } = context;
-    if (link === null || !parts.rdbSave.mayBegin) return;
-    context.log.notice(`Beginning snapshot of slot migration ${job}.`);
+    const { config, dataset, effects, keyspace, log, stats } = context;
+    if (link === null || !dataset.maySnapshot) return;
+    dataset.admit(this);
+    log.notice(`Beginning snapshot of slot migration ${job}.`);
     job.moveTo('snapshotting');
     link.isHeldBack = true;
-    const snapshot = new Snapshot(
-      {
-        keyspace,
-        sink: link,
-        facts: { ...parts.rdbSave.facts(true), functionLibraries: [], importedSlots: [] },
-        checksum: false,
-        encoder: (of, out) => new SlotEncoder(of, out, false),
-        keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
-        slots: job.ranges,
+    const snapshotParts: SnapshotParts = {
+      keyspace,
+      sink: link,
+      facts: { ...parts.rdbSave.facts(true), functionLibraries: [], importedSlots: [] },
+      checksum: false,
+      encoder: (of, out) => new SlotEncoder(of, out, false),
+      keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
+      slots: job.ranges,
+    };
+    this.run = dataset.snapshot(snapshotParts, {
+      onDone: () => {
+        job.copyOnWriteBytes = this.snapshot?.copyOnWriteBytes ?? 0;
+        this.run = null;
+        this.replicate(link);
       },
-      true,
-    );
-    this.snapshot = snapshot;
+      onFailure: (error) => {
+        log.warning(`Slot migration ${job}: ${traceOf(error)}`);
+        this.abort();
+      },
+    });
     stats.snapshots++;
     this.feed = new ChangeFeed({
       ranges: job.ranges,
       commands: parts.commands,
       write: (bytes) => this.addChange(bytes),
-      onLost: () => this.fail('Failed to perform snapshot'),
     });
     effects.addSink(this.feed);
-    this.run = new SnapshotRun({
-      snapshot,
-      clock,
-      schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
-      commandsRun: () => stats.commandsProcessed,
-      onDone: () => {
-        job.copyOnWriteBytes = snapshot.copyOnWriteBytes;
-        this.run = null;
-        this.snapshot = null;
-        this.replicate(link);
-      },
-    });
   }
 
   private replicate(link: ExportLink): void {
@@ -352,7 +368,6 @@ export class SlotExport {
     if (job.isOver) return;
     job.end(state, message);
     this.run = null;
-    this.snapshot = null;
     run?.stop();
     this.stopFeed();
     grantSlots(parts.cluster.state, job.ranges, null);

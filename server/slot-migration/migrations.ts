@@ -6,6 +6,7 @@
  */
 
 import type { ClusterNode } from '../../cluster/node.js';
+import type { ImportedSlots } from '../../persistence/rdb-encoder.js';
 import type { Snapshot } from '../../persistence/snapshot.js';
 import type { Request } from '../../protocol/request.js';
 import type { Clients } from '../clients/clients.js';
@@ -16,8 +17,6 @@ import { RequestedKeys } from '../cluster/requested-keys.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
-import type { MemoryUsage } from '../keyspace/memory-usage.js';
-import type { Loading } from '../persistence/loading.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { SlotExport } from './export.js';
 import { SlotImport } from './import.js';
@@ -32,8 +31,6 @@ export interface SlotMigrationsParts {
   readonly clients: Clients;
   readonly commands: CommandTable;
   readonly expiryPolicy: ExpiryPolicy;
-  readonly loading: Loading;
-  readonly memoryUsage: Pick<MemoryUsage, 'parts'>;
   readonly pause: Pause;
   readonly rdbSave: RdbSave;
 }
@@ -60,23 +57,36 @@ export class SlotMigrations {
   constructor(context: ServerContext, parts: SlotMigrationsParts) {
     this.context = context;
     this.parts = parts;
-    const { clients, cluster, loading, memoryUsage, pause, rdbSave } = parts;
-    memoryUsage.parts.slotExport = () => memoryOf(this.exports);
-    memoryUsage.parts.slotImport = () => memoryOf(this.imports);
-    pause.concernsSlots = (...request) => this.mustWait(...request);
-    cluster.onChanged = () => this.ownersChanged();
-    rdbSave.additions.importedSlots = () =>
-      [...this.imports.keys()].map(({ name, ranges }) => ({ name, ranges: ranges.ranges }));
-    loading.onReplace = () => this.dropImports();
-    loading.listeners.importedSlots = ({ name, ranges }) => {
-      if (this.jobs.some((job) => job.name === name)) return;
-      this.establish(name, new SlotRanges(ranges), null, null);
-    };
-    clients.whenGone(({ slotSource }) => {
+    parts.clients.whenGone(({ slotSource }) => {
       if (slotSource instanceof SlotImport) slotSource.lost();
     });
     context.effects.addDatabaseListener({ flushed: () => this.flushed(), swapped() {} });
     context.cron.every('moves of slots', () => this.tick(), TICK_MS, true);
+  }
+
+  /** Memory of the connections to sources, and to targets, in bytes. */
+  get importBytes(): number {
+    return memoryOf(this.imports);
+  }
+
+  get exportBytes(): number {
+    return memoryOf(this.exports);
+  }
+
+  /** The slots that are on their way here, to be written into files. */
+  get importedSlots(): readonly ImportedSlots[] {
+    return [...this.imports.keys()].map(({ name, ranges }) => ({ name, ranges: ranges.ranges }));
+  }
+
+  /** A file has keys of slots that were on their way to this server, or are to its primary. */
+  importLoaded({ name, ranges }: ImportedSlots): void {
+    if (this.jobs.some((job) => job.name === name)) return;
+    this.establish(name, new SlotRanges(ranges), null, null);
+  }
+
+  /** See `Lifecycle.propagationFailed`. */
+  changeLost(): void {
+    for (const one of this.exports.values()) one.changeLost();
   }
 
   get isExportingAny(): boolean {
@@ -208,7 +218,7 @@ export class SlotMigrations {
   }
 
   /** All data is replaced by a file's, or that of a primary: it tells by itself which slots are on the move. */
-  private dropImports(): void {
+  dropImports(): void {
     for (const one of this.imports.values()) one.end('failed', 'A new RDB is being loaded');
     this.jobs = this.jobs.filter(({ isOver }) => !isOver);
   }
@@ -220,7 +230,7 @@ export class SlotMigrations {
     for (const one of this.imports.values()) one.fail('Data was flushed');
   }
 
-  private ownersChanged(): void {
+  ownersChanged(): void {
     for (const one of this.exports.values()) one.ownersChanged();
     for (const one of this.imports.values()) one.ownersChanged();
   }
@@ -247,7 +257,7 @@ export class SlotMigrations {
   }
 
   /** Whether a request that writes must wait for the end of a move. Scripts may write to keys that they do not name. */
-  private mustWait(client: Client, entry: CommandEntry, request: Request): boolean {
+  mustWait(client: Client, entry: CommandEntry, request: Request): boolean {
     const queue = entry.isExec ? (client.transaction?.queue ?? []) : [{ entry, request }];
     if (queue.some((one) => one.entry.runsScript)) return true;
     const { slot } = new RequestedKeys(queue, client.db, this.context.keyspace.databases);

@@ -189,6 +189,10 @@ export class ModelProcess implements BusProcess, ClusterHost {
     return this.node.isSynced || this.node.follows === '' ? this.node.offset : 0;
   }
 
+  isStreamSettled(): boolean {
+    return true;
+  }
+
   primarySilentMs(): number {
     return this.node.follows === '' ? 0 : this.bus.time.nowMs - this.node.primaryHeardAtMs;
   }

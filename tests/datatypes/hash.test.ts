@@ -111,13 +111,13 @@ t.test('active expiry deletes fields, and the key with the last one', async (t) 
   t.equal(databases[0]?.keysWithVolatileFields.size, 0);
 });
 
-t.test('COPY omits expired fields, RENAME and MOVE keep expire times', async (t) => {
+t.test('COPY, RENAME and MOVE keep the expire times of fields, also past ones', async (t) => {
   const { call, clock } = await startServer(t);
   await call('HSETEX', 'h', 'PX', '500000', 'FIELDS', '1', 'a', '1');
   await call('HSETEX', 'h', 'PX', '1', 'FIELDS', '1', 'b', '2');
   await clock.advance(2);
   await call('COPY', 'h', 'copy');
-  t.equal(await call('HLEN', 'copy'), 1);
+  t.strictSame([await call('HLEN', 'copy'), await call('HKEYS', 'copy')], [2, ['a']]);
   await call('RENAME', 'copy', 'other');
   await call('MOVE', 'other', '1');
   await call('SELECT', '1');

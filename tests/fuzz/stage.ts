@@ -181,7 +181,7 @@ export class Stage {
       commands: new CommandTable(COMMANDS),
     });
     try {
-      await server.aof.begin();
+      await server.lifecycle.startFromDisk();
       return server;
     } catch (error) {
       await server.close();

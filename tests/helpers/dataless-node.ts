@@ -26,6 +26,7 @@ export function startDatalessNode(
     follow: () => {},
     promote: () => {},
     replicationOffset: () => 0,
+    isStreamSettled: () => true,
     primarySilentMs: () => 0,
     pauseWrites: () => {},
     resumeWrites: () => {},

@@ -36,6 +36,7 @@ export function moverOf({ context: { arena, config, keyspace } }: Server): () =>
   const defragmentation = new Defragmentation(
     Object.create(keyspace, { schedule: { value: schedule } }),
     { ...config.values, activeDefragCycleUs: 0, activeDefragMaxScanFields: FIELDS_PER_STEP },
+    { need: () => 'none', sliceRan() {}, pagesEmptied() {} },
   );
   return () => {
     for (let i = 0; i < SLICES_PER_CALL; i++) {

@@ -56,7 +56,7 @@ export async function startTlsServer(
     for (const one of connections) one.close();
     await server.close();
   });
-  server.aof.start();
+  server.lifecycle.start();
   const plain = await connect(port);
   connections.push(plain);
   return {

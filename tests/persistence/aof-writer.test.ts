@@ -61,6 +61,7 @@ function makeWriter(settings: Partial<AofWriterSettings> = {}) {
     errorText: (error) => (error instanceof Error ? error.message : String(error)),
     offset: () => state.offset,
     scheduleFlush: () => state.wakes++,
+    synced() {},
   });
   const disk = new SmallDisk();
   writer.open(disk, 0);
@@ -151,29 +152,26 @@ t.test('everysec: there is one fsync per second, in the background', async (t) =
   t.equal(writer.syncedOffset, 2 * SET.length + 100, 'what only replicas get is in no file');
 });
 
-t.test('everysec: a write waits for an unfinished fsync, but not forever', async (t) => {
-  const { append, clock, disk, log, state, writer } = makeWriter();
-  append();
-  writer.flush();
-  await clock.advance(1000);
-  writer.flush();
-  const written = disk.bytes.length;
-  append();
-  writer.flush();
-  await clock.advance(1999);
-  writer.flush();
-  t.equal(disk.bytes.length, written);
-  await clock.advance(1);
-  writer.flush();
-  t.equal(disk.bytes.length, written + SET.length);
-  t.equal(writer.delayedSyncs, 1);
-  t.match(log[0], /^Asynchronous AOF fsync is taking too long/);
-  append();
-  writer.flush();
-  const wakes = state.wakes;
-  disk.waiting[0]?.(null);
-  t.equal(state.wakes, wakes + 1, 'what was put off is written when it is done');
-});
+t.test(
+  'everysec: a write does not wait for an unfinished fsync; a slow one is logged',
+  async (t) => {
+    const { append, clock, disk, log, writer } = makeWriter();
+    append();
+    writer.flush();
+    await clock.advance(1000);
+    writer.flush();
+    const written = disk.bytes.length;
+    await clock.advance(1999);
+    append();
+    writer.flush();
+    t.same([writer.pendingSyncs, disk.bytes.length, log], [1, written + SET.length, []]);
+    await clock.advance(1);
+    append();
+    writer.flush();
+    t.equal(writer.delayedSyncs, 1);
+    t.match(log[0], /^Asynchronous AOF fsync is taking too long/);
+  },
+);
 
 t.test('a full disk: a partial write is removed and tried again', async (t) => {
   const { append, disk, log, writer } = makeWriter();

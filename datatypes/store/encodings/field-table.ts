@@ -13,7 +13,6 @@
  * Expired fields stay until callers remove them; only `duplicate` leaves them out.
  */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
-import { expiredBefore } from '../../clock.js';
 import type { Ref } from '../arena.js';
 import { Collection, type CollectionMemory, filled } from '../collection.js';
 import { Dict, type KeyLayout } from '../dict.js';
@@ -126,11 +125,6 @@ export class FieldTable extends Collection {
     const words = this.arena.words[ref >>> 16]!;
     const at = this.extraWord(ref);
     return words[at + 1]! * TWO_32 + (words[at]! >>> 0);
-  }
-
-  hasExpired(ref: Ref): boolean {
-    const ms = this.expireAtMs(ref);
-    return ms !== NEVER && ms < expiredBefore(this.memory.clock);
   }
 
   /** The exact expire time. */
@@ -262,13 +256,13 @@ export class FieldTable extends Collection {
     }
   }
 
-  /** A copy without the fields that have expired. */
+  /** A copy of all fields. Expired ones are copied too: a replay of COPY comes later, and must give the same. */
   duplicate(): FieldTable {
     const { fields, memory } = this;
     return filled(new FieldTable(memory).create(), (copy) => {
       copy.fields.reserve(fields.size);
       fields.forEach((ref, hash) => {
-        if (!this.hasExpired(ref)) copy.addCopy(hash, this, ref);
+        copy.addCopy(hash, this, ref);
       });
     });
   }

@@ -16,7 +16,7 @@ export function reload(call: ServerCall): void {
     server.loading.loadNow({
       empties: !options.has('noflush'),
       replaces: options.has('merge'),
-      dropsExpired: !server.context.config.values.importMode,
+      dropsExpired: !server.context.config.values.importMode && !server.context.isReplica,
     });
   } catch (error) {
     if (!(error instanceof LoadFailure)) throw error;

@@ -20,7 +20,6 @@ import { Config } from '../../config/config.js';
 import type { ContextParts } from '../../context/context.js';
 import type { Executor } from '../../execution/executor.js';
 import type { Gate } from '../../execution/gate.js';
-import type { Aof } from '../../persistence/aof.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { DebugSessionParts } from './session.js';
 
@@ -30,7 +29,7 @@ export interface DebuggedServer extends DebugSessionParts {
   readonly gate: Gate;
   readonly executor: Executor;
   readonly rdbSave: RdbSave;
-  readonly aof: Aof;
+  readonly lifecycle: { start(): void };
   readonly turns: {
     receive(client: Client, bytes: Uint8Array, end: number): void;
     runFor(client: Client, work: () => void): void;
@@ -96,7 +95,7 @@ export function copyOf(original: DebuggedServer, make: MakeServer): DebuggedServ
   const commands = original.commands.copy();
   const copy = make({ config, clock, log, seed, commands });
   copy.scripts.mayCallAll = original.scripts.mayCallAll;
-  copy.aof.start();
+  copy.lifecycle.start();
   copyData(copy, original);
   return copy;
 }

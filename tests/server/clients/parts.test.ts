@@ -5,26 +5,24 @@ import { SYNTAX_ERROR } from '../../../protocol/refusals/common.js';
 import { Acl } from '../../../server/acl/acl.js';
 import { DEFAULT_USER } from '../../../server/acl/user.js';
 import { Authentication } from '../../../server/clients/authentication.js';
-import { Clients } from '../../../server/clients/clients.js';
 import { Denials } from '../../../server/clients/denials.js';
 import { ClientEviction } from '../../../server/clients/eviction.js';
 import { HeldClients } from '../../../server/clients/held-clients.js';
 import { Pause } from '../../../server/clients/pause.js';
-import { Replies } from '../../../server/clients/replies.js';
 import { memoryOf } from '../../../server/clients/state/memory.js';
 import { CommandTable } from '../../../server/command-table/table.js';
 import { COMMANDS } from '../../../server/commands/index.js';
-import { connectClient, startContext } from '../../helpers/context.js';
+import { connectClient, makeClients, makeReplies, startContext } from '../../helpers/context.js';
 
 function startReplies(t: Test, settings = {}) {
   const started = startContext(t, settings);
-  const clients = new Clients(started.context);
-  return { ...started, clients, replies: new Replies(started.context, clients) };
+  const clients = makeClients(started.context);
+  return { ...started, clients, replies: makeReplies(started.context, clients) };
 }
 
 t.test('Clients numbers connections from 3, and notifies its listeners', async (t) => {
   const { context } = startContext(t);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   clients.make(null);
   const events: string[] = [];
   clients.whenConnected(({ id }) => events.push(`+${id}`));
@@ -41,7 +39,7 @@ t.test('Clients numbers connections from 3, and notifies its listeners', async (
 
 t.test('Clients counts the memory of the connected clients', async (t) => {
   const { context } = startContext(t);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const { client } = connectClient(clients);
   const alone = clients.countMemory();
   t.equal(alone, memoryOf(client));
@@ -53,7 +51,7 @@ t.test('Clients counts the memory of the connected clients', async (t) => {
 
 t.test('HeldClients resumes clients in the order in which they were held', async (t) => {
   const { context } = startContext(t);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const held = new HeldClients(clients);
   const [a, b, c] = [1, 2, 3].map(() => connectClient(clients).client);
   for (const client of [c, a, b]) if (client) held.hold(client);
@@ -67,10 +65,9 @@ t.test('HeldClients resumes clients in the order in which they were held', async
 });
 
 t.test('Pause ends after the longest requested time', async (t) => {
-  const { context, clock } = startContext(t);
-  const pause = new Pause(context, new Clients(context));
   const changes: boolean[] = [];
-  pause.onChange = (isPaused) => changes.push(isPaused);
+  const { context, clock } = startContext(t, {}, {}, { pauseChanged: (is) => changes.push(is) });
+  const pause = new Pause(context, { clients: makeClients(context), slotMigrations: null });
   pause.begin('client', 'all', 100);
   pause.begin('client', 'write', 50);
   t.equal(pause.scope, 'all', 'the wider scope stays');
@@ -103,18 +100,6 @@ t.test('Replies.flushEarly sends what waits for the end of the round', async (t)
   t.equal(transport.text, '');
   replies.flushEarly();
   t.equal(transport.text, ':7\r\n');
-});
-
-t.test('Replies sends nothing while beforeSending refuses', async (t) => {
-  const { clients, replies } = startReplies(t);
-  const { client, transport } = connectClient(clients);
-  replies.beforeSending = () => false;
-  replies.outputOf(client).ok();
-  replies.flush();
-  t.equal(transport.text, '');
-  replies.beforeSending = () => true;
-  replies.flush();
-  t.equal(transport.text, '+OK\r\n');
 });
 
 t.test('Replies.withCurrentClient writes replies for another client', async (t) => {
@@ -161,7 +146,7 @@ t.test('OutputLimits closes a client above the hard limit, or the soft one for l
 
 t.test('ClientEviction closes the largest clients without CLIENT NO-EVICT', async (t) => {
   const { context } = startContext(t, { 'maxmemory-clients': '1mb' });
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const eviction = new ClientEviction(context, clients);
   const connected = [900_000, 500_000, 700_000].map((bytes) => {
     const { client } = connectClient(clients);
@@ -181,7 +166,7 @@ t.test('ClientEviction closes the largest clients without CLIENT NO-EVICT', asyn
 t.test('Authentication requires the password once requirepass is set', async (t) => {
   const { context } = startContext(t);
   const { config } = context;
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const acl = new Acl(context, new CommandTable(COMMANDS));
   const denials = new Denials(context, clients, acl.log);
   const authentication = new Authentication(config, { acl, clients, denials });

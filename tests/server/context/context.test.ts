@@ -23,11 +23,12 @@ t.test('ServerContext.attempt logs and counts an error, and returns', async (t) 
   t.equal(context.stats.unexpectedErrors, 1);
 });
 
-t.test('Background.run calls onDone after the work, also when the work fails', async (t) => {
+t.test('Background.run tells the lifecycle after the work, also when the work fails', async (t) => {
   const { context } = startContext(t);
   const { background } = context;
   const calls: string[] = [];
-  background.onDone = () => calls.push(`done, running: ${background.isRunning}`);
+  context.lifecycle.afterBackgroundWork = () =>
+    calls.push(`done, running: ${background.isRunning}`);
   background.run(() => calls.push(`work, running: ${background.isRunning}`));
   background.run(() => {
     throw new Error('oh');
@@ -35,10 +36,10 @@ t.test('Background.run calls onDone after the work, also when the work fails', a
   t.same(calls, ['work, running: true', 'done, running: false', 'done, running: false']);
 });
 
-t.test('Background.later calls onDue before the work', async (t) => {
+t.test('Background.later tells the lifecycle before the work', async (t) => {
   const { context, clock } = startContext(t);
   const calls: string[] = [];
-  context.background.onDue = () => calls.push('due');
+  context.lifecycle.beforeBackgroundWork = () => calls.push('due');
   context.background.later(5, () => calls.push('work'));
   await clock.advance(5);
   t.same(calls, ['due', 'work']);
@@ -87,10 +88,10 @@ t.test('Shutdown runs its steps in order, and is cancelled when one refuses', as
   const { shutdown } = context;
   const calls: string[] = [];
   let agrees = false;
-  shutdown.steps.push(
-    () => calls.push('first') > 0,
-    async () => agrees,
-  );
+  context.lifecycle.prepareForShutdown = function* () {
+    yield calls.push('first') > 0;
+    yield Promise.resolve(agrees);
+  };
   shutdown.cleanups.push(() => calls.push('tidy'));
   shutdown.end = (exitCode) => calls.push(`end ${exitCode}`);
   await new Promise<void>((refused) => shutdown.begin(new Set(), '', refused));

@@ -9,9 +9,7 @@ import { BUSY_WITH_SCRIPT } from '../../../protocol/refusals/scripts.js';
 import { Request } from '../../../protocol/request.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
 import { ClientCall } from '../../../server/clients/call.js';
-import { Clients } from '../../../server/clients/clients.js';
 import { HeldClients } from '../../../server/clients/held-clients.js';
-import { Replies } from '../../../server/clients/replies.js';
 import type { Client } from '../../../server/clients/state/client.js';
 import { type CommandEntry, CommandTable } from '../../../server/command-table/table.js';
 import { Accounting } from '../../../server/execution/accounting.js';
@@ -21,7 +19,7 @@ import { Timing } from '../../../server/execution/timing.js';
 import { UnitTime } from '../../../server/execution/unit-time.js';
 import { WatchedKeys } from '../../../server/execution/watched-keys.js';
 import { CommandLog } from '../../../server/metrics/command-log.js';
-import { connectClient, startContext } from '../../helpers/context.js';
+import { connectClient, makeClients, makeReplies, startContext } from '../../helpers/context.js';
 import { setString } from '../../helpers/keyspace.js';
 
 const SPEC: CommandSpec = {
@@ -57,7 +55,6 @@ function openParts(reasons: Partial<GateParts> = {}): GateParts {
     pause: { scope: null },
     maxmemory: { refuse: () => null },
     expiryPolicy: { varies: false },
-    loading: { inProgress: false, isBeside: false },
     rdbSave: { refusesWrites: false },
     aof: { diskError: null },
     replication: { replicas: { isShort: false } },
@@ -73,9 +70,10 @@ function openParts(reasons: Partial<GateParts> = {}): GateParts {
 
 t.test('Gate checks the reasons to refuse a request in the order of the real server', async (t) => {
   const { context } = startContext(t);
-  const { client } = connectClient(new Clients(context));
+  const { client } = connectClient(makeClients(context));
   client.limits.authenticated = false;
-  const gate = new Gate(context, openParts({ loading: { inProgress: true, isBeside: false } }));
+  context.dataset.beginLoad('blocking');
+  const gate = new Gate(context, openParts());
   const refusal = (...request: string[]) =>
     gate.refuse(client, COMMANDS.named(request[0] ?? ''), Request.of(request));
   t.equal(refusal('read', 'k'), NOAUTH);
@@ -92,7 +90,7 @@ t.test(
   'Gate refuses commands while a slow script runs, and writes when the disk fails',
   async (t) => {
     const { context } = startContext(t);
-    const { client } = connectClient(new Clients(context));
+    const { client } = connectClient(makeClients(context));
     const gate = new Gate(context, openParts({ aof: { diskError: 'No space left on device' } }));
     const refusal = (name: string) => gate.refuse(client, entryOf(name), Request.of([name, 'k']));
     t.equal(refusal('read'), null);
@@ -106,12 +104,12 @@ t.test(
 /** Creates an executor with a gate that refuses nothing, and without monitors. */
 function startExecutor(t: Test) {
   const { context, clock, logged } = startContext(t);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const accounting = new Accounting(context, new CommandLog(context.config.values, context.arena));
   const executor = new Executor(context, {
     commands: COMMANDS,
     clients,
-    replies: new Replies(context, clients),
+    replies: makeReplies(context, clients),
     pushes: { isWaiting: false, release() {} },
     gate: new Gate(context, openParts()),
     redirects: null,
@@ -181,7 +179,7 @@ t.test('Accounting adds a slow command to the command log, and its latency', asy
   });
   const log = new CommandLog(context.config.values, context.arena);
   const accounting = new Accounting(context, log);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const call = new ClientCall(context, connectClient(clients).client, clients.reply);
   call.request = Request.of(['read', 'k']);
   accounting.record(call, entryOf('read'), 999, 10);
@@ -210,7 +208,7 @@ t.test('UnitTime is constant in a transaction, and advances in a slow script', a
 
 t.test('WatchedKeys detects watched keys that have changed or expired', async (t) => {
   const { context, clock } = startContext(t);
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const watched = new WatchedKeys(context, clients);
   const [a, b, c] = [1, 2, 3].map(() => connectClient(clients).client);
   if (a === undefined || b === undefined || c === undefined) throw new Error('No clients');

@@ -36,13 +36,15 @@ async function startPass(
     clock: { value: { elapsedMs } },
     schedule: { value: schedule },
   });
-  const defragmentation = new Defragmentation(keyspace, context.config.values);
   let spentMs = 0;
-  defragmentation.onSlice = (ms) => {
+  const sliceRan = (ms) => {
     spentMs = ms;
   };
+  const host = { need: () => 'none', sliceRan, pagesEmptied() {} };
+  const defragmentation = new Defragmentation(keyspace, context.config.values, host);
   defragmentation.start();
   return {
+    host,
     /** Runs the next slice after a pause, and returns its duration; 0 when the pass is over. */
     sliceAfter(pauseMs: number): number {
       const next = slice;
@@ -90,9 +92,9 @@ t.test('defragmentation looks at the clock while it moves a long list', async (t
 });
 
 t.test('defragmentation takes more CPU time when memory is short and much is unused', async (t) => {
-  const { defragmentation } = await startPass(t, fillSparsely);
+  const { defragmentation, host } = await startPass(t, fillSparsely);
   t.equal(defragmentation.effortPercent, 25);
-  defragmentation.need = () => 'urgent';
+  host.need = () => 'urgent';
   defragmentation.check();
   t.equal(defragmentation.effortPercent, 90);
 });

@@ -8,11 +8,11 @@ function startEviction(t: Test, maxmemoryPolicy: string, maxmemorySamples = 10) 
   const { keyspace } = started;
   const settings = { maxmemoryPolicy, maxmemorySamples };
   keyspace.accessClock.isLfu = maxmemoryPolicy.endsWith('lfu');
-  const eviction = new Eviction(keyspace, settings);
   const evicted: string[] = [];
-  eviction.onEvicted = (_database, ref) => {
+  const onEvicted = (_database, ref) => {
     evicted.push(Buffer.from(keyspace.entries.key(ref)).toString());
   };
+  const eviction = new Eviction(keyspace, settings, onEvicted);
   return { ...started, eviction, evicted, settings };
 }
 
@@ -131,8 +131,7 @@ t.test('a change of policy discards the candidates of the old one', async (t) =>
   await clock.advance(5000);
   set('soonest', 'v', 1000);
   set('middle', 'v', 5000);
-  const eviction = new Eviction(keyspace, settings);
-  eviction.onEvicted = first.onEvicted;
+  const eviction = new Eviction(keyspace, settings, first.onEvicted);
   eviction.evictOne();
   settings.maxmemoryPolicy = 'volatile-ttl';
   eviction.evictOne();

@@ -1,9 +1,8 @@
 /** The expiry policy, tested without a server. */
 import t from 'tap';
 import type { Database } from '../../../datatypes/keyspace/database.js';
-import { Clients } from '../../../server/clients/clients.js';
 import { ExpiryPolicy } from '../../../server/keyspace/expiry-policy.js';
-import { startContext } from '../../helpers/context.js';
+import { makeClients, startContext } from '../../helpers/context.js';
 import { hasKey, setString } from '../../helpers/keyspace.js';
 
 t.test('ExpiryPolicy hides expired keys during a pause, and deletes them after it', async (t) => {
@@ -32,7 +31,7 @@ t.test('ExpiryPolicy hides expired keys during a pause, and deletes them after i
 t.test('ExpiryPolicy shows expired keys to clients that import data', async (t) => {
   const { context, clock } = startContext(t, { 'import-mode': 'yes' });
   const policy = new ExpiryPolicy(context, { suspended: false });
-  const clients = new Clients(context);
+  const clients = makeClients(context);
   const [importer, reader] = [clients.make(null), clients.make(null)];
   importer.options.isImportSource = true;
   const database = context.keyspace.databases[0] as Database;

@@ -2,13 +2,11 @@
 import t, { type Test } from 'tap';
 import { command } from '../../../datatypes/command/command.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
-import { Clients } from '../../../server/clients/clients.js';
-import { Replies } from '../../../server/clients/replies.js';
 import type { Client } from '../../../server/clients/state/client.js';
 import { CommandTable } from '../../../server/command-table/table.js';
 import { Input } from '../../../server/network/input.js';
 import { RoundRobin } from '../../../server/network/round-robin.js';
-import { connectClient, startContext } from '../../helpers/context.js';
+import { connectClient, makeClients, makeReplies, startContext } from '../../helpers/context.js';
 
 const SPEC: CommandSpec = {
   name: 'say',
@@ -22,8 +20,8 @@ const SPEC: CommandSpec = {
 
 function startInput(t: Test, settings = {}) {
   const { context, clock } = startContext(t, settings);
-  const clients = new Clients(context);
-  const replies = new Replies(context, clients);
+  const clients = makeClients(context);
+  const replies = makeReplies(context, clients);
   const served: string[] = [];
   const executor = {
     timing: { lastLookMs: 0 },

@@ -38,7 +38,7 @@ async function startOn(t: Test, disk: TestDisk, dir: string, settings: Settings)
   engine.context.shutdown.end = () => void engine.close();
   const server = new ValkeyServer(engine, clock, { seed: 1, data: {} });
   t.teardown(() => server.close());
-  await engine.aof.begin();
+  await engine.lifecycle.startFromDisk();
   return server;
 }
 

@@ -6,19 +6,17 @@ import t, { type Test } from 'tap';
 import { EventClass } from '../../../datatypes/command/call.js';
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import { Tracking } from '../../../server/client-tracking/tracking.js';
-import { Clients } from '../../../server/clients/clients.js';
-import { Replies } from '../../../server/clients/replies.js';
 import { Notifications } from '../../../server/keyspace/notifications.js';
 import { Pubsub } from '../../../server/pubsub/pubsub.js';
 import { PushQueue } from '../../../server/pubsub/push-queue.js';
-import { connectClient, startContext } from '../../helpers/context.js';
+import { connectClient, makeClients, makeReplies, startContext } from '../../helpers/context.js';
 
 const bytes = (text: string) => Buffer.from(text);
 
 function startPubsub(t: Test, settings = {}) {
   const { context } = startContext(t, settings);
-  const clients = new Clients(context);
-  const replies = new Replies(context, clients);
+  const clients = makeClients(context);
+  const replies = makeReplies(context, clients);
   const pushes = new PushQueue(clients, replies);
   return { context, clients, replies, pushes, pubsub: new Pubsub(context, clients, pushes) };
 }

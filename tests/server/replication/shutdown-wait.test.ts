@@ -80,7 +80,7 @@ t.test('after SHUTDOWN ABORT, or when a later step fails, clients may write agai
   t.match(logged(), /Shutdown manually aborted\./);
   t.equal(await field('paused_reason'), 'none');
   t.equal(await field('shutdown_in_milliseconds'), undefined);
-  server.engine.context.shutdown.steps.push(() => false);
+  server.engine.rdbSave.beforeShutdown = () => false;
   const again = server.client().call('SHUTDOWN').catch(String);
   while ((await field('paused_reason')) === 'none') await new Promise(setImmediate);
   replica.acknowledge(offset + 100);

@@ -373,8 +373,8 @@ function newCaller(server: ValkeyServer): Caller {
 }
 
 function hasMark({ server }: Running, name: string): boolean {
-  const { context, loading } = server.engine;
-  if (loading.inProgress) return false;
+  const { context } = server.engine;
+  if (context.dataset.isLoading) return false;
   const bytes = Buffer.from(name);
   return context.keyspace.databases[MARKS_DATABASE]?.peek(bytes, 0, bytes.length) !== NONE;
 }

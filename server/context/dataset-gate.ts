@@ -1,0 +1,175 @@
+/**
+ * The phases of a server, and the one gate through which its dataset is replaced, saved or changes its owner.
+ *
+ * Valkey loads, saves before exit and runs MIGRATE in one piece, and forks for a snapshot. Here the event loop goes on
+ * during all of these, so a timer or another connection may act in between. Each part asks the gate first (`maySnapshot`,
+ * `mayReplace`). One that forgets to gets an exception, not a torn dataset.
+ *
+ * | in phase | data commands | snapshot            | replace | change of role |
+ * | -------- | ------------- | ------------------- | ------- | -------------- |
+ * | starting | LOADING       | no                  | no      | yes            |
+ * | loading  | LOADING       | no                  | its own | ends the load  |
+ * | serving  | run           | one at a time       | yes     | yes            |
+ * | stopping | are held      | only the final save | no      | waits          |
+ *
+ * While a script or MIGRATE is suspended, the dataset holds half of an execution unit: all three wait for its end.
+ */
+import type { Clock } from '../../datatypes/clock.js';
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
+import { Snapshot, type SnapshotParts } from '../../persistence/snapshot.js';
+import { type RunEvents, SnapshotRun } from '../../persistence/snapshot-run.js';
+import type { Stats } from '../metrics/stats.js';
+import type { ServerEffects } from './effects.js';
+import type { Lifecycle } from './lifecycle.js';
+
+export type Phase = 'starting' | 'loading' | 'serving' | 'stopping';
+
+/** `async`: into separate databases, while clients still read the old data (`repl-diskless-load swapdb`). */
+export type LoadMode = 'blocking' | 'async';
+
+/** What Valkey does in a child process: a background save, an AOF rewrite, the snapshot of a slot migration. */
+export interface SnapshotJob {
+  readonly inProgress: boolean;
+  /** Ends the job at once, and deletes what it has written. */
+  abort(): void;
+}
+
+/** What the gate needs of the server's context. */
+export interface DatasetContext {
+  readonly clock: Clock;
+  readonly keyspace: Keyspace;
+  readonly effects: ServerEffects;
+  readonly stats: Stats;
+  readonly lifecycle: Lifecycle;
+}
+
+export class DatasetGate {
+  private readonly context: DatasetContext;
+  private isStarted = false;
+  private load: LoadMode | null = null;
+  private isStopping = false;
+  /** The job that was admitted last. */
+  private job: SnapshotJob | null = null;
+  private pendingRoleChange: (() => void) | null = null;
+
+  constructor(context: DatasetContext) {
+    this.context = context;
+  }
+
+  get phase(): Phase {
+    if (this.isStopping) return 'stopping';
+    if (this.load !== null) return 'loading';
+    return this.isStarted ? 'serving' : 'starting';
+  }
+
+  /** Whether the keyspace lacks data that is still to be loaded: it must be neither shown nor saved. */
+  get isLoading(): boolean {
+    return !this.isStarted || this.load === 'blocking';
+  }
+
+  get isAsyncLoading(): boolean {
+    return this.load === 'async';
+  }
+
+  /** Whether the server serves, and no execution unit is halfway. */
+  get isSettled(): boolean {
+    return this.phase === 'serving' && !this.context.effects.isMidTransaction;
+  }
+
+  /** The data of the start is loaded, or there is none. */
+  started(): void {
+    this.isStarted = true;
+  }
+
+  /** The last steps before the exit begin: the dataset stays as it is. */
+  stop(): void {
+    this.isStopping = true;
+  }
+
+  /** The shutdown was aborted, or has failed. */
+  resume(): void {
+    this.isStopping = false;
+    this.applyRoleChange();
+  }
+
+  /** Whether a `SnapshotJob` may begin now. */
+  get maySnapshot(): boolean {
+    return this.isSettled && !this.job?.inProgress;
+  }
+
+  /** @throws {Error} Unless `maySnapshot`. */
+  admit(job: SnapshotJob): void {
+    this.require(this.maySnapshot, 'begin a background job');
+    this.job = job;
+  }
+
+  abortJob(): void {
+    if (this.job?.inProgress) this.job.abort();
+  }
+
+  /** Begins the snapshot of the admitted job, or the final save. It is written in slices. */
+  snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
+    const { clock, effects, keyspace, stats } = this.context;
+    const isWhole = this.isStarted && this.load === null && !effects.isMidTransaction;
+    this.require(isWhole, 'take a snapshot');
+    return new SnapshotRun({
+      ...events,
+      snapshot: new Snapshot(parts, true),
+      clock,
+      schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
+      commandsRun: () => stats.commandsProcessed,
+    });
+  }
+
+  /** Writes a whole snapshot before it returns. */
+  snapshotNow(parts: SnapshotParts): void {
+    this.require(!this.isLoading, 'take a snapshot');
+    new Snapshot(parts, false).finish();
+  }
+
+  /** @throws {Error} When the server is stopping, or loads already. */
+  beginLoad(mode: LoadMode): void {
+    this.require(!this.isStopping && this.load === null, 'load data');
+    this.load = mode;
+  }
+
+  endLoad(): void {
+    this.load = null;
+  }
+
+  /** Whether a full sync may replace the dataset now. */
+  get mayReplace(): boolean {
+    return this.isStarted && !this.isStopping && !this.context.effects.isMidTransaction;
+  }
+
+  /** A full sync is about to replace the dataset: ends all that describes the old one. @throws {Error} Unless `mayReplace`. */
+  beginReplace(): void {
+    this.require(this.mayReplace, 'replace the dataset');
+    this.context.lifecycle.beforeDatasetReplaced();
+    this.abortJob();
+  }
+
+  /**
+   * Makes the server a replica or a primary: now, or when a suspended unit has ended in the role in which it began. Of
+   * several changes that wait, the last one counts.
+   */
+  changeRole(change: () => void): void {
+    this.pendingRoleChange = change;
+    const { effects } = this.context;
+    if (effects.isSuspended) effects.afterUnit(() => this.applyRoleChange());
+    else this.applyRoleChange();
+  }
+
+  private applyRoleChange(): void {
+    const change = this.pendingRoleChange;
+    if (change === null || this.isStopping || this.context.effects.isSuspended) return;
+    this.pendingRoleChange = null;
+    change();
+  }
+
+  private require(isAllowed: boolean, what: string): void {
+    if (isAllowed) return;
+    const unit = this.context.effects.isMidTransaction ? ', within a transaction or script' : '';
+    throw new Error(`Cannot ${what}: the server is ${this.phase}${unit}`);
+  }
+}

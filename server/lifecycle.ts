@@ -1,0 +1,207 @@
+/**
+ * The server's sequences: what happens at its start, after a command, before it sleeps, when its role changes and at its
+ * end. Parts report an event to `context.lifecycle`. Who acts on it, and in which order, is written here and nowhere else.
+ */
+import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
+import type { FileMetadata, ImportedSlots } from '../persistence/rdb-encoder.js';
+import type {
+  DatasetExtras,
+  Lifecycle,
+  ShutdownOptions,
+  ShutdownSteps,
+} from './context/lifecycle.js';
+import type { Server } from './server.js';
+
+/** The program around a server. A server inside another program has none. */
+export interface ServerProcess {
+  exit(code: number): void;
+  roleChanged(): void;
+}
+
+export class ServerLifecycle implements Lifecycle {
+  private readonly server: Server;
+  private readonly process: ServerProcess | undefined;
+
+  constructor(server: Server, process: ServerProcess | undefined) {
+    this.server = server;
+    this.process = process;
+  }
+
+  /**
+   * Loads the AOF or the RDB file, and then serves. Until then clients get LOADING. Valkey: loadDataFromDisk.
+   *
+   * @throws {LoadFailure} When the data cannot be loaded. The reason is logged.
+   * @throws {StartRefused} When the AOF cannot be written.
+   */
+  async startFromDisk(): Promise<void> {
+    const { aof, loading } = this.server;
+    if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
+    this.start();
+  }
+
+  /** Begins to serve the data that is in memory. @throws {StartRefused} When the AOF cannot be written. */
+  start(): void {
+    const { aof, context } = this.server;
+    if (context.dataset.phase === 'stopping') return;
+    context.dataset.started();
+    aof.start();
+  }
+
+  afterExecutionUnit(): void {
+    const { acknowledgements, blockedClients, tracking } = this.server;
+    acknowledgements.unitEnded();
+    // Clients hear of changes before blocked clients are served.
+    tracking.unitEnded();
+    blockedClients.unitEnded();
+  }
+
+  /** Every copy of the dataset is made anew: nobody knows what it lacks. */
+  propagationFailed(): void {
+    const { aof, primaryLink, replication, slotMigrations } = this.server;
+    aof.changeLost();
+    replication.changeLost();
+    slotMigrations?.changeLost();
+    primaryLink.changeLost();
+  }
+
+  /** No reply before its write is in the AOF. */
+  beforeReply(): boolean {
+    return this.server.aof.flush();
+  }
+
+  beforeSleep(): void {
+    const { clientEviction, replication, replies, tracking } = this.server;
+    if (!this.beforeReply()) return;
+    tracking.sendBroadcasts();
+    replication.feedAll();
+    replies.writeSockets();
+    clientEviction.check();
+  }
+
+  /** Replies that are ready do not wait for the timer's work. */
+  beforeBackgroundWork(): void {
+    this.server.replies.flushEarly();
+  }
+
+  afterBackgroundWork(): void {
+    this.server.turns.afterBackgroundWork();
+  }
+
+  clientsUnblocked(): void {
+    this.server.turns.resumeIfIdle();
+  }
+
+  pauseChanged(isPaused: boolean): void {
+    const { expiryPolicy, replication, replies } = this.server;
+    expiryPolicy.hold('pause', isPaused);
+    // What the pause kept out of the replication stream goes with the next flush.
+    if (!isPaused && replication.log !== null) replies.flushSoon();
+  }
+
+  aofSynced(): void {
+    this.server.blockedClients.acknowledged();
+  }
+
+  /** Replicas that wait for a full sync go before scheduled saves. */
+  backgroundSaveEnded(): void {
+    this.server.replication.startSyncs();
+  }
+
+  roleChanged(): void {
+    const { context, expiryPolicy, ownExpiry, primaryLink } = this.server;
+    expiryPolicy.roleChanged();
+    ownExpiry.update();
+    // In a failover, blocked clients wait until another server has taken over.
+    if (context.isReplica && !primaryLink.isHandingOver) this.disconnectBlockedClients();
+    this.process?.roleChanged();
+  }
+
+  failoverCompleted(): void {
+    this.disconnectBlockedClients();
+  }
+
+  private disconnectBlockedClients(): void {
+    const { blockedClients, redirects, replicaLimits } = this.server;
+    blockedClients.disconnectAll(
+      (blocked) => redirects?.refuseToWait(blocked) ?? replicaLimits.redirection(blocked.client),
+    );
+  }
+
+  clusterChanged(): void {
+    this.server.slotMigrations?.ownersChanged();
+  }
+
+  datasetExtras(): DatasetExtras {
+    const { cluster, primaryStream, scripts, slotMigrations } = this.server;
+    return {
+      functionLibraries: scripts.functions.sources,
+      importedSlots: slotMigrations?.importedSlots ?? [],
+      openSlots: cluster === null ? '' : openSlotsText(cluster.state),
+      replication: primaryStream.position,
+    };
+  }
+
+  beforeDatasetReplaced(): void {
+    const { aof, context, primaryLink } = this.server;
+    const { size } = context.keyspace;
+    if (size > 0)
+      context.log.notice(`PRIMARY <-> REPLICA sync: Replacing the ${size} keys of this server`);
+    aof.suspend();
+    primaryLink.losePlace('all data is replaced');
+  }
+
+  beforeRdbLoaded(): void {
+    this.server.slotMigrations?.dropImports();
+  }
+
+  positionLoaded(position: NonNullable<FileMetadata['replication']>): void {
+    this.server.primaryLink.resume(position);
+  }
+
+  openSlotsLoaded(text: string): void {
+    this.server.cluster?.now.change((state) => readOpenSlots(state, text));
+  }
+
+  slotImportLoaded(slots: ImportedSlots): void {
+    this.server.slotMigrations?.importLoaded(slots);
+  }
+
+  /** Valkey: prepareForShutdown and finishShutdown. */
+  *prepareForShutdown(options: ShutdownOptions): ShutdownSteps {
+    const { aof, cluster, context, pause, rdbSave, sentinel, shutdownWait } = this.server;
+    // A Sentinel has no data.
+    if (sentinel !== null) return;
+    if (cluster?.isStarted) yield cluster.mayShutDown(options);
+    yield shutdownWait.wait(options);
+    context.dataset.stop();
+    pause.begin('shutdown', 'all');
+    // Before the RDB file, because an incomplete AOF may cancel the shutdown.
+    yield aof.beforeShutdown(options);
+    yield rdbSave.beforeShutdown(options);
+    if (cluster?.isStarted) yield cluster.beforeShutdown(options);
+  }
+
+  shutdownAborted(): void {
+    const { context, pause, rdbSave, shutdownWait } = this.server;
+    shutdownWait.stop();
+    rdbSave.abortFinalSave();
+    context.dataset.resume();
+    pause.end('shutdown');
+  }
+
+  beforeExit(): void {
+    const { aof, ioThreads, listener, replication, sentinel } = this.server;
+    aof.notePlace();
+    // The process ends before this iteration of the event loop does.
+    replication.feedAll();
+    // Clients must not reconnect between the close of their connection and the exit of the process.
+    void listener.close();
+    sentinel?.stop();
+    ioThreads?.finish();
+  }
+
+  exit(code: number): void {
+    if (this.process === undefined) void this.server.close();
+    else this.process.exit(code);
+  }
+}
