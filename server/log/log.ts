@@ -1,8 +1,9 @@
 /**
- * The server's log. pino filters messages by level, this file formats them, output.ts writes them.
+ * The server's log. pino filters by level, builds each record and writes it as a JSON line. For the other two values of
+ * `log-format`, its destination renders the record as text. output.ts writes the lines.
  *
- * Lines look like the real server's in each `log-format` and `log-timestamp-format`. Messages are texts, not byte
- * strings. They are written in UTF-8 and cut off at the size of the real server's buffer.
+ * Lines look like Valkey's in each `log-format` and `log-timestamp-format`. Messages are texts, not byte strings. They
+ * are written in UTF-8 and cut off at the size of Valkey's buffer.
  */
 
 import { type DestinationStream, type Logger, pino } from 'pino';
@@ -39,28 +40,35 @@ export interface LogSink {
 /** Longer messages are cut off. In bytes. */
 const MAX_MESSAGE_BYTES = 1023;
 
-const LEVELS: Readonly<Record<LogLevel, { value: number; mark: string; word: string }>> = {
-  debug: { value: 20, mark: '.', word: 'debug' },
-  verbose: { value: 30, mark: '-', word: 'info' },
-  notice: { value: 40, mark: '*', word: 'notice' },
-  warning: { value: 50, mark: '#', word: 'warning' },
+const LEVELS: Readonly<Record<LogLevel, number>> = { debug: 20, verbose: 30, notice: 40, warning: 50 };
+
+const ROLE_WORDS: Readonly<Record<LogRole, string>> = {
+  primary: 'primary',
+  replica: 'replica',
+  child: 'RDB/AOF',
+  sentinel: 'sentinel',
 };
 
-const ROLES: Readonly<Record<LogRole, { letter: string; word: string }>> = {
-  primary: { letter: 'M', word: 'primary' },
-  replica: { letter: 'S', word: 'replica' },
-  child: { letter: 'C', word: 'RDB/AOF' },
-  sentinel: { letter: 'X', word: 'sentinel' },
+/** What the legacy format has in place of the words for roles and levels. */
+const LEGACY_SIGNS: Readonly<Record<string, string>> = {
+  primary: 'M',
+  replica: 'S',
+  'RDB/AOF': 'C',
+  sentinel: 'X',
+  debug: '.',
+  info: '-',
+  notice: '*',
+  warning: '#',
 };
+
+/** The fields of a record between `pid` and `message`, in Valkey's order. */
+interface LogFields {
+  readonly role: string;
+  readonly timestamp: string;
+  readonly level: string;
+}
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
-
-const CUSTOM_LEVELS = {
-  debug: LEVELS.debug.value,
-  verbose: LEVELS.verbose.value,
-  notice: LEVELS.notice.value,
-  warning: LEVELS.warning.value,
-};
 
 /** The methods of a log that the parts of a server use. */
 export type LogWriter = Pick<Log, LogLevel>;
@@ -75,13 +83,17 @@ export class Log {
     this.offsetAt = options.timeZone ?? timeZone();
     this.logger = pino<LogLevel>(
       {
-        base: null,
-        timestamp: false,
-        customLevels: CUSTOM_LEVELS,
+        customLevels: LEVELS,
         useOnlyCustomLevels: true,
         level: 'notice',
+        messageKey: 'message',
+        // pino begins a line with the level and the time, Valkey with the PID. So those two are among the fields.
+        base: null,
+        timestamp: false,
+        formatters: { level: () => ({ pid: options.pid }) },
+        mixin: (_, level, { levels }) => this.fields(levels.labels[level] ?? ''),
       },
-      this.formatter(),
+      this.destination(),
     );
     this.updateLevel();
   }
@@ -107,15 +119,21 @@ export class Log {
     return this.logger.isLevelEnabled(level);
   }
 
-  /** Writes a line without time and level, such as the logo. Its level is notice. */
+  /** Writes text of any length, such as a crash report: as it is in the legacy format, else as one notice. */
   raw(text: string): void {
-    if (this.isEnabled('notice')) this.options.sink.write(`${text}\n`);
+    if (!this.isLegacy) this.logger.notice(text.trim());
+    else if (this.isEnabled('notice')) this.options.sink.write(`${text}\n`);
   }
 
-  /** Writes a line about a signal, which ignores level and format. */
+  /** Writes a line about a signal. In the legacy format it has a form of its own, and ignores the level. */
   signal(message: string): void {
     const { pid, now, sink } = this.options;
-    sink.write(`${pid}:signal-handler (${Math.floor(now() / 1000)}) ${message}\n`);
+    if (this.isLegacy) sink.write(`${pid}:signal-handler (${Math.floor(now() / 1000)}) ${message}\n`);
+    else this.logger.warning(message);
+  }
+
+  private get isLegacy(): boolean {
+    return this.options.settings.logFormat === 'legacy';
   }
 
   /** Writes buffered lines. Call it before the process ends. */
@@ -129,39 +147,38 @@ export class Log {
     this.logger.level = loglevel === 'nothing' ? 'silent' : loglevel;
   }
 
-  /** A stream for pino. pino sets `lastLevel` and `lastMsg` before it calls `write`, whose argument is ignored. */
-  private formatter(): DestinationStream {
+  private fields(level: string): LogFields {
+    const { settings, now, role } = this.options;
+    return {
+      role: ROLE_WORDS[role()],
+      timestamp: timestamp(settings.logTimestampFormat, now(), this.offsetAt),
+      level: level === 'verbose' ? 'info' : level,
+    };
+  }
+
+  /** pino sets `lastObj` and `lastMsg` before it calls `write` with the JSON line. */
+  private destination(): DestinationStream {
+    const { pid, settings, sink } = this.options;
     const stream = {
       [Symbol.for('pino.metadata')]: true,
-      lastLevel: 0,
+      lastObj: { role: '', timestamp: '', level: '' },
       lastMsg: '',
-      write: () => {
-        const level = levelOf(stream.lastLevel);
-        this.options.sink.write(this.line(level, stream.lastMsg));
+      write(json: string): void {
+        const { logFormat } = settings;
+        const render = logFormat === 'logfmt' ? logfmtLine : legacyLine;
+        sink.write(logFormat === 'json' ? json : render(pid, stream.lastObj, stream.lastMsg));
       },
     };
     return stream;
   }
-
-  private line(level: LogLevel, message: string): string {
-    const { settings, now, role, pid } = this.options;
-    const time = timestamp(settings.logTimestampFormat, now(), this.offsetAt);
-    const { letter, word } = ROLES[role()];
-    const { mark, word: levelWord } = LEVELS[level];
-    switch (settings.logFormat) {
-      case 'legacy':
-        return `${pid}:${letter} ${time} ${mark} ${message}\n`;
-      case 'logfmt':
-        return `pid=${pid} role=${word} timestamp="${time}" level=${levelWord} message="${withoutQuotes(message)}"\n`;
-      case 'json':
-        return `${JSON.stringify({ pid, role: word, timestamp: time, level: levelWord, message })}\n`;
-    }
-  }
 }
 
-function levelOf(value: number): LogLevel {
-  const names = Object.keys(LEVELS) as LogLevel[];
-  return names.find((name) => LEVELS[name].value === value) ?? 'warning';
+function legacyLine(pid: number, { level, role, timestamp }: LogFields, message: string): string {
+  return `${pid}:${LEGACY_SIGNS[role]} ${timestamp} ${LEGACY_SIGNS[level]} ${message}\n`;
+}
+
+function logfmtLine(pid: number, { level, role, timestamp }: LogFields, message: string): string {
+  return `pid=${pid} role=${role} timestamp="${timestamp}" level=${level} message="${withoutQuotes(message)}"\n`;
 }
 
 /** Replaces characters that would end a quoted logfmt value, or the line. */

@@ -215,3 +215,22 @@ t.test(
     }
   },
 );
+
+t.test('with log-format json, every line is a record, also of signals and reports', async (t) => {
+  const { log, lines, settings } = startLog();
+  settings.logFormat = 'json';
+  const awkward = 'a "quote", %s, \\, \u0000 and\na line end';
+  log.notice(awkward);
+  log.raw(`\n${'long '.repeat(500)}report`);
+  log.signal('Received SIGTERM');
+  const records = lines.join('').trimEnd().split('\n').map((line) => JSON.parse(line));
+  t.same(
+    records.map(({ level, message }) => [level, message]),
+    [
+      ['notice', awkward],
+      ['notice', `${'long '.repeat(500)}report`],
+      ['warning', 'Received SIGTERM'],
+    ],
+  );
+  t.same(Object.keys(records[0]), ['pid', 'role', 'timestamp', 'level', 'message']);
+});
