@@ -2,13 +2,25 @@
  * Prevents two servers from writing the same files. The system releases the lock when its process ends, in whatever
  * way.
  *
- * The lock is a socket that listens on an abstract name, which only Linux has. Only one process at a time can use a
- * name, no file is left behind, and no process id is compared. All processes of the machine see it, except those in
- * containers with a network of their own. On other systems nothing is locked.
+ * Node has no flock(2). On Linux the lock is a socket that listens on an abstract name, on Windows a named pipe: only one
+ * process at a time can use a name, no file is left behind, and no process ID is compared. All processes of the machine
+ * see it, except those in containers with a network of their own. macOS and the BSDs lock a file in the folder for
+ * temporary files as they open it. Valkey sees none of these.
  */
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+} from 'node:fs';
 import net from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { codeOf } from '../protocol/thrown.js';
 
 /**
  * Length of a socket's longest name, in bytes. Names are padded to it, since only some versions of Node do so
@@ -16,9 +28,16 @@ import net from 'node:net';
  */
 const NAME_BYTES = 107;
 
+/** The flag of open(2) on macOS and the BSDs for an exclusive lock. Node does not name it. */
+const O_EXLOCK = 0x20;
+const UNKNOWN_HOLDER = 'another process';
+
+/** Who holds a lock; or, when it was taken or the system has none to give, how to release it. */
+type Attempt = { readonly holder: string } | { readonly release: () => void };
+
 export class FileLock {
   private name = '';
-  private socket: net.Server | null = null;
+  private unlock: (() => void) | null = null;
 
   /**
    * Takes the lock and releases the previous one. Does nothing when this lock is already held.
@@ -28,28 +47,44 @@ export class FileLock {
    * @returns Who holds the lock, for the log; null when it was taken.
    */
   take(directory: string, files: string): string | null {
-    if (process.platform !== 'linux') return null;
     const name = nameOf(directory, files);
     if (name === this.name) return null;
-    const socket = net.createServer((connection) => connection.destroy());
-    // `listening` tells below whether it worked.
-    socket.on('error', () => {});
-    socket.listen({ path: `\0${name}`, exclusive: true });
-    socket.unref();
-    if (!socket.listening) {
-      const holder = holderOf(name);
-      if (holder !== null) return holder;
-    }
+    const attempt = /^darwin$|bsd$/.test(process.platform)
+      ? lockByOpening(name)
+      : lockByListening(name);
+    if ('holder' in attempt) return attempt.holder;
     this.release();
     this.name = name;
-    this.socket = socket;
+    this.unlock = attempt.release;
     return null;
   }
 
   release(): void {
-    this.socket?.close();
-    this.socket = null;
+    this.unlock?.();
+    this.unlock = null;
     this.name = '';
+  }
+}
+
+function lockByListening(name: string): Attempt {
+  const isWindows = process.platform === 'win32';
+  const socket = net.createServer((connection) => connection.destroy());
+  // `listening` tells below whether it worked.
+  socket.on('error', () => {});
+  socket.listen({ path: isWindows ? `\\\\.\\pipe\\${name}` : `\0${name}`, exclusive: true });
+  socket.unref();
+  const holder = socket.listening ? null : isWindows ? UNKNOWN_HOLDER : holderOf(name);
+  return holder === null ? { release: () => socket.close() } : { holder };
+}
+
+function lockByOpening(name: string): Attempt {
+  const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
+  try {
+    const flags = O_RDONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_EXLOCK;
+    const descriptor = openSync(join(tmpdir(), name), flags, 0o644);
+    return { release: () => closeSync(descriptor) };
+  } catch (error) {
+    return codeOf(error) === 'EAGAIN' ? { holder: UNKNOWN_HOLDER } : { release: () => {} };
   }
 }
 

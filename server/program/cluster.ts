@@ -1,4 +1,6 @@
 /** The program's server as a node of its cluster: before and after its data is loaded. */
+import { basename, dirname } from 'node:path';
+import { FileLock } from '../../persistence/file-lock.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { codeOf } from '../../protocol/thrown.js';
 import type { ServerCluster } from '../cluster/cluster.js';
@@ -8,7 +10,6 @@ import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
 import type { Listener } from '../network/listener.js';
 import { bindAddress, UNAVAILABLE_ADDRESS_CODES } from '../network/open-ports.js';
-import { lockFile, unlockFile } from './lock-file.js';
 
 const HIGHEST_PORT = 65_535;
 
@@ -57,16 +58,17 @@ export function startCluster(
 
 function lockNodesFile({ config: { values }, log, shutdown }: ServerContext): void {
   const name = values.clusterConfigFile;
-  const lock = `${filePath(values, name)}.lock`;
-  let holder: number | null;
+  const path = filePath(values, name);
+  const lock = new FileLock();
+  let holder: string | null;
   try {
-    holder = lockFile(lock);
+    holder = lock.take(dirname(path), basename(path));
   } catch (error) {
     throw new StartRefused(`Could not lock ${name}: ${systemErrorText(error)}`);
   }
   if (holder !== null) {
-    log.warning(`The server with process ID ${holder} uses the same cluster configuration file`);
+    log.warning(`Could not lock ${name}: ${holder} uses the same cluster configuration file`);
     throw new StartRefused(`Each node needs a file of its own: set cluster-config-file or dir`);
   }
-  shutdown.cleanups.push(() => unlockFile(lock));
+  shutdown.cleanups.push(() => lock.release());
 }

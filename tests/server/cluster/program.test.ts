@@ -99,7 +99,7 @@ t.test(
     };
     const { code, stdout } = await (await start()).ended();
     t.equal(code, 1);
-    t.match(stdout, `The server with process ID ${program.process.pid} uses the same`);
+    t.match(stdout, `process ${program.process.pid} uses the same`);
     program.process.kill('SIGKILL');
     await program.ended();
     await (await start()).says('Ready to accept connections');
