@@ -54,7 +54,7 @@ export const WHOLE_SERVER = {
 };
 
 /** What main.ts loads only when it is needed: each has a file of its own. */
-const ALTERNATIVES = ['usage', 'shards'];
+const ALTERNATIVES = ['usage', 'shards/shards'];
 
 const splitMain = {
   name: 'split-main',
@@ -62,7 +62,9 @@ const splitMain = {
     onResolve({ filter: /^\.\/program\// }, ({ path }) => {
       const name = basename(path, '.js');
       if (name === 'run') return { path: join(process.cwd(), 'server/program/compiled.ts') };
-      return ALTERNATIVES.includes(name) ? { path: `./${name}.js`, external: true } : undefined;
+      return ALTERNATIVES.some((one) => basename(one) === name)
+        ? { path: `./${name}.js`, external: true }
+        : undefined;
     });
   },
 };
@@ -87,6 +89,9 @@ export async function bundleProgram() {
       ...ALTERNATIVES.map((one) => `server/program/${one}.ts`),
     ],
     entryNames: '[name]',
+    // The supervisor of --shards logs, and pino is no dependency of the installed package.
+    packages: 'bundle',
+    external: ['commander'],
     define: { ...COMMON_JS.define, PROGRAM_FILE: JSON.stringify(basename(name)) },
     plugins: [splitMain],
   });

@@ -15,9 +15,13 @@ if (process.env.VALKEY_TS_SHARD === '1') {
 
 async function main(script: string, args: readonly string[]): Promise<void> {
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
-  if (hasShards(args)) return (await import('./program/shards.js')).runShards({ script, args });
-  await (await import('./program/run.js')).run({ script, args });
-  inlineMore();
+  const outcome = hasShards(args)
+    ? 'shards'
+    : await (await import('./program/run.js')).run({ script, args });
+  if (outcome === 'serving') inlineMore();
+  else if (outcome === 'shards') {
+    await (await import('./program/shards/shards.js')).runShards({ script, args });
+  } else if (process.env.VALKEY_TS_SHARD === '1') process.channel?.unref();
 }
 
 /**

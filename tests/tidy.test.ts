@@ -79,6 +79,7 @@ const FLOORS = [
   'server/commands/sentinel',
   'server/commands',
   'server/program',
+  'server/program/shards',
   // These two stand in server/, and above all but the helpers for test runners.
   'server/index.ts server/main.ts',
   'server/testing',

@@ -72,6 +72,11 @@ export class Config {
     this.defaults = new Map(this.current);
   }
 
+  /** Whether `--shards` has started this server. */
+  get isShardNode(): boolean {
+    return this.notRewritten.length > 0;
+  }
+
   /** The text that CONFIG GET shows for a parameter. */
   text(name: ParameterName): string {
     return this.settingOf(name).text;

@@ -263,7 +263,17 @@ class Loader {
       .filter((one) => !isSuperseded(one))
       .sort((a, b) => readingOrder(a.words) - readingOrder(b.words))
       .map(({ line, words }) => ({ words, ...errorFrame(line) }));
-    if (this.config.notRewritten.length > 0) this.shardLines = {};
+    if (this.config.isShardNode) this.finishShardNode();
+  }
+
+  /** All nodes have the same `requirepass`, so that is also the password of a replica's primary. */
+  private finishShardNode(): void {
+    const { config } = this;
+    const { primaryauth, primaryuser, requirepass } = config.values;
+    this.shardLines = {};
+    if (primaryauth !== '' || primaryuser !== '' || requirepass === '') return;
+    config.override('primaryauth', requirepass);
+    config.notRewritten = [...config.notRewritten, 'primaryauth'];
   }
 
   private check(line: Line, reason: string | undefined): void {
@@ -289,7 +299,7 @@ class Loader {
     if (name === 'include' && values.length === 1) return this.include(values[0] ?? '');
     if (name === 'shard-node' && line.path === undefined) return this.becomeShardNode(values);
     const shardDirective = SHARD_DIRECTIVES.find((one) => one === name);
-    if (shardDirective !== undefined && values.length === 1) {
+    if (shardDirective !== undefined && values.length === 1 && !this.sources.isSentinel) {
       this.shardLines[shardDirective] = values[0] ?? '';
       return undefined;
     }

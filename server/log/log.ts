@@ -40,7 +40,12 @@ export interface LogSink {
 /** Longer messages are cut off. In bytes. */
 const MAX_MESSAGE_BYTES = 1023;
 
-const LEVELS: Readonly<Record<LogLevel, number>> = { debug: 20, verbose: 30, notice: 40, warning: 50 };
+const LEVELS: Readonly<Record<LogLevel, number>> = {
+  debug: 20,
+  verbose: 30,
+  notice: 40,
+  warning: 50,
+};
 
 const ROLE_WORDS: Readonly<Record<LogRole, string>> = {
   primary: 'primary',
@@ -128,7 +133,8 @@ export class Log {
   /** Writes a line about a signal. In the legacy format it has a form of its own, and ignores the level. */
   signal(message: string): void {
     const { pid, now, sink } = this.options;
-    if (this.isLegacy) sink.write(`${pid}:signal-handler (${Math.floor(now() / 1000)}) ${message}\n`);
+    if (this.isLegacy)
+      sink.write(`${pid}:signal-handler (${Math.floor(now() / 1000)}) ${message}\n`);
     else this.logger.warning(message);
   }
 

@@ -10,23 +10,24 @@ import { readCommandLine } from '../config/command-line.js';
 import { Config } from '../config/config.js';
 import {
   FatalConfigError,
+  type LoadedConfiguration,
   loadConfiguration,
   type SentinelDirective,
   UnreadableConfigFile,
 } from '../config/file.js';
 import { filePath } from '../config/file-path.js';
-import type { ConfigValues } from '../config/parameters/table.js';
 import {
   openFileLimit,
   reduceMaxClients,
   warnOfBacklog,
+  warnOfNoWebAssembly,
+  warnOfShardFolders,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused } from '../context/failures.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
-import { Log, type LogRole } from '../log/log.js';
-import { logFile, standardOutput } from '../log/output.js';
+import type { Log } from '../log/log.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { Server } from '../server.js';
@@ -38,7 +39,9 @@ import { useIoThreads } from './io-threads.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
 import { followTitleTemplate } from './process-title.js';
+import { makeLog } from './program-log.js';
 import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
+import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
 import { loadUsers } from './startup-users.js';
 
@@ -54,23 +57,24 @@ export interface Invocation {
 }
 
 /**
- * Starts a server with the configuration in the arguments. On an error, the process exits with code 1.
- *
- * @returns Whether the server runs in this process: false after an error, and when it has gone to the background.
+ * `serving`: the server runs in this process. `ended`: after an error, or it has gone to the background. `shards`: the
+ * configuration asks for a whole cluster, and nothing was started.
  */
-export async function run(invocation: Invocation): Promise<boolean> {
+export type Outcome = 'serving' | 'ended' | 'shards';
+
+/** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
+export async function run(invocation: Invocation): Promise<Outcome> {
   const args = invocation.args.map(byteString);
   const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
-  const isBackground = takeBackgroundMark(process.env);
   const directory = process.cwd();
   const config = new Config();
   const watches = isSentinel(invocation.script, invocation.args);
   const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
   const users = new DeclaredUsers(userSettings(commands, config));
-  let sentinel: readonly SentinelDirective[];
+  let loaded: LoadedConfiguration;
   try {
     if (watches) useSentinelDefaults(config);
-    ({ sentinel } = loadConfiguration(config, args, {
+    loaded = loadConfiguration(config, args, {
       version: VERSION,
       isSentinel: watches,
       readStdin: () => stdin ?? '',
@@ -79,24 +83,28 @@ export async function run(invocation: Invocation): Promise<boolean> {
         if (directive === 'rename-command') return commands.rename(from, to);
         return directive === 'user' ? users.add(words) : undefined;
       },
-    }));
+    });
   } catch (error) {
     reportConfigError(error, config);
-    return false;
+    return 'ended';
   }
+  if (Object.keys(loaded.shardLines).length > 0) return 'shards';
+  const isBackground = takeBackgroundMark(process.env);
   if (config.values.daemonize && !isBackground) {
     const command = [invocation.script, ...invocation.args];
     await startInBackground({ command, stdin, directory });
-    return false;
+    return 'ended';
   }
-  return serve(config, {
+  const isServing = await serve(config, {
     commands,
     users,
     title: byteString(invocation.script),
     isBare: args.length === 0,
     readStdin: stdin !== undefined,
-    sentinel: watches ? sentinel : null,
+    sentinel: watches ? loaded.sentinel : null,
+    warnings: loaded.warnings,
   });
+  return isServing ? 'serving' : 'ended';
 }
 
 async function readStandardInput(): Promise<string> {
@@ -116,22 +124,6 @@ function reportConfigError(error: unknown, config: Config): void {
   }
 }
 
-/** @param role - Left out for a server, whose role may change. */
-function makeLog(values: ConfigValues, clock: SystemClock, role?: LogRole): Log {
-  const sink = values.logfile === '' ? standardOutput() : logFile(filePath(values, values.logfile));
-  const log = new Log({
-    settings: values,
-    now: () => Math.floor(clock.nowMicros() / 1000),
-    role: () => role ?? (values.replicaof === '' ? 'primary' : 'replica'),
-    pid: process.pid,
-    sink,
-  });
-  sink.onLost = (messages) =>
-    log.warning(`The log could not be written for a while: ${messages} messages were lost.`);
-  process.on('exit', () => log.flush());
-  return log;
-}
-
 interface StartOptions {
   readonly commands: CommandTable;
   readonly users: DeclaredUsers;
@@ -143,6 +135,8 @@ interface StartOptions {
   readonly readStdin: boolean;
   /** The lines for a Sentinel; null for an ordinary server. */
   readonly sentinel: readonly SentinelDirective[] | null;
+  /** Of the configuration's lines. */
+  readonly warnings: readonly string[];
 }
 
 async function serve(config: Config, options: StartOptions): Promise<boolean> {
@@ -154,7 +148,10 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   const crashes = new Crashes(log, values);
   crashes.handleUncaughtErrors();
   logStart(log, isBare, readStdin);
+  for (const warning of options.warnings) log.warning(warning);
   warnOfUnusedSettings(config, log);
+  warnOfNoWebAssembly(log);
+  if (sentinel === null) warnOfShardFolders(config, log);
   const refused = reduceMaxClients(config, openFileLimit(), log);
   if (refused !== undefined) {
     log.warning(refused);
@@ -188,6 +185,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   });
   await open(server);
   oomScore.apply();
+  if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
   return true;
 }
 

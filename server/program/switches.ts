@@ -8,7 +8,7 @@ export function isSwitch(args: readonly string[]): boolean {
   return first === '--test-memory' || (args.length === 1 && SWITCHES.includes(first));
 }
 
-/** Whether the program is to start a whole cluster: see shards.ts. */
+/** Whether the arguments alone ask for a whole cluster, so that no server need be loaded to find that out. */
 export function hasShards(args: readonly string[]): boolean {
-  return args.includes('--shards');
+  return args.includes('--shards') && !args.includes('--shard-node');
 }

@@ -12,6 +12,11 @@ Settings:
   --parameter value  any line of a configuration file; valkey.conf explains them all
   -                  reads further lines from standard input
 
+A cluster on this machine (also as lines of the file):
+  --shards count     primaries, one process each, at the ports from --port up
+  --replicas count   replicas of each primary, at the next ports
+  --join host:port   adds the nodes to the cluster of that node, without slots
+
 Examples:
   valkey-ts                                        port 6379, everything by default
   valkey-ts /etc/valkey/6379.conf                  settings from a file
@@ -19,12 +24,11 @@ Examples:
   valkey-ts /etc/valkey/6379.conf --loglevel verbose
                                                    the command line wins over the file
   echo 'maxmemory 128mb' | valkey-ts -             settings from standard input
-  valkey-ts /etc/valkey/sentinel.conf --sentinel   watches other servers: see docs/sentinel.md
-  valkey-ts --port 7000 --shards 4                 a cluster, for 4 processors: see docs/cluster.md
+  valkey-ts /etc/valkey/sentinel.conf --sentinel   runs a Sentinel: see docs/sentinel.md
+  valkey-ts --port 7000 --shards 4                 a cluster, for 4 cores: see docs/cluster.md
 `;
 
-const NEEDS_THE_REAL_SERVER =
-  'is left to the real server: it examines what this one does not depend on';
+const NOT_SUPPORTED = 'is not supported: it examines nothing that this server depends on';
 
 /** Prints the answer to a switch, and exits. */
 export function answerSwitch(args: readonly string[]): void {
@@ -38,6 +42,6 @@ export function answerSwitch(args: readonly string[]): void {
     .addHelpText('after', SETTINGS_AND_EXAMPLES)
     .allowUnknownOption()
     .allowExcessArguments()
-    .action(() => program.error(`error: ${args[0]} ${NEEDS_THE_REAL_SERVER}`, { exitCode: 1 }));
+    .action(() => program.error(`error: ${args[0]} ${NOT_SUPPORTED}`, { exitCode: 1 }));
   program.parse([...args], { from: 'user' });
 }

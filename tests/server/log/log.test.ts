@@ -223,7 +223,11 @@ t.test('with log-format json, every line is a record, also of signals and report
   log.notice(awkward);
   log.raw(`\n${'long '.repeat(500)}report`);
   log.signal('Received SIGTERM');
-  const records = lines.join('').trimEnd().split('\n').map((line) => JSON.parse(line));
+  const records = lines
+    .join('')
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
   t.same(
     records.map(({ level, message }) => [level, message]),
     [

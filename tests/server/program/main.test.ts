@@ -54,12 +54,13 @@ t.test('--help prints how to start the program', async (t) => {
   t.equal(code, 0);
   t.match(stdout, /^Usage: valkey-ts \[\/path\/to\/valkey\.conf\]/);
   t.match(stdout, 'valkey-ts --port 7777');
+  t.match(stdout, /--shards count.*--replicas count.*--join host:port/s);
 });
 
 t.test('--check-system is not supported, and exits with 1', async (t) => {
   const { code, stderr } = await startProgram(t, ['--check-system']).ended();
   t.equal(code, 1);
-  t.match(stderr, '--check-system is left to the real server');
+  t.match(stderr, '--check-system is not supported');
 });
 
 t.test('an invalid setting prints its line to standard error and exits with 1', async (t) => {

@@ -52,6 +52,10 @@ t.test('a cluster is ready at once, and goes on where it was stopped', async (t)
   t.same(await Promise.all(keys.map((key) => again.get(key))), keys);
   const third = startProgram(t, ['--shards', '3', ...words.slice(2)]);
   t.match(await third.ended(), { code: 1, stderr: /another number of nodes/ });
+  t.match(await startProgram(t, words).ended(), {
+    code: 1,
+    stderr: /runs a cluster in .* already/,
+  });
 });
 
 t.test('a node that crashes starts again', async (t) => {
@@ -104,8 +108,8 @@ t.test('wrong options are refused', async (t) => {
   t.match(await refused('--shards', 'many'), '--shards must be a number from 1 to 1000');
   t.match(await refused('--shards', '2', '--join', 'here'), '--join must be');
   t.match(await refused('--shards', '2', '--nonsense', '1'), 'FATAL CONFIG FILE ERROR');
-  const replicas = ['--shards', '2', '--replicas', '1', '--requirepass', 'pw'];
-  t.match(await refused(...replicas), 'set primaryauth too');
+  t.match(await refused('--replicas', '1'), 'need --shards');
+  t.match(await refused('--shards', '2', '--port', '60000'), 'would need port 70001');
   const port = await freePort();
   t.match(await refused('--shards', '2', '--join', `localhost:${port}`), 'no server accepts');
 });

@@ -74,6 +74,7 @@ t.test(
     let log = '';
     child.stdout.on('data', (more) => (log += more));
     await until(() => log.includes(READY));
+    t.match(log, / # WebAssembly is not available \('ulimit -v'/);
     const client = await connect(port);
     await client.send(['SET', 'k', 'abcdefgh'.repeat(50_000)]);
     t.equal(`${await client.send(['BITCOUNT', 'k'])}`, ':1450000\r\n');

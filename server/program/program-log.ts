@@ -1,0 +1,22 @@
+/** The log of the program, on standard output or in `logfile`. */
+import type { SystemClock } from '../../datatypes/clock.js';
+import { filePath } from '../config/file-path.js';
+import type { ConfigValues } from '../config/parameters/table.js';
+import { Log, type LogRole } from '../log/log.js';
+import { logFile, standardOutput } from '../log/output.js';
+
+/** @param role - Left out for a server, whose role may change. */
+export function makeLog(values: ConfigValues, clock: SystemClock, role?: LogRole): Log {
+  const sink = values.logfile === '' ? standardOutput() : logFile(filePath(values, values.logfile));
+  const log = new Log({
+    settings: values,
+    now: () => Math.floor(clock.nowMicros() / 1000),
+    role: () => role ?? (values.replicaof === '' ? 'primary' : 'replica'),
+    pid: process.pid,
+    sink,
+  });
+  sink.onLost = (messages) =>
+    log.warning(`The log could not be written for a while: ${messages} messages were lost.`);
+  process.on('exit', () => log.flush());
+  return log;
+}

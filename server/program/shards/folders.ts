@@ -1,0 +1,204 @@
+/** The nodes' folders: what is on disk is compared with what was asked for, before any node starts. */
+import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { readNodesConf, writeNodesConf } from '../../../cluster/format/nodes-conf.js';
+import { type NewNode, newCluster, primaryIndex } from '../../../cluster/new-cluster.js';
+import { NodeFlag } from '../../../cluster/packet.js';
+import type { SavedNode, SavedState } from '../../../cluster/saved-state.js';
+import { SystemRandom } from '../../../datatypes/random.js';
+import { readFully } from '../../../persistence/disk.js';
+import { FileLock } from '../../../persistence/file-lock.js';
+import { HEAD_BYTES, Opcode } from '../../../persistence/rdb/opcodes.js';
+import { RdbReader } from '../../../persistence/rdb/reader.js';
+import { replaceFile } from '../../../persistence/replace-file.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
+import { readTextFile } from '../../../persistence/text-file.js';
+import type { Config } from '../../config/config.js';
+import type { Position } from '../shard-node.js';
+import { type ShardOptions, ShardsRefused } from './options.js';
+import { folderOf, type PlannedNode } from './plan.js';
+
+/** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
+const RDB_HEAD_BYTES = 4096;
+
+/** What the start of an RDB file says. */
+export interface DumpHead {
+  readonly isEmpty: boolean;
+  readonly savedAtSeconds: number;
+  readonly position: Position | null;
+}
+
+/** Null when the folder has no RDB file that can be read. */
+export function dumpIn(folder: string, config: Config): DumpHead | null {
+  const bytes = Buffer.alloc(RDB_HEAD_BYTES);
+  const reader = new RdbReader();
+  try {
+    const file = openSync(join(folder, config.path('dbfilename')), 'r');
+    try {
+      reader.point(bytes, HEAD_BYTES, readFully(file, bytes, 0, bytes.length, 0));
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return null;
+  }
+  const text = () => Buffer.from(reader.string() ?? []).toString('latin1');
+  const fields = new Map<string, string>();
+  let opcode = reader.byte();
+  for (; opcode === Opcode.aux && !reader.failed; opcode = reader.byte())
+    fields.set(text(), text());
+  const id = fields.get('repl-id');
+  return {
+    isEmpty: opcode === Opcode.end,
+    savedAtSeconds: Number(fields.get('ctime') ?? 0),
+    position: id === undefined ? null : { id, offset: Number(fields.get('repl-offset')) },
+  };
+}
+
+export function hasAof(folder: string, config: Config): boolean {
+  const name = config.path('appendfilename');
+  const manifest = join(folder, config.path('appenddirname'), `${name}.manifest`);
+  return existsSync(manifest) || existsSync(join(folder, name));
+}
+
+/** @throws {ShardsRefused} When the file is missing or damaged. */
+export function savedStateOf({ nodesFile }: PlannedNode, config: Config): SavedState {
+  try {
+    return readNodesConf(readTextFile(nodesFile), config.values.tlsCluster);
+  } catch (error) {
+    throw new ShardsRefused(`Cannot read ${nodesFile}: ${systemErrorText(error)}`);
+  }
+}
+
+export function selfIn({ nodes }: SavedState): SavedNode {
+  // `readNodesConf` accepts only files with one such line.
+  return nodes.find(({ flags }) => flags & NodeFlag.myself) as SavedNode;
+}
+
+/** The name of a file with data in this folder; undefined if there is none. */
+function dataIn(folder: string, config: Config): string | undefined {
+  if (dumpIn(folder, config)?.isEmpty === false) return join(folder, config.path('dbfilename'));
+  return hasAof(folder, config) ? join(folder, config.path('appenddirname')) : undefined;
+}
+
+/**
+ * Whether these nodes were started before: then they go on with the files that are there.
+ *
+ * @param warn - Is told of files that the cluster does not use.
+ * @throws {ShardsRefused} When the files are those of other nodes, or a new cluster would pass over data.
+ */
+export function haveRun(
+  nodes: readonly PlannedNode[],
+  config: Config,
+  { join: target }: ShardOptions,
+  warn: (text: string) => void,
+): boolean {
+  const dir = config.path('dir');
+  let folders = 0;
+  while (existsSync(folderOf(config, folders))) folders++;
+  const missing = nodes.filter(({ nodesFile }) => !existsSync(nodesFile));
+  const isNew = missing.length === nodes.length;
+  if (!isNew && (folders > nodes.length || missing.some(({ folder }) => !existsSync(folder)))) {
+    throw new ShardsRefused(
+      `The folders ${join(dir, 'shard-*')} are those of another number of nodes: ${folders}, not ${nodes.length}. ` +
+        'Start with the earlier --shards and --replicas. To add nodes, use --join and another dir.',
+    );
+  }
+  const lost = missing.find(({ folder }) => !isNew || dataIn(folder, config) !== undefined);
+  if (lost !== undefined) {
+    throw new ShardsRefused(
+      `${lost.nodesFile} is missing, so the slots of that node are unknown. Restore the file, check ` +
+        'cluster-config-file, or remove all folders shard-* to begin with an empty cluster.',
+    );
+  }
+  if (isNew && /^shard-\d+$/.test(basename(dir)) && existsSync(join(dir, 'nodes.conf'))) {
+    throw new ShardsRefused(
+      `dir is ${dir}, the folder of one node, as an earlier CONFIG REWRITE may have left it. ` +
+        `Set dir to ${dirname(dir)}, and port and maxmemory to those of the whole cluster.`,
+    );
+  }
+  const single = dataIn(dir, config);
+  if (single !== undefined && isNew && target === null) {
+    throw new ShardsRefused(
+      `${single} holds the data of a single server, and the cluster would start empty. Use another dir, ` +
+        'or start that server with --cluster-enabled yes and add nodes with --join: see docs/cluster.md.',
+    );
+  }
+  if (single !== undefined)
+    warn(`${single} belongs to a single server: these nodes do not load it.`);
+  return !isNew;
+}
+
+/**
+ * Writes `nodes.conf` for each node, so that the cluster is complete as soon as its processes run.
+ *
+ * @param ip - Under which the nodes find each other, and clients find them.
+ */
+export function writeFirstState(
+  nodes: readonly PlannedNode[],
+  { join: target, shards }: ShardOptions,
+  ip: string,
+): void {
+  const secrets = new SystemRandom();
+  const ids = nodes.map(() => secrets.hex(40));
+  const shardIds = nodes.map(() => secrets.hex(40));
+  const planned = nodes.map(({ announcedPorts }, i): NewNode => {
+    const primary = primaryIndex(i, shards);
+    return {
+      id: ids[i] ?? '',
+      shardId: shardIds[primary ?? i] ?? '',
+      ip,
+      ports: announcedPorts,
+      primaryId: primary === null ? '' : (ids[primary] ?? ''),
+    };
+  });
+  const states = newCluster(planned, target === null);
+  for (const [i, node] of nodes.entries()) save(node, states[i] as SavedState);
+}
+
+/**
+ * Writes the nodes' present addresses into their files. A node tells others of a new address, but cannot if theirs have
+ * changed too.
+ *
+ * @param ip - Null to keep the one that they have.
+ * @returns Whether any had changed.
+ * @throws {ShardsRefused} When one of the nodes still runs.
+ */
+export function updateAddresses(
+  nodes: readonly PlannedNode[],
+  config: Config,
+  ip: string | null,
+): boolean {
+  for (const { nodesFile } of nodes) {
+    const lock = new FileLock();
+    const holder = lock.take(dirname(nodesFile), basename(nodesFile));
+    lock.release();
+    if (holder !== null)
+      throw new ShardsRefused(`${holder} still uses ${nodesFile}: stop it first`);
+  }
+  const states = nodes.map((node) => savedStateOf(node, config));
+  const portsById = new Map(states.map((state, i) => [selfIn(state).id, nodes[i]?.announcedPorts]));
+  let hasChanged = false;
+  for (const [i, state] of states.entries()) {
+    const moved = state.nodes.map((node) => {
+      const ports = portsById.get(node.id);
+      return ports === undefined ? node : { ...node, ip: ip ?? node.ip, ports };
+    });
+    const updated = { ...state, nodes: moved };
+    if (writeNodesConf(updated) === writeNodesConf(state)) continue;
+    save(nodes[i] as PlannedNode, updated);
+    hasChanged = true;
+  }
+  return hasChanged;
+}
+
+function save({ logFile, nodesFile }: PlannedNode, state: SavedState): void {
+  try {
+    mkdirSync(dirname(nodesFile), { recursive: true });
+    if (logFile !== '') mkdirSync(dirname(logFile), { recursive: true });
+    replaceFile(nodesFile, writeNodesConf(state));
+  } catch (error) {
+    const reason = systemErrorText((error as Error).cause ?? error);
+    throw new ShardsRefused(`Cannot write ${nodesFile}: ${reason}`);
+  }
+}

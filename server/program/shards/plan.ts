@@ -1,0 +1,178 @@
+/** Which nodes there are, and which settings each has for itself. */
+import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { basename, join, resolve, sep } from 'node:path';
+import type { NodePorts } from '../../../cluster/packet.js';
+import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
+import { busPort, ownPorts } from '../../cluster/own-settings.js';
+import type { Config } from '../../config/config.js';
+import type { ConfigValues, ParameterName } from '../../config/parameters/table.js';
+import { type ShardOptions, ShardsRefused } from './options.js';
+
+/** One node: a process. */
+export interface PlannedNode {
+  /** What is added to the arguments that all have. */
+  readonly args: readonly string[];
+  /** Its port for clients, by which messages name it. */
+  readonly port: number;
+  /** Where it listens, and what it tells others. */
+  readonly ports: NodePorts;
+  readonly announcedPorts: NodePorts;
+  readonly folder: string;
+  readonly nodesFile: string;
+  /** Empty for standard output. */
+  readonly logFile: string;
+}
+
+const MAX_PORT = 65_535;
+
+/** Each node has the next one of these, unless it is 0. */
+const PORTS: readonly ParameterName[] = [
+  'port',
+  'tls-port',
+  'cluster-port',
+  'cluster-announce-port',
+  'cluster-announce-tls-port',
+  'cluster-announce-bus-port',
+  'cluster-announce-client-port',
+  'cluster-announce-client-tls-port',
+  'replica-announce-port',
+];
+
+/** Files that all nodes share. A relative name begins at `dir`, unless the node's folder has a file of that name. */
+const SHARED_FILES: readonly ParameterName[] = [
+  'aclfile',
+  'tls-ca-cert-dir',
+  'tls-ca-cert-file',
+  'tls-cert-file',
+  'tls-client-cert-file',
+  'tls-client-key-file',
+  'tls-dh-params-file',
+  'tls-key-file',
+];
+
+/** The folder of node `index`. */
+export function folderOf(config: Config, index: number): string {
+  return join(config.path('dir'), `shard-${index}`);
+}
+
+/**
+ * The nodes have ports from the configured one up, and share `maxmemory`. With TLS alone, `config` gets `tls-cluster`
+ * and `tls-replication`.
+ *
+ * @throws {ShardsRefused} When a setting does not fit several nodes.
+ */
+export function planNodes(config: Config, options: ShardOptions): readonly PlannedNode[] {
+  const { values } = config;
+  if (values.unixsocket !== '') throw new ShardsRefused('Several nodes cannot share a unixsocket');
+  if (values.replicaof !== '') throw new ShardsRefused('replicaof is not allowed with --shards');
+  if (values.port === 0 && values.tlsPort === 0) {
+    throw new ShardsRefused('--shards needs a port or a tls-port');
+  }
+  if (values.port === 0) {
+    config.override('tls-cluster', 'yes');
+    config.override('tls-replication', 'yes');
+  }
+  const count = options.shards * (1 + options.replicas);
+  const nodes = Array.from({ length: count }, (_, i) => planNode(config, options, i));
+  const used = nodes.flatMap(({ ports }) => Object.values(ports)).filter((port) => port > 0);
+  const highest = Math.max(...used);
+  if (highest > MAX_PORT) {
+    throw new ShardsRefused(`A node would need port ${highest}: use a lower port or cluster-port`);
+  }
+  if (new Set(used).size < used.length) {
+    throw new ShardsRefused(`port, tls-port and cluster-port must be at least ${count} apart`);
+  }
+  return nodes;
+}
+
+function planNode(config: Config, options: ShardOptions, index: number): PlannedNode {
+  const { values } = config;
+  const folder = folderOf(config, index);
+  const nodesFile = nodesFileIn(folder, config.path('cluster-config-file'));
+  const settings = ownSettings(config, options, index);
+  if (nodesFile !== resolve(folder, config.path('cluster-config-file'))) {
+    settings.set('cluster-config-file', basename(nodesFile));
+  }
+  const pairs = [...settings].flatMap(([name, value]) => [`--${name}`, `${value}`]);
+  const first = { tcp: values.port, tls: values.tlsPort };
+  const shifted = ({ bus, tcp, tls }: NodePorts): NodePorts => ({
+    tcp: tcp && tcp + index,
+    tls: tls && tls + index,
+    bus: bus + index,
+  });
+  const names = [...settings.keys(), ...PORTS];
+  return {
+    args: [...pairs, '--shard-node', ...new Set(names)],
+    port: (values.port || values.tlsPort) + index,
+    ports: shifted({ ...first, bus: busPort(values, first) }),
+    announcedPorts: shifted(ownPorts(values, first)),
+    folder,
+    nodesFile,
+    logFile: values.logfile && resolve(folder, config.path('logfile')),
+  };
+}
+
+/** No two nodes can share this file, so a path that leads out of the folder counts by its last part. */
+function nodesFileIn(folder: string, name: string): string {
+  const path = resolve(folder, name);
+  return path.startsWith(folder + sep) && path === join(folder, name)
+    ? path
+    : join(folder, basename(name));
+}
+
+function ownSettings(
+  config: Config,
+  { join: target, replicas, shards }: ShardOptions,
+  index: number,
+) {
+  const { values } = config;
+  const folder = folderOf(config, index);
+  const settings = new Map<ParameterName, string | number>([
+    ['cluster-enabled', 'yes'],
+    ['daemonize', 'no'],
+    ['pidfile', ''],
+    ['dir', folder],
+  ]);
+  for (const name of PORTS) {
+    if (config.text(name) !== '0') settings.set(name, Number(config.text(name)) + index);
+  }
+  for (const name of SHARED_FILES) {
+    const path = config.path(name);
+    if (path !== '' && !existsSync(resolve(folder, path))) {
+      settings.set(name, resolve(config.path('dir'), path));
+    }
+  }
+  if (values.port === 0) settings.set('tls-cluster', 'yes').set('tls-replication', 'yes');
+  // Nodes that have joined others keep the address under which these know them.
+  if (target === null) settings.set('cluster-announce-ip', announcedIp(values));
+  // A primary need not wait for more replicas than it has.
+  if (values.replDisklessSyncMaxReplicas === 0) {
+    settings.set('repl-diskless-sync-max-replicas', replicas);
+  }
+  if (values.maxmemory > 0) {
+    settings.set('maxmemory', Math.ceil(values.maxmemory / (shards * (1 + replicas))));
+  }
+  return settings;
+}
+
+/** The address that all nodes listen at, if the settings name one: else they listen at all. */
+export function boundIp({ bind }: ConfigValues): string | undefined {
+  return bind.find((word) => isIP(word) !== 0 && word !== '0.0.0.0' && word !== '::');
+}
+
+/**
+ * The address of this machine for clients and other nodes. While protected mode lets in only clients of this machine, it
+ * is the loopback address.
+ */
+export function announcedIp(values: ConfigValues): string {
+  const { clusterAnnounceIp, protectedMode, requirepass } = values;
+  const known = clusterAnnounceIp || boundIp(values);
+  if (known !== undefined) return known;
+  if (protectedMode && requirepass === '') return LOOPBACK_ADDRESS;
+  const found = Object.values(networkInterfaces())
+    .flat()
+    .find((one) => one?.family === 'IPv4' && !one.internal);
+  return found?.address ?? LOOPBACK_ADDRESS;
+}

@@ -1,0 +1,136 @@
+/** Starts the nodes' processes, starts again those that crash, and stops them all on a signal. */
+import { type Clock, sleep } from '../../../datatypes/clock.js';
+import type { Config } from '../../config/config.js';
+import type { Ending, NodeProcess } from './node-process.js';
+import { ShardsRefused } from './options.js';
+import { Takeover, type TakeoverParts } from './takeover.js';
+
+/** How long a crashed node stays down: doubled while it crashes again without having served. */
+const FIRST_RESTART_MS = 1000;
+const MAX_RESTART_MS = 30_000;
+const POLL_MS = 100;
+/** A shutdown that a node has refused is tried again this often. */
+const RETRY_MS = 1000;
+
+export interface SupervisorParts {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly nodes: readonly NodeProcess[];
+  /** The script, and the arguments that all nodes have. */
+  readonly command: readonly string[];
+  readonly warn: (text: string) => void;
+}
+
+export class Supervisor implements TakeoverParts {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly nodes: readonly NodeProcess[];
+  readonly warn: (text: string) => void;
+  isStopping = false;
+  /** Until the cluster has been ready, a node that ends has a fault that a restart does not mend. */
+  wasReady = false;
+  /** Why the cluster will never be ready; null while it may be. */
+  failure: string | null = null;
+  private readonly command: readonly string[];
+  /** Nodes that are down for good. */
+  private readonly ended = new Set<NodeProcess>();
+
+  constructor({ clock, command, config, nodes, warn }: SupervisorParts) {
+    this.config = config;
+    this.clock = clock;
+    this.nodes = nodes;
+    this.command = command;
+    this.warn = warn;
+  }
+
+  /** Runs all nodes. Resolves when all have ended for good. */
+  async run(): Promise<void> {
+    process.on('SIGHUP', () => {});
+    for (const signal of ['SIGTERM', 'SIGINT'] as const)
+      process.on(signal, () => this.stop(signal));
+    await Promise.all(this.nodes.map((node) => this.keepRunning(node)));
+  }
+
+  isExpected(node: NodeProcess): boolean {
+    return !this.ended.has(node);
+  }
+
+  stop(signal: NodeJS.Signals): void {
+    for (const node of this.nodes) node.signal(signal);
+    if (this.isStopping) return;
+    this.isStopping = true;
+    for (const node of this.nodes) void this.watchShutdown(node);
+  }
+
+  private async keepRunning(node: NodeProcess): Promise<void> {
+    try {
+      await new Takeover(this, node).run(false);
+      let delayMs = FIRST_RESTART_MS;
+      while (!this.isStopping) {
+        const startMs = this.clock.elapsedMs();
+        const ending = await node.run(this.command);
+        if (!this.isCrash(node, ending)) break;
+        if (this.clock.elapsedMs() - startMs > MAX_RESTART_MS) delayMs = FIRST_RESTART_MS;
+        await this.recover(node, delayMs);
+        delayMs = Math.min(2 * delayMs, MAX_RESTART_MS);
+      }
+    } catch (error) {
+      if (!(error instanceof ShardsRefused)) throw error;
+      this.fail(`${error.message}. The ${node.name} stays down.`);
+    }
+    this.ended.add(node);
+  }
+
+  /** Whether the node is to be started again. If not, and it did not end well, the exit code is 1. */
+  private isCrash(node: NodeProcess, ending: Ending): boolean {
+    // A node that gets the signal before it can handle it has no data yet.
+    const isClean = ending === 0 || (this.isStopping && /^SIG(TERM|INT)$/.test(`${ending}`));
+    if (this.isStopping) {
+      if (!isClean) this.fail(`The ${node.name} did not shut down cleanly (${ending}).`);
+    } else if (!this.wasReady) {
+      this.failure ??= `The ${node.name} could not start (exit ${ending}): ${node.logHint}`;
+    } else if (isClean) this.warn(`The ${node.name} was shut down, and is not started again.`);
+    else return true;
+    return false;
+  }
+
+  private async recover(node: NodeProcess, delayMs: number): Promise<void> {
+    this.warn(`The ${node.name} has crashed, and starts again.`);
+    const endMs = this.clock.elapsedMs() + delayMs;
+    await new Takeover(this, node).run(true);
+    while (!this.isStopping && this.clock.elapsedMs() < endMs) await sleep(this.clock, POLL_MS);
+    if (this.isStopping) this.fail(`The ${node.name} had crashed, and saved nothing at the end.`);
+  }
+
+  /**
+   * A node that cannot save refuses to shut down. It tries again for `shutdown-timeout` seconds, in which an operator can
+   * make room. Then it ends without saving, as the rest of its cluster is gone.
+   */
+  private async watchShutdown(node: NodeProcess): Promise<void> {
+    const { clock } = this;
+    const seconds = this.config.values.shutdownTimeout;
+    let endMs: number | null = null;
+    let dueMs = clock.elapsedMs() + RETRY_MS;
+    for (; node.phase !== 'down'; await sleep(clock, POLL_MS)) {
+      if (clock.elapsedMs() < dueMs || (await node.ask())?.isStopping !== false) continue;
+      dueMs = clock.elapsedMs() + RETRY_MS;
+      if (endMs === null) {
+        endMs = clock.elapsedMs() + seconds * 1000;
+        this.warn(
+          `The ${node.name} refuses to shut down: ${node.logHint}. Trying for ${seconds} s.`,
+        );
+      }
+      if (clock.elapsedMs() < endMs) node.signal('SIGTERM');
+      else {
+        this.fail(`The ${node.name} could not save, and is forced to end.`);
+        await node.ask({ kind: 'forceShutdown' });
+      }
+    }
+  }
+
+  private fail(text: string): void {
+    process.exitCode = 1;
+    if (this.wasReady || this.isStopping) this.warn(text);
+    else this.failure ??= text;
+  }
+}
