@@ -32,7 +32,7 @@ async function ask(port: number, ...request: string[]): Promise<string> {
 
 t.test('a cluster is ready at once, and goes on where it was stopped', async (t) => {
   const dir = temporaryFolder(t);
-  const settings = await settingsFor(2);
+  const settings = await settingsFor(3);
   const words = ['--shards', '2', ...settings, '--dir', dir, '--maxmemory', '200mb'];
   const first = startProgram(t, words);
   await first.says(READY);
