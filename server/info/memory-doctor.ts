@@ -1,6 +1,7 @@
 /** The reports of MEMORY DOCTOR and MEMORY MALLOC-STATS. */
 import type { Arena } from '../../datatypes/store/arena.js';
 import type { Server } from '../server.js';
+import { allocatorFigures } from './allocator.js';
 import { ratioOf } from './memory-stats.js';
 
 const MIB = 1024 * 1024;
@@ -34,9 +35,13 @@ const ISSUES: readonly Issue[] = [
     title: 'High total RSS',
     advice:
       'The process takes up more than 1.4 times the memory that is in use. After a peak that is to be expected (see whether one is reported above). Otherwise look at the entries below: they tell whether pages are badly filled or the rest of the process is large.',
-    applies: ({ memoryUsage }) =>
-      ratioOf(memoryUsage.rssBytes, memoryUsage.usedBytes) > 1.4 &&
-      memoryUsage.rssBytes - memoryUsage.usedBytes > MIN_UNUSED_BYTES,
+    applies: ({ context: { arena }, memoryUsage }) => {
+      const usage = memoryUsage.report();
+      const { allocated } = allocatorFigures(arena, usage);
+      return (
+        ratioOf(usage.rssBytes, allocated) > 1.4 && usage.rssBytes - allocated > MIN_UNUSED_BYTES
+      );
+    },
   },
   {
     title: 'High allocator fragmentation',

@@ -1,6 +1,7 @@
 /** The fields of MEMORY STATS. */
 import type { MemoryReport } from '../keyspace/memory-usage.js';
 import type { Server } from '../server.js';
+import { allocatorFigures } from './allocator.js';
 
 /** A size in bytes or a count; a ratio or a percentage; or the fields of a database. */
 export type MemoryField =
@@ -82,13 +83,9 @@ function databaseFields({ context: { keyspace } }: Server): MemoryFields {
   ];
 }
 
-function allocatorFields(
-  { context: { arena } }: Server,
-  { usedBytes: used, rssBytes: rss }: MemoryReport,
-): MemoryFields {
-  const allocated = arena.usedBytes;
-  const active = arena.reservedBytes;
-  const resident = active + arena.spareBytes;
+function allocatorFields({ context: { arena } }: Server, usage: MemoryReport): MemoryFields {
+  const { active, allocated, resident } = allocatorFigures(arena, usage);
+  const rss = usage.rssBytes;
   return [
     ['allocator.allocated', allocated],
     ['allocator.active', active],
@@ -100,7 +97,7 @@ function allocatorFields(
     ['allocator-rss.bytes', resident - active],
     ['rss-overhead.ratio', ratio(rss, resident)],
     ['rss-overhead.bytes', rss - resident],
-    ['fragmentation', ratio(rss, used)],
-    ['fragmentation.bytes', rss - used],
+    ['fragmentation', ratio(rss, allocated)],
+    ['fragmentation.bytes', rss - allocated],
   ];
 }

@@ -3,6 +3,7 @@ import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import { ALLOCATOR } from '../context/version.js';
 import type { MemoryReport } from '../keyspace/memory-usage.js';
 import type { Server } from '../server.js';
+import { type AllocatorFigures, allocatorFigures } from './allocator.js';
 import { type InfoSection, percent, ratio } from './section.js';
 
 export const MEMORY: InfoSection = {
@@ -11,17 +12,22 @@ export const MEMORY: InfoSection = {
   shown: 'default',
   lines(server) {
     const usage = server.memoryUsage.report();
+    const figures = allocatorFigures(server.context.arena, usage);
     return (
-      amounts(server, usage) +
+      amounts(server, usage, figures) +
       scripting(server) +
       limits(server) +
-      fragmentation(server, usage) +
+      fragmentation(usage, figures) +
       buffers(server, usage)
     );
   },
 };
 
-function amounts({ memoryUsage, context: { arena } }: Server, usage: MemoryReport): string {
+function amounts(
+  { memoryUsage, context: { arena } }: Server,
+  usage: MemoryReport,
+  figures: AllocatorFigures,
+): string {
   const { usedBytes: used, peakBytes: peak, datasetBytes: dataset } = usage;
   return `used_memory:${used}\r
 used_memory_human:${formatBytesHuman(used)}\r
@@ -34,9 +40,9 @@ used_memory_overhead:${usage.overheadBytes}\r
 used_memory_startup:${memoryUsage.startupBytes}\r
 used_memory_dataset:${dataset}\r
 used_memory_dataset_perc:${percent(dataset, used - memoryUsage.startupBytes)}\r
-allocator_allocated:${arena.usedBytes}\r
-allocator_active:${arena.reservedBytes}\r
-allocator_resident:${arena.reservedBytes + arena.spareBytes}\r
+allocator_allocated:${figures.allocated}\r
+allocator_active:${figures.active}\r
+allocator_resident:${figures.resident}\r
 allocator_muzzy:${arena.spareBytes}\r
 total_system_memory:${memoryUsage.totalSystemBytes}\r
 total_system_memory_human:${formatBytesHuman(memoryUsage.totalSystemBytes)}\r
@@ -71,18 +77,17 @@ maxmemory_policy:${config.text('maxmemory-policy')}\r
 }
 
 function fragmentation(
-  { context: { arena } }: Server,
-  { usedBytes, rssBytes }: MemoryReport,
+  { rssBytes }: MemoryReport,
+  { active, allocated, resident }: AllocatorFigures,
 ): string {
-  const resident = arena.reservedBytes + arena.spareBytes;
-  return `allocator_frag_ratio:${ratio(arena.reservedBytes, arena.usedBytes)}\r
-allocator_frag_bytes:${arena.reservedBytes - arena.usedBytes}\r
-allocator_rss_ratio:${ratio(resident, arena.reservedBytes)}\r
-allocator_rss_bytes:${arena.spareBytes}\r
+  return `allocator_frag_ratio:${ratio(active, allocated)}\r
+allocator_frag_bytes:${active - allocated}\r
+allocator_rss_ratio:${ratio(resident, active)}\r
+allocator_rss_bytes:${resident - active}\r
 rss_overhead_ratio:${ratio(rssBytes, resident)}\r
 rss_overhead_bytes:${rssBytes - resident}\r
-mem_fragmentation_ratio:${ratio(rssBytes, usedBytes)}\r
-mem_fragmentation_bytes:${rssBytes - usedBytes}\r
+mem_fragmentation_ratio:${ratio(rssBytes, allocated)}\r
+mem_fragmentation_bytes:${rssBytes - allocated}\r
 `;
 }
 

@@ -40,6 +40,7 @@ import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
 import { followTitleTemplate } from './process-title.js';
 import { makeLog } from './program-log.js';
+import { logProgress } from './progress.js';
 import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
 import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
@@ -167,6 +168,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
     process: { exit: (code) => process.exit(code), roleChanged: () => oomScore.apply() },
   });
   crashes.follow(server);
+  logProgress(server);
   if (sentinel !== null && !isMadeSentinel(server, sentinel)) return false;
   handleSignals(server, log);
   const pidFile = pidFilePath(values);

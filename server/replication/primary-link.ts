@@ -251,6 +251,12 @@ export class PrimaryLink implements FollowingHost {
           : 'Error condition on socket for SYNC';
       this.warning(`${what}: ${systemErrorText(error)}`);
     });
+    socket.on('end', () => {
+      if (this.socket !== socket || this.following.state !== 'handshake') return;
+      this.warning(
+        'The primary closed the connection during the handshake: check its log, and whether tls-replication fits its port.',
+      );
+    });
     socket.on(
       'close',
       ifCurrent('after the link to the primary closed', () => this.lost()),

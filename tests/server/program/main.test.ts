@@ -609,3 +609,13 @@ function isAlive(pid: number): boolean {
     return false;
   }
 }
+
+t.test('the memory ratios of an almost empty server trip no alert', async (t) => {
+  const client = await connect((await started(t)).port);
+  t.teardown(() => client.close());
+  t.match(`${await client.send(['MEMORY', 'STATS'])}`, /allocator\.allocated\r\n:[1-9]/);
+  await client.send(['SET', 'a', '1']);
+  const ratios = [...`${await client.send(['INFO', 'memory'])}`.matchAll(/(\w+_ratio):(\S+)/g)];
+  t.equal(ratios.length, 4);
+  for (const [line, , ratio] of ratios) t.ok(Number(ratio) > 0.95 && Number(ratio) < 1.4, line);
+});
