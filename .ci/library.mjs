@@ -7,7 +7,14 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, sep } from 'node:path';
-import { COMMON_JS, OPTIONS, WHOLE_SERVER, writeLicenses } from './program.mjs';
+import {
+  bundleModules,
+  COMMON_JS,
+  modulesApart,
+  OPTIONS,
+  WHOLE_SERVER,
+  writeLicenses,
+} from './program.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 
 const FOLDER = 'dist/package';
@@ -15,6 +22,7 @@ const INDEX = 'server/index';
 /** The sources of the entry points, by their names in `exports`. */
 export const ENTRIES = {
   index: INDEX,
+  module: 'modules/module',
   ioredis: 'server/testing/ioredis',
   jest: 'server/testing/jest',
   'node-test': 'server/testing/node-test',
@@ -53,6 +61,8 @@ export async function bundleLibrary() {
       plugins,
     }),
     build({ ...commonJs, entryPoints: ['server/program/compiled-script.ts'] }),
+    // It stands alone: a module that the program imports must not start the library too.
+    build({ ...commonJs, entryPoints: [`${ENTRIES.module}.ts`] }),
   ]);
   const modules = [...shared].sort();
   const contents = modules.map((source) => `export * as '${source}' from './${source}.ts';`);
@@ -61,13 +71,14 @@ export async function bundleLibrary() {
     ...WHOLE_SERVER,
     stdin: { contents: contents.join('\n'), resolveDir: process.cwd(), sourcefile: 'core' },
     entryNames: 'library-[hash]',
-    plugins: [keepClassNames],
+    plugins: [keepClassNames, modulesApart],
   });
   writeLicenses(FOLDER, core.metafile);
   writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
   wrapDropIn();
   writeReexports();
   const inputs = [core, ...entries].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  inputs.push(...(await bundleModules(build, FOLDER)));
   const tools = ['.ci/library.mjs', '.ci/program.mjs', 'package.json', 'tsconfig.json'];
   writeStamp(FOLDER, [...inputs.filter((input) => input !== 'core'), ...tools]);
 }

@@ -69,6 +69,32 @@ const splitMain = {
   },
 };
 
+/** Puts code-in-package.ts in the place of server/modules/code.ts, so that the server holds no module. */
+export const modulesApart = {
+  name: 'modules-apart',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/code\.js$/ }, ({ resolveDir }) =>
+      resolveDir === join(process.cwd(), 'server/modules')
+        ? { path: join(resolveDir, 'code-in-package.ts') }
+        : undefined,
+    );
+  },
+};
+
+/** Writes the files that code-in-package.ts loads. Returns their sources. */
+export async function bundleModules(build, folder) {
+  const names = ['json', 'bloom'];
+  const { metafile } = await build({
+    ...COMMON_JS,
+    entryPoints: names.map((name) => ({ in: `modules/${name}/module.ts`, out: `module-${name}` })),
+    outdir: folder,
+    outExtension: { '.js': '.cjs' },
+    metafile: true,
+  });
+  writeFileSync(`${folder}/module-import.cjs`, 'module.exports = (url) => import(url);\n');
+  return Object.keys(metafile.inputs);
+}
+
 export async function bundleProgram() {
   if (isCurrent(FOLDER)) return;
   // Loaded only when needed: to load it takes as long as to see that nothing has changed.
@@ -79,6 +105,7 @@ export async function bundleProgram() {
     ...WHOLE_SERVER,
     ...common,
     entryPoints: ['server/program/run.ts'],
+    plugins: [modulesApart],
   });
   const name = Object.keys(program.metafile.outputs).find((path) => path.endsWith('.cjs'));
   const start = await build({
@@ -98,7 +125,8 @@ export async function bundleProgram() {
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
   writeLicenses(FOLDER, program.metafile);
   const inputs = [program, start].flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  writeStamp(FOLDER, [...inputs, '.ci/program.mjs', 'tsconfig.json']);
+  const modules = await bundleModules(build, FOLDER);
+  writeStamp(FOLDER, [...inputs, ...modules, '.ci/program.mjs', 'tsconfig.json']);
 }
 
 /** Puts the licenses of the packages in a bundle beside it. */

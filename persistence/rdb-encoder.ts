@@ -12,6 +12,7 @@ import type { RdbWriter } from './rdb/writer.js';
 import type { ValueWriter } from './values/format.js';
 import { valueWriterOf } from './values/formats.js';
 import type { FrozenValue } from './values/frozen-value.js';
+import { ModuleFormats } from './values/module.js';
 
 /** Which access data is written with each key: none, the idle time (LRU), or the access frequency (LFU). */
 export type AccessField = 'none' | 'idle' | 'frequency';
@@ -81,6 +82,8 @@ export class RdbEncoder implements SnapshotEncoder {
   private readonly access: AccessField;
   /** The selected database; -1 for none. */
   private database = -1;
+  /** The auxiliary data of modules. It follows the keys, but is that of the snapshot's moment. */
+  private moduleSections: Uint8Array | null = null;
 
   constructor(keyspace: Keyspace, out: RdbWriter, access: AccessField) {
     this.keyspace = keyspace;
@@ -114,7 +117,9 @@ export class RdbEncoder implements SnapshotEncoder {
       out.byte(Opcode.function2);
       out.string(library);
     }
-    if (parts !== 'all' || version !== RDB_VERSION) return;
+    if (parts !== 'all') return;
+    this.moduleSections = this.keyspace.singleton(ModuleFormats).auxiliarySections();
+    if (version !== RDB_VERSION) return;
     for (const { name, ranges } of facts.importedSlots) {
       out.byte(Opcode.slotImport);
       out.string(latin1(name));
@@ -155,8 +160,9 @@ export class RdbEncoder implements SnapshotEncoder {
     writer.write(this.keyspace, ref, this.out);
   }
 
-  /** Writes the last byte before the checksum. */
+  /** Writes what follows the keys, up to the checksum. */
   end(): void {
+    if (this.moduleSections !== null) this.out.raw(this.moduleSections);
     this.out.byte(Opcode.end);
   }
 

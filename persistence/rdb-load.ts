@@ -13,12 +13,13 @@ import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import { canReadRdbVersion, isForeignVersion, RDB_VERSION } from './rdb/dump-payload.js';
-import { moduleTypeName, RDB_MODULE_1, RDB_MODULE_2 } from './rdb/modules.js';
+import { RDB_MODULE_1 } from './rdb/modules.js';
 import { CHECKSUM_SINCE, HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { VALUE_READERS } from './values/formats.js';
+import { ModuleFormats } from './values/module.js';
 import { RDB_STREAM_3 } from './values/stream.js';
 
 /** The file cannot be loaded. */
@@ -262,7 +263,7 @@ export class RdbLoader {
       case Opcode.functionPreview:
         throw this.damaged('Pre-release function format not supported.');
       case Opcode.moduleAux:
-        return this.refuseModuleAux();
+        return this.readModuleAux();
       case Opcode.end:
         return this.readEnd();
       default:
@@ -325,20 +326,9 @@ export class RdbLoader {
       throw new RdbFailure(`Failed loading library, ${refusal}`, { isIncompatible: true });
   }
 
-  private refuseModuleAux(): void {
-    const id = this.reader.length64();
-    if (this.reader.failed) return;
-    throw new RdbFailure(
-      `The RDB file contains AUX module data I can't load: no matching module '${moduleTypeName(id)}'`,
-    );
-  }
-
-  private refuseModuleValue(): void {
-    const id = this.reader.length64();
-    if (this.reader.failed) return;
-    throw this.damaged(
-      `The RDB file contains module data I can't load: no matching module type '${moduleTypeName(id)}'`,
-    );
+  private readModuleAux(): void {
+    const reason = this.options.keyspace.singleton(ModuleFormats).readAuxiliarySection(this.reader);
+    if (reason !== null) throw new RdbFailure(reason);
   }
 
   private readEnd(): void {
@@ -372,7 +362,8 @@ export class RdbLoader {
     const { reader } = this;
     this.refuseForeignType(type);
     const read = VALUE_READERS.get(type);
-    if (read === undefined && !isModuleType(type)) throw this.unknown(type);
+    if (type === RDB_MODULE_1) throw this.damaged('Pre-release module format not supported');
+    if (read === undefined) throw this.unknown(type);
     if (!reader.text()) return;
     const { textBytes, textStart, textEnd } = reader;
     // A key that is not a view of the window is in the reader's scratch memory, which the value will overwrite.
@@ -380,7 +371,6 @@ export class RdbLoader {
     const key = isView ? textBytes : copied(textBytes, textStart, textEnd);
     const keyStart = isView ? textStart : 0;
     const keyEnd = isView ? textEnd : key.length;
-    if (read === undefined) return this.refuseModuleValue();
     const { keyspace, dropsExpired, listener } = this.options;
     const nowMs = keyspace.clock.now();
     const facts: KeyMetadata = {
@@ -462,8 +452,6 @@ export class RdbLoader {
     );
   }
 }
-
-const isModuleType = (type: number) => type === RDB_MODULE_1 || type === RDB_MODULE_2;
 
 const NO_EXPIRY = -1n;
 

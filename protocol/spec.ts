@@ -19,7 +19,8 @@ export type CommandGroup =
   | 'pubsub'
   | 'scripting'
   | 'cluster'
-  | 'sentinel';
+  | 'sentinel'
+  | 'module';
 
 export type CommandFlag =
   | 'write'
@@ -104,9 +105,11 @@ export interface ArgumentSpec {
 }
 
 export interface CommandSpec {
-  /** In lower case; of a subcommand `container|subcommand`, such as `client|list`. */
+  /** In lower case, but for a module's; of a subcommand `container|subcommand`, such as `client|list`. */
   readonly name: string;
   readonly group: CommandGroup;
+  /** The module that has added it. `acl` then lists all its categories. */
+  readonly module?: string;
   readonly since: string;
   /** Number of arguments, the command's name included. Negative: at least that many. */
   readonly arity: number;

@@ -48,8 +48,9 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   afterExecutionUnit(): void {
-    const { acknowledgements, blockedClients, tracking } = this.server;
+    const { acknowledgements, blockedClients, modules, tracking } = this.server;
     acknowledgements.unitEnded();
+    modules.unitEnded();
     // Clients hear of changes before blocked clients are served.
     tracking.unitEnded();
     blockedClients.unitEnded();

@@ -49,6 +49,7 @@ import { ServerLifecycle, type ServerProcess } from './lifecycle.js';
 import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
+import { Modules } from './modules/modules.js';
 import { ClientCron } from './network/client-cron.js';
 import { Listener } from './network/listener.js';
 import { rebindOnChange } from './network/rebind.js';
@@ -156,6 +157,7 @@ export class Server {
   readonly migrations: Migrations;
   readonly scripts: Scripts;
   readonly debugging: Debugging;
+  readonly modules: Modules;
 
   readonly turns: Turns;
   readonly clientCron: ClientCron;
@@ -217,6 +219,7 @@ export class Server {
     this.executor = new Executor(context, this);
     this.blockedClients = new BlockedClients(context, this);
     this.migrations = new Migrations(context, this);
+    this.modules = new Modules(context, this);
     this.scripts = new Scripts(context, this);
     this.debugging = new Debugging(this, (copy) => new Server(copy));
 
@@ -305,6 +308,7 @@ export class Server {
     this.clients.isClosed = true;
     await this.stop();
     for (const client of [...this.clients.values()]) this.clients.closeNow(client);
+    this.modules.close();
     await this.ioThreads?.stop();
     this.threadTime.close();
     // Node releases closed sockets at the end of a round.

@@ -8,7 +8,6 @@ import { OnExpiry } from '../keyspace/expired-keys.js';
 import { RemovalReason } from '../keyspace/removal-reason.js';
 import { scanKeys } from '../keyspace/slot-keys.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { TYPE_NAMES } from '../store/entry.js';
 
 export const del = command(
   {
@@ -118,7 +117,8 @@ export const type = command(
   },
   (call) => {
     const ref = call.inspect(1);
-    call.reply.simple(ref === NONE ? 'none' : TYPE_NAMES[call.keyspace.entries.type(ref)]);
+    const { entries, typeNames } = call.keyspace;
+    call.reply.simple(ref === NONE ? 'none' : (typeNames[entries.type(ref)] as string));
   },
 );
 

@@ -3,7 +3,7 @@ import type { Clock } from '../clock.js';
 import type { Random } from '../random.js';
 import type { Arena, Ref } from '../store/arena.js';
 import { isCollection } from '../store/collection.js';
-import type { Type } from '../store/entry.js';
+import { TYPE_NAMES, type Type } from '../store/entry.js';
 import { type HashFunction, KnownHash } from '../store/hash-function.js';
 import { keySlot } from '../store/slots/slots.js';
 import { ActiveExpiry } from './active-expiry.js';
@@ -49,6 +49,8 @@ export class Keyspace extends KeyspaceMemory {
   readonly settings: KeyspaceSettings;
   readonly accessClock: AccessClock;
   readonly databases: readonly Database[];
+  /** The names that TYPE returns, by the code of a type. Modules add theirs. */
+  readonly typeNames: string[] = [...TYPE_NAMES];
   readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0 };
 
   /** Slots whose keys clients must not see; null without `cluster-enabled`. */

@@ -18,7 +18,8 @@ export function isCollection(encoding: Encoding): boolean {
     encoding === Encoding.quicklist ||
     encoding === Encoding.hashtable ||
     encoding === Encoding.skiplist ||
-    encoding === Encoding.stream
+    encoding === Encoding.stream ||
+    encoding === Encoding.module
   );
 }
 

@@ -23,6 +23,9 @@ import type { KeyLayout } from './dict.js';
 
 export const Type = { string: 0, list: 1, set: 2, zset: 3, hash: 4, module: 5, stream: 6 } as const;
 export type Type = (typeof Type)[keyof typeof Type];
+/** The types of modules get the codes from this one on, in the order of loading. No entry has `Type.module`. */
+export const FIRST_MODULE_TYPE = 7;
+export const TYPE_CODES = 16;
 
 export const Encoding = {
   raw: 0,
@@ -36,10 +39,12 @@ export const Encoding = {
   stream: 8,
   /** A hash that is too large for `listpack`, but so small that it is kept as one. Clients see `hashtable`. */
   packedTable: 9,
+  /** A collection of a module. Clients see `raw`. */
+  module: 10,
 } as const;
 export type Encoding = (typeof Encoding)[keyof typeof Encoding];
 
-/** The names that the command TYPE returns, by `Type`. */
+/** The names that the command TYPE returns, by `Type`. `Keyspace.typeNames` also has those of modules. */
 export const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'module', 'stream'] as const;
 /** The names that OBJECT ENCODING returns, by `Encoding`. */
 export const ENCODING_NAMES = [
@@ -53,6 +58,7 @@ export const ENCODING_NAMES = [
   'skiplist',
   'stream',
   'hashtable',
+  'raw',
 ] as const;
 
 export const ENTRY_KEY_LAYOUT: KeyLayout = { keyOffset: 16, lengthWord: 3 };

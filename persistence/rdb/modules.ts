@@ -1,4 +1,10 @@
-/** Module values in RDB files. No module with types of its own can be loaded here, but error messages name the type. */
+/**
+ * Module data in RDB files and DUMP payloads: the 64-bit id of a type, then parts that each begin with an opcode, then
+ * the opcode 0. The opcodes let a server skip data that it does not understand.
+ */
+import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import type { RdbReader } from './reader.js';
+import type { RdbWriter } from './writer.js';
 
 /** Type bytes of module values: the old one, whose values cannot be skipped, and the current one. */
 export const RDB_MODULE_1 = 6;
@@ -9,6 +15,8 @@ const NAME_LENGTH = 9;
 const VERSION_BITS = 10n;
 const LETTER_BITS = 6n;
 
+const Part = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
+
 /** The name of a module type by its id: nine characters of six bits, followed by ten bits of version. */
 export function moduleTypeName(id: bigint): string {
   let name = '';
@@ -18,4 +26,140 @@ export function moduleTypeName(id: bigint): string {
     rest >>= LETTER_BITS;
   }
   return name;
+}
+
+export function moduleTypeVersion(id: bigint): number {
+  return Number(BigInt.asUintN(Number(VERSION_BITS), id));
+}
+
+export function moduleTypeId(name: string, version: number): bigint {
+  let id = 0n;
+  for (const letter of name) id = (id << LETTER_BITS) | BigInt(NAME_LETTERS.indexOf(letter));
+  return (id << VERSION_BITS) | BigInt(version);
+}
+
+/** Writes the parts of a module's value. */
+export class ModuleWriter {
+  private readonly out: RdbWriter;
+
+  constructor(out: RdbWriter) {
+    this.out = out;
+  }
+
+  /** An integer from 0 to 2^64 - 1. */
+  unsigned(value: number | bigint): void {
+    this.out.length(Part.unsigned);
+    this.out.length(value);
+  }
+
+  /** An integer of 64 bits. */
+  signed(value: number | bigint): void {
+    this.out.length(Part.signed);
+    this.out.length(value);
+  }
+
+  float(value: number): void {
+    const bytes = Buffer.alloc(4);
+    bytes.writeFloatLE(value);
+    this.out.length(Part.float);
+    this.out.raw(bytes);
+  }
+
+  double(value: number): void {
+    this.out.length(Part.double);
+    this.out.double(value);
+  }
+
+  string(bytes: Uint8Array): void {
+    this.out.length(Part.string);
+    this.out.string(bytes);
+  }
+
+  /** Begins a long string, which is not compressed. Calls of `append` must follow, with `length` bytes in all. */
+  beginString(length: number): void {
+    this.out.length(Part.string);
+    this.out.length(length);
+  }
+
+  append(bytes: Uint8Array): void {
+    this.out.raw(bytes);
+  }
+}
+
+/** Ends the parts of a value. */
+export function endModuleParts(out: RdbWriter): void {
+  out.length(Part.end);
+}
+
+type PartValue = Count | Uint8Array;
+
+/** Reads the parts of a module's value, in the order in which they were written. A wrong kind of part is an error. */
+export class ModuleReader {
+  private readonly kinds: number[] = [];
+  private readonly values: PartValue[] = [];
+  private next = 0;
+
+  /**
+   * Takes all parts of a value, so that a module never sees a value that has arrived in part. Returns null if the bytes
+   * end or are invalid.
+   */
+  static take(reader: RdbReader): ModuleReader | null {
+    const parts = new ModuleReader();
+    for (let kind = reader.length(); !reader.failed; kind = reader.length()) {
+      if (kind === Part.end) return parts;
+      const value = readPart(reader, kind);
+      if (value === null) return null;
+      parts.kinds.push(kind);
+      parts.values.push(value);
+    }
+    return null;
+  }
+
+  /** The number of parts that were not read yet. */
+  get remaining(): number {
+    return this.kinds.length - this.next;
+  }
+
+  /** A BigInt only above 2^53. */
+  unsigned(): number | bigint {
+    return this.read(Part.unsigned) as Count;
+  }
+
+  /** A BigInt only beyond 2^53. */
+  signed(): number | bigint {
+    return this.read(Part.signed) as Count;
+  }
+
+  float(): number {
+    return this.read(Part.float) as number;
+  }
+
+  double(): number {
+    return this.read(Part.double) as number;
+  }
+
+  /** The bytes are valid only while the value is being read. */
+  string(): Uint8Array {
+    return this.read(Part.string) as Uint8Array;
+  }
+
+  private read(kind: number): PartValue {
+    if (this.kinds[this.next] !== kind) {
+      throw new RangeError(`part ${this.next + 1} is missing, or of another kind`);
+    }
+    return this.values[this.next++] as PartValue;
+  }
+}
+
+function readPart(reader: RdbReader, kind: number): PartValue | null {
+  if (kind === Part.string) return reader.string();
+  if (kind === Part.unsigned) return countOf(reader.length64());
+  if (kind === Part.signed) return countOf(BigInt.asIntN(64, reader.length64()));
+  if (kind !== Part.float && kind !== Part.double) {
+    reader.refuse(`Unknown opcode ${kind} in module data`);
+    return null;
+  }
+  const at = reader.take(kind === Part.float ? 4 : 8);
+  if (reader.failed) return null;
+  return kind === Part.float ? reader.view.getFloat32(at, true) : reader.view.getFloat64(at, true);
 }

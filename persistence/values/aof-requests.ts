@@ -50,6 +50,11 @@ export class AofRequests {
     this.line(DOLLAR, length);
   }
 
+  /** Writes a part of the word that `beginWord` began. */
+  append(bytes: Uint8Array): void {
+    this.out.raw(bytes);
+  }
+
   endWord(): void {
     this.out.text(LINE_END);
   }

@@ -1,10 +1,12 @@
-/** The table of data types that can be saved, loaded and digested. */
+/** The table of data types that can be saved, loaded and digested. Modules add theirs to `ModuleFormats`. */
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
+import { RDB_MODULE_2 } from '../rdb/modules.js';
 import type { ValueFormat, ValueReader, ValueWriter } from './format.js';
 import { HASH_FORMAT } from './hash.js';
 import { LIST_FORMAT } from './list.js';
+import { ModuleFormats } from './module.js';
 import { SET_FORMAT } from './set.js';
 import { SORTED_SET_FORMAT } from './sorted-set.js';
 import { STREAM_FORMAT } from './stream.js';
@@ -22,14 +24,15 @@ const FORMATS: readonly ValueFormat[] = [
 const BY_TYPE = new Map(FORMATS.map((format) => [format.type, format]));
 
 /** By type byte. */
-export const VALUE_READERS: ReadonlyMap<number, ValueReader> = new Map(
-  FORMATS.flatMap(({ readers }) => readers),
-);
+export const VALUE_READERS: ReadonlyMap<number, ValueReader> = new Map([
+  ...FORMATS.flatMap(({ readers }) => readers),
+  [RDB_MODULE_2, (keyspace, ...rest) => keyspace.singleton(ModuleFormats).read(keyspace, ...rest)],
+]);
 
 /** The format for the type of `ref`. @throws {Error} When its type has none. */
 export function formatOf(keyspace: Keyspace, ref: Ref): ValueFormat {
   const type = keyspace.entries.type(ref);
-  const format = BY_TYPE.get(type);
+  const format = BY_TYPE.get(type) ?? keyspace.singleton(ModuleFormats).formatOf(type);
   if (format === undefined) throw new Error(`Cannot write values of type ${type}`);
   return format;
 }

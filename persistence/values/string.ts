@@ -58,7 +58,7 @@ const AOF_WRITER: ValueRewriter = {
         out.word(key);
         out.beginWord(length);
         for (let at = start; at < end; at += STRING_PART_BYTES) {
-          out.out.raw(bytes.subarray(at, Math.min(end, at + STRING_PART_BYTES)));
+          out.append(bytes.subarray(at, Math.min(end, at + STRING_PART_BYTES)));
           yield;
         }
         out.endWord();

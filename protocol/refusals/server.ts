@@ -39,6 +39,22 @@ export const MODULE_NOT_LOADED = refusal(
   'ERR',
   'Error loading the extension. Please check the server logs.',
 );
+export const MODULE_FILE_IN_TRANSACTION = refusal(
+  'ERR',
+  'Error loading the extension: a file cannot be imported within a transaction',
+);
+export const MODULE_HAS_TYPES = refusal(
+  'ERR',
+  "Error unloading module: the module exports one or more module-side data types, can't unload",
+);
+export const MODULE_HAS_BLOCKED_CLIENTS = refusal(
+  'ERR',
+  'Error unloading module: the module has blocked clients. Please wait for them to be unblocked and try again',
+);
+export const MODULE_IN_ACL = refusal(
+  'ERR',
+  'Error unloading module: one or more ACL users reference commands from this module. Remove those ACL rules before unloading',
+);
 export const NO_SUCH_MODULE = refusal(
   'ERR',
   'Error unloading module: no such module with that name',

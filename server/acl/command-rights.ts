@@ -7,7 +7,6 @@
  */
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import type { Request } from '../../protocol/request.js';
-import { isAclCategory } from '../command-table/facts.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
 
@@ -41,6 +40,11 @@ export class CommandRights {
   /** Whether every command is allowed with all arguments. */
   get hasAll(): boolean {
     return this.allowed.every((isAllowed) => isAllowed === 1);
+  }
+
+  /** Whether a rule names this command, or one of its subcommands. @param name - In lower case. */
+  mentions(name: string): boolean {
+    return this.rules.has(name) || this.narrowerRules.has(name);
   }
 
   allows({ id }: CommandEntry): boolean {
@@ -104,7 +108,7 @@ export class CommandRights {
     this.beginsWithAll = isAllowed;
     this.rules.clear();
     this.narrowerRules.clear();
-    this.allowed = new Uint8Array(this.commands.originals.size).fill(isAllowed ? 1 : 0);
+    this.allowed = new Uint8Array(this.commands.idCount).fill(isAllowed ? 1 : 0);
     this.firstArguments.clear();
   }
 
@@ -121,7 +125,7 @@ export class CommandRights {
   }
 
   private changeCategory(category: string, isAllowed: boolean): void {
-    if (!isAclCategory(category)) {
+    if (!this.commands.categories.includes(category)) {
       throw new InvalidRule(RuleFault.unknownCommand);
     }
     for (const entry of this.commands.originals.values()) {

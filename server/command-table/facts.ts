@@ -47,7 +47,7 @@ const KEY_FLAGS: readonly KeyFlag[] = [
   'variable_flags',
 ];
 
-/** All ACL categories, in the order of the real server's COMMAND. */
+/** The ACL categories of a server without modules, in the order of the real server's COMMAND. */
 export const ACL_CATEGORIES = [
   'keyspace',
   'read',
@@ -71,11 +71,6 @@ export const ACL_CATEGORIES = [
   'transaction',
   'scripting',
 ] as const;
-
-/** @param name - In lower case. */
-export function isAclCategory(name: string): boolean {
-  return (ACL_CATEGORIES as readonly string[]).includes(name);
-}
 
 export function orderedFlags(spec: CommandSpec): CommandFlag[] {
   return FLAGS.filter((flag) => spec.flags.includes(flag));
@@ -103,6 +98,7 @@ const CATEGORY_OF_GROUP: Partial<Record<CommandGroup, string>> = {
 
 /** The ACL categories of a command without `@`: those in its spec, and those that follow from its group and flags. */
 export function aclCategories(spec: CommandSpec): string[] {
+  if (spec.module !== undefined) return [...(spec.acl ?? [])];
   const has = (flag: CommandFlag) => spec.flags.includes(flag);
   const found = new Set<string>(spec.acl);
   const category = CATEGORY_OF_GROUP[spec.group];

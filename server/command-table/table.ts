@@ -3,7 +3,7 @@ import type { Command } from '../../datatypes/command/command.js';
 import type { Request } from '../../protocol/request.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
 import type { Demands } from './demands.js';
-import { aclCategories } from './facts.js';
+import { ACL_CATEGORIES, aclCategories } from './facts.js';
 import { CommandProperties } from './properties.js';
 
 /** Works out what a request demands when its command does not tell: EVAL and FCALL demand what their script says. */
@@ -80,9 +80,13 @@ function nameHash(bytes: Uint8Array, start: number, end: number): number {
 export class CommandTable {
   /** Commands by the name that requests use, in lower case. `rename-command` may have changed it. */
   private readonly byName = new Map<string, CommandEntry>();
-  /** All commands and subcommands by their full names, which `rename-command` does not change. */
+  /** All commands and subcommands by their full names in lower case, which `rename-command` does not change. */
   readonly originals = new Map<string, CommandEntry>();
-  /** Called when a command was added. */
+  /** One more than the highest id of a command. The id of one that was removed is not given again. */
+  idCount = 0;
+  /** All ACL categories. That of a module stays when the module is unloaded, as rules may name it. */
+  categories: readonly string[] = ACL_CATEGORIES;
+  /** Called when commands were added or removed. */
   onAdded: () => void = () => {};
   /** A hash table with open addressing: `names[i]` is the name of `slots[i]`, in lower case. */
   private slots: (CommandEntry | undefined)[] = [];
@@ -104,29 +108,49 @@ export class CommandTable {
     for (const { command } of this.originals.values()) {
       if (!command.spec.name.includes('|')) copy.register(new CommandEntry(command));
     }
+    for (const [name, entry] of copy.originals) entry.id = this.originals.get(name)?.id ?? 0;
+    copy.idCount = this.idCount;
+    copy.categories = this.categories;
     for (const [name, { fullName }] of this.byName) {
-      copy.byName.set(name, copy.originals.get(fullName) as CommandEntry);
+      copy.byName.set(name, copy.originals.get(fullName.toLowerCase()) as CommandEntry);
     }
     copy.fill();
     return copy;
   }
 
-  add(command: Command): void {
-    this.enter(command);
+  add(...commands: readonly Command[]): void {
+    for (const command of commands) this.enter(command);
     this.fill();
     this.onAdded();
   }
 
+  /** Removes commands that no ACL rule names. @param names - In lower case. */
+  remove(names: readonly string[]): void {
+    for (const name of names) {
+      const subcommands = this.byName.get(name)?.subcommands?.all ?? [];
+      for (const { fullName } of subcommands) this.originals.delete(fullName.toLowerCase());
+      this.originals.delete(name);
+      this.byName.delete(name);
+    }
+    this.fill();
+    this.onAdded();
+  }
+
+  addCategory(name: string): void {
+    if (!this.categories.includes(name)) this.categories = [...this.categories, name];
+  }
+
   private enter(command: Command): void {
     const entry = new CommandEntry(command);
-    this.byName.set(entry.fullName.slice(entry.fullName.indexOf('|') + 1), entry);
+    this.byName.set(entry.fullName.slice(entry.fullName.indexOf('|') + 1).toLowerCase(), entry);
     this.register(entry);
   }
 
   private register(entry: CommandEntry): void {
     for (const each of [entry, ...(entry.subcommands?.all ?? [])]) {
-      each.id = this.originals.get(each.fullName)?.id ?? this.originals.size;
-      this.originals.set(each.fullName, each);
+      const name = each.fullName.toLowerCase();
+      each.id = this.originals.get(name)?.id ?? this.idCount++;
+      this.originals.set(name, each);
     }
   }
 

@@ -22,7 +22,6 @@ import { hasBlanks } from '../acl/invalid-rule.js';
 import { splitIntoRules } from '../acl/rules.js';
 import type { Selector } from '../acl/selector.js';
 import { DEFAULT_USER } from '../acl/user.js';
-import { ACL_CATEGORIES, isAclCategory } from '../command-table/facts.js';
 import type { ServerCall } from '../server.js';
 
 const SHARED = {
@@ -52,9 +51,9 @@ const cat = command(
   (call: ServerCall) => {
     const { reply, server } = call;
     if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'ACL');
-    if (call.argc === 2) return replyTexts(call, ACL_CATEGORIES);
+    if (call.argc === 2) return replyTexts(call, server.commands.categories);
     const category = untilZero(call.word(2));
-    if (!isAclCategory(category)) {
+    if (!server.commands.categories.includes(category)) {
       throw unknownAclCategory(call.text(2));
     }
     const entries = [...server.commands.originals.values()];

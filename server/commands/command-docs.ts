@@ -109,12 +109,13 @@ function writeFields(reply: ReplyWriter, fields: readonly (Field | null)[]): voi
 export function writeDocs(reply: ReplyWriter, entry: CommandEntry): void {
   const { spec } = entry.command;
   const text = (name: string, value: string | undefined): Field | null =>
-    value === undefined ? null : [name, () => reply.text(value)];
+    value ? [name, () => reply.text(value)] : null;
   writeFields(reply, [
     text('summary', spec.summary),
     text('since', spec.since),
     text('group', spec.group.replace('_', '-')),
-    text('complexity', spec.complexity === '' ? undefined : spec.complexity),
+    text('complexity', spec.complexity),
+    text('module', spec.module),
     docFlags(reply, spec),
     text('deprecated_since', spec.deprecatedSince),
     text('replaced_by', spec.replacedBy),

@@ -139,7 +139,7 @@ function readFilter(call: ServerCall): (entry: CommandEntry) => boolean {
   if (call.argc === 2) return () => true;
   if (call.argc !== 5 || !call.is(2, 'filterby')) throw SYNTAX_ERROR;
   const value = call.word(4);
-  if (call.is(3, 'module')) return () => false;
+  if (call.is(3, 'module')) return ({ command }) => command.spec.module === value;
   if (call.is(3, 'aclcat')) return ({ categories }) => categories.includes(value);
   if (call.is(3, 'pattern')) return ({ fullName }) => matches(value, fullName);
   throw SYNTAX_ERROR;

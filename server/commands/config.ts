@@ -107,7 +107,10 @@ const configRewrite = command(
     try {
       const { file, users } = call.server.acl;
       const lines = file.isSet ? [] : users.all.map((user) => `${user.name} ${user}`);
-      rewriteConfigFile(config.file, config, { users: lines });
+      const modules = call.server.modules.loaded.flatMap(({ args, path }) =>
+        path === null ? [] : [[path, ...args]],
+      );
+      rewriteConfigFile(config.file, config, { users: lines, modules });
     } catch (error) {
       const reason = systemErrorText(error);
       log.warning(`CONFIG REWRITE failed: ${reason}`);

@@ -87,7 +87,8 @@ function readVersion(call: ServerCall): RespVersion {
   return version === 2n ? 2 : 3;
 }
 
-function replyServerInfo({ server, client, reply }: ServerCall): void {
+function replyServerInfo(call: ServerCall): void {
+  const { server, client, reply } = call;
   const { isReplica } = server.context;
   const { availabilityZone } = server.context.config.values;
   const isSentinel = server.sentinel !== null;
@@ -109,7 +110,7 @@ function replyServerInfo({ server, client, reply }: ServerCall): void {
   }
   reply.text('modules');
   if (isSentinel) reply.array(0);
-  else replyModules(reply);
+  else replyModules(call);
   if (availabilityZone === '') return;
   reply.text('availability_zone');
   reply.bulk(Buffer.from(availabilityZone, 'latin1'));

@@ -1,17 +1,17 @@
-/**
- * MODULE: modules are C libraries, which this server cannot load. The real server's Lua engine is a module too, so Lua
- * is listed as one: some clients look for it.
- */
+/** MODULE. Valkey's Lua engine is a module too, so Lua is listed as one: some clients look for it. */
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import {
   LUA_NOT_UNLOADABLE,
+  MODULE_FILE_IN_TRANSACTION,
   MODULE_NOT_LOADED,
-  NO_SUCH_MODULE,
 } from '../../protocol/refusals/server.js';
-import type { ReplyWriter } from '../../protocol/reply.js';
 import { block, text } from '../../protocol/spec.js';
+import type { Answer } from '../clients/state/blocked-request.js';
 import { LUA_MODULE } from '../info/parts.js';
+import { replyLater } from '../modules/host.js';
+import { builtInAt, type GivenSettings, reasonOf, unusedSetting } from '../modules/modules.js';
+import type { AnyModule } from '../modules/names.js';
 import type { ServerCall } from '../server.js';
 
 const SHARED = { group: 'server', since: '4.0.0', complexity: 'O(1)' } as const;
@@ -55,29 +55,69 @@ const list = command(
     complexity: 'O(N) where N is the number of loaded modules.',
     summary: 'Lists the modules that are loaded.',
   },
-  ({ reply }) => replyModules(reply),
+  replyModules,
 );
 
 /** Writes the list of modules, for MODULE LIST and HELLO. */
-export function replyModules(reply: ReplyWriter): void {
-  const { name, version } = LUA_MODULE;
-  reply.array(1);
-  reply.map(4);
-  reply.text('name');
-  reply.text(name);
-  reply.text('ver');
-  reply.integer(version);
-  reply.text('path');
-  reply.text(name);
-  reply.text('args');
-  reply.array(0);
+export function replyModules({ reply, server }: ServerCall): void {
+  const all = [{ module: LUA_MODULE, path: null, args: [] }, ...server.modules.loaded];
+  reply.array(all.length);
+  for (const { module, path, args } of all) {
+    reply.map(4);
+    reply.text('name');
+    reply.text(module.name);
+    reply.text('ver');
+    reply.integer(module.version);
+    reply.text('path');
+    reply.latin1(path ?? module.name);
+    reply.text('args');
+    reply.array(args.length);
+    for (const arg of args) reply.latin1(arg);
+  }
 }
 
-function refuseToLoad(call: ServerCall): never {
+/** Loads the module at the path in argument 2, with the arguments from `argsAt` on. A file's client waits for the import. */
+function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = new Map()): void {
+  const { context, modules } = call.server;
   const path = call.text(2);
-  call.server.context.log.warning(
-    `Module ${path} failed to load: this server loads no C libraries`,
+  const args = Array.from({ length: call.argc - argsAt }, (_, i) => call.text(argsAt + i));
+  const failed = (error: unknown): Answer => {
+    context.log.warning(`Module ${path} failed to load: ${reasonOf(error)}`);
+    return (reply) => reply.error(MODULE_NOT_LOADED);
+  };
+  const install = (module: AnyModule): Answer => {
+    const unused = unusedSetting(settings, [module]);
+    if (unused !== undefined) return failed(`it has no parameter ${unused}`);
+    try {
+      modules.load({ module, path, args }, settings);
+      return (reply) => reply.ok();
+    } catch (error) {
+      return failed(error);
+    }
+  };
+  const builtIn = builtInAt(path);
+  if (builtIn !== undefined) return install(builtIn)(call.reply);
+  if (!call.mayBlock) throw MODULE_FILE_IN_TRANSACTION;
+  const finish = replyLater(call.server, call);
+  const conclude = (outcome: () => Answer) => {
+    if (!call.server.clients.isClosed) context.background.run(() => finish(outcome()));
+  };
+  modules.import(path).then(
+    (module) => conclude(() => install(module)),
+    (error) => conclude(() => failed(error)),
   );
+}
+
+/** Reads `[CONFIG name value ...] [ARGS arg ...]` from argument 3 on. */
+function loadWithSettings(call: ServerCall): void {
+  const settings = new Map<string, readonly string[]>();
+  let i = 3;
+  for (; i + 2 < call.argc && call.is(i, 'config'); i += 3) {
+    settings.set(call.word(i + 1), [call.text(i + 2)]);
+  }
+  if (i === call.argc) return loadModule(call, i, settings);
+  if (call.is(i, 'args')) return loadModule(call, i + 1, settings);
+  call.server.context.log.warning(`Syntax error in MODULE LOADEX, at argument ${i}`);
   throw MODULE_NOT_LOADED;
 }
 
@@ -89,7 +129,7 @@ const load = command(
     args: [text('path'), text('arg', { optional: true, multiple: true })],
     summary: 'Loads a module from a file.',
   },
-  refuseToLoad,
+  (call: ServerCall) => loadModule(call, 3),
 );
 
 const loadex = command(
@@ -110,7 +150,7 @@ const loadex = command(
     ],
     summary: 'Loads a module with settings of its own.',
   },
-  refuseToLoad,
+  loadWithSettings,
 );
 
 const unload = command(
@@ -123,9 +163,14 @@ const unload = command(
   },
   (call: ServerCall) => {
     const name = call.text(2);
-    const refused = name === LUA_MODULE.name ? LUA_NOT_UNLOADABLE : NO_SUCH_MODULE;
-    call.server.context.log.warning(`Error unloading module ${name}: ${refused.message}`);
-    throw refused;
+    try {
+      if (name === LUA_MODULE.name) throw LUA_NOT_UNLOADABLE;
+      call.server.modules.unload(name);
+    } catch (error) {
+      call.server.context.log.warning(`Error unloading module ${name}: ${reasonOf(error)}`);
+      throw error;
+    }
+    call.reply.ok();
   },
 );
 

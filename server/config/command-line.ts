@@ -12,7 +12,7 @@ export interface CommandLine {
 }
 
 /** Options whose value may be left out: in `--save --port 7000`, `--port` is the next option. */
-const OPTIONAL_VALUE = ['save', 'sentinel'];
+const OPTIONAL_VALUE = ['save', 'sentinel', 'bundle'];
 
 /**
  * Reads `[file] [--name value …] [-]`.

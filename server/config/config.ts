@@ -36,9 +36,20 @@ export interface SetOptions {
   readonly protectedAllowed?: boolean;
 }
 
+/** The name of a module, a dot, and the name of one of its parameters. */
+export type ModuleParameterName = `${string}.${string}`;
+type AnyName = ParameterName | ModuleParameterName;
+
+/** A module's parameter, whose value is kept in `values[field]`. */
+interface OfModule {
+  readonly parameter: Parameter<unknown>;
+  readonly values: Record<string, unknown>;
+  readonly field: string;
+}
+
 /** One parameter of a CONFIG SET. */
 interface Change {
-  readonly name: ParameterName;
+  readonly name: AnyName;
   /** The name or alias that the client used, in lower case; error messages repeat it. */
   readonly givenName: string;
   readonly value: string;
@@ -47,7 +58,7 @@ interface Change {
 const NO_FOLDER: Setting<string> = { value: '', text: '' };
 
 /** A copy of all settings. */
-export type Settings = ReadonlyMap<ParameterName, Setting<unknown>>;
+export type Settings = ReadonlyMap<AnyName, Setting<unknown>>;
 
 export class Config {
   /** The current values. Keep a reference to this object, not copies of its fields. */
@@ -57,9 +68,14 @@ export class Config {
   /** Parameters whose lines CONFIG REWRITE leaves alone: `--shards` sets them for each node that shares the file. */
   notRewritten: readonly ParameterName[] = [];
 
-  private readonly current: Map<ParameterName, Setting<unknown>>;
-  private readonly defaults: ReadonlyMap<ParameterName, Setting<unknown>>;
-  private readonly listeners = new Map<ParameterName, ChangeListener>();
+  /** The words that the configuration gives the parameters of modules, which are loaded later. */
+  readonly moduleSettings = new Map<string, readonly string[]>();
+
+  /** Not in `values`, whose shape must not change. */
+  private readonly ofModules = new Map<string, OfModule>();
+  private readonly current: Map<AnyName, Setting<unknown>>;
+  private readonly defaults: Map<AnyName, Setting<unknown>>;
+  private readonly listeners = new Map<AnyName, ChangeListener>();
   /** Grows with each change of a setting. */
   revision = 0;
 
@@ -77,24 +93,52 @@ export class Config {
     return this.notRewritten.length > 0;
   }
 
+  /** The names of all parameters, without aliases. */
+  get names(): AnyName[] {
+    return [...this.current.keys()];
+  }
+
+  /** The parameter with this name or alias, in any case. */
+  nameOf(given: string): AnyName | undefined {
+    const name = given.toLowerCase();
+    return this.ofModules.has(name) ? (name as ModuleParameterName) : parameterNamed(name);
+  }
+
+  /** Adds a parameter with its default. Its value is kept in `values[field]`. @throws {InvalidSetting} */
+  addModuleParameter(
+    name: ModuleParameterName,
+    parameter: Parameter<unknown>,
+    values: Record<string, unknown>,
+    field: string,
+  ): void {
+    const setting = parameter.read([parameter.default]);
+    this.ofModules.set(name, { parameter, values, field });
+    this.defaults.set(name, setting);
+    this.put(name, setting);
+  }
+
+  removeModuleParameter(name: ModuleParameterName): void {
+    for (const table of [this.ofModules, this.defaults, this.current]) table.delete(name);
+  }
+
   /** The text that CONFIG GET shows for a parameter. */
-  text(name: ParameterName): string {
+  text(name: AnyName): string {
     return this.settingOf(name).text;
   }
 
   /** The text of a parameter that holds a path, decoded from UTF-8 as `node:fs` needs it. */
-  path(name: ParameterName): string {
+  path(name: AnyName): string {
     return Buffer.from(this.text(name), 'latin1').toString();
   }
 
   /** Whether a parameter has its default value. */
-  isDefault(name: ParameterName): boolean {
+  isDefault(name: AnyName): boolean {
     return this.text(name) === this.defaults.get(name)?.text;
   }
 
   /** The lines of a configuration file for this parameter, without its name. `isDefault`: the line may be left out. */
-  lines(name: ParameterName): { readonly text: string; readonly isDefault: boolean }[] {
-    const parameter = parameterOf(name);
+  lines(name: AnyName): { readonly text: string; readonly isDefault: boolean }[] {
+    const parameter = this.parameterOf(name);
     const defaultLines = parameter.lines(this.defaults.get(name) ?? this.settingOf(name));
     return parameter.lines(this.settingOf(name)).map((text, i) => ({
       text,
@@ -108,10 +152,10 @@ export class Config {
    * @returns Names with their texts, sorted by name. A plain name is returned as the client spelled it.
    */
   get(patterns: readonly string[]): [name: string, text: string][] {
-    const found = new Map<string, [givenName: string, name: ParameterName]>();
+    const found = new Map<string, [givenName: string, name: AnyName]>();
     for (const pattern of patterns) {
-      for (const givenName of /[*?[]/.test(pattern) ? namesLike(pattern) : [pattern]) {
-        const name = parameterNamed(givenName);
+      for (const givenName of /[*?[]/.test(pattern) ? this.namesLike(pattern) : [pattern]) {
+        const name = this.nameOf(givenName);
         const key = givenName.toLowerCase();
         if (name !== undefined && !found.has(key)) found.set(key, [givenName, name]);
       }
@@ -144,11 +188,11 @@ export class Config {
   ): Refusal | undefined {
     const changes: Change[] = [];
     for (const [given, value] of pairs) {
-      const name = parameterNamed(given);
+      const name = this.nameOf(given);
       if (name === undefined) return unknownParameter(given);
       const change = { name, givenName: given.toLowerCase(), value };
-      if (options.loading && parameterOf(name).denyLoading) return LOADING;
-      const reason = reasonToRefuse(change, changes, options);
+      if (options.loading && this.parameterOf(name).denyLoading) return LOADING;
+      const reason = reasonToRefuse(this.parameterOf(name), change, changes, options);
       if (reason !== undefined) return configSetFailed(given, reason);
       changes.push(change);
     }
@@ -160,8 +204,8 @@ export class Config {
    *
    * @throws {InvalidSetting} When the words are not valid for the parameter.
    */
-  load(name: ParameterName, words: readonly string[]): void {
-    const parameter = parameterOf(name);
+  load(name: AnyName, words: readonly string[]): void {
+    const parameter = this.parameterOf(name);
     this.put(name, parameter.read(words, this.settingOf(name)));
   }
 
@@ -169,8 +213,8 @@ export class Config {
    * Sets a parameter without checks of its flags and without calling listeners: for settings that the server changes
    * itself, such as `maxclients` when the system allows fewer open files.
    */
-  override(name: ParameterName, text: string): void {
-    const parameter = parameterOf(name);
+  override(name: AnyName, text: string): void {
+    const parameter = this.parameterOf(name);
     this.put(name, parameter.read(wordsOf(parameter, text), this.settingOf(name)));
   }
 
@@ -182,8 +226,10 @@ export class Config {
   /** Sets all settings back to an earlier copy and calls the listeners; they cannot refuse. */
   restore(settings: Settings): void {
     const listeners = new Set<ChangeListener>();
-    for (const [name, setting] of settings) {
-      if (this.settingOf(name) === setting) continue;
+    for (const [name, current] of this.current) {
+      // A module that was loaded since gets its defaults.
+      const setting = settings.get(name) ?? this.defaults.get(name) ?? current;
+      if (current === setting) continue;
       this.put(name, setting);
       const listener = this.listeners.get(name);
       if (listener !== undefined) listeners.add(listener);
@@ -191,16 +237,33 @@ export class Config {
     for (const listener of listeners) listener();
   }
 
-  private settingOf(name: ParameterName): Setting<unknown> {
+  private settingOf(name: AnyName): Setting<unknown> {
     const setting = this.current.get(name);
     if (setting === undefined) throw new Error(`Cannot find the setting of ${name}`);
     return setting;
   }
 
-  private put(name: ParameterName, setting: Setting<unknown>): void {
+  private put(name: AnyName, setting: Setting<unknown>): void {
     this.revision++;
     this.current.set(name, setting);
-    Object.assign(this.values, { [fieldName(name)]: setting.value });
+    const { values = this.values, field = fieldName(name) } = this.ofModules.get(name) ?? {};
+    Object.assign(values, { [field]: setting.value });
+  }
+
+  private parameterOf(name: AnyName): Parameter<unknown> {
+    const parameter = PARAMETERS.get(name as ParameterName) ?? this.ofModules.get(name)?.parameter;
+    if (parameter === undefined) throw new Error(`Cannot find the parameter ${name}`);
+    return parameter;
+  }
+
+  /** The names and aliases that match a glob pattern. */
+  private namesLike(pattern: string): string[] {
+    const glob = latin1(pattern);
+    return [...ALL_NAMES, ...this.ofModules.keys()].filter((name) => {
+      const parameter = this.nameOf(name);
+      if (parameter === undefined || this.parameterOf(parameter).hidden) return false;
+      return globMatch(glob, 0, glob.length, latin1(name), 0, name.length, true);
+    });
   }
 
   private applyAll(changes: readonly Change[]): Refusal | undefined {
@@ -221,7 +284,7 @@ export class Config {
 
   /** Adds the parameter's listener to `listeners`, with the first change that it is to be called for. */
   private applyOne(change: Change, listeners: Map<ChangeListener, Change>): void {
-    const parameter = parameterOf(change.name);
+    const parameter = this.parameterOf(change.name);
     const current = this.settingOf(change.name);
     const setting = parameter.read(wordsOf(parameter, change.value), current);
     if (setting.text === current.text && !parameter.alwaysApplied) return;
@@ -233,7 +296,7 @@ export class Config {
 
   private notify(
     listeners: ReadonlyMap<ChangeListener, Change>,
-    before: ReadonlyMap<ParameterName, Setting<unknown>>,
+    before: ReadonlyMap<AnyName, Setting<unknown>>,
   ): Refusal | undefined {
     const accepted: ChangeListener[] = [];
     for (const [listener, change] of listeners) {
@@ -248,27 +311,11 @@ export class Config {
     return undefined;
   }
 
-  private rollBack(before: ReadonlyMap<ParameterName, Setting<unknown>>): void {
+  private rollBack(before: ReadonlyMap<AnyName, Setting<unknown>>): void {
     for (const [name, setting] of before) {
       if (this.settingOf(name) !== setting) this.put(name, setting);
     }
   }
-}
-
-function parameterOf(name: ParameterName): Parameter<unknown> {
-  const parameter = PARAMETERS.get(name);
-  if (parameter === undefined) throw new Error(`Cannot find the parameter ${name}`);
-  return parameter;
-}
-
-/** The names and aliases that match a glob pattern. */
-function namesLike(pattern: string): string[] {
-  const glob = latin1(pattern);
-  return ALL_NAMES.filter((name) => {
-    const parameter = parameterNamed(name);
-    if (parameter === undefined || parameterOf(parameter).hidden) return false;
-    return globMatch(glob, 0, glob.length, latin1(name), 0, name.length, true);
-  });
 }
 
 /** More words than any setting has. Odd, so that a list of pairs that is cut off here is refused. */
@@ -284,7 +331,7 @@ function wordsOf(parameter: Parameter<unknown>, argument: string): string[] {
 const DEFAULTS = readDefaults();
 
 function readDefaults() {
-  const settings = new Map<ParameterName, Setting<unknown>>();
+  const settings = new Map<AnyName, Setting<unknown>>();
   const values: Record<string, unknown> = {};
   for (const [name, parameter] of PARAMETERS) {
     const setting =
@@ -297,11 +344,11 @@ function readDefaults() {
 
 /** Why a parameter must not be changed, whatever the new value; undefined when it may. */
 function reasonToRefuse(
-  { name, givenName }: Change,
+  parameter: Parameter<unknown>,
+  { givenName }: Change,
   earlier: readonly Change[],
   options: SetOptions,
 ): string | undefined {
-  const parameter = parameterOf(name);
   if (parameter.immutable) return "can't set immutable config";
   if (parameter.protected && !options.protectedAllowed) return "can't set protected config";
   if (earlier.some((change) => change.givenName === givenName)) return 'duplicate parameter';

@@ -96,6 +96,9 @@ const MAX_INCLUDE_DEPTH = 64;
 const UNBALANCED = 'Unbalanced quotes in configuration line';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
+/** What `bundle` stands for: the words after `loadmodule` for each built-in module. */
+const BUNDLE = [['json'], ['bloom']];
+
 /** Parameters of older versions, each with one value: accepted and ignored. */
 const OBSOLETE = [
   'dynamic-hz',
@@ -301,6 +304,14 @@ class Loader {
     const shardDirective = SHARD_DIRECTIVES.find((one) => one === name);
     if (shardDirective !== undefined && values.length === 1 && !this.sources.isSentinel) {
       this.shardLines[shardDirective] = values[0] ?? '';
+      return undefined;
+    }
+    if (name === 'bundle' && values.length === 0) {
+      this.directives.loadmodule.push(...BUNDLE);
+      return undefined;
+    }
+    if (name.includes('.') && values.length > 0) {
+      this.config.moduleSettings.set(name, values);
       return undefined;
     }
     if (!isDirective(name, words.length)) return BAD_DIRECTIVE;

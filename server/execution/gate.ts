@@ -15,7 +15,8 @@ import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { Redirects } from '../cluster/redirects.js';
 import { type Demands, demandsOf } from '../command-table/demands.js';
-import type { CommandEntry } from '../command-table/table.js';
+import { ModuleHints } from '../command-table/module-hints.js';
+import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import { serverIdentity } from '../context/version.js';
@@ -32,6 +33,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
+  readonly commands: CommandTable;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -62,6 +64,7 @@ export class Gate {
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
+  private readonly moduleHints = new ModuleHints();
   private attackLoggedAtMs = -Infinity;
   private unsavedLoggedAtMs = -Infinity;
 
@@ -178,7 +181,9 @@ export class Gate {
       this.logAttack(client.transport?.remoteAddress ?? '');
       this.parts.clients.closeNow(client);
     }
-    return client.limits.authenticated ? unknownCommandOf(request) : NOAUTH;
+    if (!client.limits.authenticated) return NOAUTH;
+    this.moduleHints.note(request, this.parts.commands, this.context.log);
+    return unknownCommandOf(request);
   }
 
   /** Whether the setting that guards a command lets this client run it. */

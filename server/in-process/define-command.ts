@@ -22,7 +22,7 @@ import type { Server, ServerCall } from '../server.js';
 import { type Answer, isAnswer, writeAnswer } from './reply-value.js';
 
 /** The spec of a custom command. Only the name is required. */
-export interface CommandDefinition extends Partial<Omit<CommandSpec, 'name'>> {
+export interface CommandDefinition extends Partial<Omit<CommandSpec, 'name' | 'module'>> {
   /** In lower case. */
   readonly name: string;
 }

@@ -85,7 +85,7 @@ export class RequestReader {
   /** The keys in the result are copies. */
   read(client: Client, request: Request, entry: CommandEntry | undefined): SentRequest {
     return {
-      name: entry?.fullName ?? textOf(request, 0).toLowerCase(),
+      name: (entry?.fullName ?? textOf(request, 0)).toLowerCase(),
       keys: this.keysOf(request, entry),
       clientId: client.id,
       clientName: client.identity.name,

@@ -1,5 +1,7 @@
 /** INFO modules, cluster, cluster_info and scriptingengines. */
+import { byteString } from '../../protocol/bytes/bytes.js';
 import { clusterInfo } from '../cluster/info.js';
+import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
 /** The Lua engine, which is a module in the real server. */
@@ -9,11 +11,32 @@ export const MODULES: InfoSection = {
   name: 'modules',
   title: 'Modules',
   shown: 'default',
-  lines() {
-    const { name, version } = LUA_MODULE;
-    return `module:name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]\r\n`;
-  },
+  lines: ({ modules }) =>
+    [LUA_MODULE, ...modules.loaded.map(({ module }) => module)]
+      .map(
+        ({ name, version }) =>
+          `module:name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]\r\n`,
+      )
+      .join(''),
 };
+
+/**
+ * The texts of the modules' own sections, which follow all others. `everything`, `modules`, the name of a module or that
+ * of a section selects them. Valkey: modulesCollectInfo.
+ */
+export function moduleSections({ modules }: Server, selected: ReadonlySet<string>): string[] {
+  const isAll = selected.has('everything') || selected.has('modules');
+  const oneLine = (text: string) => byteString(text).replace(/[\r\n]/g, ' ');
+  return modules.loaded.flatMap(({ module: { name }, state }) => {
+    const mayBeSelected = isAll || [...selected].some((one) => one.startsWith(name));
+    return Object.entries((mayBeSelected && state.info?.()) || {}).flatMap(([section, fields]) => {
+      const title = `${name}_${section}`;
+      if (!isAll && !selected.has(name) && !selected.has(title.toLowerCase())) return [];
+      const lines = Object.entries(fields).map(([field, value]) => `${name}_${field}:${value}`);
+      return [[`# ${title}`, ...lines].map((line) => `${oneLine(line)}\r\n`).join('')];
+    });
+  });
+}
 
 export const CLUSTER: InfoSection = {
   name: 'cluster',

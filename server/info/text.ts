@@ -5,7 +5,7 @@ import { COMMAND_STATS, ERROR_STATS, LATENCY_STATS } from './command-stats.js';
 import { CPU } from './cpu.js';
 import { KEYSPACE } from './keyspace.js';
 import { MEMORY } from './memory.js';
-import { CLUSTER, CLUSTER_INFO, MODULES, SCRIPTING_ENGINES } from './parts.js';
+import { CLUSTER, CLUSTER_INFO, MODULES, moduleSections, SCRIPTING_ENGINES } from './parts.js';
 import { PERSISTENCE } from './persistence.js';
 import { REPLICATION } from './replication.js';
 import type { InfoSection } from './section.js';
@@ -57,5 +57,5 @@ export function infoText(server: Server, names: readonly string[]): string {
     if (!isSelected(section, selected)) continue;
     texts.push(`# ${section.title}\r\n${section.lines(server)}`);
   }
-  return texts.join('\r\n');
+  return [...texts, ...moduleSections(server, selected)].join('\r\n');
 }

@@ -28,6 +28,7 @@ import { StartRefused } from '../context/failures.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
+import { loadModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { Server } from '../server.js';
@@ -104,6 +105,7 @@ export async function run(invocation: Invocation): Promise<Outcome> {
     readStdin: stdin !== undefined,
     sentinel: watches ? loaded.sentinel : null,
     warnings: loaded.warnings,
+    modules: loaded.directives.loadmodule,
   });
   return isServing ? 'serving' : 'ended';
 }
@@ -138,6 +140,8 @@ interface StartOptions {
   readonly sentinel: readonly SentinelDirective[] | null;
   /** Of the configuration's lines. */
   readonly warnings: readonly string[];
+  /** The words after each `loadmodule`. */
+  readonly modules: readonly (readonly string[])[];
 }
 
 async function serve(config: Config, options: StartOptions): Promise<boolean> {
@@ -178,6 +182,8 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   });
   logModeAndPort(server, log);
   warnOfBacklog(values, log);
+  // Before the users, whose rules may name commands of modules.
+  if (!(await loadModules(server, options.modules))) process.exit(1);
   if (!loadUsers(server, users)) process.exit(1);
   const oomScore = new OomScore({
     config,

@@ -2,6 +2,7 @@
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../../datatypes/store/arena.js';
+import { FIRST_MODULE_TYPE, Type } from '../../../datatypes/store/entry.js';
 import { Digest } from '../../../persistence/values/digest.js';
 import { formatOf } from '../../../persistence/values/formats.js';
 
@@ -10,7 +11,8 @@ const EXPIRES = Buffer.from('!!expire!!');
 /** Adds the type of an entry, its value, and whether it has an expiry. */
 export function addValue({ keyspace }: Database, ref: Ref, digest: Digest): void {
   const { entries } = keyspace;
-  digest.mixNumber(entries.type(ref));
+  const type = entries.type(ref);
+  digest.mixNumber(type < FIRST_MODULE_TYPE ? type : Type.module);
   formatOf(keyspace, ref).digest(keyspace, ref, digest);
   if (entries.hasExpiry(ref)) digest.xor(EXPIRES);
 }

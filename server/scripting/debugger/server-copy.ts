@@ -20,6 +20,7 @@ import { Config } from '../../config/config.js';
 import type { ContextParts } from '../../context/context.js';
 import type { Executor } from '../../execution/executor.js';
 import type { Gate } from '../../execution/gate.js';
+import type { Modules } from '../../modules/modules.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { DebugSessionParts } from './session.js';
 
@@ -29,6 +30,7 @@ export interface DebuggedServer extends DebugSessionParts {
   readonly gate: Gate;
   readonly executor: Executor;
   readonly rdbSave: RdbSave;
+  readonly modules: Modules;
   readonly lifecycle: { start(): void };
   readonly turns: {
     receive(client: Client, bytes: Uint8Array, end: number): void;
@@ -94,6 +96,7 @@ export function copyOf(original: DebuggedServer, make: MakeServer): DebuggedServ
   const seed = secrets === random ? random.uint32() : undefined;
   const commands = original.commands.copy();
   const copy = make({ config, clock, log, seed, commands });
+  copy.modules.copyFrom(original.modules);
   copy.scripts.mayCallAll = original.scripts.mayCallAll;
   copy.lifecycle.start();
   copyData(copy, original);

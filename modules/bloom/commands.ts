@@ -1,0 +1,252 @@
+/**
+ * The commands of the Bloom module.
+ *
+ * What creates a key is propagated as BF.INSERT with all its properties, so that a replica has the same seed whatever
+ * its settings. Items that were refused are never propagated: a replica obeys without a limit, and would add them.
+ */
+import { filled } from '../../datatypes/store/collection.js';
+import { wrongArity } from '../../protocol/refusals/common.js';
+import { BUSY_KEY } from '../../protocol/refusals/keys.js';
+import type { Refusal } from '../../protocol/refusals/refusal.js';
+import type { CommandFlag } from '../../protocol/spec.js';
+import {
+  addValue,
+  type Call,
+  command,
+  EventClass,
+  key,
+  type ModuleCommand,
+  type ModuleHost,
+  readValue,
+  writeValue,
+} from '../module.js';
+import { BloomFilter } from './filter.js';
+import { BLOOM_TYPE, decodeFilter } from './format.js';
+import { ItemHash, SEED_BYTES } from './hash.js';
+import { replyInfo } from './info.js';
+import {
+  type BloomSettings,
+  type CreationOptions,
+  defaultOptions,
+  readInsertOptions,
+  readReserveOptions,
+} from './options.js';
+import {
+  FILTER_FULL,
+  ITEM_EXISTS,
+  NOT_FOUND,
+  OVER_MEMORY_LIMIT,
+  RATE_DEGRADES,
+  SCALE_NONSCALING,
+  SCALE_OVER_MEMORY_LIMIT,
+  SCALE_RATE_DEGRADES,
+  TOO_MANY_FILTERS,
+} from './refusals.js';
+import {
+  bitBytesFor,
+  errorRateOf,
+  filterSize,
+  MAX_BIT_BYTES,
+  MAX_FILTERS,
+  nextCapacity,
+  objectSize,
+  scaledCapacity,
+} from './sizing.js';
+
+type Host = ModuleHost<BloomSettings>;
+
+/** The seed under `bf.bloom-use-random-seed no`. */
+const FIXED_SEED = Buffer.from(
+  '590ff522ea7811daa714d8093b3e7bd91d898a733e988887307f97cd28073383',
+  'hex',
+);
+
+const READS = { flags: ['readonly', 'fast'], acl: ['read', 'fast', 'bloom'] } as const;
+const WRITES = { flags: ['write', 'denyoom', 'fast'], acl: ['write', 'fast', 'bloom'] } as const;
+const LOADS = { flags: ['write', 'denyoom'], acl: ['write', 'bloom'] } as const;
+
+/** valkey-bloom gives all commands arity -1 and one key spec, and each checks the number of its arguments itself. */
+function bloomCommand(
+  name: string,
+  kind: { readonly flags: readonly CommandFlag[]; readonly acl: readonly string[] },
+  [fewest, most]: readonly [number, number],
+  run: (call: Call, host: Host) => void,
+): ModuleCommand<BloomSettings> {
+  const keys = [key(1, ['RW', 'access', 'update'])];
+  return command({ name, arity: -1, keys, ...kind }, (call, host) => {
+    if (call.argc < fewest || call.argc > most) throw wrongArity(name);
+    run(call, host);
+  });
+}
+
+export const BLOOM_COMMANDS = [
+  bloomCommand('BF.ADD', WRITES, [3, 3], (call, host) => insert(call, host, 2, null, false)),
+  bloomCommand('BF.MADD', WRITES, [3, Infinity], (call, host) => insert(call, host, 2, null, true)),
+
+  bloomCommand('BF.INSERT', WRITES, [2, Infinity], (call, host) => {
+    const options = readInsertOptions(call, host.settings);
+    if (options.scaleTo !== null && !call.mustObey) checkScale(host, options, options.scaleTo);
+    if (!options.mayCreate && writeValue(call, 1, BLOOM_TYPE) === null) throw NOT_FOUND;
+    insert(call, host, options.itemsAt, options, true);
+  }),
+
+  bloomCommand('BF.RESERVE', WRITES, [4, 6], (call, host) => {
+    const options = readReserveOptions(call, host.settings);
+    if (writeValue(call, 1, BLOOM_TYPE) !== null) throw ITEM_EXISTS;
+    propagateCreation(call, create(call, host, options), 0, 0);
+    call.changed(1, EventClass.generic, 'bloom.reserve');
+    call.reply.ok();
+  }),
+
+  bloomCommand('BF.LOAD', LOADS, [3, 3], (call, host) => {
+    if (writeValue(call, 1, BLOOM_TYPE) !== null) throw BUSY_KEY;
+    const filter = decodeFilter(call.keyspace, call.bytes(2));
+    if (filter.reportedSize > limitOf(call, host)) {
+      filter.free();
+      throw OVER_MEMORY_LIMIT;
+    }
+    addValue(call, 1, BLOOM_TYPE, filter);
+    call.changed(1, EventClass.generic, 'bloom.reserve');
+    call.reply.ok();
+  }),
+
+  bloomCommand('BF.EXISTS', READS, [3, 3], (call) => {
+    replyExists(call, readValue(call, 1, BLOOM_TYPE), 2);
+  }),
+
+  bloomCommand('BF.MEXISTS', READS, [3, Infinity], (call) => {
+    const filter = readValue(call, 1, BLOOM_TYPE);
+    call.reply.array(call.argc - 2);
+    for (let i = 2; i < call.argc; i++) replyExists(call, filter, i);
+  }),
+
+  bloomCommand('BF.CARD', READS, [2, 2], (call) => {
+    call.reply.integer(readValue(call, 1, BLOOM_TYPE)?.items ?? 0);
+  }),
+
+  bloomCommand('BF.INFO', READS, [2, 3], (call, host) => {
+    const filter = readValue(call, 1, BLOOM_TYPE);
+    if (filter === null) throw NOT_FOUND;
+    replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
+  }),
+];
+
+function itemAt(call: Call, i: number): ItemHash {
+  return call.keyspace.singleton(ItemHash).of(call.buffer, call.start(i), call.end(i));
+}
+
+function replyExists(call: Call, filter: BloomFilter | null, i: number): void {
+  call.reply.integer(filter?.mayContain(itemAt(call, i)) ? 1 : 0);
+}
+
+function limitOf(call: Call, { settings }: Host): number {
+  return call.mustObey ? Infinity : settings['bloom-memory-usage-limit'];
+}
+
+function checkScale({ settings }: Host, options: CreationOptions, scaleTo: bigint): void {
+  if (options.expansion === 0) throw SCALE_NONSCALING;
+  const limit = settings['bloom-memory-usage-limit'];
+  const { obstacle } = scaledCapacity(options, options.capacity, limit, scaleTo);
+  if (obstacle === 'memory') throw SCALE_OVER_MEMORY_LIMIT;
+  if (obstacle === 'errorRate') throw SCALE_RATE_DEGRADES;
+}
+
+/** Sets the key in argument 1 to an empty filter. */
+function create(call: Call, host: Host, options: CreationOptions): BloomFilter {
+  const { capacity, errorRate } = options;
+  const bitBytes = bitBytesFor(capacity, errorRate);
+  if (bitBytes > MAX_BIT_BYTES || objectSize(1) + filterSize(bitBytes) > limitOf(call, host)) {
+    throw OVER_MEMORY_LIMIT;
+  }
+  const isRandom = host.settings['bloom-use-random-seed'];
+  const seed = options.seed ?? (isRandom ? host.secretBytes(SEED_BYTES) : FIXED_SEED);
+  const properties = { ...options, hasRandomSeed: !FIXED_SEED.equals(seed) };
+  const filter = filled(new BloomFilter(call.keyspace).begin(properties), (empty) =>
+    empty.addFilter(capacity, errorRate, seed),
+  );
+  addValue(call, 1, BLOOM_TYPE, filter);
+  return filter;
+}
+
+/**
+ * Adds the arguments from `itemsAt` on, up to the first that does not fit.
+ *
+ * @param options - For a key that must be created; null for the settings' defaults.
+ */
+function insert(
+  call: Call,
+  host: Host,
+  itemsAt: number,
+  options: CreationOptions | null,
+  repliesArray: boolean,
+): void {
+  const { reply } = call;
+  const existing = writeValue(call, 1, BLOOM_TYPE);
+  const filter = existing ?? create(call, host, options ?? defaultOptions(host.settings));
+  const array = repliesArray ? reply.defer() : null;
+  let added = 0;
+  let refused: Refusal | null = null;
+  let end = itemsAt;
+  for (; end < call.argc; end++) {
+    const item = itemAt(call, end);
+    const isNew = !filter.mayContain(item);
+    if (isNew && filter.isFull) refused = scaleOut(call, filter, limitOf(call, host));
+    if (refused !== null) break;
+    if (isNew) {
+      filter.add(item);
+      added++;
+    }
+    reply.integer(isNew ? 1 : 0);
+  }
+  if (refused !== null) reply.error(refused);
+  if (array !== null) reply.resolveArray(array, end - itemsAt + (refused === null ? 0 : 1));
+  if (existing === null) propagateCreation(call, filter, itemsAt, end);
+  else if (refused !== null && added > 0) {
+    call.effects.propagateAs(['BF.MADD', call.bytes(1), ...argumentsOf(call, itemsAt, end)]);
+  }
+  if (added > 0) call.changed(1, EventClass.generic, 'bloom.add');
+  if (existing === null) call.changed(1, EventClass.generic, 'bloom.reserve');
+}
+
+/** Appends the next filter to the value of the key in argument 1. Returns why it cannot; null if it did. */
+function scaleOut(call: Call, filter: BloomFilter, limitBytes: number): Refusal | null {
+  const { filterCount } = filter;
+  if (filter.expansion === 0) return FILTER_FULL;
+  if (filterCount === MAX_FILTERS) return TOO_MANY_FILTERS;
+  const errorRate = errorRateOf(filter, filterCount);
+  if (errorRate === 0) return RATE_DEGRADES;
+  const capacity = nextCapacity(filter, filter.capacityOf(filterCount - 1));
+  if (capacity === null) return OVER_MEMORY_LIMIT;
+  const bitBytes = bitBytesFor(capacity, errorRate);
+  if (bitBytes > MAX_BIT_BYTES || filter.reportedSize + filterSize(bitBytes) > limitBytes) {
+    return OVER_MEMORY_LIMIT;
+  }
+  filter.addFilter(capacity, errorRate, filter.seed);
+  const entry = call.db.entryOf(call.buffer, call.start(1), call.end(1));
+  call.keyspace.entries.setValue(entry, filter.head);
+  return null;
+}
+
+/** Propagates a new filter with the items in the arguments from `itemsAt` up to `end`. */
+function propagateCreation(call: Call, filter: BloomFilter, itemsAt: number, end: number): void {
+  if (!call.effects.propagates) return;
+  const { errorRate, expansion, seed, tightening } = filter;
+  call.effects.propagateAs([
+    'BF.INSERT',
+    call.bytes(1),
+    'CAPACITY',
+    String(filter.firstCapacity),
+    'ERROR',
+    String(errorRate),
+    'TIGHTENING',
+    String(tightening),
+    'SEED',
+    seed,
+    ...(expansion === 0 ? ['NONSCALING'] : ['EXPANSION', String(expansion)]),
+    ...(end > itemsAt ? ['ITEMS', ...argumentsOf(call, itemsAt, end)] : []),
+  ]);
+}
+
+function argumentsOf(call: Call, start: number, end: number): Uint8Array[] {
+  return Array.from({ length: end - start }, (_, i) => call.bytes(start + i));
+}

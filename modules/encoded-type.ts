@@ -1,0 +1,118 @@
+/**
+ * A data type for a module that knows nothing of the arena: a value is stored as the bytes that the module encodes it
+ * to. Saving, replication, COPY, eviction and defragmentation follow from that.
+ */
+import type { Call } from '../datatypes/command/call.js';
+import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+import { Collection } from '../datatypes/store/collection.js';
+import type { ValueType } from '../persistence/values/module.js';
+import { addValue, NONE, readValue, typeCode } from './values.js';
+
+export interface EncodedTypeOptions<T> {
+  /** Nine of `A-Z a-z 0-9 - _`. */
+  readonly name: string;
+  /** The version of the encoding, 0 to 1023. Default: 0. */
+  readonly version?: number;
+  /** Text is stored as UTF-8. */
+  encode(value: T): Uint8Array | string;
+  /** Throws if the bytes are invalid: RESTORE lets clients choose them. `version` is that of the file that is loaded. */
+  decode(bytes: Buffer, version: number): T;
+}
+
+export interface EncodedType<T> extends ValueType {
+  /** The value of the key in argument `i`; undefined if there is none. @throws {Refusal} WRONGTYPE. */
+  get(call: Call, i: number): T | undefined;
+  /** Sets the key in argument `i`. A key of this type keeps its TTL. Report the change with `call.changed`. */
+  set(call: Call, i: number, value: T): void;
+}
+
+/** The head has the reference count, the length, and the bytes. */
+const CONTENTS_AT = 8;
+
+class EncodedValue extends Collection {
+  readonly size = 1;
+  private readonly keyspace: Keyspace;
+  private length = 0;
+
+  constructor(keyspace: Keyspace) {
+    super(keyspace.arena, 1);
+    this.keyspace = keyspace;
+  }
+
+  /** A view of the arena. */
+  get contents(): Uint8Array {
+    const start = ((this.head & 0xffff) << 4) + CONTENTS_AT;
+    return (this.arena.bytes[this.head >>> 16] as Uint8Array).subarray(start, start + this.length);
+  }
+
+  /** Turns to a new value with these bytes. */
+  fill(bytes: Uint8Array): this {
+    const head = this.arena.allocate(CONTENTS_AT + bytes.length);
+    (this.arena.words[head >>> 16] as Int32Array)[((head & 0xffff) << 2) + 1] = bytes.length;
+    this.open(head).contents.set(bytes);
+    return this;
+  }
+
+  protected openState(words: Int32Array, at: number): void {
+    this.length = words[at] as number;
+  }
+
+  protected freeElements(): boolean {
+    return true;
+  }
+
+  relocate(): Iterator<void> {
+    return [].values();
+  }
+
+  duplicate(): EncodedValue {
+    return new EncodedValue(this.keyspace).fill(this.contents);
+  }
+
+  bytes(): number {
+    return 0;
+  }
+}
+
+/** Declares a type whose values are decoded for each read and encoded for each write, so they should be small. */
+export function encodedType<T>(options: EncodedTypeOptions<T>): EncodedType<T> {
+  const { name, version = 0 } = options;
+  const decode = (bytes: Uint8Array, from: number) => options.decode(Buffer.from(bytes), from);
+  const store = (keyspace: Keyspace, value: T) => {
+    const encoded = options.encode(value);
+    const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;
+    return new EncodedValue(keyspace).fill(bytes);
+  };
+  const type: ValueType<EncodedValue> = {
+    name,
+    version,
+    collection: EncodedValue,
+    *save(value, out) {
+      out.string(value.contents);
+      yield;
+    },
+    load(keyspace, reader, from) {
+      if (from > version) throw new RangeError(`its version ${from} is newer than the module's`);
+      const bytes = reader.string();
+      const value = decode(bytes, from);
+      return from === version ? new EncodedValue(keyspace).fill(bytes) : store(keyspace, value);
+    },
+  };
+  return {
+    ...type,
+    get(call, i) {
+      const value = readValue(call, i, type);
+      return value === null ? undefined : decode(value.contents, version);
+    },
+    set(call, i, value) {
+      const { keyspace } = call;
+      const { entries } = keyspace;
+      const code = typeCode(keyspace, type);
+      const ref = call.write(i);
+      const next = store(keyspace, value);
+      if (ref === NONE || entries.type(ref) !== code) return addValue(call, i, type, next);
+      keyspace.releaseCollection(code, entries.value(ref));
+      entries.setValue(ref, next.head);
+    },
+  };
+}

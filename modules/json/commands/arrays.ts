@@ -1,0 +1,141 @@
+/** The commands for arrays. */
+import type { Call } from '../../module.js';
+import { distinct, type Place } from '../path/place.js';
+import { isArray, type Node } from '../tree/nodes.js';
+import {
+  NO_SUCH_DOCUMENT,
+  NOT_AN_ARRAY,
+  OUT_OF_BOUNDS,
+  VALUE_NOT_INTEGER,
+} from '../tree/refusals.js';
+import { isEqual } from '../tree/scalars.js';
+import { lengthCommand } from './get.js';
+import {
+  jsonCommand,
+  reads,
+  replyIntegers,
+  resultsOf,
+  type Session,
+  type Wanted,
+  writes,
+} from './session.js';
+
+const ARRAYS: Wanted = { fits: isArray, otherwise: NOT_AN_ARRAY };
+
+const arrlen = lengthCommand('JSON.ARRLEN', ARRAYS, (node, { blocks }) => blocks.countOf(node));
+
+function readIndex(call: Call, i: number, otherwise: number): number {
+  return i < call.argc ? call.int(i, VALUE_NOT_INTEGER) : otherwise;
+}
+
+const arrappend = jsonCommand(
+  writes('JSON.ARRAPPEND', -4, ['insert'], ['denyoom', 'fast']),
+  (call, session) => insert(call, session, 3, 'json.arrappend', (count) => count),
+);
+
+const arrinsert = jsonCommand(
+  writes('JSON.ARRINSERT', -5, ['insert'], ['denyoom', 'fast']),
+  (call, session) => {
+    const given = readIndex(call, 3, 0);
+    insert(call, session, 4, 'json.arrinsert', (count) => {
+      const index = given >= 0 ? given : count === 0 ? 0 : count + given;
+      if (index < 0 || index > count) throw OUT_OF_BOUNDS;
+      return index;
+    });
+  },
+);
+
+/** Inserts the arguments from `first` on. @param indexIn - Where, in an array of so many elements. */
+function insert(
+  call: Call,
+  session: Session,
+  first: number,
+  event: string,
+  indexIn: (count: number) => number,
+): void {
+  const root = session.existing(call);
+  const path = session.path(call, 2);
+  const { depth, matches } = session.selectWanted(root, path, ARRAYS);
+  const values: Node[] = [];
+  for (let i = first; i < call.argc; i++) values.push(session.value(call, i, depth));
+  const places = distinct(matches);
+  session.checkRoom(call, root, values, places.filter(isArray).length);
+  const lengths = resultsOf(places, ARRAYS, (array) => {
+    const count = session.blocks.countOf(array);
+    session.editor.splice(array, indexIn(count), 0, values);
+    return count + values.length;
+  });
+  session.commit(call, event);
+  replyIntegers(call, path, lengths);
+}
+
+const arrpop = jsonCommand(
+  writes('JSON.ARRPOP', -2, ['access', 'delete']),
+  (call, session) => {
+    const { reply } = call;
+    const { editor, writer } = session;
+    const given = readIndex(call, 3, -1);
+    const root = session.existing(call);
+    const path = session.path(call, 2);
+    const { matches } = session.selectWanted(root, path, ARRAYS);
+    const texts = resultsOf(distinct(matches), ARRAYS, (array) => {
+      const count = session.blocks.countOf(array);
+      if (count === 0) return null;
+      const index = Math.min(Math.max(given < 0 ? count + given : given, 0), count - 1);
+      const [start, elements] = [writer.used, session.children(array)];
+      elements.seek(index);
+      writer.value(elements);
+      editor.splice(array, index, 1);
+      return { start, end: writer.used };
+    });
+    session.commit(call, 'json.arrpop');
+    if (path.isJsonPath) reply.array(texts.length);
+    for (const text of path.isJsonPath ? texts : [texts.find((one) => one !== null)]) {
+      if (text) reply.bulk(writer.bytes, text.start, text.end);
+      else reply.nil();
+    }
+  },
+  4,
+);
+
+/** A negative index does not count from the end here: as the first it is 0, and as the last it empties the array. */
+const arrtrim = jsonCommand(writes('JSON.ARRTRIM', 5, ['delete']), (call, session) => {
+  const [first, last] = [Math.max(readIndex(call, 3, 0), 0), readIndex(call, 4, 0)];
+  const root = session.existing(call);
+  const path = session.path(call, 2);
+  const { matches } = session.selectWanted(root, path, ARRAYS);
+  const lengths = resultsOf(distinct(matches), ARRAYS, (array) => {
+    const count = session.blocks.countOf(array);
+    const start = Math.min(first, count);
+    const end = Math.max(start, Math.min(last + 1, count));
+    if (start > 0) session.editor.splice(array, 0, start);
+    if (end < count) session.editor.splice(array, end, count - end);
+    return end - start;
+  });
+  session.commit(call, 'json.arrtrim');
+  replyIntegers(call, path, lengths);
+});
+
+const arrindex = jsonCommand(
+  reads('JSON.ARRINDEX', -4),
+  (call, session) => {
+    const [start, stop] = [Math.max(readIndex(call, 4, 0), 0), readIndex(call, 5, 0)];
+    const end = stop === 0 || stop === -1 ? Infinity : stop;
+    const root = session.read(call);
+    if (root === null) throw NO_SUCH_DOCUMENT;
+    const path = session.path(call, 2);
+    const { matches } = session.lookUp(root, path, ARRAYS);
+    const value = session.value(call, 3);
+    const indexIn = (array: Place) => {
+      const elements = session.children(array);
+      for (let has = elements.seek(start); has && elements.index < end; has = elements.next()) {
+        if (isEqual(session.blocks, elements, value)) return elements.index;
+      }
+      return -1;
+    };
+    replyIntegers(call, path, resultsOf(matches, ARRAYS, indexIn));
+  },
+  6,
+);
+
+export const ARRAY_COMMANDS = [arrlen, arrappend, arrinsert, arrpop, arrtrim, arrindex];

@@ -1,0 +1,173 @@
+/** JSON.DEBUG. The KEYTABLE subcommands are about valkey-json's shared table of names, which we do not have. */
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { wrongArity } from '../../../protocol/refusals/common.js';
+import { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { KeyFlag } from '../../../protocol/spec.js';
+import { type Call, container, type Database, key, refusal } from '../../module.js';
+import type { Path } from '../path/parser.js';
+import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
+import { isContainer, isObject, type Node } from '../tree/nodes.js';
+import { stringOf } from '../tree/strings.js';
+import { replyEach, writeMatches } from './get.js';
+import { type JsonCommand, jsonCommand, type Session } from './session.js';
+
+const UNKNOWN_KEY = refusal('Unknown', 'key');
+const INVALID_SHARED_PATH = refusal('Invalid', 'Path');
+const NO_KEY_TABLE = refusal('ERR', 'this server has no key table');
+
+const HELP = [
+  'JSON.DEBUG MEMORY <key> [path] - the bytes that valkey-json would need for a document or for values in it.',
+  'JSON.DEBUG DEPTH <key> - how deep the values of a document are nested.',
+  'JSON.DEBUG FIELDS <key> [path] - how many values there are below the root or the matches of a path.',
+  'JSON.DEBUG HELP - this text.',
+  'The next three read every document, and all clients wait meanwhile.',
+  'JSON.DEBUG MAX-DEPTH-KEY - the deepest document of this database, and its depth.',
+  'JSON.DEBUG MAX-SIZE-KEY - the largest document of this database, and its size.',
+  'JSON.DEBUG KEYTABLE-CHECK - how many members all documents have, and how many different names.',
+  'JSON.DEBUG KEYTABLE-CORRUPT <name> - refused: names are not kept in a table here.',
+  'JSON.DEBUG KEYTABLE-DISTRIBUTION <topN> - always empty, for the same reason.',
+  'JSON.DEBUG TEST-SHARED-API <key> <path> - what other modules get for a path.',
+];
+
+function subcommand(
+  name: string,
+  arity: number,
+  keyFlags: readonly KeyFlag[] | null,
+  run: (call: Call, session: Session) => void,
+  maxArgc?: number,
+): JsonCommand {
+  const keys = keyFlags === null ? {} : { keys: [key(2, keyFlags)] };
+  return jsonCommand(
+    { name: `JSON.DEBUG|${name}`, arity, flags: [], acl: [], ...keys },
+    run,
+    maxArgc,
+  );
+}
+
+/** A subcommand that replies with a figure for each match. */
+function figures(name: string, figureOf: (session: Session, node: Node, path: Path) => number) {
+  const run = (call: Call, session: Session) => {
+    const root = session.read(call, 2);
+    if (root === null) return call.reply.nil();
+    const path = session.path(call, 3);
+    const { matches } = session.lookUp(root, path);
+    replyEach(call, path, matches, (node) => call.reply.integer(figureOf(session, node, path)));
+  };
+  return subcommand(name, -3, ['RO', 'access'], run, 4);
+}
+
+function documentSize({ blocks }: Session, root: Node): number {
+  return DOCUMENT_BYTES + modelSize(blocks, root);
+}
+
+/** Visits the values below `node`. */
+function visitBelow(
+  session: Session,
+  node: Node,
+  visit: (depth: number, name: Node | null) => void,
+  depth = 1,
+): void {
+  if (!isContainer(node)) return;
+  for (const children = session.children(node); children.next(); ) {
+    visit(depth, isObject(node) ? children.name : null);
+    visitBelow(session, children, visit, depth + 1);
+  }
+}
+
+function fieldCount(session: Session, node: Node): number {
+  let count = isContainer(node) ? 0 : 1;
+  visitBelow(session, node, () => count++);
+  return count;
+}
+
+function depthOf(session: Session, root: Node): number {
+  let deepest = 0;
+  visitBelow(session, root, (depth) => {
+    deepest = Math.max(deepest, depth);
+  });
+  return deepest;
+}
+
+function visitDocuments(
+  call: Call,
+  session: Session,
+  database: Database,
+  visit: (root: Node, key: Uint8Array) => void,
+): void {
+  const { entries } = call.keyspace;
+  database.keys.forEach((entry) => {
+    if (entries.type(entry) !== session.type || database.isExpired(entry)) return;
+    visit(session.rootIn(call, entry) as Node, entries.key(entry));
+  });
+}
+
+/** A subcommand that replies with the highest figure of any document, and the key of that one. */
+function record(name: string, figureOf: (session: Session, root: Node) => number): JsonCommand {
+  return subcommand(name, 2, null, (call, session) => {
+    let best = { figure: 0, name: '' };
+    visitDocuments(call, session, call.db, (root, bytes) => {
+      const figure = figureOf(session, root);
+      if (figure > best.figure) best = { figure, name: toLatin1(bytes, 0, bytes.length) };
+    });
+    call.reply.array(2);
+    call.reply.integer(best.figure);
+    call.reply.simple(best.name.replace(/[\r\n]/g, ' '));
+  });
+}
+
+function countNames(call: Call, session: Session): void {
+  const names = new Set<string>();
+  let members = 0;
+  const note = (_depth: number, name: Node | null) => {
+    if (name === null) return;
+    members++;
+    names.add(stringOf(name));
+  };
+  for (const database of call.keyspace.databases) {
+    visitDocuments(call, session, database, (root) => visitBelow(session, root, note));
+  }
+  call.reply.array(2);
+  call.reply.integer(members);
+  call.reply.integer(names.size);
+}
+
+function getForModules(call: Call, session: Session): void {
+  if (call.argc !== 4) throw wrongArity('JSON.DEBUG|TEST-SHARED-API');
+  const root = session.read(call, 2);
+  if (root === null) throw UNKNOWN_KEY;
+  try {
+    writeMatches(session, root, session.path(call, 3));
+  } catch (error) {
+    throw error instanceof Refusal ? INVALID_SHARED_PATH : error;
+  }
+  session.replyText(call);
+}
+
+const CHANGES = ['RW', 'access', 'update'] as const;
+
+export const DEBUG_COMMAND: JsonCommand = container(
+  { name: 'JSON.DEBUG', arity: -2, flags: ['readonly', 'movablekeys'] },
+  [
+    subcommand('KEYTABLE-CHECK', 2, null, countNames),
+    figures('MEMORY', (session, node, { isRoot }) =>
+      isRoot ? documentSize(session, node) : VALUE_BYTES + modelSize(session.blocks, node),
+    ),
+    subcommand('DEPTH', 3, ['RO', 'access'], (call, session) => {
+      const root = session.read(call, 2);
+      if (root === null) call.reply.nil();
+      else call.reply.integer(depthOf(session, root));
+    }),
+    figures('FIELDS', fieldCount),
+    subcommand('HELP', 2, null, ({ reply }) => {
+      reply.array(HELP.length);
+      for (const line of HELP) reply.simple(line);
+    }),
+    record('MAX-DEPTH-KEY', depthOf),
+    record('MAX-SIZE-KEY', documentSize),
+    subcommand('KEYTABLE-CORRUPT', 3, CHANGES, () => {
+      throw NO_KEY_TABLE;
+    }),
+    subcommand('KEYTABLE-DISTRIBUTION', 3, null, ({ reply }) => reply.emptyArray()),
+    subcommand('TEST-SHARED-API', -2, CHANGES, getForModules),
+  ],
+);

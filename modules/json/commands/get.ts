@@ -1,0 +1,219 @@
+/** The commands that read values of any kind: JSON.GET, MGET, TYPE, RESP, and those for objects. */
+import { untilZero } from '../../../protocol/bytes/bytes.js';
+import { type Call, key, type ReplyWriter } from '../../module.js';
+import type { Path } from '../path/parser.js';
+import { isContainer, isObject, kindOf, type Node } from '../tree/nodes.js';
+import { formatShortDouble, numberOf } from '../tree/numbers.js';
+import { COMMAND_SYNTAX, INVALID_PATH, NO_SUCH_PATH, NOT_AN_OBJECT } from '../tree/refusals.js';
+import { isTrue } from '../tree/scalars.js';
+import { contentsOf, stringNode } from '../tree/strings.js';
+import {
+  type JsonCommand,
+  jsonCommand,
+  reads,
+  replyIntegers,
+  resultsOf,
+  type Session,
+  type Wanted,
+} from './session.js';
+
+const OBJECTS: Wanted = { fits: isObject, otherwise: NOT_AN_OBJECT };
+const LAYOUT_OPTIONS = ['indent', 'newline', 'space'] as const;
+
+const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
+  const pathsAt = readGetOptions(call, session);
+  const root = session.read(call);
+  if (root === null) return call.reply.nil();
+  if (pathsAt.length > 1) writePaths(call, session, root, pathsAt);
+  else writeMatches(session, root, session.path(call, pathsAt[0] ?? call.argc));
+  session.replyText(call);
+});
+
+/** Sets the writer's layout. Returns the indexes of the arguments that are paths. */
+function readGetOptions(call: Call, { writer }: Session): number[] {
+  const pathsAt: number[] = [];
+  for (let i = 2; i < call.argc; i++) {
+    const option = LAYOUT_OPTIONS.find((name) => call.is(i, name));
+    if (option !== undefined) {
+      if (++i === call.argc) throw COMMAND_SYNTAX;
+      writer.layout ??= { indent: '', newline: '', space: '' };
+      writer.layout[option] = untilZero(call.text(i));
+    } else if (!call.is(i, 'noescape')) pathsAt.push(i);
+  }
+  return pathsAt;
+}
+
+/** Writes an array of all matches for a JSONPath, and the first match for a legacy path. */
+export function writeMatches(session: Session, root: Node, path: Path): void {
+  const { writer } = session;
+  const matches = path.isRoot ? [root] : session.lookUp(root, path).matches;
+  if (!path.isJsonPath) writer.value(matches[0] as Node);
+  else if (matches.length === 0) writer.text('[]');
+  else writeArray(session, matches, 0);
+}
+
+function writeArray({ writer }: Session, values: readonly Node[], level: number): void {
+  writer.text('[');
+  for (const [i, value] of values.entries()) {
+    writer.beginChild(i, level + 1);
+    writer.value(value, level + 1);
+  }
+  writer.beginLine(level);
+  writer.text(']');
+}
+
+/** Writes an object with a member for each path. If one is a JSONPath, all are treated as such. */
+function writePaths(call: Call, session: Session, root: Node, pathsAt: readonly number[]): void {
+  const { writer } = session;
+  const isJsonPath = pathsAt.some((i) => call.text(i).startsWith('$'));
+  writer.text('{');
+  for (const [index, i] of pathsAt.entries()) {
+    const { matches } = session.lookUp(root, session.path(call, i), undefined, isJsonPath);
+    writer.beginChild(index, 1);
+    writer.name(stringNode(untilZero(call.text(i))));
+    if (isJsonPath) writeArray(session, matches, 1);
+    else writer.value(matches[0] as Node, 1);
+  }
+  writer.beginLine(0);
+  writer.text('}');
+}
+
+/** The result of `work`; null if it finds that the path selects nothing or is invalid. */
+export function unlessPathMisses<T>(work: () => T): T | null {
+  try {
+    return work();
+  } catch (error) {
+    if (error === NO_SUCH_PATH || error === INVALID_PATH) return null;
+    throw error;
+  }
+}
+
+const mget = jsonCommand(
+  { ...reads('JSON.MGET', -3), keys: [key(1, ['RO', 'access'], -2)] },
+  (call, session) => {
+    const { reply } = call;
+    const { writer } = session;
+    // All texts are written before the reply begins, as an error for one key is the whole reply.
+    const ends: number[] = [];
+    for (let i = 1; i < call.argc - 1; i++) {
+      const root = session.read(call, i);
+      if (root !== null) {
+        unlessPathMisses(() => writeMatches(session, root, session.path(call, call.argc - 1)));
+      }
+      ends.push(writer.used);
+    }
+    reply.array(ends.length);
+    for (const [i, end] of ends.entries()) {
+      const start = ends[i - 1] ?? 0;
+      if (start === end) reply.nil();
+      else reply.bulk(writer.bytes, start, end);
+    }
+  },
+);
+
+/** Replies with an array of one reply for each match of a JSONPath, and for the first match of a legacy path. */
+export function replyEach(
+  call: Call,
+  path: Path,
+  nodes: readonly Node[],
+  write: (node: Node) => void,
+) {
+  if (!path.isJsonPath) return write(nodes[0] as Node);
+  call.reply.array(nodes.length);
+  for (const node of nodes) write(node);
+}
+
+const type = jsonCommand(
+  reads('JSON.TYPE', -2),
+  (call, session) => {
+    const root = session.read(call);
+    if (root === null) return call.reply.nil();
+    const path = session.path(call, 2);
+    const matches = unlessPathMisses(() => session.lookUp(root, path).matches);
+    if (matches === null) return call.reply.nil();
+    replyEach(call, path, matches, (node) => call.reply.simple(kindOf(node)));
+  },
+  3,
+);
+
+const resp = jsonCommand(
+  reads('JSON.RESP', -2),
+  (call, session) => {
+    const root = session.read(call);
+    if (root === null) return call.reply.nil();
+    const path = session.path(call, 2);
+    const { matches } = session.lookUp(root, path);
+    replyEach(call, path, matches, (node) => replyResp(call.reply, session, node));
+  },
+  3,
+);
+
+function replyResp(reply: ReplyWriter, session: Session, node: Node): void {
+  if (!isContainer(node)) return replyScalar(reply, node);
+  const hasNames = isObject(node);
+  reply.array(1 + session.blocks.countOf(node));
+  reply.simple(hasNames ? '{' : '[');
+  for (const children = session.children(node); children.next(); ) {
+    if (hasNames) {
+      reply.array(2);
+      reply.bulk(contentsOf(children.name));
+    }
+    replyResp(reply, session, children);
+  }
+}
+
+function replyScalar(reply: ReplyWriter, node: Node): void {
+  const kind = kindOf(node);
+  if (kind === 'null') reply.nil();
+  else if (kind === 'boolean') reply.simple(String(isTrue(node)));
+  else if (kind === 'string') reply.bulk(contentsOf(node));
+  else if (kind === 'integer') reply.integer(numberOf(node));
+  else reply.latin1(formatShortDouble(Number(numberOf(node))));
+}
+
+/** A command that replies with a length for each match of the wanted kind. */
+export function lengthCommand(
+  name: string,
+  wanted: Wanted,
+  lengthOf: (node: Node, session: Session) => number,
+): JsonCommand {
+  const run = (call: Call, session: Session) => {
+    const root = session.read(call);
+    if (root === null) return call.reply.nil();
+    const path = session.path(call, 2);
+    const { matches } = session.lookUp(root, path, wanted);
+    replyIntegers(
+      call,
+      path,
+      resultsOf(matches, wanted, (node) => lengthOf(node, session)),
+    );
+  };
+  return jsonCommand(reads(name, -2, []), run, 3);
+}
+
+const objlen = lengthCommand('JSON.OBJLEN', OBJECTS, (node, { blocks }) => blocks.countOf(node));
+
+const objkeys = jsonCommand(
+  reads('JSON.OBJKEYS', -2),
+  (call, session) => {
+    const { reply } = call;
+    const root = session.read(call);
+    if (root === null) return reply.nil();
+    const path = session.path(call, 2);
+    const matches = unlessPathMisses(() => session.lookUp(root, path, OBJECTS).matches);
+    if (matches === null) return reply.nil();
+    const countOf = (node: Node) => (isObject(node) ? session.blocks.countOf(node) : 0);
+    // A legacy path answers for the first object that has members.
+    const firstFilled = path.isJsonPath ? undefined : matches.find((node) => countOf(node) > 0);
+    replyEach(call, path, firstFilled === undefined ? matches : [firstFilled], (node) => {
+      reply.array(countOf(node));
+      if (!isObject(node)) return;
+      for (const members = session.children(node); members.next(); ) {
+        reply.bulk(contentsOf(members.name));
+      }
+    });
+  },
+  3,
+);
+
+export const GET_COMMANDS = [get, mget, type, resp, objlen, objkeys];

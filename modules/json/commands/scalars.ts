@@ -1,0 +1,230 @@
+/** The commands that change numbers, strings and booleans, and JSON.CLEAR. */
+import { latin1 } from '../../../protocol/bytes/bytes.js';
+import { formatSeventeen } from '../../../protocol/bytes/doubles.js';
+import type { Count } from '../../../protocol/bytes/int64.js';
+import { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Call } from '../../module.js';
+import { distinct, type Place } from '../path/place.js';
+import {
+  isContainer,
+  isNumber,
+  isString,
+  kindOf,
+  type Node,
+  scalarNode,
+  textOf,
+} from '../tree/nodes.js';
+import { doubleNode, integerNode, integerOf, isWholeDouble, numberOf } from '../tree/numbers.js';
+import {
+  ADDITION_OVERFLOW,
+  MULTIPLICATION_OVERFLOW,
+  NOT_A_BOOLEAN,
+  NOT_A_NUMBER,
+  NOT_A_STRING,
+  VALUE_NOT_NUMBER,
+  VALUE_NOT_STRING,
+} from '../tree/refusals.js';
+import { isTrue } from '../tree/scalars.js';
+import { contentsOf } from '../tree/strings.js';
+import { lengthCommand } from './get.js';
+import {
+  jsonCommand,
+  replyIntegers,
+  resultsOf,
+  type Session,
+  type Wanted,
+  writes,
+} from './session.js';
+
+const NUMBERS: Wanted = { fits: isNumber, otherwise: NOT_A_NUMBER };
+const STRINGS: Wanted = { fits: isString, otherwise: NOT_A_STRING };
+const BOOLEANS: Wanted = { fits: (node) => kindOf(node) === 'boolean', otherwise: NOT_A_BOOLEAN };
+
+const TRUE = scalarNode(latin1('true'));
+const FALSE = scalarNode(latin1('false'));
+const EMPTY_STRING = scalarNode(latin1('""'));
+const INTEGER_ZERO = integerNode(0);
+const DOUBLE_ZERO = scalarNode(latin1('0.0'));
+const TWO_63 = 2 ** 63;
+
+/**
+ * Keeps replicas equal where a result depends on whether a number is a whole double (see `isWholeDouble`), which a
+ * replica that has loaded it cannot know. A command that is obeyed takes every such number for an integer, and the
+ * primary follows it with a JSON.SET for each result that differs then.
+ */
+class Corrections {
+  private readonly call: Call;
+  private readonly requests: Uint8Array[][] = [];
+
+  constructor(call: Call) {
+    this.call = call;
+  }
+
+  /** The new value of a number, which depends on whether that is an integer. */
+  result(place: Place, compute: (isInteger: boolean) => Node): Node {
+    if (!isWholeDouble(place)) return compute(kindOf(place) === 'integer');
+    const { call } = this;
+    const result = compute(call.mustObey);
+    if (call.effects.propagates && Buffer.compare(textOf(result), textOf(compute(true))) !== 0) {
+      // `$` itself would replace the key, which drops its TTL.
+      const path = place.parent === null ? '' : place.path;
+      this.requests.push([latin1('JSON.SET'), call.bytes(1), latin1(path), textOf(result)]);
+    }
+    return result;
+  }
+
+  propagate(): void {
+    const { call, requests } = this;
+    if (requests.length === 0) return;
+    call.effects.propagateAs(Array.from({ length: call.argc }, (_, i) => call.bytes(i)));
+    for (const request of requests) call.effects.propagateAs(request);
+  }
+}
+
+type Operation = (number: Node, isInteger: boolean, operand: Node) => Node;
+
+function add(number: Node, isInteger: boolean, operand: Node): Node {
+  if (isInteger && kindOf(operand) === 'integer') {
+    const sum = integerSum(integerOf(number) as Count, integerOf(operand) as Count);
+    if (sum !== null) return integerNode(sum);
+  }
+  const sum = Number(numberOf(number)) + Number(numberOf(operand));
+  if (!Number.isFinite(sum)) throw ADDITION_OVERFLOW;
+  return doubleNode(sum);
+}
+
+/** Null beyond 64 bits. */
+function integerSum(one: Count, other: Count): Count | null {
+  const areSafe = typeof one === 'number' && typeof other === 'number';
+  if (areSafe && Number.isSafeInteger(one + other)) return one + other;
+  const sum = BigInt(one) + BigInt(other);
+  return sum === BigInt.asIntN(64, sum) ? sum : null;
+}
+
+/** In doubles, also for integers. A whole product is an integer. */
+function multiply(number: Node, _isInteger: boolean, operand: Node): Node {
+  const product = productOf(number, operand);
+  if (!Number.isFinite(product)) throw MULTIPLICATION_OVERFLOW;
+  const isWhole = Number.isInteger(product) && product >= -TWO_63 && product < TWO_63;
+  return isWhole ? integerNode(BigInt(product)) : doubleNode(product);
+}
+
+function arithmeticCommand(name: string, operation: Operation) {
+  const event = name.toLowerCase();
+  return jsonCommand(writes(name, 4, ['access', 'update']), (call, session) => {
+    const operand = readOperand(call, session);
+    const root = session.existing(call);
+    const path = session.path(call, 2);
+    const { matches } = session.selectWanted(root, path, NUMBERS);
+    const corrections = new Corrections(call);
+    const texts = resultsOf(distinct(matches), NUMBERS, (place) => {
+      const result = corrections.result(place, (isInteger) => operation(place, isInteger, operand));
+      session.editor.replace(place, result);
+      // The reply is a double even for an integer. It shows the sign of a zero product, which is not stored.
+      const shown = operation === multiply ? productOf(place, operand) : Number(numberOf(result));
+      return formatSeventeen(shown);
+    });
+    session.commit(call, event);
+    corrections.propagate();
+    if (path.isJsonPath) call.reply.latin1(`[${texts.map(String).join(',')}]`);
+    else call.reply.latin1(texts.findLast((text) => text !== null) as string);
+  });
+}
+
+function productOf(one: Node, other: Node): number {
+  return Number(numberOf(one)) * Number(numberOf(other));
+}
+
+function readOperand(call: Call, session: Session): Node {
+  try {
+    const operand = session.value(call, 3);
+    if (isNumber(operand)) return operand;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+  }
+  throw VALUE_NOT_NUMBER;
+}
+
+const strlen = lengthCommand('JSON.STRLEN', STRINGS, (node) => contentsOf(node).length);
+
+const strappend = jsonCommand(
+  writes('JSON.STRAPPEND', -3, ['insert'], ['denyoom', 'fast']),
+  (call, session) => {
+    const root = session.existing(call);
+    const path = session.path(call, call.argc === 4 ? 2 : call.argc);
+    const { matches } = session.selectWanted(root, path, STRINGS);
+    const suffix = session.value(call, call.argc - 1);
+    if (!isString(suffix)) throw VALUE_NOT_STRING;
+    const places = distinct(matches);
+    session.checkRoom(call, root, [suffix], places.filter(isString).length);
+    const lengths = resultsOf(places, STRINGS, (place) => {
+      const halves = [textOf(place).subarray(0, -1), textOf(suffix).subarray(1)];
+      const joined = scalarNode(Buffer.concat(halves));
+      session.editor.replace(place, joined);
+      return contentsOf(joined).length;
+    });
+    session.commit(call, 'json.strappend');
+    replyIntegers(call, path, path.isJsonPath ? lengths : lengths.reverse());
+  },
+  4,
+);
+
+const toggle = jsonCommand(
+  writes('JSON.TOGGLE', -2, ['access', 'update'], ['denyoom', 'fast']),
+  (call, session) => {
+    const root = session.existing(call);
+    const path = session.path(call, 2);
+    const { matches } = session.lookUp(root, path, BOOLEANS);
+    const results = resultsOf(distinct(matches), BOOLEANS, (place) => {
+      session.editor.replace(place, isTrue(place) ? FALSE : TRUE);
+      return isTrue(place) ? 0 : 1;
+    });
+    session.commit(call, 'json.toggle');
+    if (path.isJsonPath) replyIntegers(call, path, results);
+    else call.reply.latin1(String(results.find((result) => result !== null) === 1));
+  },
+  3,
+);
+
+const clear = jsonCommand(
+  writes('JSON.CLEAR', -2, ['delete']),
+  (call, session) => {
+    const root = session.existing(call);
+    const { matches } = session.select(root, session.path(call, 2), 'read');
+    const corrections = new Corrections(call);
+    const emptied = new Set<Place>();
+    const isGone = ({ parent }: Place): boolean =>
+      parent !== null && (emptied.has(parent.identity) || isGone(parent));
+    const places = distinct(matches).filter((place) => !isEmpty(session, place));
+    for (const place of places) if (isContainer(place)) emptied.add(place.identity);
+    const cleared = places.filter((place) => !isGone(place));
+    for (const place of cleared) {
+      if (isContainer(place)) session.editor.splice(place, 0, session.blocks.countOf(place));
+      else session.editor.replace(place, emptyScalar(place, corrections));
+    }
+    session.commit(call, 'json.clear');
+    corrections.propagate();
+    call.reply.integer(cleared.length);
+  },
+  3,
+);
+
+function isEmpty({ blocks }: Session, node: Node): boolean {
+  if (isContainer(node)) return blocks.countOf(node) === 0;
+  if (isNumber(node)) return numberOf(node) === 0;
+  return isString(node) ? textOf(node).length === 2 : !isTrue(node);
+}
+
+function emptyScalar(place: Place, corrections: Corrections): Node {
+  if (!isNumber(place)) return isString(place) ? EMPTY_STRING : FALSE;
+  return corrections.result(place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
+}
+
+export const SCALAR_COMMANDS = [
+  arithmeticCommand('JSON.NUMINCRBY', add),
+  arithmeticCommand('JSON.NUMMULTBY', multiply),
+  strlen,
+  strappend,
+  toggle,
+  clear,
+];

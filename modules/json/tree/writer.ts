@@ -1,0 +1,159 @@
+/** Writes packed nodes as JSON text. */
+import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
+import type { Blocks } from './blocks.js';
+import { Children } from './children.js';
+import {
+  ARRAY,
+  CONTAINER_HEADER,
+  directoryOf,
+  isContainer,
+  isLarge,
+  isObject,
+  LARGE_ARRAY,
+  LONG_SCALAR,
+  type Node,
+  nodeEnd,
+  OBJECT,
+  WIDE_HEADER,
+} from './nodes.js';
+import { REPLY_TOO_LARGE } from './refusals.js';
+
+/** The options of JSON.GET, with one character per byte. */
+export interface Layout {
+  /** Before a child, once for each level. */
+  indent: string;
+  /** Before the indentation. */
+  newline: string;
+  /** After a colon. */
+  space: string;
+}
+
+const [OPEN_ARRAY, OPEN_OBJECT, COMMA, COLON] = [0x5b, 0x7b, 0x2c, 0x3a];
+/** From an opening bracket to its closing one. */
+const TO_CLOSER = 2;
+const FIRST_BYTES = 4096;
+/** A layout, or a path with overlapping matches, can make a text far longer than its document. */
+const MAX_TEXT_BYTES = 2 ** 31 - 1;
+
+export class JsonWriter extends GrowingBytes {
+  /** Null for compact text. */
+  layout: Layout | null = null;
+  private readonly blocks: Blocks;
+
+  constructor(blocks: Blocks) {
+    super(FIRST_BYTES);
+    this.blocks = blocks;
+  }
+
+  override reserve(bytes: number): void {
+    if (this.used + bytes > MAX_TEXT_BYTES) throw REPLY_TOO_LARGE;
+    super.reserve(bytes);
+  }
+
+  override empty(): void {
+    super.empty();
+    this.layout = null;
+  }
+
+  /** The text so far, valid until more is written. */
+  get written(): Uint8Array {
+    return this.bytes.subarray(0, this.used);
+  }
+
+  /** @param level - How deep the value is nested in the text, for its indentation. */
+  value(node: Node, level = 0): void {
+    if (this.layout !== null && isContainer(node)) this.laidOut(node, level);
+    else if (!isLarge(node)) this.inline(node.bytes, node.at);
+    else for (const parts = this.parts(node); !parts.next().done; );
+  }
+
+  /** Writes compact text, and yields after each segment. */
+  *parts(node: Node): Generator<void, void> {
+    if (!isLarge(node)) return this.inline(node.bytes, node.at);
+    const { blocks } = this;
+    const hasNames = isObject(node);
+    const directory = directoryOf(node);
+    const opener = hasNames ? OPEN_OBJECT : OPEN_ARRAY;
+    let separator = opener;
+    for (let i = 0; i < blocks.segmentCount(directory); i++) {
+      const { bytes, start, end } = blocks.runOf(blocks.segmentAt(directory, i));
+      for (let at = start; at < end; at = nodeEnd(bytes, at)) {
+        this.byte(separator);
+        separator = hasNames && separator !== COLON ? COLON : COMMA;
+        if ((bytes[at] as number) < LARGE_ARRAY) this.inline(bytes, at);
+        else yield* this.parts({ bytes, at });
+      }
+      yield;
+    }
+    this.byte(opener + TO_CLOSER);
+  }
+
+  /** Begins child `index` of a container that the caller writes. */
+  beginChild(index: number, level: number): void {
+    if (index > 0) this.byte(COMMA);
+    this.beginLine(level);
+  }
+
+  /** Writes a member's name, which is a string, and the colon. */
+  name(name: Node): void {
+    this.inline(name.bytes, name.at);
+    this.byte(COLON);
+    if (this.layout !== null) this.text(this.layout.space);
+  }
+
+  beginLine(level: number): void {
+    const { layout } = this;
+    if (layout === null) return;
+    this.text(layout.newline);
+    for (let i = 0; i < level; i++) this.text(layout.indent);
+  }
+
+  private laidOut(node: Node, level: number): void {
+    const hasNames = isObject(node);
+    const opener = hasNames ? OPEN_OBJECT : OPEN_ARRAY;
+    const children = new Children(this.blocks, node);
+    this.byte(opener);
+    while (children.next()) {
+      this.beginChild(children.index, level + 1);
+      if (hasNames) this.name(children.name);
+      this.value(children, level + 1);
+    }
+    if (children.index >= 0) this.beginLine(level);
+    this.byte(opener + TO_CLOSER);
+  }
+
+  private inline(bytes: Uint8Array, at: number): void {
+    const end = nodeEnd(bytes, at);
+    // Compact text is never longer than its node.
+    this.reserve(end - at);
+    this.used = writeCompact(bytes, at, end, this.bytes, this.used);
+  }
+}
+
+/** Writes the text of the node `from[at, end)`, which is not large, to `to[start]`. Returns the offset behind it. */
+function writeCompact(from: Uint8Array, at: number, end: number, to: Uint8Array, start: number) {
+  const tag = from[at] as number;
+  let next = start;
+  if (tag < LONG_SCALAR) {
+    for (let i = at + 1; i < end; i++) to[next++] = from[i] as number;
+    return next;
+  }
+  if (tag < ARRAY) {
+    to.set(from.subarray(at + WIDE_HEADER, end), next);
+    return next + end - at - WIDE_HEADER;
+  }
+  const opener = tag === OBJECT ? OPEN_OBJECT : OPEN_ARRAY;
+  let separator = opener;
+  for (let child = at + CONTAINER_HEADER; child < end; ) {
+    to[next++] = separator;
+    separator = tag === OBJECT && separator !== COLON ? COLON : COMMA;
+    const childEnd = nodeEnd(from, child);
+    if ((from[child] as number) < LONG_SCALAR) {
+      for (let i = child + 1; i < childEnd; i++) to[next++] = from[i] as number;
+    } else next = writeCompact(from, child, childEnd, to, next);
+    child = childEnd;
+  }
+  if (next === start) to[next++] = opener;
+  to[next++] = opener + TO_CLOSER;
+  return next;
+}

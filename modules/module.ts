@@ -1,0 +1,147 @@
+/**
+ * The interface of modules, which the package exports as `valkey-ts/module`. docs/modules.md explains it.
+ *
+ * A module may bring its own copy of this file, as the built-in ones do. So the server recognizes what a module throws
+ * by its shape, never by its class, and nothing here keeps state.
+ */
+import type { Call } from '../datatypes/command/call.js';
+import type { CommandExtras } from '../datatypes/command/command.js';
+import type { Database } from '../datatypes/keyspace/database.js';
+import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
+import type { ReplyWriter } from '../protocol/reply.js';
+import type { CommandSpec } from '../protocol/spec.js';
+
+export type { Call } from '../datatypes/command/call.js';
+export { EventClass } from '../datatypes/command/call.js';
+export type { Database } from '../datatypes/keyspace/database.js';
+export type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+export type { Arena, Ref } from '../datatypes/store/arena.js';
+export { Collection } from '../datatypes/store/collection.js';
+export type { ModuleReader, ModuleWriter } from '../persistence/rdb/modules.js';
+export type { AofRequests } from '../persistence/values/aof-requests.js';
+export type { AuxiliaryData, ModuleDigest, ValueType } from '../persistence/values/module.js';
+export { refusal } from '../protocol/refusals/refusal.js';
+export type { ReplyWriter } from '../protocol/reply.js';
+export { key } from '../protocol/spec.js';
+export { type EncodedType, type EncodedTypeOptions, encodedType } from './encoded-type.js';
+export { addValue, readValue, writeValue } from './values.js';
+
+/** Commands, data types and settings that a server has besides its own. */
+export interface Module<Settings = ModuleSettings, State extends ModuleState = ModuleState> {
+  /** In MODULE LIST, and before the names of its parameters and INFO fields. */
+  readonly name: string;
+  /** A whole number: 1.0.2 is 10002 by convention. */
+  readonly version: number;
+  /** An ACL category with all its commands: `json` for `+@json`. */
+  readonly aclCategory?: string;
+  /** By name, without the module's: `max-path-limit` of the module `json` is `json.max-path-limit` in CONFIG. */
+  readonly parameters?: { readonly [Name in keyof Settings]: ModuleParameter<Settings[Name]> };
+  readonly commands: readonly ModuleCommand<Settings, State>[];
+  readonly types?: readonly ValueType[];
+  /** Called once for each server that loads the module. If it throws, the module is not loaded. */
+  attach?(host: ModuleHost<Settings>): State;
+}
+
+export type ModuleSettings = Readonly<Record<string, number | boolean | string>>;
+
+export type ModuleParameter<Value = number | boolean | string> = Value extends number
+  ? {
+      /** `memory` also takes units, as in `64mb`. */
+      readonly type: 'integer' | 'memory';
+      readonly default: number;
+      readonly min: number | bigint;
+      readonly max: number | bigint;
+    }
+  : Value extends boolean
+    ? { readonly type: 'boolean'; readonly default: boolean }
+    : {
+        readonly type: 'string';
+        readonly default: string;
+        /** Returns why a value is refused; undefined to accept it. */
+        check?(value: string): string | undefined;
+      };
+
+/** The spec of a module's command. COMMAND shows the name as it is written here. */
+export interface ModuleCommandSpec
+  extends Pick<CommandSpec, 'name' | 'arity' | 'flags'>,
+    Partial<Omit<CommandSpec, 'name' | 'arity' | 'flags' | 'group' | 'module'>> {
+  /** All its ACL categories. Default: those that follow from its flags, and the module's. */
+  readonly acl?: readonly string[];
+}
+
+export interface ModuleCommand<Settings = ModuleSettings, State = ModuleState> {
+  readonly spec: ModuleCommandSpec;
+  /** Writes exactly one reply, or throws a `refusal` before it has changed anything. */
+  run(call: Call, host: ModuleHost<Settings>, state: State): void;
+  readonly extras?: CommandExtras;
+  /** Makes it a container, which never runs itself. Their names are `CONTAINER|SUBCOMMAND`. */
+  readonly subcommands?: readonly ModuleCommand<Settings, State>[];
+}
+
+/** What a server gives a module. */
+export interface ModuleHost<Settings = ModuleSettings> {
+  /** The current values of the module's parameters. */
+  readonly settings: Settings;
+  /** The words after the path in `loadmodule` or MODULE LOAD. */
+  readonly args: readonly string[];
+  /** The databases, the arena, the clock and the random generator. */
+  readonly keyspace: Keyspace;
+  log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void;
+  /** Random bytes that clients cannot guess. They repeat only in a server that has a seed. */
+  secretBytes(count: number): Uint8Array;
+  /**
+   * Answers a command that takes long and changes nothing. Other clients are served between its steps, so it must not
+   * keep `call` or anything in the arena. In a transaction or script it runs at once.
+   *
+   * @param steps - Yields after each short step, and returns the function that writes the reply.
+   */
+  replyInSteps(call: Call, steps: Generator<void, (reply: ReplyWriter) => void>): void;
+}
+
+/** What a module keeps for one server, and the events that it wants. */
+export interface ModuleState {
+  /** Fields by section of INFO. The module's name is put before the names of both. */
+  info?(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
+  /**
+   * Called once for each key that was changed, created or deleted, when the command, transaction or script has ended.
+   * Expiry and eviction count; loading a file does not. It must not change keys.
+   */
+  keyChanged?(database: Database, key: Uint8Array): void;
+  /** All keys of these databases are about to be deleted. */
+  flushed?(databases: readonly Database[]): void;
+  /** SWAPDB has exchanged the keys of two databases. */
+  swapped?(one: Database, other: Database): void;
+  readonly aux?: AuxiliaryData;
+  /** Background work of at most `budgetMs`, `hz` times a second. Returns false to be called again sooner. */
+  slice?(budgetMs: number): boolean;
+  /** The module is unloaded, or the server closes. Must free the blocks that belong to no key. */
+  close?(): void;
+}
+
+/** Declares a module. It returns its argument, from which TypeScript infers the types of settings and state. */
+export function defineModule<Settings, State extends ModuleState>(
+  module: Module<Settings, State>,
+): Module<Settings, State> {
+  return module;
+}
+
+/** Declares a command of a module. */
+export function command<Settings = ModuleSettings, State = ModuleState>(
+  spec: ModuleCommandSpec,
+  run: ModuleCommand<Settings, State>['run'],
+  extras: CommandExtras = {},
+): ModuleCommand<Settings, State> {
+  return { spec, run, extras };
+}
+
+/** Declares a container of subcommands. */
+export function container<Settings = ModuleSettings, State = ModuleState>(
+  spec: ModuleCommandSpec,
+  subcommands: readonly ModuleCommand<Settings, State>[],
+): ModuleCommand<Settings, State> {
+  const run = () => {
+    throw new Error(`Cannot run ${spec.name}: it is a container of subcommands`);
+  };
+  return { spec, run, subcommands };
+}

@@ -1,0 +1,251 @@
+/** The format of a module's type, made from what the module declares; and the data of modules that is in no key. */
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
+import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import type { Collection, CollectionClass } from '../../datatypes/store/collection.js';
+import { Encoding, FIRST_MODULE_TYPE, type Type } from '../../datatypes/store/entry.js';
+import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import { isError } from '../../protocol/thrown.js';
+import { finishDump } from '../rdb/dump-payload.js';
+import {
+  endModuleParts,
+  ModuleReader,
+  ModuleWriter,
+  moduleTypeId,
+  moduleTypeName,
+  moduleTypeVersion,
+  RDB_MODULE_2,
+} from '../rdb/modules.js';
+import { Opcode } from '../rdb/opcodes.js';
+import type { RdbReader } from '../rdb/reader.js';
+import { RdbWriter } from '../rdb/writer.js';
+import type { AofRequests } from './aof-requests.js';
+import { Digest } from './digest.js';
+import type { KeyMetadata, ValueFormat } from './format.js';
+
+/** A data type that a module adds. Its values are collections, so the engine can free, copy and defragment them. */
+export interface ValueType<Value extends Collection = Collection> {
+  /** Nine of `A-Z a-z 0-9 - _`: the reply of TYPE, and with `version` the id in RDB. */
+  readonly name: string;
+  /** The version of the format that `save` writes, 0 to 1023. */
+  readonly version: number;
+  readonly collection: new (keyspace: Keyspace) => Value;
+  /**
+   * Writes a value for RDB and DUMP, and yields after each part of some tens of kilobytes. While a snapshot writes a
+   * large value in parts, `value` is a duplicate that no command changes.
+   */
+  save(value: Value, out: ModuleWriter): Generator<void, void>;
+  /** Reads what `save` of this `version` wrote. Throws if that is invalid, and leaves no memory allocated then. */
+  load(keyspace: Keyspace, reader: ModuleReader, version: number): Value;
+  /** Writes the requests that create a value, for an AOF without RDB preamble and for slot moves. Default: RESTORE. */
+  rewrite?(value: Value, key: Uint8Array, out: AofRequests): Generator<void, void>;
+  /** For DEBUG DIGEST. Default: what `save` writes. */
+  digest?(value: Value, into: ModuleDigest): void;
+  /** The duplicate for a snapshot, if that differs from the one for COPY. */
+  freeze?(value: Value): Value;
+}
+
+/** Data of a module that belongs to no key, in RDB files. */
+export interface AuxiliaryData {
+  /** As those of a `ValueType`. */
+  readonly name: string;
+  readonly version: number;
+  /** Called when a snapshot begins. If it writes nothing, the file has no section of the module. */
+  save(out: ModuleWriter): void;
+  /** Called after the keys of the file are loaded. Throws if the data is invalid. */
+  load(reader: ModuleReader, version: number): void;
+}
+
+/** Sequences of parts. The order matters within a sequence, but not among sequences. Valkey: ValkeyModuleDigest. */
+export class ModuleDigest {
+  readonly total = new Digest();
+  private sequence = new Digest();
+
+  add(part: Uint8Array | number | bigint): void {
+    this.sequence.mix(typeof part === 'object' ? part : latin1(String(part)));
+  }
+
+  endSequence(): void {
+    this.total.xorDigest(this.sequence);
+    this.sequence = new Digest();
+  }
+}
+
+/** Values from this `Collection.size` on are written in parts. */
+const FROZEN_FROM_SIZE = 256;
+/** Says that a section follows the keys. Valkey: VALKEYMODULE_AUX_AFTER_RDB. */
+const AFTER_KEYS = 2;
+
+/** What the modules of one server have added: `keyspace.singleton(ModuleFormats)`. */
+export class ModuleFormats {
+  readonly auxiliaries = new Set<AuxiliaryData>();
+  private readonly types: ValueType[] = [];
+  private readonly formats: ValueFormat[] = [];
+
+  /** Gives a type the next free code. */
+  add(keyspace: Keyspace, type: ValueType): void {
+    const code = (keyspace.typeNames.push(type.name) - 1) as Type;
+    // The memory that collections are given is their keyspace.
+    keyspace.collections.viewer(code, type.collection as CollectionClass<Collection>);
+    this.types.push(type);
+    this.formats.push(formatOfModuleType(type, code));
+  }
+
+  /** Removes the types from this code on, of a module that could not be loaded after all. */
+  removeFrom(keyspace: Keyspace, code: number): void {
+    keyspace.typeNames.length = code;
+    this.types.length = code - FIRST_MODULE_TYPE;
+    this.formats.length = code - FIRST_MODULE_TYPE;
+  }
+
+  formatOf(code: Type): ValueFormat | undefined {
+    return this.formats[code - FIRST_MODULE_TYPE];
+  }
+
+  /** Reads a value of any module. */
+  read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+    const id = reader.length64();
+    if (reader.failed) return NONE;
+    const name = moduleTypeName(id);
+    const index = this.types.findIndex((type) => type.name === name);
+    const type = this.types[index];
+    if (type === undefined) return reader.refuse(noSuchModuleType(id));
+    const parts = ModuleReader.take(reader);
+    if (parts === null) return NONE;
+    let value: Collection;
+    try {
+      value = type.load(keyspace, parts, moduleTypeVersion(id));
+    } catch (error) {
+      return reader.refuse(unreadable(name, error));
+    }
+    if (parts.remaining > 0) {
+      value.free();
+      return reader.refuse(unreadable(name, 'the value has more parts than the module read'));
+    }
+    const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
+    const code = (FIRST_MODULE_TYPE + index) as Type;
+    const shape = { type: code, encoding: Encoding.module, expireAtMs, access };
+    return keyspace.entries.createExternal(key, keyStart, keyEnd, shape, value.head);
+  }
+
+  /** The auxiliary sections of all modules as they are now. */
+  auxiliarySections(): Uint8Array {
+    const out = new RdbWriter(null);
+    const parts = new ModuleWriter(out);
+    for (const data of this.auxiliaries) {
+      const start = out.size;
+      out.byte(Opcode.moduleAux);
+      out.length(moduleTypeId(data.name, data.version));
+      parts.unsigned(AFTER_KEYS);
+      const emptySize = out.size;
+      data.save(parts);
+      if (out.size === emptySize) out.rewind(start);
+      else endModuleParts(out);
+    }
+    return out.finish();
+  }
+
+  /** Reads an auxiliary section. Returns why it cannot be loaded; null if it was, or if `reader` has failed. */
+  readAuxiliarySection(reader: RdbReader): string | null {
+    const id = reader.length64();
+    if (reader.failed) return null;
+    const name = moduleTypeName(id);
+    const data = [...this.auxiliaries].find((one) => one.name === name);
+    if (data === undefined) {
+      return `The RDB file contains AUX module data I can't load: no matching module '${name}'`;
+    }
+    const parts = ModuleReader.take(reader);
+    if (parts === null) return reader.failed ? null : unreadable(name, reader.reason);
+    try {
+      parts.unsigned();
+      data.load(parts, moduleTypeVersion(id));
+      return null;
+    } catch (error) {
+      return unreadable(name, error);
+    }
+  }
+}
+
+function noSuchModuleType(id: bigint): string {
+  return `The RDB file contains module data I can't load: no matching module type '${moduleTypeName(id)}'`;
+}
+
+/** Running out of memory is no fault of the data, so that error is thrown on. */
+function unreadable(name: string, cause: unknown): string {
+  if (cause instanceof OutOfMemoryError) throw cause;
+  return `Module data of type '${name}' cannot be loaded: ${isError(cause) ? cause.message : String(cause)}`;
+}
+
+function formatOfModuleType(type: ValueType, code: Type): ValueFormat {
+  const id = moduleTypeId(type.name, type.version);
+  const open = (keyspace: Keyspace, ref: Ref) =>
+    keyspace.collections.open(code, keyspace.entries.value(ref));
+
+  function* save(value: Collection, out: RdbWriter): Generator<void, void> {
+    out.length(id);
+    yield* type.save(value, new ModuleWriter(out));
+    endModuleParts(out);
+  }
+
+  function* rewrite(value: Collection, key: Uint8Array, out: AofRequests): Generator<void, void> {
+    if (type.rewrite !== undefined) return yield* type.rewrite(value, key, out);
+    const payload = new RdbWriter(null);
+    payload.byte(RDB_MODULE_2);
+    yield* save(value, payload);
+    out.request('RESTORE', key, '0', finishDump(payload));
+  }
+
+  function frozenCopy(keyspace: Keyspace, ref: Ref): Collection | null {
+    const value = open(keyspace, ref);
+    if (value.size < FROZEN_FROM_SIZE) return null;
+    return type.freeze?.(value) ?? value.duplicate();
+  }
+
+  return {
+    type: code,
+    rdb: {
+      typeOf: () => RDB_MODULE_2,
+      write: (keyspace, ref, out) => finish(save(open(keyspace, ref), out)),
+      freeze(keyspace, ref) {
+        const copy = frozenCopy(keyspace, ref);
+        if (copy === null) return null;
+        let parts: Generator<void, void> | null = null;
+        return {
+          writeSome(out) {
+            parts ??= save(copy, out);
+            return parts.next().done === true;
+          },
+          release: () => keyspace.releaseCollection(code, copy.head),
+        };
+      },
+    },
+    // All modules share one type byte: see `ModuleFormats.read`.
+    readers: [],
+    aof: {
+      write: (keyspace, ref, key, out) => finish(rewrite(open(keyspace, ref), key, out)),
+      freeze(keyspace, ref) {
+        const copy = frozenCopy(keyspace, ref);
+        if (copy === null) return null;
+        return {
+          parts: (key, out) => rewrite(copy, key, out),
+          release: () => keyspace.releaseCollection(code, copy.head),
+        };
+      },
+    },
+    digest(keyspace, ref, into) {
+      const digest = new ModuleDigest();
+      if (type.digest !== undefined) type.digest(open(keyspace, ref), digest);
+      else {
+        const saved = new RdbWriter(null);
+        finish(save(open(keyspace, ref), saved));
+        digest.add(saved.finish());
+        digest.endSequence();
+      }
+      into.xorDigest(digest.total);
+    },
+  };
+}
+
+function finish(parts: Generator<void, void>): void {
+  while (!parts.next().done);
+}

@@ -1,0 +1,247 @@
+/** The modules of one server: loads and unloads them. */
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { FIRST_MODULE_TYPE, TYPE_CODES } from '../../datatypes/store/entry.js';
+import type { ModuleParameter, ModuleState } from '../../modules/module.js';
+import { ModuleFormats } from '../../persistence/values/module.js';
+import { byteString } from '../../protocol/bytes/bytes.js';
+import {
+  MODULE_HAS_BLOCKED_CLIENTS,
+  MODULE_HAS_TYPES,
+  MODULE_IN_ACL,
+  NO_SUCH_MODULE,
+} from '../../protocol/refusals/server.js';
+import type { Acl } from '../acl/acl.js';
+import type { CommandTable } from '../command-table/table.js';
+import type { ModuleParameterName } from '../config/config.js';
+import { InvalidSetting } from '../config/parameters/parameter.js';
+import type { ServerContext } from '../context/context.js';
+import { builtInModule, importFile } from './code.js';
+import { checkFormat, checkModule, commandOf, parameterOf } from './declaration.js';
+import { Host, type HostParts, SLICE_MS } from './host.js';
+import { KeyEvents } from './key-events.js';
+import { type AnyModule, BUILT_IN_MODULES, builtInNamed } from './names.js';
+
+export interface ModulesParts extends HostParts {
+  readonly commands: CommandTable;
+  readonly acl: Acl;
+}
+
+/** A module, and where it is from. Texts are byte strings. */
+export interface ModuleSource {
+  readonly module: AnyModule;
+  /** As `loadmodule` takes it; null for a module that a program has handed over. */
+  readonly path: string | null;
+  readonly args: readonly string[];
+}
+
+export interface LoadedModule extends ModuleSource {
+  readonly host: Host;
+  readonly state: ModuleState;
+}
+
+/** The words of parameters, by their full names in lower case. */
+export type GivenSettings = ReadonlyMap<string, readonly string[]>;
+
+/** The built-in module that a path names; undefined for other paths. */
+export function builtInAt(path: string): AnyModule | undefined {
+  const name = builtInNamed(path);
+  return name && builtInModule(name);
+}
+
+export class Modules {
+  /** In the order in which they were loaded. */
+  loaded: readonly LoadedModule[] = [];
+
+  private readonly context: ServerContext;
+  private readonly parts: ModulesParts;
+  private keyEvents: KeyEvents | null = null;
+  private hasCronTask = false;
+  private isSliceDue = false;
+
+  constructor(context: ServerContext, parts: ModulesParts) {
+    this.context = context;
+    this.parts = parts;
+  }
+
+  /** Imports a file, whose default export is a module. Relative paths start at `dir`. */
+  async import(path: string): Promise<AnyModule> {
+    if (/\.(so|dylib)$/.test(path)) {
+      const names = BUILT_IN_MODULES.join(' and ');
+      throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
+    }
+    const file = resolve(this.context.config.path('dir'), Buffer.from(path, 'latin1').toString());
+    const exported = defaultOf(await importFile(pathToFileURL(file).href));
+    if (exported === undefined) throw new Error('the file has no default export');
+    // TypeScript that was compiled to CommonJS has its default export a level deeper.
+    return checkModule(defaultOf(exported) ?? exported);
+  }
+
+  /**
+   * Loads a module whole, or not at all.
+   *
+   * @param settings - Those for its parameters are used.
+   * @throws {Error} When it is invalid, when one of its names is taken, or when a setting is invalid.
+   */
+  load(source: ModuleSource, settings: GivenSettings): void {
+    const module = checkModule(source.module);
+    const taken = this.takenName(module);
+    if (taken !== undefined) {
+      throw new RangeError(`Cannot load module ${module.name}: the server already has ${taken}`);
+    }
+    this.install(source, settings);
+    this.context.log.notice(`Module '${module.name}' loaded from ${source.path ?? module.name}`);
+  }
+
+  /** Loads the modules of another server, with their settings. This one has a copy of its command table. */
+  copyFrom(original: Modules): void {
+    const { config } = original.context;
+    for (const source of original.loaded) {
+      const names = parameterNames(source.module);
+      this.install(source, new Map(names.map((name) => [name, [config.text(name)]])));
+    }
+  }
+
+  /** @throws {Refusal} When there is no such module, or something depends on it. */
+  unload(name: string): void {
+    const one = this.loaded.find(({ module }) => module.name === name);
+    if (one === undefined) throw NO_SUCH_MODULE;
+    if ((one.module.types ?? []).length > 0 || one.state.aux !== undefined) throw MODULE_HAS_TYPES;
+    if (one.host.blockedCount > 0) throw MODULE_HAS_BLOCKED_CLIENTS;
+    const names = one.module.commands.map(({ spec }) => spec.name.toLowerCase());
+    const selectors = this.parts.acl.users.all.flatMap((user) => user.selectors);
+    if (selectors.some(({ commands }) => names.some((each) => commands.mentions(each)))) {
+      throw MODULE_IN_ACL;
+    }
+    this.loaded = this.loaded.filter((other) => other !== one);
+    this.parts.commands.remove(names);
+    this.keyEvents?.remove(one.state);
+    this.removeParameters(one.module);
+    this.context.attempt('in a module', () => one.state.close?.());
+    this.context.log.notice(`Module ${name} unloaded`);
+  }
+
+  unitEnded(): void {
+    this.keyEvents?.unitEnded();
+  }
+
+  close(): void {
+    const { loaded } = this;
+    this.loaded = [];
+    for (const { state } of loaded) {
+      this.keyEvents?.remove(state);
+      this.context.attempt('in a module', () => state.close?.());
+    }
+  }
+
+  private takenName({ commands, name, types = [] }: AnyModule): string | undefined {
+    const { typeNames } = this.context.keyspace;
+    if (name === 'lua' || this.loaded.some(({ module }) => module.name === name)) {
+      return 'a module of this name';
+    }
+    const table = this.parts.commands;
+    const command = firstTaken(
+      commands.map(({ spec }) => spec.name.toLowerCase()),
+      (one) => table.originals.has(one) || table.get(one) !== undefined,
+    );
+    if (command !== undefined) return `a command ${command}`;
+    const type = firstTaken(
+      types.map((one) => one.name),
+      (one) => typeNames.includes(one),
+    );
+    if (type !== undefined) return `a type ${type}`;
+    const isFull = typeNames.length + types.length > TYPE_CODES;
+    return isFull ? `room for only ${TYPE_CODES - FIRST_MODULE_TYPE} types of modules` : undefined;
+  }
+
+  private install(source: ModuleSource, settings: GivenSettings): void {
+    const { context } = this;
+    const { keyspace } = context;
+    const { module } = source;
+    const args = source.args.map((arg) => Buffer.from(arg, 'latin1').toString());
+    const host = new Host(context, this.parts, module.name, args);
+    const formats = keyspace.singleton(ModuleFormats);
+    const typeCount = keyspace.typeNames.length;
+    let state: ModuleState;
+    try {
+      this.addParameters(module, host, settings);
+      for (const type of module.types ?? []) formats.add(keyspace, type);
+      state = module.attach?.(host) ?? {};
+      if (state.aux !== undefined) checkFormat(`load module ${module.name}`, state.aux);
+    } catch (error) {
+      this.removeParameters(module);
+      formats.removeFrom(keyspace, typeCount);
+      throw error;
+    }
+    if (state.aux !== undefined) formats.auxiliaries.add(state.aux);
+    if (module.aclCategory !== undefined) this.parts.commands.addCategory(module.aclCategory);
+    this.parts.commands.add(
+      ...module.commands.map((one) =>
+        commandOf(module, one, (command, call) => command.run(call, host, state)),
+      ),
+    );
+    this.keyEvents ??= new KeyEvents(context);
+    this.keyEvents.add(state);
+    this.loaded = [...this.loaded, { ...source, host, state }];
+    if (state.slice !== undefined && !this.hasCronTask) {
+      this.hasCronTask = true;
+      context.cron.every('modules', () => this.runSlices());
+    }
+  }
+
+  private addParameters(module: AnyModule, host: Host, given: GivenSettings): void {
+    const { config } = this.context;
+    for (const [shortName, declared] of Object.entries(module.parameters ?? {})) {
+      const name: ModuleParameterName = `${module.name}.${shortName}`;
+      try {
+        const parameter = parameterOf(declared as ModuleParameter);
+        config.addModuleParameter(name, parameter, host.settings, shortName);
+        const words = given.get(name);
+        if (words !== undefined) config.load(name, words);
+      } catch (error) {
+        if (!(error instanceof InvalidSetting)) throw error;
+        throw new RangeError(`Cannot load module ${module.name}: ${name}: ${error.message}`);
+      }
+    }
+  }
+
+  private removeParameters(module: AnyModule): void {
+    for (const name of parameterNames(module)) this.context.config.removeModuleParameter(name);
+  }
+
+  /** A module that has more to do is called again after a millisecond, in which clients are served. */
+  private runSlices(): void {
+    const { background, busy } = this.context;
+    if (this.isSliceDue || busy !== null) return;
+    const unfinished = this.loaded.filter(({ state }) => state.slice?.(SLICE_MS) === false);
+    if (unfinished.length === 0) return;
+    this.isSliceDue = true;
+    background.later(1, () => {
+      this.isSliceDue = false;
+      this.runSlices();
+    });
+  }
+}
+
+export function parameterNames({ name, parameters = {} }: AnyModule): ModuleParameterName[] {
+  return Object.keys(parameters).map((one) => `${name}.${one}` as const);
+}
+
+/** The first of `settings` that is no parameter of these modules. */
+export function unusedSetting(settings: GivenSettings, modules: readonly AnyModule[]) {
+  const known = new Set<string>(modules.flatMap(parameterNames));
+  return [...settings.keys()].find((name) => !known.has(name));
+}
+
+/** The text of an error, as a byte string for the log. */
+export function reasonOf(error: unknown): string {
+  return byteString(String((error as Error | null)?.message ?? error));
+}
+
+function firstTaken(names: readonly string[], isTaken: (name: string) => boolean) {
+  return names.find((name, i) => isTaken(name) || names.indexOf(name) < i);
+}
+
+function defaultOf(exports: unknown): unknown {
+  return (exports as { default?: unknown } | null | undefined)?.default;
+}

@@ -1,0 +1,20 @@
+/** The names of the built-in modules. */
+import type { Module, ModuleState } from '../../modules/module.js';
+
+export const BUILT_IN_MODULES = ['json', 'bloom'] as const;
+export type BuiltInModuleName = (typeof BUILT_IN_MODULES)[number];
+
+/** A module, whatever the types of its settings and state. */
+export type AnyModule = Omit<Module<unknown, ModuleState>, 'parameters'> & {
+  readonly parameters?: object;
+};
+
+/**
+ * The built-in module that a path of `loadmodule` or MODULE LOAD stands for. The files of the valkey-bundle image, such
+ * as `/usr/lib/valkey/libjson.so`, count, so that its configuration works here.
+ */
+export function builtInNamed(path: string): BuiltInModuleName | undefined {
+  const library = /(?:^|[\\/])(?:lib)?(?:valkey[-_]?)?(\w+)\.(?:so|dylib)$/.exec(path)?.[1];
+  const name = library ?? (path === 'bf' ? 'bloom' : path);
+  return BUILT_IN_MODULES.find((one) => one === name);
+}
