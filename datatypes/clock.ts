@@ -169,6 +169,9 @@ class Recurring implements Timer {
 /** Runs of one recurring timer per `advance`. To advance by a day would otherwise run the cron 864,000 times. */
 const MAX_RUNS = 1000;
 
+/** Iterations of the event loop in which servers of one process have answered each other. */
+const MAX_BUSY_ITERATIONS = 12;
+
 interface PendingTimer {
   /** In terms of `elapsedMs`. */
   readonly dueAtMs: number;
@@ -255,6 +258,11 @@ export class ManualClock implements Clock {
     return this.afterOthers(() => this.move(ms));
   }
 
+  /** As `advance`, but clients that never pause hardly hold it up: for waits such as that of a failover. @internal */
+  advanceUnderLoad(ms: number): Promise<void> {
+    return this.afterOthers(() => this.move(ms, MAX_BUSY_ITERATIONS));
+  }
+
   /**
    * Sets the date. A later date is reached as by `advance`. An earlier date runs no timers and leaves their remaining
    * time as it is.
@@ -283,17 +291,22 @@ export class ManualClock implements Clock {
     return moved;
   }
 
-  private async move(ms: number): Promise<void> {
-    await this.quiet.reached();
+  private async move(ms: number, maxIterations?: number): Promise<void> {
+    await this.quiet.reached(maxIterations);
     const untilMs = this.passedMs + ms;
     this.minPeriodMs = ms / MAX_RUNS;
+    // A client that never pauses sets new timers without end, for its replicas: it is not waited for twice at one time.
+    let busyAtMs = -1;
     try {
       for (let timer = this.nextDue(untilMs); timer; timer = this.nextDue(untilMs)) {
         this.timers.delete(timer);
         this.passedMs = Math.max(this.passedMs, timer.dueAtMs);
         timer.task();
+        if (busyAtMs === this.passedMs) continue;
         // Clients that got a reply from the timer's task, e.g. of a BLPOP that timed out, react before time goes on.
-        if (!timer.recurs) await this.quiet.reached();
+        if (!timer.recurs) {
+          if (!(await this.quiet.reached(maxIterations))) busyAtMs = this.passedMs;
+        }
         // So do other servers: what a recurring task sends leaves at the end of the round, and then sets a timer.
         else if (this.isShared) await loopIterations(1);
       }
@@ -301,7 +314,7 @@ export class ManualClock implements Clock {
     } finally {
       this.minPeriodMs = 0;
     }
-    await this.quiet.reached();
+    await this.quiet.reached(maxIterations);
   }
 
   private nextDue(untilMs: number): PendingTimer | undefined {

@@ -37,17 +37,19 @@ export class Quiet {
     this.realMs = realMs;
   }
 
-  /** Resolves when nothing is in flight. */
-  async reached(): Promise<void> {
+  /** Resolves when nothing is in flight, or after `maxIterations` of the event loop. @returns Whether it is quiet. */
+  async reached(maxIterations = Number.POSITIVE_INFINITY): Promise<boolean> {
     const startMs = this.realMs();
     const first = this.requests();
     let last = first;
     for (let quiet = 0; quiet < QUIET_ITERATIONS && last - first < MAX_REQUESTS; quiet++) {
+      if (maxIterations-- === 0) return false;
       await loopIterations(1);
       const count = this.requests();
       if (count !== last || this.isConnecting(startMs)) quiet = -1;
       last = count;
     }
+    return last - first < MAX_REQUESTS;
   }
 
   private isConnecting(startMs: number): boolean {

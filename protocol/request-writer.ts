@@ -8,7 +8,7 @@ export type RequestArgument = string | number | bigint | Uint8Array;
 
 const FIRST_BYTES = 1024;
 
-/** Writes requests into one buffer, which is reused, as if they had been read from a connection. */
+/** Writes requests into one buffer, which is reused, as if they had been read from a connection. @internal */
 export class RequestWriter {
   private readonly request = new Request();
   private readonly written = new GrowingBytes(FIRST_BYTES);
@@ -92,4 +92,9 @@ export function encodeRequest(args: readonly RequestArgument[]): Uint8Array {
     at += bytes.write('\r\n', at);
   }
   return bytes;
+}
+
+/** As `encodeRequest`, for byte strings, such as the values of settings: each character is one byte. @internal */
+export function encodeWords(words: readonly string[]): Uint8Array {
+  return encodeRequest(words.map((word) => Buffer.from(word, 'latin1')));
 }

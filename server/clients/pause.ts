@@ -66,6 +66,10 @@ export class Pause {
     return longest;
   }
 
+  has(purpose: PausePurpose): boolean {
+    return this.pauses.has(purpose);
+  }
+
   /** Begins a pause, or extends that for the same purpose: the later end and the wider scope count. */
   begin(purpose: PausePurpose, scope: PauseScope, durationMs = Infinity): void {
     const before = this.pauses.get(purpose);

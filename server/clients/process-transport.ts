@@ -13,7 +13,7 @@ export abstract class ProcessTransport implements Transport {
   readonly fileDescriptor = -1;
   readonly isSocket: boolean = false;
   readonly isUnixSocket: boolean = false;
-  readonly isSecure = false;
+  readonly isSecure: boolean = false;
 
   get unsentBytes(): number {
     return 0;

@@ -65,22 +65,26 @@ export class Redirects {
   private readonly served = new Uint8Array(SLOT_COUNT);
   /** The `ClusterState.changes` for which `served` holds. */
   private servedChanges = -1;
+  /** The `ClusterState.changes` that `sendAway` has seen. */
+  private sentAwayChanges = -1;
 
   constructor(context: ServerContext, parts: RedirectsParts) {
     this.context = context;
     this.parts = parts;
-    let seenChanges = -1;
-    const sendAway = () => {
-      const { changes, self, slots } = this.look();
-      if (changes === seenChanges) return;
-      seenChanges = changes;
-      parts.blockedClients.sendAway((blocked) => this.refuseToWait(blocked));
-      parts.pubsub.endShardSubscriptions((channel) => {
-        const owner = slots.ownerOf(keySlot(channel, 0, channel.length));
-        return owner === null || !isInSameShard(owner, self);
-      });
-    };
+    const sendAway = () => this.sendAway();
     context.cron.every('waiting clients of a cluster', sendAway, LOOK_AFTER_WAITING_MS);
+  }
+
+  /** Tells blocked clients and shard subscribers whose slot this node has lost. */
+  sendAway(): void {
+    const { changes, self, slots } = this.look();
+    if (changes === this.sentAwayChanges) return;
+    this.sentAwayChanges = changes;
+    this.parts.blockedClients.sendAway((blocked) => this.refuseToWait(blocked));
+    this.parts.pubsub.endShardSubscriptions((channel) => {
+      const owner = slots.ownerOf(keySlot(channel, 0, channel.length));
+      return owner === null || !isInSameShard(owner, self);
+    });
   }
 
   /** Why a client must send its request elsewhere, or later; null when it is served here. */

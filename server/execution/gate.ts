@@ -61,6 +61,8 @@ export interface ExclusiveSession {
 export class Gate {
   /** Set by SCRIPT DEBUG SYNC; null without one. */
   session: ExclusiveSession | null = null;
+  /** A client whose valid requests are never refused: that of the test API, while it copies data. */
+  exempt: Client | null = null;
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
@@ -80,6 +82,7 @@ export class Gate {
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
     if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc)) return wrongArity(entry.fullName);
+    if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
       return commandNotAllowed(entry.guard);
     }

@@ -24,6 +24,7 @@ const MAX_KEPT = 10_000;
 export class CommandHistory {
   private sent: { readonly command: SentCommand; readonly request: SentRequest }[] = [];
 
+  /** @internal */
   add(command: SentCommand, request: SentRequest): void {
     this.sent.push({ command, request });
     if (this.sent.length > 2 * MAX_KEPT) this.sent = this.sent.slice(-MAX_KEPT);

@@ -55,6 +55,7 @@ export type CommandFunction = (context: CommandContext, ...args: string[]) => An
  * Adds a command to a server.
  *
  * @throws {RangeError} When the server already has a command of this name.
+ * @internal
  */
 export function defineCommand(
   server: Server,

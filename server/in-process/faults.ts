@@ -48,10 +48,10 @@ export interface RefusalMatch {
   readonly code?: ConnectErrorCode;
 }
 
-/** Redirects sockets to an address to this server. Returns a function that ends the redirection. */
+/** Redirects sockets to an address to this server. Returns a function that ends the redirection. @internal */
 export type ClaimAddress = (address: Address) => () => void;
 
-/** The effect of a fault on a request. */
+/** The effect of a fault on a request. @internal */
 export type FaultAction =
   | { readonly kind: 'refuse'; readonly error: Refusal }
   | { readonly kind: 'delay'; readonly ms: number }
@@ -67,6 +67,7 @@ export class Fault {
   private readonly end: () => void;
   private ended = false;
 
+  /** @internal */
   constructor(end: () => void) {
     this.end = end;
   }
@@ -113,7 +114,7 @@ const AN_ADDRESS: Requirement = {
 };
 
 export class Faults {
-  private readonly server: Server;
+  private server: Server;
   private readonly claimAddress: ClaimAddress;
   private readonly rules = new Set<Rule>();
   /** Faults that do not apply to single requests: `freeze` and `refuseConnections`. */
@@ -124,18 +125,34 @@ export class Faults {
   private readonly released = new Set<Client>();
   private freezes = 0;
   /** Clients that sent a request during a freeze, in order. */
-  private readonly frozen: HeldClients;
+  private frozen: HeldClients;
   /** Work of timers that expired during a freeze. */
   private deferred: (() => void)[] = [];
   private readonly refusals = new Set<ConnectionRule>();
   private closures = 0;
   private readonly closedPorts: ListeningAddress[] = [];
 
+  /** @internal */
   constructor(server: Server, claimAddress: ClaimAddress) {
     this.server = server;
     this.claimAddress = claimAddress;
     this.frozen = new HeldClients(server.clients);
     server.clients.whenGone((client) => this.forget(client));
+  }
+
+  /** Goes on with the engine of a restart. @internal */
+  attach(server: Server): void {
+    this.abandon();
+    this.server = server;
+    this.frozen = new HeldClients(server.clients);
+    server.clients.whenGone((client) => this.forget(client));
+  }
+
+  /** Ends all faults of an engine that has closed. Its ports stay closed. @internal */
+  abandon(): void {
+    this.stop();
+    this.closedPorts.length = 0;
+    this.clear();
   }
 
   /**
@@ -233,7 +250,7 @@ export class Faults {
     for (const client of [...this.delayed.keys()]) this.release(client);
   }
 
-  /** The error of a new connection to an address; null when it is not refused. */
+  /** The error of a new connection to an address; null when it is not refused. @internal */
   refusalAt(address: Address): Error | null {
     for (const { key, code, fault } of this.refusals) {
       if (key !== null && key !== addressKey(address)) continue;
@@ -243,24 +260,24 @@ export class Faults {
     return null;
   }
 
-  /** Whether any fault may apply to a request. */
+  /** Whether any fault may apply to a request. @internal */
   get anyActive(): boolean {
     return this.rules.size > 0 || this.freezes > 0 || this.released.size > 0;
   }
 
-  /** During a freeze, holds the client's request back and returns true. */
+  /** During a freeze, holds the client's request back and returns true. @internal */
   holdWhileFrozen(client: Client): boolean {
     if (this.freezes === 0) return false;
     this.frozen.hold(client);
     return true;
   }
 
-  /** Whether the client's request comes out of a delay. Only the first call for a request returns true. */
+  /** Whether the client's request comes out of a delay. Only the first call for a request returns true. @internal */
   wasDelayed(client: Client): boolean {
     return this.released.delete(client);
   }
 
-  /** The action of the first fault that applies to a request; null when the request is to run normally. */
+  /** The action of the first fault that applies to a request; null when the request is to run normally. @internal */
   actionFor(
     sent: SentRequest,
     entry: CommandEntry | undefined,
@@ -276,14 +293,14 @@ export class Faults {
     return null;
   }
 
-  /** Holds the client's request back for `ms` of the server's clock. */
+  /** Holds the client's request back for `ms` of the server's clock. @internal */
   delayRequest(client: Client, ms: number): void {
     client.paused = true;
     const timer = this.server.context.clock.after(ms, () => this.release(client));
     this.delayed.set(client, timer);
   }
 
-  /** During a freeze, keeps the work of a timer for its end and returns true. */
+  /** During a freeze, keeps the work of a timer for its end and returns true. @internal */
   deferWhileFrozen(work: () => void): boolean {
     if (this.freezes === 0) return false;
     this.deferred.push(work);
@@ -296,7 +313,7 @@ export class Faults {
     this.released.delete(client);
   }
 
-  /** Cancels all timers, before the server closes. */
+  /** Cancels all timers, before the server closes. @internal */
   stop(): void {
     for (const timer of this.delayed.values()) timer.cancel();
     this.deferred = [];
@@ -351,6 +368,6 @@ export class Faults {
   }
 
   private bindPorts(): void {
-    for (const address of this.closedPorts.splice(0)) this.server.listener.bind(address);
+    for (const address of this.closedPorts.splice(0)) void this.server.listener.bindSoon(address);
   }
 }

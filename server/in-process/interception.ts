@@ -31,20 +31,33 @@ export interface ServerEvents {
   disconnect: [ClientFacts];
 }
 
+/** @internal */
 export class Interception implements Interceptor {
   readonly events = new EventEmitter<ServerEvents>();
   readonly faults: Faults;
   /** Null until `server.commands` is first used. */
   history: CommandHistory | null = null;
 
-  private readonly server: Server;
-  private readonly reader: RequestReader;
+  private server: Server;
+  private reader: RequestReader;
 
   constructor(server: Server, claimAddress: ClaimAddress) {
     this.server = server;
     this.faults = new Faults(server, claimAddress);
     this.reader = new RequestReader(server);
-    const { clients, context, executor } = server;
+    this.install();
+  }
+
+  /** Goes on with the engine of a restart. */
+  attach(server: Server): void {
+    this.server = server;
+    this.faults.attach(server);
+    this.reader = new RequestReader(server);
+    this.install();
+  }
+
+  private install(): void {
+    const { clients, context, executor } = this.server;
     clients.whenConnected((client) => this.emitLater('client', client));
     clients.whenGone((client) => this.emitLater('disconnect', client));
     context.background.defers = (work) => this.faults.deferWhileFrozen(work);

@@ -65,6 +65,21 @@ export class InternalClient extends ProcessTransport {
     return this.reply as ReplyValue;
   }
 
+  /**
+   * Runs `work` while nothing refuses this client's commands: neither the server's role, nor its slots, nor limits
+   * such as `maxmemory`. For copying data that exists already.
+   */
+  unchecked<T>(work: () => T): T {
+    const { gate } = this.server;
+    const before = gate.exempt;
+    gate.exempt = this.client;
+    try {
+      return work();
+    } finally {
+      gate.exempt = before;
+    }
+  }
+
   /** Like `run`, for a reply that is text. */
   text(...args: readonly RequestArgument[]): string {
     const value = this.runAll(args);

@@ -84,12 +84,17 @@ const PENDING: Requirements<PendingEntry> = {
  * @throws {TypeError} When a value is not one of those in plain-values.ts.
  */
 export function load(client: InternalClient, data: PlainData): void {
+  for (const command of commandsFor(data)) client.runAll(command);
+}
+
+/** @throws {TypeError} When `load` would refuse the data. */
+export function checkData(data: PlainData): void {
+  commandsFor(data);
+}
+
+function commandsFor(data: PlainData): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
-  const commands = Object.entries(data).flatMap(([key, value]) => [
-    ['DEL', key],
-    ...commandsOf(key, value),
-  ]);
-  for (const command of commands) client.runAll(command);
+  return Object.entries(data).flatMap(([key, value]) => [['DEL', key], ...commandsOf(key, value)]);
 }
 
 /** The commands that create a key with this value. */

@@ -12,6 +12,7 @@ import { ProcessTransport } from '../clients/process-transport.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
 import type { Server } from '../server.js';
+import type { LocalClient } from './local-client.js';
 
 /** The promise of a `call` whose reply has not arrived yet. */
 interface PendingCall {
@@ -37,8 +38,7 @@ export function connectAs(user: User, server: Server, transport: Transport): Cli
   return client;
 }
 
-export class LocalConnection extends ProcessTransport {
-  /** Called with each push message, such as one from PUBLISH or an invalidation of client-side caching. */
+export class LocalConnection extends ProcessTransport implements LocalClient {
   onPush: (values: ReplyValue[]) => void = () => {};
 
   private readonly server: Server;
@@ -61,13 +61,6 @@ export class LocalConnection extends ProcessTransport {
     return this.client.closed;
   }
 
-  /**
-   * Runs one command. While it blocks, like BLPOP, later calls wait too. Without a reply, as after CLIENT REPLY OFF, it
-   * resolves to null.
-   *
-   * Rejects with a ReplyError when the reply is an error, and with a TypeError when an argument is neither text, a
-   * number nor bytes; then nothing is sent.
-   */
   call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
     return new Promise<ReplyValue>((resolve, reject) =>
       this.sendOrQueue(args, { resolve, reject }),
@@ -129,12 +122,10 @@ export class LocalConnection extends ProcessTransport {
     this.rejectPending();
   }
 
-  /** Closes the connection. Pending calls are rejected. */
   close(): void {
     this.server.clients.closeNow(this.client);
   }
 
-  /** Closes the connection, but first ends blocked commands such as BLPOP, as if they had timed out. */
   finish(): void {
     const { client, server } = this;
     while (client.waiting !== null) {

@@ -24,7 +24,7 @@ export interface CommandMatch {
   readonly client?: number | string;
 }
 
-/** The properties of a request that can be matched. */
+/** The properties of a request that can be matched. @internal */
 export interface SentRequest {
   /** The name in COMMAND, such as `get` or `client|list`; for an unknown command, the first word in lower case. */
   readonly name: string;
@@ -38,13 +38,14 @@ const A_COMMAND: Requirement = {
   fits: (value) => [value].flat().every((name) => typeof name === 'string'),
 };
 
-/** The types of a match's properties, for checks. */
+/** The types of a match's properties, for checks. @internal */
 export const MATCH: Requirements<CommandMatch> = {
   command: A_COMMAND,
   key: A_STRING,
   client: eitherOf(wholeNumber(1), A_STRING),
 };
 
+/** @internal */
 export function matches(match: CommandMatch, sent: SentRequest): boolean {
   return (
     commandMatches(match.command, sent.name) &&
@@ -74,7 +75,7 @@ function clientMatches(wanted: CommandMatch['client'], sent: SentRequest): boole
   return wanted === (typeof wanted === 'number' ? sent.clientId : sent.clientName);
 }
 
-/** Extracts the properties that can be matched from requests. */
+/** Extracts the properties that can be matched from requests. @internal */
 export class RequestReader {
   private readonly call: ServerCall;
 
@@ -101,7 +102,7 @@ export class RequestReader {
   }
 }
 
-/** An argument as text, in UTF-8. */
+/** An argument as text, in UTF-8. @internal */
 export function textOf(request: Request, i: number): string {
   return Buffer.from(request.argument(i)).toString();
 }

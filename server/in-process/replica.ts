@@ -1,58 +1,170 @@
 /** Replicas in a test's process. They are in sync from the start, and tell when they are again. */
-import { SystemClock, sleep } from '../../datatypes/clock.js';
-import { loopIterations } from '../../datatypes/event-loop.js';
-import type { HistoryPlace } from '../../replication/history.js';
+import type { Address } from '../context/network.js';
 import type { Server } from '../server.js';
+import { type GivenConfig, givenValue, type Warnings } from './engine.js';
+import { findLogin, type ServerWithUsers } from './login.js';
 import type { LocalNetwork } from './network/local-network.js';
 import type { Snapshot } from './snapshot.js';
-
-/** So many rounds of the event loop are enough if nothing is delayed. After that, it is looked at each millisecond. */
-const ROUNDS = 200;
+import { DEFAULT_LIMIT_MS, waitUntil } from './wait.js';
 
 /** A `ValkeyServer`, as far as replicas are concerned. */
-export interface ServerWithData {
-  readonly engine: Server;
+export interface ReplicatingServer extends ServerWithUsers {
+  readonly setup: ServerWithUsers['setup'] & { readonly config?: GivenConfig | undefined };
   readonly network: LocalNetwork;
+  readonly warnings: Warnings;
   snapshot(): Snapshot;
-  restore(snapshot: Snapshot): void;
+  /** As `restore`, whatever the server's role and limits are. */
+  replaceData(snapshot: Snapshot): void;
 }
+
+/** What a replica sends to its primary. */
+const REPLICA_COMMANDS = ['ping', 'replconf', 'psync'];
+/** In the warnings of a replica whose login is refused. No retry helps against these. */
+const REFUSED_LOGIN = /\b(NOAUTH|NOPERM|WRONGPASS|Unable to AUTH)\b/;
 
 /**
  * Makes a server a replica with the data of its primary. That needs no full sync, which a manual clock would hold up:
- * the replica goes on from the place in the stream where the copied data is current.
+ * the replica continues the stream at the offset of the copied data.
+ *
+ * @throws {Error} When the replica could not connect or log in.
  */
-export function followFromStart(replica: ServerWithData, primary: ServerWithData): void {
+export function followFromStart(replica: ReplicatingServer, primary: ReplicatingServer): void {
+  const address = replicationAddress(primary, replica.engine);
+  setLogin(replica, primary);
   const place = primary.engine.replication.placeForReplica();
-  replica.restore(primary.snapshot());
-  followFrom(place, replica, primary);
-}
-
-/** Makes a server a replica. Its data is that of the primary at this place in the stream. */
-export function followFrom(
-  place: HistoryPlace,
-  { engine: { primaryLink }, network }: ServerWithData,
-  primary: ServerWithData,
-): void {
-  primaryLink.follow(network.addressOf(primary));
+  replica.replaceData(primary.snapshot());
+  const { primaryLink } = replica.engine;
+  primaryLink.follow(address);
   primaryLink.resume({ ...place, database: primary.engine.primaryStream.database });
 }
 
-/** Resolves when a replica has applied what its primary has written so far. */
-export async function inSync(engine: Server, network: LocalNetwork): Promise<void> {
-  const { address } = engine.primaryLink.following;
-  const primary = address && network.serverAt(address);
-  if (!primary) {
-    throw new Error('Cannot wait: the server is not a replica of another one in its network');
-  }
-  const { offset } = primary.replication;
-  const real = new SystemClock();
-  for (let i = 0; !isAt(engine, primary, offset); i++) {
-    await (i < ROUNDS ? loopIterations(1) : sleep(real, 1));
-  }
+/** Where `peer`, a replica or a Sentinel, reaches a server: with `tls-replication`, at its TLS port. */
+export function replicationAddress(server: ReplicatingServer, peer: Server): Address {
+  const address = server.network.addressOf(server);
+  if (!peer.context.config.values.tlsReplication) return address;
+  const port = server.engine.listener.portFor(true);
+  if (port === 0) throw new Error('Cannot use tls-replication: the primary has no TLS port');
+  return { ...address, port };
 }
 
-function isAt({ primaryLink, replication }: Server, primary: Server, offset: number): boolean {
-  const isLinked = primaryLink.following.state === 'connected';
-  const isSameHistory = replication.history.id === primary.replication.history.id;
-  return isLinked && isSameHistory && replication.offset >= offset;
+/**
+ * Sets `primaryuser` and `primaryauth`, unless the test has given a password.
+ *
+ * @throws {Error} When the primary wants a password, and none is known.
+ */
+export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer): void {
+  if (givenValue(replica.setup.config, 'primaryauth') !== undefined) return;
+  const login = findLogin(primary, REPLICA_COMMANDS);
+  if (login === undefined) {
+    throw new Error(
+      'Cannot start a replica: no user of the primary with a known password may run PING, REPLCONF and PSYNC. ' +
+        'Add one to `users`, or set primaryuser and primaryauth in `config`',
+    );
+  }
+  const { config } = replica.engine.context;
+  config.override('primaryuser', login.user);
+  config.override('primaryauth', login.password);
+}
+
+/** The engine of the server's primary; null if that is no running server of its network. */
+export function primaryOf({ engine, network }: ReplicatingServer): Server | null {
+  const { address } = engine.primaryLink.following;
+  return address && network.serverAt(address);
+}
+
+/** Resolves when a replica has applied what its primary has written so far. The clock is not moved. */
+export function inSync(replica: ReplicatingServer, timeoutMs?: number): Promise<void> {
+  const { clock } = replica.engine.context;
+  const { replDisklessSyncDelay = 0 } = primaryOf(replica)?.context.config.values ?? {};
+  const delayMs = clock.isMovedByHand ? 0 : replDisklessSyncDelay * 1000;
+  return waitUntil('wait for the replica', watchSync(replica), {
+    clock,
+    limitMs: timeoutMs ?? DEFAULT_LIMIT_MS + delayMs,
+    progress: () => progressOf(replica.engine),
+  });
+}
+
+/** A value that changes while a replica receives its stream or a full sync. */
+function progressOf({ dataSync, primaryLink, replication }: Server): number {
+  return replication.offset + (dataSync.isReceiving ? primaryLink.following.heardAtMs : 0);
+}
+
+/** Returns a function that tells why a replica lacks what its primary has written up to now, or null. */
+export function watchSync(replica: ReplicatingServer): () => string | null {
+  const { warnings } = replica;
+  const warningsBefore = warnings.count;
+  let target: { readonly primary: Server; readonly offset: number } | null = null;
+  return () => {
+    const { clients, primaryLink, replication } = replica.engine;
+    const primary = primaryOf(replica);
+    if (clients.isClosed) throw new Error('Cannot wait: the replica is closed');
+    if (primary === null) {
+      throw new Error('Cannot wait: the server is not a replica of another one in its network');
+    }
+    if (target?.primary !== primary) target = { primary, offset: primary.replication.offset };
+    const { state } = primaryLink.following;
+    if (state !== 'connected') {
+      const warning = warnings.count > warningsBefore ? warnings.last : '';
+      if (REFUSED_LOGIN.test(warning)) {
+        throw new Error(`Cannot log in to the primary with primaryauth: ${warning}`);
+      }
+      return `its link to the primary is in the state "${state}"${warning && ` (${warning})`}`;
+    }
+    if (replication.history.id !== primary.replication.history.id) {
+      return 'it has another replication ID than its primary';
+    }
+    const lagBytes = target.offset - replication.offset;
+    if (lagBytes <= 0) return null;
+    const isImpaired = replica.network.isImpaired(replica.engine, primary);
+    return `it lacks ${lagBytes} bytes of the stream${isImpaired ? ', as the network is cut or delayed' : ''}`;
+  };
+}
+
+/**
+ * After a restart: resolves when the server is in sync with its primary, and its replicas with it. Links that the test
+ * has cut or delayed are left out. A manual clock is moved only if a full sync needs that.
+ */
+export async function resync(
+  server: ReplicatingServer,
+  all: readonly ReplicatingServer[],
+): Promise<void> {
+  const { engine, network } = server;
+  const links = all.flatMap((replica) => {
+    const primary = replica.engine.clients.isClosed ? null : primaryOf(replica);
+    const isConcerned = primary === engine || (primary !== null && replica === server);
+    if (primary === null || !isConcerned || network.isImpaired(replica.engine, primary)) return [];
+    return [{ replica: replica.engine, primary, obstacle: watchSync(replica) }];
+  });
+  const { clock } = engine.context;
+  const obstacle = () => {
+    // Not only with its next tick, which a manual clock would hold up.
+    for (const { context, primaryLink } of links.map(({ replica }) => replica)) {
+      if (primaryLink.following.state !== 'connect') continue;
+      context.background.run(() => primaryLink.following.tick(clock.elapsedMs()));
+    }
+    const found = links.map((link) => link.obstacle()).find((text) => text !== null);
+    return found === undefined ? null : `a replica is not in sync: ${found}`;
+  };
+  const progress = () => links.reduce((sum, { replica }) => sum + progressOf(replica), 0);
+  await withoutSyncDelay(
+    links.map(({ primary }) => primary),
+    () => waitUntil('restart the server', obstacle, { clock, movesClock: true, progress }),
+  );
+}
+
+/** Runs `wait` while full syncs start at once: `repl-diskless-sync-delay` would take as long as a test may. */
+export async function withoutSyncDelay(
+  primaries: readonly Server[],
+  wait: () => Promise<void>,
+): Promise<void> {
+  const configs = [...new Set(primaries)].map(({ context }) => context.config);
+  const delays = configs.map((config) => config.text('repl-diskless-sync-delay'));
+  for (const config of configs) config.override('repl-diskless-sync-delay', '0');
+  try {
+    await wait();
+  } finally {
+    for (const [i, config] of configs.entries()) {
+      config.override('repl-diskless-sync-delay', delays[i] ?? '0');
+    }
+  }
 }

@@ -19,7 +19,7 @@ export type Answer =
   | ReadonlySet<Answer>
   | { readonly [name: string]: Answer };
 
-/** Writes a value as one reply, in the client's protocol version. */
+/** Writes a value as one reply, in the client's protocol version. @internal */
 export function writeAnswer(reply: ReplyWriter, answer: Answer): void {
   if (answer === undefined) reply.ok();
   else if (answer === null) reply.nil();
@@ -32,7 +32,7 @@ export function writeAnswer(reply: ReplyWriter, answer: Answer): void {
   else writeMany(reply, answer as Exclude<Answer, Scalar>);
 }
 
-/** Whether a value can be written as a reply, with all values inside it. */
+/** Whether a value can be written as a reply, with all values inside it. @internal */
 export function isAnswer(value: unknown): value is Answer {
   if (value === null || !['object', 'function', 'symbol'].includes(typeof value)) return true;
   if (Array.isArray(value) || isSet(value)) return [...value].every(isAnswer);

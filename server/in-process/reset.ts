@@ -1,6 +1,7 @@
 /** Resets a server to its initial state, for the next test: faster than starting a new one. */
 import type { Clock } from '../../datatypes/clock.js';
 import { ManualClock } from '../../datatypes/clock.js';
+import { type Requirements, TRUE_OR_FALSE } from '../../protocol/checks.js';
 import type { User } from '../acl/user.js';
 import type { Client } from '../clients/state/client.js';
 import type { Settings } from '../config/config.js';
@@ -8,15 +9,13 @@ import type { Server } from '../server.js';
 import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
 import type { PlainData } from './plain-values.js';
-import type { ServerWithData } from './replica.js';
 
+/** @internal */
 export interface InitialState {
   readonly seed: number | undefined;
   readonly data: PlainData;
   readonly settings: Settings;
   readonly users: readonly User[];
-  /** The primary, if the server was made as a replica. */
-  readonly replicaOf?: ServerWithData | undefined;
 }
 
 export interface ResetOptions {
@@ -27,10 +26,12 @@ export interface ResetOptions {
   readonly closeClients?: boolean;
 }
 
-/** Commands that clear everything but keys. Those that the server does not have are skipped. */
+/** @internal */
+export const RESET_OPTIONS: Requirements<ResetOptions> = { closeClients: TRUE_OR_FALSE };
+
+/** Commands that clear everything but the data. Those that the server does not have are skipped. */
 const CLEARING_COMMANDS = [
   ['script|flush', 'SCRIPT', 'FLUSH', 'SYNC'],
-  ['function|flush', 'FUNCTION', 'FLUSH', 'SYNC'],
   ['acl|log', 'ACL', 'LOG', 'RESET'],
   ['commandlog|reset', 'COMMANDLOG', 'RESET', 'slow'],
   ['commandlog|reset', 'COMMANDLOG', 'RESET', 'large-request'],
@@ -38,6 +39,13 @@ const CLEARING_COMMANDS = [
   ['latency|reset', 'LATENCY', 'RESET'],
 ] as const;
 
+/** Deletes all keys and functions. A Sentinel has neither. @internal */
+export function flush(client: InternalClient): void {
+  if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
+  if (client.hasCommand('function|flush')) client.run('FUNCTION', 'FLUSH', 'SYNC');
+}
+
+/** @internal */
 export function reset(
   server: Server,
   internalClient: InternalClient,
@@ -49,9 +57,11 @@ export function reset(
     if (options.closeClients) server.clients.closeNow(client);
     else resetClient(server, internalClient, client);
   }
+  // A replica of a cluster keeps its role: its primary sends it the flush.
+  const { isReplica } = server.context;
   server.context.config.restore(initial.settings);
   server.accounts.replaceAll(initial.users.map((user) => user.copy()));
-  internalClient.run('FLUSHALL', 'SYNC');
+  if (!isReplica) internalClient.unchecked(() => flush(internalClient));
   for (const [name, ...request] of CLEARING_COMMANDS) {
     if (internalClient.hasCommand(name)) internalClient.run(...request);
   }

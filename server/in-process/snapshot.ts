@@ -21,10 +21,10 @@ export class Snapshot {
     this.functions = functions;
   }
 
-  /** Copies the current data. @param databases - Number of databases. */
+  /** Copies the current data. @param databases - Number of databases. @internal */
   static take(client: InternalClient, databases: number): Snapshot {
     const keys: SavedKey[] = [];
-    for (let db = 0; db < databases; db++) {
+    for (let db = 0; db < databases && client.hasCommand('keys'); db++) {
       client.select(db);
       for (const key of client.list('KEYS', '*')) {
         const payload = client.run('DUMP', key) as Uint8Array;
@@ -42,9 +42,9 @@ export class Snapshot {
     return this.keys.length;
   }
 
-  /** Replaces all data of a server. Keys that have expired since the snapshot are not restored. */
+  /** Replaces all data of a server. Keys that have expired since the snapshot are not restored. @internal */
   restoreTo(client: InternalClient): void {
-    client.run('FLUSHALL', 'SYNC');
+    if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
     if (this.functions !== null) client.run('FUNCTION', 'RESTORE', this.functions, 'FLUSH');
     let selected = 0;
     for (const { db, key, payload, expireAtMs } of this.keys) {

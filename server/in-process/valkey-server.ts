@@ -2,6 +2,7 @@
 import type { Clock } from '../../datatypes/clock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import {
+  A_DURATION,
   A_FUNCTION,
   A_STRING,
   check,
@@ -15,24 +16,30 @@ import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
+import type { ParameterName } from '../config/parameters/table.js';
 import type { Server } from '../server.js';
 import { CommandHistory } from './command-history.js';
-import { type Address, DEFAULT_PORT, readAddress } from './connection/address.js';
-import { claimAddress, releaseAddresses } from './connection/claimed-addresses.js';
+import { type Address, addressKey, DEFAULT_PORT } from './connection/address.js';
+import { claimAddress } from './connection/claimed-addresses.js';
 import { connectError } from './connection/connect-error.js';
 import { EngineStream } from './connection/engine-stream.js';
 import { type CommandDefinition, type CommandFunction, defineCommand } from './define-command.js';
 import { dump } from './dump.js';
+import { type EngineOptions, givenValue, makeEngine, textOfSetting, Warnings } from './engine.js';
 import type { Faults } from './faults.js';
 import { Interception, type ServerEvents } from './interception.js';
-import { createInternalClient, InternalClient } from './internal-client.js';
+import { InternalClient } from './internal-client.js';
 import { load } from './load.js';
+import type { LocalClient } from './local-client.js';
 import { connectAs, LocalConnection } from './local-connection.js';
-import { LocalNetwork } from './network/local-network.js';
+import type { LocalNetwork } from './network/local-network.js';
+import type { Member } from './network/member.js';
 import type { PlainData } from './plain-values.js';
-import { followFromStart, inSync } from './replica.js';
-import { type InitialState, type ResetOptions, reset } from './reset.js';
+import { type PortOptions, Ports } from './ports.js';
+import { followFromStart, inSync, resync } from './replica.js';
+import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } from './reset.js';
 import { Snapshot } from './snapshot.js';
+import { TestConnection } from './test-connection.js';
 
 export interface DataOptions {
   /** The number of the database. Default: 0. */
@@ -44,49 +51,152 @@ export interface ClientOptions {
   readonly user?: string;
 }
 
+export interface RestartOptions {
+  /** Whether keys and functions survive, as with persistence. Default: true. */
+  readonly keepData?: boolean;
+}
+
+export interface SyncOptions {
+  /** How long the replica may make no progress, in real time. Default: 10,000, and the delay before a full sync. */
+  readonly timeoutMs?: number;
+}
+
+/** What a server is made from. @internal */
+export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, PortOptions {
+  readonly clock: C;
+  readonly addresses?: string | readonly string[] | undefined;
+  readonly data?: PlainData | undefined;
+  readonly recordCommands?: boolean | undefined;
+  readonly replicaOf?: ValkeyServer | undefined;
+  readonly seed?: number | undefined;
+}
+
+/** What lasts from one start of a server to its end. */
+interface Run {
+  readonly engine: Server;
+  readonly initial: Omit<InitialState, 'data'>;
+  readonly testConnection: TestConnection;
+  /** Created when it is first used. */
+  internal: InternalClient | null;
+  closing?: Promise<void>;
+}
+
 /** A running server. */
 export class ValkeyServer<C extends Clock = Clock> {
   readonly clock: C;
   /** What connects this server with others in the process: a test can delay and cut it. */
   readonly network: LocalNetwork;
-  /** The engine, for tools and tests that need its internals. */
-  readonly engine: Server;
-  private readonly initial: InitialState;
-  /** Runs the commands of `call`. This and the next two are created when they are first used. */
-  private testConnection: LocalConnection | null = null;
-  private internal: InternalClient | null = null;
+  /** @internal */
+  readonly setup: ServerSetup<C>;
+  /** @internal */
+  readonly warnings = new Warnings();
+  private readonly member: Member;
+  private readonly ports = new Ports(this);
+  private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
+  private run: Run;
+  private starts = 0;
   private installed: Interception | null = null;
-  private isClosed = false;
-  private listensOn = 0;
+  /** Counts the calls of `close`, each of which cancels a restart. */
+  private closes = 0;
+  private pendingRestarts = 0;
+  /** Whether a new engine is being filled, which no client may see. */
+  private isStarting = false;
+  private lastRestart: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    engine: Server,
-    clock: C,
-    initial: Omit<InitialState, 'settings' | 'users'>,
-    network = new LocalNetwork(clock),
-  ) {
-    this.engine = engine;
-    this.clock = clock;
-    this.network = network;
-    const users = engine.acl.users.all.map((user) => user.copy());
-    this.initial = { ...initial, settings: engine.context.config.settings(), users };
+  /** @internal */
+  constructor(setup: ServerSetup<C>) {
+    this.clock = setup.clock;
+    this.network = setup.network;
+    this.setup = setup;
+    this.member = setup.network.join();
+    this.run = this.newRun();
+    this.member.server = this;
   }
+
+  private newRun(): Run {
+    const { member, setup, warnings: log } = this;
+    // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
+    const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
+    const seed = setup.seed === undefined ? undefined : setup.seed + shift;
+    const engine = makeEngine(setup, { log, member, seed, exit: () => void this.stopEngine() });
+    const users = engine.acl.users.all.map((user) => user.copy());
+    const initial = { seed, users, settings: engine.context.config.settings() };
+    return { engine, initial, testConnection: new TestConnection(engine), internal: null };
+  }
+
+  /** The engine, for tools and tests that need its internals. A restart replaces it. @internal */
+  get engine(): Server {
+    return this.run.engine;
+  }
+
+  /** @internal */
+  get isClosed(): boolean {
+    return this.engine.clients.isClosed;
+  }
+
+  /** Whether the server is closed, and not about to restart. @internal */
+  get isDown(): boolean {
+    return this.isClosed && this.pendingRestarts === 0;
+  }
+
+  /** The servers of its network, closed ones and itself among them. @internal */
+  get neighbours(): readonly ValkeyServer[] {
+    return this.network.servers as readonly ValkeyServer[];
+  }
+
+  /**
+   * Loads data and listens. Unless there are files to load, both are done before this function returns. If it fails,
+   * the server is closed.
+   *
+   * @internal
+   */
+  async begin(): Promise<void> {
+    const { engine, ports, setup } = this;
+    const { addresses = [], config, data = {}, recordCommands, replicaOf } = setup;
+    try {
+      this.listenAt(...[addresses].flat());
+      const hasFolder = givenValue(config, 'dir') !== undefined;
+      if (hasFolder || engine.context.config.values.appendonly)
+        await engine.lifecycle.startFromDisk();
+      else engine.lifecycle.start();
+      const opening = ports.open(ports.wanted(setup, this.member.ownHost));
+      if (opening !== null) await opening;
+      engine.primaryLink.start();
+      load(this.internalClient, data);
+      if (recordCommands) this.commands.clear();
+      if (replicaOf === undefined) return;
+      if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
+      followFromStart(this, replicaOf);
+      await this.inSync();
+      await Promise.all(this.neighbours.map((other) => other.discover()));
+    } catch (error) {
+      await this.abandon();
+      throw error;
+    }
+  }
+
+  /** Closes a server whose start has failed. No reset brings it back. @internal */
+  async abandon(): Promise<void> {
+    this.member.server = null;
+    await this.close();
+  }
+
+  /** Resolves when the server knows of the others in its network. Only a Sentinel has to. @internal */
+  async discover(): Promise<void> {}
 
   /**
    * Runs one command for the test itself, without a socket. The caller does not count as a client: CLIENT LIST, CLIENT
    * KILL, CLIENT PAUSE and client limits ignore it, and it needs no password. `reset` also resets its connection.
    *
-   * While one command blocks, like BLPOP, later calls wait. Use `client` for commands that run meanwhile.
+   * While one command blocks, like BLPOP, later calls wait. Use `client` for commands that run meanwhile. Like those of
+   * a client, writes wait while a failover or a migration hands keys to another server.
    *
    * @returns The reply as a value: strings, numbers, null, arrays (and maps, sets, booleans after HELLO 3).
    * @throws {ReplyError} When the reply is an error.
    * @throws {TypeError} When an argument is neither text, a number nor bytes. Nothing is run then.
    */
   call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
-    // The connection may be closed because of QUIT.
-    if (this.testConnection === null || (this.testConnection.isClosed && !this.isClosed))
-      this.testConnection = this.openTestConnection();
-    return this.testConnection.call(...args);
+    return this.run.testConnection.call(args);
   }
 
   /**
@@ -95,7 +205,7 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @param options - `user` is who it is logged in as, without a password. Default: `default`.
    * @throws {RangeError} When there is no such user.
    */
-  client(options: ClientOptions = {}): LocalConnection {
+  client(options: ClientOptions = {}): LocalClient {
     checkOptions('connect', options, { user: A_STRING });
     const name = byteString(options.user ?? DEFAULT_USER);
     const user = this.engine.acl.users.get(name);
@@ -124,23 +234,33 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @throws {TypeError} When an address is invalid. Nothing changes then.
    */
   listenAt(...addresses: readonly string[]): void {
-    for (const address of addresses.map(readAddress)) claimAddress(this, address);
+    this.ports.claim(addresses);
   }
 
   /** Ends `listenAt`: new sockets to its addresses use the network again. Open connections stay. */
   leaveAddresses(): void {
-    releaseAddresses(this);
+    this.ports.leaveClaims();
   }
 
   /** The error of a new connection to this server under an address; null when connections are accepted. */
   refusalAt(address: Address): Error | null {
-    if (this.engine.clients.isClosed) return connectError('ECONNREFUSED', address);
+    if (this.isClosed || this.isStarting) return connectError('ECONNREFUSED', address);
     return this.installed?.faults.refusalAt(address) ?? null;
   }
 
   /** The TCP port that the server listens on; 0 when it does not listen. */
   get port(): number {
-    return this.listensOn;
+    return this.ports.portFor(false);
+  }
+
+  /** The port for clients with TLS; 0 when there is none. */
+  get tlsPort(): number {
+    return this.ports.portFor(true);
+  }
+
+  /** Whether the other servers of its network find it at this address, or did before it closed. @internal */
+  isAt(address: Address): boolean {
+    return this.ports.bound.some((one) => addressKey(one) === addressKey(address));
   }
 
   /**
@@ -150,25 +270,19 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @throws {Error} When a port is not available, or TLS is not configured.
    */
   listen(port = 0): void {
-    const { context, listener } = this.engine;
-    const host = LOOPBACK_ADDRESS;
-    const address = listener.bind({ host, port, isSecure: false }).server.address();
-    this.listensOn = typeof address === 'object' && address ? address.port : port;
-    const { tlsPort } = context.config.values;
-    if (tlsPort === 0) return;
-    const refused = context.network.tls.configure();
-    if (refused !== null) throw new Error(`Cannot listen with TLS: ${refused}`);
-    listener.bind({ host, port: tlsPort, isSecure: true });
+    this.ports.openNow(this.ports.wanted({ port, tls: this.setup.tls }, this.member.ownHost));
   }
 
   /**
    * For a replica: resolves when it has applied all that its primary has written so far. It does not move the clock:
    * what is delayed by a manual clock comes with `clock.advance`.
    *
-   * @throws {Error} When the server is no replica of a server in its network.
+   * @throws {Error} When the server is no replica of a running server in its network, its login is refused, or it makes
+   *   no progress for `timeoutMs`.
    */
-  inSync(): Promise<void> {
-    return inSync(this.engine, this.network);
+  async inSync(options: SyncOptions = {}): Promise<void> {
+    checkOptions('wait for the replica', options, { timeoutMs: A_DURATION });
+    await inSync(this, options.timeoutMs);
   }
 
   /**
@@ -180,9 +294,23 @@ export class ValkeyServer<C extends Clock = Clock> {
     if (this.port === 0) {
       throw new Error('Cannot give a URL: the server was made with listen: false');
     }
-    const { requirepass } = this.engine.context.config.values;
-    const password = requirepass === '' ? '' : `:${encodeURIComponent(requirepass)}@`;
-    return `redis://${password}127.0.0.1:${this.port}`;
+    return this.urlOf('redis', this.port);
+  }
+
+  /**
+   * As `url`, for clients with TLS: `rediss://127.0.0.1:port`.
+   *
+   * @throws {Error} When the server does not listen with TLS.
+   */
+  get tlsUrl(): string {
+    if (this.tlsPort === 0) throw new Error('Cannot give a URL: the server has no TLS port');
+    return this.urlOf('rediss', this.tlsPort);
+  }
+
+  private urlOf(scheme: string, port: number): string {
+    const password = textOfSetting(this.engine.context.config.values.requirepass);
+    const login = password === '' ? '' : `:${encodeURIComponent(password)}@`;
+    return `${scheme}://${login}${LOOPBACK_ADDRESS}:${port}`;
   }
 
   /**
@@ -190,31 +318,132 @@ export class ValkeyServer<C extends Clock = Clock> {
    * the command history, and the time of a manual clock. Custom commands and event listeners stay. Cuts and delays of
    * its network end. A server that was made as a replica follows its primary again.
    *
-   * @throws {Error} When the server is a node of `createCluster`: what others know of it would not be reset.
+   * @throws {Error} When the server is a node of a cluster: use `cluster.reset`.
    */
   reset(options: ResetOptions = {}): void {
-    checkOptions('reset the server', options, { closeClients: TRUE_OR_FALSE });
-    if ((this.engine.cluster?.state.nodes.size ?? 0) > 1) {
-      throw new Error('Cannot reset the server: it is a node of a cluster. Make a new cluster');
-    }
-    this.installed?.faults.clear();
+    checkOptions('reset the server', options, RESET_OPTIONS);
+    const { data = {}, replicaOf } = this.setup;
     this.network.heal();
-    this.testConnection?.finish();
     if (this.engine.context.isReplica) this.engine.primaryLink.promote();
-    reset(this.engine, this.internalClient, this.initial, options);
-    if (this.initial.replicaOf) followFromStart(this, this.initial.replicaOf);
+    this.resetState(options, data);
+    if (replicaOf !== undefined) followFromStart(this, replicaOf);
+  }
+
+  /** Resets all but the server's role. @internal */
+  resetState(options: ResetOptions, data: PlainData = {}): void {
+    const { engine, initial, testConnection } = this.run;
+    const restoreReplication = this.saveSettings(['replicaof', ...LOGIN]);
+    this.installed?.faults.clear();
+    testConnection.reset();
+    reset(engine, this.internalClient, { ...initial, data }, options);
+    if (engine.cluster !== null) restoreReplication();
     this.installed?.history?.clear();
+  }
+
+  /**
+   * Stops the server and starts it again at the same ports and addresses, also after `close`. As with a new process,
+   * clients lose their connections, cached scripts are gone, and settings and users are those of the options again.
+   * Faults end. The role, the command history, custom commands and event listeners stay.
+   *
+   * Resolves when the server is back in its topology: in sync with its primary and its replicas, and agreed with its
+   * cluster. Servers that are closed or cut off are not waited for. A manual clock is moved if that needs time.
+   *
+   * @throws {Error} When a port has been taken meanwhile, or the server is closed before it is back.
+   */
+  async restart(options: RestartOptions = {}): Promise<void> {
+    checkOptions('restart the server', options, { keepData: TRUE_OR_FALSE });
+    const { closes } = this;
+    const restart = async () => {
+      await this.stopEngine();
+      const { keepData = true } = options;
+      const restoreRole = this.saveRole();
+      const place = keepData ? this.engine.primaryStream.position : null;
+      await this.startAnew(keepData ? this.snapshot() : null, closes);
+      restoreRole();
+      // As from an RDB file: a partial resync is then enough.
+      if (place !== null) this.engine.primaryLink.resume(place);
+    };
+    const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);
+    const rejoined = restarted.finally(() => this.pendingRestarts--).then(() => this.rejoin());
+    this.lastRestart = rejoined.catch(() => {});
+    await rejoined;
+  }
+
+  /** Replaces the engine, which has stopped, by one with this data and without a role. @internal */
+  async startAnew(data: Snapshot | null = null, closes = this.closes): Promise<void> {
+    const hadAof = this.engine.context.config.values.appendonly;
+    const checkWanted = () => {
+      if (this.closes !== closes) throw new Error('Cannot restart the server: it was closed');
+    };
+    checkWanted();
+    this.run = this.newRun();
+    this.isStarting = true;
+    try {
+      const { engine, internalClient } = this;
+      for (const command of this.customCommands) defineCommand(engine, ...command);
+      this.installed?.attach(engine);
+      const { appendonly } = engine.context.config.values;
+      if (appendonly) await engine.lifecycle.startFromDisk();
+      else engine.lifecycle.start();
+      checkWanted();
+      if (data === null) internalClient.unchecked(() => flush(internalClient));
+      else if (!(appendonly && hadAof)) this.replaceData(data);
+      engine.resetStats();
+      await this.ports.reopen();
+      checkWanted();
+    } catch (error) {
+      await this.close();
+      throw error;
+    } finally {
+      this.isStarting = false;
+    }
+  }
+
+  /** Called when the engine has stopped. Returns what gives the next engine the same role. @internal */
+  protected saveRole(): () => void {
+    const restore = this.saveSettings(['replicaof', ...LOGIN]);
+    return () => {
+      restore();
+      this.engine.primaryLink.start();
+    };
+  }
+
+  /** Returns what gives the next engine the credentials for its primary. @internal */
+  protected saveLogin(): () => void {
+    return this.saveSettings(LOGIN);
+  }
+
+  private saveSettings(names: readonly ParameterName[]): () => void {
+    const { config } = this.engine.context;
+    const texts = names.map((name) => config.text(name) || (name === 'replicaof' ? 'no one' : ''));
+    return () => {
+      for (const [i, name] of names.entries()) {
+        this.engine.context.config.override(name, texts[i] ?? '');
+      }
+    };
+  }
+
+  /** Resolves when a server that has restarted is back in its topology. @internal */
+  protected rejoin(): Promise<void> {
+    return resync(this, this.neighbours);
   }
 
   /** Copies all data and functions, for `restore`. */
   snapshot(): Snapshot {
-    return Snapshot.take(this.internalClient, this.engine.context.keyspace.databases.length);
+    const { engine, internalClient } = this;
+    const databases = engine.context.keyspace.databases.length;
+    return internalClient.unchecked(() => Snapshot.take(internalClient, databases));
   }
 
   /** Replaces all data and functions by those of a snapshot, which may be from another server. */
   restore(snapshot: Snapshot): void {
     check('restore data', 'it', A_SNAPSHOT, snapshot);
     snapshot.restoreTo(this.internalClient);
+  }
+
+  /** As `restore`, whatever the server's role and limits are. @internal */
+  replaceData(snapshot: Snapshot): void {
+    this.internalClient.unchecked(() => snapshot.restoreTo(this.internalClient));
   }
 
   /**
@@ -234,7 +463,9 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   dump(options: DataOptions & { readonly match?: string } = {}): PlainData {
     checkOptions('dump data', options, { db: this.databaseNumber, match: A_STRING });
-    return this.inDatabase(options.db, (client) => dump(client, options.match ?? '*'));
+    return this.inDatabase(options.db, (client) =>
+      client.unchecked(() => dump(client, options.match ?? '*')),
+    );
   }
 
   /**
@@ -273,15 +504,12 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   defineCommand(definition: CommandDefinition, answer: CommandFunction): void {
     defineCommand(this.engine, definition, answer);
-  }
-
-  private openTestConnection(): LocalConnection {
-    return new LocalConnection(this.engine, createInternalClient);
+    this.customCommands.push([definition, answer]);
   }
 
   private get internalClient(): InternalClient {
-    this.internal ??= new InternalClient(this.engine);
-    return this.internal;
+    this.run.internal ??= new InternalClient(this.engine);
+    return this.run.internal;
   }
 
   /** Installs the interception of requests when it is first used; until then, requests are not slowed down. */
@@ -296,9 +524,10 @@ export class ValkeyServer<C extends Clock = Clock> {
     return wholeNumber(0, this.engine.context.keyspace.databases.length - 1);
   }
 
-  private inDatabase<T>(db = 0, work: (client: InternalClient) => T): T {
+  /** @internal */
+  inDatabase<T>(db: number | undefined, work: (client: InternalClient) => T): T {
     const { internalClient } = this;
-    internalClient.select(db);
+    internalClient.select(db ?? 0);
     try {
       return work(internalClient);
     } finally {
@@ -308,12 +537,18 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** Stops listening and closes all connections. New connections are refused, as by a closed port. */
   async close(): Promise<void> {
-    this.isClosed = true;
-    this.leaveAddresses();
-    this.network.leave(this);
-    await this.engine.close();
-    this.testConnection ??= this.openTestConnection();
-    this.testConnection.close();
+    this.closes++;
+    this.ports.release();
+    await this.stopEngine();
+  }
+
+  /** As `close`, but the addresses stay with the server, which refuses connections to them. @internal */
+  async stopEngine(): Promise<void> {
+    const { engine, testConnection } = this.run;
+    this.member.engine = null;
+    this.run.closing ??= engine.close().then(() => testConnection.close());
+    await this.run.closing;
+    this.installed?.faults.abandon();
   }
 
   /** Closes the server at the end of a block with `await using`. */
@@ -321,6 +556,9 @@ export class ValkeyServer<C extends Clock = Clock> {
     await this.close();
   }
 }
+
+/** The parameters with which a replica logs in. */
+const LOGIN = ['primaryuser', 'primaryauth'] as const;
 
 const A_SNAPSHOT: Requirement = {
   what: 'what snapshot() gave',

@@ -77,7 +77,12 @@ export class Listener {
    * @throws {Error} With the `code` of the system's error.
    */
   async listen(address: ListeningAddress): Promise<number> {
-    const one = this.open({ ...address, host: await addressOf(address.host) });
+    return this.bindSoon({ ...address, host: await addressOf(address.host) });
+  }
+
+  /** Like `listen`, for an IP address. Where the runtime can bind synchronously, the call itself does. */
+  async bindSoon(address: ListeningAddress): Promise<number> {
+    const one = this.open(address);
     if (!one.server.listening) await once(one.server, 'listening');
     this.tcp.push(one);
     return portOf(one);

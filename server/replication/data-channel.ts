@@ -5,7 +5,7 @@
  * It begins with a line that tells where in the stream the data stands, and which client this connection is there.
  */
 import type net from 'node:net';
-import { encodeRequest } from '../../protocol/request-writer.js';
+import { encodeWords } from '../../protocol/request-writer.js';
 import { type Introduction, loginRequests } from '../../replication/following.js';
 import type { HistoryPlace } from '../../replication/history.js';
 import { LineInput } from './line-input.js';
@@ -58,7 +58,7 @@ export class DataChannel {
       ...(address === '' ? [] : ['ip-address', address]),
     ]);
     this.repliesLeft = requests.length;
-    this.socket.write(Buffer.concat(requests.map((request) => encodeRequest(request))));
+    this.socket.write(Buffer.concat(requests.map(encodeWords)));
   }
 
   private get isReadingData(): boolean {

@@ -7,7 +7,7 @@
 import type net from 'node:net';
 import { nextIteration } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
+import { encodeWords } from '../../protocol/request-writer.js';
 import {
   type DataHeader,
   Following,
@@ -264,7 +264,7 @@ export class PrimaryLink implements FollowingHost {
   }
 
   send(requests: readonly (readonly string[])[]): void {
-    this.socket?.write(Buffer.concat(requests.map((request) => encodeRequest(request))));
+    this.socket?.write(Buffer.concat(requests.map(encodeWords)));
   }
 
   disconnect(): void {

@@ -1,7 +1,7 @@
 /** The connections that a Sentinel opens to servers and to other Sentinels. */
 import type net from 'node:net';
 import { Decoder, Push, type ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
+import { encodeWords } from '../../protocol/request-writer.js';
 import type { Address } from '../../replication/sentinel/host.js';
 import type { Channel, Link } from '../../replication/sentinel/link.js';
 import type { ServerContext } from '../context/context.js';
@@ -86,7 +86,7 @@ export class Links {
 
   /** @param words - Byte strings. What is sent before the connection is open waits. */
   send(link: Link, channel: Channel, words: readonly string[]): void {
-    const bytes = encodeRequest(words.map((word) => Buffer.from(word, 'latin1')));
+    const bytes = encodeWords(words);
     this.sockets[channel].get(link)?.write(bytes);
   }
 

@@ -7,7 +7,7 @@
 import type net from 'node:net';
 import { BufferPool } from '../../persistence/durable-file.js';
 import type { SnapshotSink } from '../../persistence/snapshot.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
+import { encodeWords } from '../../protocol/request-writer.js';
 import type { Stats } from '../metrics/stats.js';
 import { LineInput } from '../replication/line-input.js';
 
@@ -82,7 +82,7 @@ export class ExportLink implements SnapshotSink {
 
   /** Sends a request after all changes that came before it. */
   send(...words: readonly string[]): void {
-    this.addChange(encodeRequest(words));
+    this.addChange(encodeWords(words));
   }
 
   /** Sends requests that change keys, at the end of the turn. */

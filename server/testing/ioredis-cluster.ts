@@ -12,19 +12,16 @@ import {
 } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
 import { DEFAULT_PORT } from '../in-process/connection/address.js';
-import {
-  claimedServer,
-  isClaimedHost,
-  type LocalServer,
-} from '../in-process/connection/claimed-addresses.js';
+import { isClaimedHost, type LocalServer } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import type { Server } from '../server.js';
+import { chosenNode, ownServerAt } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
 
 /**
  * The class of ioredis. It reaches nodes in this process without sockets, but ioredis always opens one for
- * subscriptions. Other nodes are reached as usual.
+ * subscriptions. Other addresses lead to the cluster of `useCluster`, or without one to the network.
  */
 export const Cluster = class extends IORedisCluster {
   constructor(startupNodes: ClusterNode[], options: ClusterOptions = {}) {
@@ -37,7 +34,7 @@ export type Cluster = IORedisCluster;
 
 /** Names that only this process knows stay as they are. */
 const lookUp: DNSLookupFunction = (host, done) => {
-  if (isClaimedHost(host)) nextTick(() => done(null, host));
+  if (isClaimedHost(host) || chosenNode() !== undefined) nextTick(() => done(null, host));
   else dns.lookup(host, done);
 };
 
@@ -64,7 +61,7 @@ class NodeConnector extends AbstractConnector {
 
   private open(): Stream {
     const { family, host = 'localhost', port = DEFAULT_PORT, tls: secure } = this.options;
-    const server = claimedServer({ host, port });
+    const server = ownServerAt({ host, port }) ?? chosenNode();
     if (server !== undefined) {
       return new EngineSocket(engineOf(server, { host, port })) as unknown as Stream;
     }
@@ -75,9 +72,10 @@ class NodeConnector extends AbstractConnector {
 
 /** @throws {Error} When the server refuses new connections. */
 async function engineOf(
-  server: LocalServer,
+  found: LocalServer | Promise<LocalServer>,
   address: { host: string; port: number },
 ): Promise<Server> {
+  const server = await found;
   const refusal = server.refusalAt(address);
   if (refusal !== null) throw refusal;
   return server.engine;

@@ -1,5 +1,5 @@
 /** Connects ioredis to a server in this process. */
-import { AbstractConnector, type RedisOptions } from 'ioredis';
+import { AbstractConnector, type RedisOptions, SentinelConnector } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
 import { type Address, DEFAULT_PORT } from '../in-process/connection/address.js';
 import type { LocalServer } from '../in-process/connection/claimed-addresses.js';
@@ -7,11 +7,11 @@ import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import type { PlainData } from '../in-process/plain-values.js';
 import type { ValkeyServer } from '../index.js';
 import type { Server } from '../server.js';
-import { serverAt } from './server-in-use.js';
+import { isOwnAddress, serverAt } from './server-in-use.js';
 
 /** The options of ioredis, and two for tests. */
 export interface InProcessOptions extends RedisOptions {
-  /** The server to connect to. Default: the one of `useServer`, or else a server that is created for the address. */
+  /** The server to connect to. Default: the one at the address, or of `useServer`, or else a new one. */
   readonly server?: ValkeyServer;
   /** Plain values that are loaded into the database `db` when the client is created: see `server.load`. */
   readonly data?: PlainData;
@@ -25,6 +25,7 @@ type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
  * reads all other arguments and options.
  *
  * @throws {TypeError} When there are three arguments, and none of them is an object of options.
+ * @internal
  */
 export function withConnector(args: readonly unknown[]): unknown[] {
   const result = [args[0], args[1], args[2]];
@@ -66,6 +67,8 @@ class EngineConnector extends AbstractConnector {
   private readonly given: ValkeyServer | undefined;
   /** Resolves when the client's data is loaded; null when there is none. */
   private readonly loaded: Promise<void> | null;
+  /** The connector of ioredis, once the option `sentinels` has named a Sentinel of this process. */
+  private bySentinel: SentinelConnector | null = null;
 
   constructor(options: RedisOptions, given: ValkeyServer | undefined, data: PlainData | undefined) {
     super(options.disconnectTimeout ?? DISCONNECT_TIMEOUT_MS);
@@ -76,9 +79,33 @@ class EngineConnector extends AbstractConnector {
     this.loaded?.catch(() => {});
   }
 
-  connect(): Promise<Stream> {
+  connect(emit: Parameters<SentinelConnector['connect']>[0]): Promise<Stream> {
     this.connecting = true;
-    return this.loaded === null ? this.open() : this.loaded.then(() => this.open());
+    const open = () => {
+      if (this.hasOwnSentinel) this.bySentinel ??= new SentinelConnector(this.options);
+      return this.bySentinel?.connect(emit) ?? this.open();
+    };
+    return this.loaded === null ? open() : this.loaded.then(open);
+  }
+
+  override check(info: unknown): boolean {
+    return this.bySentinel?.check(info as { role?: string }) ?? true;
+  }
+
+  override disconnect(): void {
+    this.bySentinel?.disconnect();
+    super.disconnect();
+  }
+
+  private get hasOwnSentinel(): boolean {
+    return this.given === undefined && this.sentinels.some(isOwnAddress);
+  }
+
+  private get sentinels(): readonly Address[] {
+    return (this.options.sentinels ?? []).map(({ host = 'localhost', port = SENTINEL_PORT }) => ({
+      host,
+      port,
+    }));
   }
 
   /** Like ioredis, this creates the socket in the next tick, unless the client disconnects before that. */
@@ -101,7 +128,7 @@ class EngineConnector extends AbstractConnector {
   }
 
   private async findServer(): Promise<LocalServer> {
-    return this.given ?? serverAt(this.address);
+    return this.given ?? serverAt(this.sentinels.find(isOwnAddress) ?? this.address);
   }
 
   private get address(): Address {
@@ -116,3 +143,4 @@ class EngineConnector extends AbstractConnector {
 }
 
 const DISCONNECT_TIMEOUT_MS = 2000;
+const SENTINEL_PORT = 26_379;

@@ -2,16 +2,22 @@
  * For jest, and other test runners with the same global hooks: `const tests = useServer()`, then `tests.server` in each
  * test.
  */
-import { type Hooks, serverFor, type UseServer } from './server-for-tests.js';
+import { type Hooks, helpersFor, type UseCluster, type UseServer } from './helpers.js';
 
-export type { ServerForTests, UseServer } from './server-for-tests.js';
+export type { ClusterForTests } from './cluster-for-tests.js';
+export type { UseCluster, UseServer } from './helpers.js';
+export type { ServerForTests } from './server-for-tests.js';
 
-/** Starts a server for the tests of this file or suite. */
-export const useServer: UseServer = serverFor({
+const helpers = helpersFor({
   beforeAll: (hook) => globalHooks().beforeAll(hook),
   beforeEach: (hook) => globalHooks().beforeEach(hook),
   afterAll: (hook) => globalHooks().afterAll(hook),
 });
+
+/** Starts a server for the tests of this file or suite. */
+export const useServer: UseServer = helpers.useServer;
+/** Starts a cluster for the tests of this file or suite. */
+export const useCluster: UseCluster = helpers.useCluster;
 
 function globalHooks(): Hooks {
   const hooks = globalThis as unknown as Partial<Hooks>;

@@ -1,12 +1,18 @@
 /** For vitest: `const tests = useServer()`, then `tests.server` in each test. */
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { serverFor, type UseServer } from './server-for-tests.js';
+import { helpersFor, type UseCluster, type UseServer } from './helpers.js';
 
-export type { ServerForTests, UseServer } from './server-for-tests.js';
+export type { ClusterForTests } from './cluster-for-tests.js';
+export type { UseCluster, UseServer } from './helpers.js';
+export type { ServerForTests } from './server-for-tests.js';
 
-/** Starts a server for the tests of this file or suite. */
-export const useServer: UseServer = serverFor({
+const helpers = helpersFor({
   beforeAll: (hook) => void beforeAll(hook),
   beforeEach: (hook) => void beforeEach(hook),
   afterAll: (hook) => void afterAll(hook),
 });
+
+/** Starts a server for the tests of this file or suite. */
+export const useServer: UseServer = helpers.useServer;
+/** Starts a cluster for the tests of this file or suite. */
+export const useCluster: UseCluster = helpers.useCluster;

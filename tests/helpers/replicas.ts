@@ -57,6 +57,6 @@ export function recordLog({ server }: StartedServer): () => string {
   const lines: string[] = [];
   const { context } = server.engine;
   const note = (line: string) => void lines.push(line);
-  Object.assign(context, { log: { ...context.log, notice: note, warning: note } });
+  Object.assign(context.log, { notice: note, warning: note });
   return () => lines.join('\n');
 }

@@ -1,5 +1,4 @@
 /** A server inside the test's process, with a manual clock and a check for memory leaks at the end. */
-import assert from 'node:assert/strict';
 import type { Test } from 'tap';
 import { ManualClock } from '../../datatypes/clock.js';
 import {
@@ -8,7 +7,9 @@ import {
   type ServerOptions,
   type ValkeyServer,
 } from '../../server/index.js';
-import { LOG_KINDS } from '../../server/metrics/command-log.js';
+import { closeWithoutLeaks } from './leaks.js';
+
+export { closeWithoutLeaks };
 
 export interface StartedServer {
   readonly server: ValkeyServer<ManualClock>;
@@ -36,24 +37,6 @@ export async function startServer(
     port: server.port,
     call: (...args) => server.call(...args),
   };
-}
-
-/** Closes a server, and checks that it then uses no memory. */
-export async function closeWithoutLeaks(server: ValkeyServer): Promise<void> {
-  await server.close();
-  const { arena, keyspace } = server.engine.context;
-  for (const database of keyspace.databases) database.clear();
-  keyspace.lazyFree.drain();
-  assert.equal(arena.liveBlocks, 0, 'blocks are leaked');
-  assert.equal(arena.usedBytes, 0, 'bytes are leaked');
-  forgetWhatStays(server.engine);
-  assert.equal(arena.outsideBytes, 0, 'bytes beside the arena are counted for ever');
-}
-
-/** Clears tables whose entries outlive clients and keys. */
-function forgetWhatStays({ commandLog, tracking }: ValkeyServer['engine']): void {
-  tracking.table.clear();
-  for (const kind of LOG_KINDS) commandLog.reset(kind);
 }
 
 /** The message of an error reply; throws when the reply is not an error. */

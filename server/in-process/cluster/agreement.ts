@@ -1,17 +1,62 @@
 /** Whether the nodes of a test's cluster agree on who serves what, and if not, why. */
 import type { ClusterNode } from '../../../cluster/node.js';
+import { loopIterations } from '../../../datatypes/event-loop.js';
+import type { ServerCluster } from '../../cluster/cluster.js';
+import { watchSync } from '../replica.js';
 import type { ValkeyServer } from '../valkey-server.js';
-import { clusterOf } from './begin.js';
+import { DEFAULT_LIMIT_MS, type WaitOptions, waitUntil } from '../wait.js';
+
+/** After a partition, nodes agree within so many node timeouts, and a few seconds. */
+const MAX_TIMEOUTS = 5;
+
+/** @returns The part of a server that makes it a node: a server of `createCluster` has it. */
+export function clusterOf({ engine: { cluster } }: ValkeyServer): ServerCluster {
+  if (cluster === null) throw new Error('The server is no node of a cluster');
+  return cluster;
+}
+
+export function idOf(node: ValkeyServer): string {
+  return clusterOf(node).state.self.id;
+}
+
+/** How long to wait for a cluster. A manual clock is moved. */
+export function patienceOf({ clock, engine }: ValkeyServer): WaitOptions {
+  const { clusterNodeTimeout } = engine.context.config.values;
+  return { clock, movesClock: true, limitMs: MAX_TIMEOUTS * clusterNodeTimeout + DEFAULT_LIMIT_MS };
+}
+
+/**
+ * Resolves when the nodes agree, their replicas are in sync, and clients that wait or subscribe at a node that has lost
+ * their slot have been told.
+ */
+export async function settle(action: string, nodes: readonly ValkeyServer[]): Promise<void> {
+  const [first] = nodes;
+  if (first === undefined) return;
+  const syncs = new Map(nodes.map((node) => [node, watchSync(node)]));
+  const lagOf = (node: ValkeyServer) => {
+    const lag = clusterOf(node).state.self.isReplica ? syncs.get(node)?.() : null;
+    return lag ? `the replica at port ${node.port} is not in sync: ${lag}` : [];
+  };
+  const obstacle = () => {
+    const closed = nodes.find((node) => node.isClosed);
+    if (closed) throw new Error(`Cannot ${action}: the node at port ${closed.port} is closed`);
+    return disagreement(nodes) ?? nodes.flatMap(lagOf)[0] ?? null;
+  };
+  await waitUntil(action, obstacle, patienceOf(first));
+  for (const { engine } of nodes) engine.context.background.run(() => engine.redirects?.sendAway());
+  await loopIterations(2);
+}
 
 /**
  * Looks for a reason why the cluster has not settled.
  *
  * @param nodes - Those that have to agree. All others must have failed in their eyes.
- * @returns A sentence; null when all agree, and all replicas are in sync.
+ * @returns A sentence; null when all agree, and all replicas have their links.
  */
 export function disagreement(nodes: readonly ValkeyServer[]): string | null {
-  const ids = new Set(nodes.map((node) => clusterOf(node).state.self.id));
+  const ids = new Set(nodes.map(idOf));
   const [first] = nodes;
+  const firstView = first === undefined ? '' : viewOf(first);
   for (const node of nodes) {
     const { isUp, nodes: known, self } = clusterOf(node).state;
     const name = `the node at port ${node.port}`;
@@ -21,17 +66,18 @@ export function disagreement(nodes: readonly ValkeyServer[]): string | null {
       if (isWrong) return `${name} does not know the state of the one at port ${other.ports.tcp}`;
     }
     if (self.isReplica && node.engine.primaryLink.following.state !== 'connected') {
-      return `${name} has no link to its primary`;
+      const { last } = node.warnings;
+      return `${name} has no link to its primary${last && ` (${last})`}`;
     }
-    if (first !== undefined && viewOf(node) !== viewOf(first)) {
-      return `${name} and the one at port ${first.port} disagree about slots or roles`;
+    if (viewOf(node) !== firstView) {
+      return `${name} and the one at port ${first?.port} disagree about slots or roles`;
     }
   }
   return null;
 }
 
 /** What a node knows of the others, in a form that is equal for nodes that agree. */
-function viewOf(node: ValkeyServer): string {
+export function viewOf(node: ValkeyServer): string {
   const describe = ({ epoch, id, primary, slots }: ClusterNode) =>
     `${id} ${primary?.id} ${epoch} ${Buffer.from(slots).toString('latin1')}`;
   return [...clusterOf(node).state.nodes].map(describe).sort().join('\n');

@@ -1,55 +1,115 @@
-/** Moves slots between nodes of a test's cluster, step by step, as tools do it by CLUSTER SETSLOT and MIGRATE. */
-import type { SlotRange } from '../../../datatypes/keyspace/slots.js';
-import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
+/**
+ * Moves slots between nodes of a test's cluster by the steps of `valkey-cli --cluster reshard`, so that clients meet
+ * ASK, TRYAGAIN and MOVED. In place of MIGRATE, each key is copied and deleted in one synchronous step: that needs no
+ * login, and no write can come between the two.
+ */
+import { loopIterations } from '../../../datatypes/event-loop.js';
 import { createInternalClient } from '../internal-client.js';
 import { LocalConnection } from '../local-connection.js';
+import { handedOver, isHandingOver } from '../test-connection.js';
 import type { ValkeyServer } from '../valkey-server.js';
-import { clusterOf } from './begin.js';
+import { waitUntil } from '../wait.js';
+import { clusterOf, idOf, patienceOf } from './agreement.js';
 
-/** Each step of a move waits for replicas, so many slots move at a time. */
+/** CLUSTER SETSLOT waits for replicas, so many slots move at a time. */
 const SLOTS_AT_ONCE = 50;
+/** Clients are served between two batches. */
 const KEYS_AT_ONCE = 100;
-const TIMEOUT_MS = 60_000;
 
-/** @param nodes - All that are not closed. */
+/**
+ * @param nodes - All that are not closed.
+ * @throws {Error} When a slot cannot move. The slots under way are finished first, and no further one begins.
+ */
 export async function moveSlots(
   nodes: readonly ValkeyServer[],
-  ranges: readonly SlotRange[],
+  slots: ReadonlySet<number>,
   to: ValkeyServer,
 ): Promise<void> {
-  const slots = ranges.flatMap(([first, last]) =>
-    Array.from({ length: last - first + 1 }, (_, i) => first + i),
-  );
+  if (to.isClosed || !clusterOf(to).state.self.isPrimary) {
+    throw new Error(`Cannot move slots: the target is ${to.isClosed ? 'closed' : 'a replica'}`);
+  }
+  const moves = [...slots]
+    .map((slot) => ({ slot, from: sourceOf(slot, nodes, to) }))
+    .filter(({ from }) => from !== to)
+    .reverse();
+  const errors: unknown[] = [];
+  let [running, steps] = [SLOTS_AT_ONCE, 0];
   const moveNext = async () => {
-    for (let slot = slots.shift(); slot !== undefined; slot = slots.shift()) {
-      const owner = clusterOf(to).state.slots.ownerOf(slot);
-      const from = nodes.find((node) => clusterOf(node).state.self.id === owner?.id);
-      if (from === undefined) throw new Error(`Cannot move slot ${slot}: no node serves it`);
-      if (from !== to) await moveSlot(slot, from, to);
+    for (let move = moves.pop(); move && errors.length === 0; move = moves.pop()) {
+      const { from, slot } = move;
+      await moveSlot(slot, from, to, () => steps++).catch((cause: Error) => {
+        errors.push(new Error(`Cannot move slot ${slot}: ${cause.message}`, { cause }));
+      });
     }
+    running--;
   };
-  await Promise.all(Array.from({ length: SLOTS_AT_ONCE }, moveNext));
+  for (let i = 0; i < SLOTS_AT_ONCE; i++) void moveNext();
+  // If a replica does not confirm CLUSTER SETSLOT, its timeout has to pass on a manual clock too.
+  const obstacle = () => (running > 0 ? 'CLUSTER SETSLOT has no reply' : null);
+  await waitUntil('move slots', obstacle, { ...patienceOf(to), progress: () => steps });
+  if (errors.length > 0) throw errors[0];
 }
 
-async function moveSlot(slot: number, from: ValkeyServer, to: ValkeyServer): Promise<void> {
-  const connect = ({ engine }: ValkeyServer) => new LocalConnection(engine, createInternalClient);
-  const [source, target] = [connect(from), connect(to)];
-  const [sourceId, targetId] = [clusterOf(from).state.self.id, clusterOf(to).state.self.id];
-  const { requirepass } = to.engine.context.config.values;
-  const login = requirepass === '' ? [] : ['AUTH', requirepass];
-  const address = [LOOPBACK_ADDRESS, to.port, '', 0, TIMEOUT_MS];
-  try {
-    await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', sourceId);
-    await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', targetId);
-    for (;;) {
-      const keys = await source.call('CLUSTER', 'GETKEYSINSLOT', slot, KEYS_AT_ONCE);
-      if (!Array.isArray(keys) || keys.length === 0) break;
-      await source.call('MIGRATE', ...address, ...login, 'KEYS', ...(keys as string[]));
-    }
-    await target.call('CLUSTER', 'SETSLOT', slot, 'NODE', targetId);
-    await source.call('CLUSTER', 'SETSLOT', slot, 'NODE', targetId);
-  } finally {
-    source.close();
-    target.close();
+function sourceOf(slot: number, nodes: readonly ValkeyServer[], to: ValkeyServer): ValkeyServer {
+  const owner = clusterOf(to).state.slots.ownerOf(slot);
+  const from = nodes.find((node) => idOf(node) === owner?.id);
+  if (from === undefined) throw new Error(`Cannot move slot ${slot}: no node serves it`);
+  if (to.network.isCut(from.engine, to.engine)) {
+    throw new Error(`Cannot move slot ${slot}: its node is cut off from the target`);
   }
+  return from;
+}
+
+async function moveSlot(
+  slot: number,
+  from: ValkeyServer,
+  to: ValkeyServer,
+  advanced: () => void,
+): Promise<void> {
+  const setSlot = async ({ engine }: ValkeyServer, state: string, node: ValkeyServer) => {
+    const connection = new LocalConnection(engine, createInternalClient);
+    try {
+      await connection.call('CLUSTER', 'SETSLOT', slot, state, idOf(node));
+      advanced();
+    } finally {
+      connection.close();
+    }
+  };
+  await setSlot(to, 'IMPORTING', from);
+  await setSlot(from, 'MIGRATING', to);
+  for (let db = 0; db < from.engine.context.keyspace.databases.length; db++) {
+    for (;;) {
+      const paused = [from, to].find(({ engine }) => isHandingOver(engine));
+      if (from.isClosed || to.isClosed) throw new Error('a node has closed');
+      if (paused !== undefined) await handedOver(paused.engine);
+      else if (moveKeys(slot, db, from, to) === 0) break;
+      else {
+        advanced();
+        await loopIterations(1);
+      }
+    }
+  }
+  await setSlot(to, 'NODE', to);
+  await setSlot(from, 'NODE', to);
+}
+
+/** Moves a batch of keys. @returns How many have left the source. */
+function moveKeys(slot: number, db: number, from: ValkeyServer, to: ValkeyServer): number {
+  return from.inDatabase(db, (source) => {
+    const count = () => Number(source.run('CLUSTER', 'COUNTKEYSINSLOT', slot));
+    const before = count();
+    for (const key of source.list('CLUSTER', 'GETKEYSINSLOT', slot, KEYS_AT_ONCE)) {
+      // The key may have expired: the source must not answer with ASK then.
+      const [expireAtMs, payload] = source.unchecked((): [number, Uint8Array | null] => [
+        Math.max(0, Number(source.run('PEXPIRETIME', key))),
+        source.run('DUMP', key) as Uint8Array | null,
+      ]);
+      if (payload !== null) {
+        const restore = ['RESTORE-ASKING', key, expireAtMs, payload, 'REPLACE', 'ABSTTL'];
+        to.inDatabase(db, (target) => target.runAll(restore));
+      }
+      source.unchecked(() => source.run('DEL', key));
+    }
+    return before - count();
+  });
 }

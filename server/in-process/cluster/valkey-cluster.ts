@@ -1,36 +1,43 @@
 /** A whole cluster inside a test's process. */
-
-import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/clock.js';
-import { keySlot, SLOT_COUNT, type SlotRange } from '../../../datatypes/keyspace/slots.js';
+import type { Clock } from '../../../datatypes/clock.js';
+import { keySlot, SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import {
   A_STRING,
   AN_ARRAY,
   check,
+  checkOptions,
   type Requirement,
   wholeNumber,
 } from '../../../protocol/checks.js';
-import { ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js';
+import type { ReplyValue } from '../../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../../protocol/request-writer.js';
+import { checkData } from '../load.js';
 import type { LocalNetwork } from '../network/local-network.js';
-import type { ValkeyServer } from '../valkey-server.js';
-import { disagreement } from './agreement.js';
-import { clusterOf } from './begin.js';
+import type { PlainData, PlainValue } from '../plain-values.js';
+import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
+import type { DataOptions, ValkeyServer } from '../valkey-server.js';
+import { waitUntil } from '../wait.js';
+import { clusterOf, disagreement, idOf, patienceOf, settle, viewOf } from './agreement.js';
+import { beginCluster } from './begin.js';
+import type { ClusterMember } from './cluster-member.js';
 import { moveSlots } from './move-slots.js';
+import { Router } from './router.js';
 
-/** A request that is sent on is sent this many times at most. */
-const MAX_REDIRECTS = 16;
-/** How much the clock is moved between two looks at the nodes: they do their work ten times a second. */
-const STEP_MS = 100;
-/** Real time between two looks. */
-const WAIT_MS = 5;
-/** After a cut, nodes agree within 5 node timeouts and 10 s. */
-const MAX_TIMEOUTS = 5;
-const MAX_MS = 10_000;
+/** @internal */
+export interface ClusterSetup {
+  readonly shards: number;
+  readonly data: PlainData;
+}
 
 function slotOf(key: string): number {
   const bytes = Buffer.from(key);
   return keySlot(bytes, 0, bytes.length);
 }
+
+const A_RANGE: Requirement = {
+  what: 'a key, or a pair of a first and a last slot',
+  fits: Array.isArray,
+};
 
 /** The nodes of a cluster, as `createCluster` returns them. */
 export class ValkeyCluster<C extends Clock = Clock> {
@@ -39,59 +46,116 @@ export class ValkeyCluster<C extends Clock = Clock> {
   readonly clock: C;
   /** What the nodes reach each other by: a test can delay and cut it. Clients are not affected. */
   readonly network: LocalNetwork;
+  private readonly members: readonly ClusterMember<C>[];
+  private readonly setup: ClusterSetup;
+  private readonly router: Router;
+  /** Who served what at the start. */
+  private initialView = '';
+  /** Calls of `moveSlots` run one after the other. */
+  private lastMove: Promise<unknown> = Promise.resolve();
 
-  constructor(nodes: readonly ValkeyServer<C>[], clock: C, network: LocalNetwork) {
+  /** @internal */
+  constructor(
+    nodes: readonly ClusterMember<C>[],
+    clock: C,
+    network: LocalNetwork,
+    setup: ClusterSetup,
+  ) {
     this.nodes = nodes;
+    this.members = nodes;
     this.clock = clock;
     this.network = network;
+    this.setup = setup;
+    this.router = new Router(nodes);
+    for (const node of nodes) node.nodes = nodes;
+  }
+
+  /** Joins nodes that have just started, and loads the initial data. @internal */
+  async begin(): Promise<void> {
+    await beginCluster(this.members, this.setup.shards);
+    this.initialView = viewOf(this.router.informed);
+    await this.loadInitialData();
+  }
+
+  private async loadInitialData(): Promise<void> {
+    this.load(this.setup.data);
+    await Promise.all(this.nodes.slice(this.setup.shards).map((replica) => replica.inSync()));
   }
 
   /** The URL of the first node that is not closed. Clients learn of the others from it. */
   get url(): string {
-    const [node = this.nodes[0]] = this.open;
-    return (node as ValkeyServer).url;
+    return this.entrance.url;
   }
 
-  /** The nodes that are not closed. */
-  private get open(): readonly ValkeyServer<C>[] {
-    return this.nodes.filter(({ engine }) => !engine.clients.isClosed);
+  /** As `url`, for clients with TLS. */
+  get tlsUrl(): string {
+    return this.entrance.tlsUrl;
   }
 
-  /** The node that has heard most of the others: after a failover, one that knows of it. */
-  private get informed(): ValkeyServer<C> {
-    const rank = (node: ValkeyServer) => {
-      const { currentEpoch, isUp } = clusterOf(node).state;
-      return isUp ? currentEpoch + 1 : 0;
-    };
-    const [first, ...others] = this.open;
-    if (first === undefined) throw new Error('Cannot use the cluster: all its nodes are closed');
-    return others.reduce((best, node) => (rank(node) > rank(best) ? node : best), first);
+  private get entrance(): ValkeyServer {
+    return (this.router.open[0] ?? this.nodes[0]) as ValkeyServer;
   }
 
   /**
-   * Runs one command for the test itself, at the node that serves its keys: see `ValkeyServer.call`. Without keys it
-   * runs at any node.
+   * Runs one command for the test itself, at the node that serves its keys: see `ValkeyServer.call`. Commands about all
+   * keys or all nodes (FLUSHALL, KEYS, SCAN, DBSIZE, SCRIPT LOAD, CONFIG SET) cover the whole cluster, as their tips in
+   * COMMAND INFO say. Others without keys run at one node.
    *
    * @throws {ReplyError} When the reply is an error, also when the cluster is down.
+   * @throws {Error} When a primary that is needed is closed.
    */
-  async call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
-    let node = this.informed;
-    let isAsking = false;
-    for (let i = 0; ; i++) {
-      try {
-        // No other request comes between the two: both are sent before this function waits.
-        if (isAsking) void node.call('ASKING');
-        return await node.call(...args);
-      } catch (error) {
-        const [, word, port] = /^(MOVED|ASK) \d+ .*:(\d+)$/.exec((error as Error).message) ?? [];
-        const next = this.nodes.find((other) => other.port === Number(port));
-        if (!(error instanceof ReplyError) || next === undefined || i === MAX_REDIRECTS) {
-          throw error;
-        }
-        node = next;
-        isAsking = word === 'ASK';
-      }
-    }
+  call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
+    return this.router.call(args);
+  }
+
+  /**
+   * Replaces the values of these keys by plain values, each at its primary. Other keys stay as they are.
+   *
+   * @throws {TypeError} When a value is invalid. No key changes then.
+   */
+  load(data: PlainData, options: DataOptions = {}): void {
+    checkData(data);
+    const shares = new Map<ValkeyServer, [string, PlainValue][]>();
+    for (const node of this.router.primaries('load data')) shares.set(node, []);
+    for (const entry of Object.entries(data)) shares.get(this.primaryOf(entry[0]))?.push(entry);
+    for (const [node, entries] of shares) node.load(Object.fromEntries(entries), options);
+  }
+
+  /**
+   * Reads the data of all shards as plain values, in the form that `load` takes.
+   *
+   * @param options - `match` is a glob pattern for keys, as in KEYS.
+   */
+  dump(options: DataOptions & { readonly match?: string } = {}): PlainData {
+    const primaries = this.router.primaries('dump data');
+    const entries = primaries.flatMap((node) => Object.entries(node.dump(options)));
+    entries.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+    return Object.fromEntries(entries);
+  }
+
+  /**
+   * Resets the cluster to its initial state, for the next test: each node as by `ValkeyServer.reset`. If roles or slots
+   * have changed, or a node is closed, all nodes start anew at their ports, and clients have to reconnect.
+   */
+  async reset(options: ResetOptions = {}): Promise<void> {
+    checkOptions('reset the cluster', options, RESET_OPTIONS);
+    this.router.reset();
+    this.network.heal();
+    const { isAsAtStart } = this;
+    for (const node of this.members) if (!node.isClosed) node.resetState(options);
+    if (isAsAtStart) return this.loadInitialData();
+    await Promise.all(this.members.map((node) => node.stopEngine()));
+    await Promise.all(this.members.map((node) => node.startAnew()));
+    await this.begin();
+  }
+
+  private get isAsAtStart(): boolean {
+    const isCalm = (node: ValkeyServer) => {
+      const { manualFailover, slots } = clusterOf(node).state;
+      const isBusy = slots.migrating.size + slots.importing.size > 0 || manualFailover !== null;
+      return !node.isClosed && !isBusy && viewOf(node) === this.initialView;
+    };
+    return this.nodes.every(isCalm) && disagreement(this.nodes) === null;
   }
 
   /**
@@ -102,8 +166,8 @@ export class ValkeyCluster<C extends Clock = Clock> {
   primaryOf(key: string): ValkeyServer<C> {
     check('find a node', 'the key', A_STRING, key);
     const slot = slotOf(key);
-    const owner = clusterOf(this.informed).state.slots.ownerOf(slot);
-    const found = this.nodes.find((node) => clusterOf(node).state.self.id === owner?.id);
+    const owner = clusterOf(this.router.informed).state.slots.ownerOf(slot);
+    const found = this.nodes.find((node) => idOf(node) === owner?.id);
     if (found === undefined) throw new Error(`No node serves the slot ${slot} of ${key}`);
     return found;
   }
@@ -111,8 +175,10 @@ export class ValkeyCluster<C extends Clock = Clock> {
   /** The replicas of a primary, without those that are closed. */
   replicasOf(primary: ValkeyServer): readonly ValkeyServer<C>[] {
     check('find replicas', 'the primary', this.aNode, primary);
-    const { id } = clusterOf(primary).state.self;
-    return this.open.filter((node) => clusterOf(node).state.self.primary?.id === id);
+    const id = idOf(primary);
+    return this.nodes.filter(
+      (node) => !node.isClosed && clusterOf(node).state.self.primary?.id === id,
+    );
   }
 
   /**
@@ -121,7 +187,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
    *
    * @param node - The replica, or a primary: then it is one of its replicas.
    * @returns The new primary.
-   * @throws {ReplyError} When it cannot take over.
+   * @throws {Error} When it cannot take over.
    */
   async failover(node: ValkeyServer): Promise<ValkeyServer<C>> {
     check('fail over', 'the node', this.aNode, node);
@@ -129,32 +195,43 @@ export class ValkeyCluster<C extends Clock = Clock> {
     const [replica] = isReplica ? [node as ValkeyServer<C>] : this.replicasOf(node);
     if (replica === undefined) throw new Error('Cannot fail over: the primary has no replica');
     await replica.call('CLUSTER', 'FAILOVER');
-    await this.until(() =>
-      clusterOf(replica).state.self.isPrimary ? null : 'the replica has not taken over',
-    );
-    await this.settled();
+    const obstacle = () => {
+      const { manualFailover, self } = clusterOf(replica).state;
+      if (self.isPrimary) return null;
+      if (manualFailover !== null && !replica.isClosed) return 'the replica has not taken over';
+      throw new Error(
+        'Cannot fail over: the replica had no answer from its primary, or no majority',
+      );
+    };
+    await waitUntil('fail over', obstacle, patienceOf(replica));
+    await settle('fail over', this.router.open);
     return replica;
   }
 
   /**
-   * Moves slots with their keys to a primary, as `valkey-cli --cluster reshard` does. Clients can go on meanwhile.
+   * Moves slots with their keys to a primary, as `valkey-cli --cluster reshard` does. Clients can go on meanwhile. A
+   * manual clock is moved if the nodes need time.
    *
    * @param slots - Pairs of a first and a last slot, and keys, which stand for their slots: `[[0, 99], 'user:1']`.
    */
   async moveSlots(slots: readonly (SlotRange | string)[], to: ValkeyServer): Promise<void> {
     check('move slots', 'the target', this.aNode, to);
     check('move slots', 'the slots', AN_ARRAY, slots);
-    const ranges = slots.map((one): SlotRange => {
-      if (typeof one !== 'string') return one;
-      const slot = slotOf(one);
-      return [slot, slot];
-    });
-    for (const [first, last] of ranges) {
+    const chosen = new Set<number>();
+    for (const one of slots) {
+      const range = typeof one === 'string' ? ([slotOf(one), slotOf(one)] as const) : one;
+      check('move slots', 'each element', A_RANGE, range);
+      const [first, last] = range;
       check('move slots', 'the first slot', wholeNumber(0, SLOT_COUNT - 1), first);
       check('move slots', 'the last slot', wholeNumber(first, SLOT_COUNT - 1), last);
+      for (let slot = first; slot <= last; slot++) chosen.add(slot);
     }
-    await moveSlots(this.open, ranges, to);
-    await this.settled();
+    const move = this.lastMove.then(async () => {
+      await moveSlots(this.router.open, chosen, to);
+      await settle('move slots', this.router.open);
+    });
+    this.lastMove = move.catch(() => {});
+    await move;
   }
 
   /**
@@ -164,27 +241,23 @@ export class ValkeyCluster<C extends Clock = Clock> {
    * @param nodes - Those that have to agree. Default: all that are not closed. In the eyes of these, others have failed.
    * @throws {Error} When it takes too long. The message says why.
    */
-  async settled(nodes: readonly ValkeyServer[] = this.open): Promise<void> {
+  async settled(nodes: readonly ValkeyServer[] = this.router.open): Promise<void> {
     check('wait for nodes', 'the nodes', AN_ARRAY, nodes);
     for (const node of nodes) check('wait for nodes', 'each node', this.aNode, node);
-    await this.until(() => disagreement(nodes));
-    const replicas = nodes.filter((node) => clusterOf(node).state.self.isReplica);
-    await Promise.all(replicas.map((replica) => replica.inSync()));
+    const { clusterRequireFullCoverage } = this.router.informed.engine.context.config.values;
+    const isLost = (node: ValkeyServer) =>
+      node.isDown && this.ownsSlots(node) && this.replicasOf(node).length === 0;
+    const lost = clusterRequireFullCoverage ? this.nodes.find(isLost) : undefined;
+    if (lost !== undefined) {
+      throw new Error(
+        `Cannot wait for the cluster: the primary at port ${lost.port} is closed, and has no replica`,
+      );
+    }
+    await settle('wait for the cluster', nodes);
   }
 
-  /** Looks again and again, and lets time pass, until there is no obstacle. */
-  private async until(obstacle: () => string | null): Promise<void> {
-    const real = new SystemClock();
-    const { clusterNodeTimeout } = this.informed.engine.context.config.values;
-    const longestMs = MAX_TIMEOUTS * clusterNodeTimeout + MAX_MS;
-    const startMs = this.clock.elapsedMs();
-    for (let found = obstacle(); found !== null; found = obstacle()) {
-      if (this.clock.elapsedMs() - startMs > longestMs) {
-        throw new Error(`The cluster has not settled after ${longestMs} ms: ${found}`);
-      }
-      if (this.clock instanceof ManualClock) await this.clock.advance(STEP_MS);
-      else await sleep(real, WAIT_MS);
-    }
+  private ownsSlots(node: ValkeyServer): boolean {
+    return (clusterOf(this.router.informed).state.nodes.get(idOf(node))?.slotCount ?? 0) > 0;
   }
 
   private get aNode(): Requirement {
@@ -197,7 +270,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
 
   /** Closes all nodes. */
   async close(): Promise<void> {
-    await Promise.all(this.open.map((node) => node.close()));
+    await Promise.all(this.nodes.map((node) => node.close()));
   }
 
   /** Closes the cluster at the end of a block with `await using`. */

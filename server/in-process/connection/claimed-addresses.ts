@@ -55,6 +55,8 @@ class Claims {
   private readonly claims = new Set<Claim>();
   /** Servers that listen on a port, by `addressKey`. Sockets reach them by the network. */
   readonly listening = new Map<string, LocalServer>();
+  /** Addresses whose server has closed or left them, by `addressKey`. */
+  readonly vacated = new Set<string>();
   /** Functions that restore Node's methods. */
   private restorers: readonly (() => void)[] = [];
 
@@ -74,9 +76,20 @@ class Claims {
     for (const restore of this.restorers) restore();
   }
 
-  deleteAll(server: LocalServer): void {
-    for (const claim of this.claims) if (claim.server === server) this.delete(claim);
-    for (const [key, one] of this.listening) if (one === server) this.listening.delete(key);
+  deleteClaims(server: LocalServer): void {
+    for (const claim of this.claims) {
+      if (claim.server !== server) continue;
+      this.delete(claim);
+      this.vacated.add(claim.key);
+    }
+  }
+
+  deletePorts(server: LocalServer): void {
+    for (const [key, one] of this.listening) {
+      if (one !== server) continue;
+      this.listening.delete(key);
+      this.vacated.add(key);
+    }
   }
 
   /** The latest claim of an address. */
@@ -120,7 +133,23 @@ export function noteListening(server: LocalServer, address: Address): void {
 
 /** Ends all redirections to a server, and forgets where it listens. */
 export function releaseAddresses(server: LocalServer): void {
-  claims.deleteAll(server);
+  claims.deleteClaims(server);
+  claims.deletePorts(server);
+}
+
+/** Ends all redirections to a server. */
+export function releaseClaims(server: LocalServer): void {
+  claims.deleteClaims(server);
+}
+
+/** Whether a server had this address. Clients must then find it down, and not reach another in its place. */
+export function isVacated(address: Address): boolean {
+  return claims.vacated.has(addressKey(address));
+}
+
+/** A new test begins, for which the servers of earlier ones do not matter. */
+export function forgetVacated(): void {
+  claims.vacated.clear();
 }
 
 /** The server that claimed an address, or is known to listen there; undefined when there is none. */
@@ -128,9 +157,10 @@ export function claimedServer(address: Address): LocalServer | undefined {
   return claims.find(address)?.server ?? claims.listening.get(addressKey(address));
 }
 
-/** Whether a server has claimed an address with this host name. */
+/** Whether a server has, or had, an address with this host name. */
 export function isClaimedHost(host: string): boolean {
-  return claims.isClaimedHost(host);
+  const prefix = `${host.toLowerCase()}:`;
+  return claims.isClaimedHost(host) || [...claims.vacated].some((key) => key.startsWith(prefix));
 }
 
 interface ConnectArguments {

@@ -36,6 +36,7 @@ export function noEffect<T>(this: T, ..._args: readonly unknown[]): T {
 export class EngineConnection extends ProcessTransport {
   /** Whether the connection is closed. Unread replies can still be read. */
   hasEnded = false;
+  override readonly isSecure: boolean;
 
   private readonly server: Server;
   private readonly reader: ReplyReader;
@@ -53,8 +54,10 @@ export class EngineConnection extends ProcessTransport {
   private isRunning = false;
   private reply: ReplyValue | undefined;
 
-  constructor(server: Server, reader: ReplyReader) {
+  /** @param isSecure - Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
+  constructor(server: Server, reader: ReplyReader, isSecure = false) {
     super();
+    this.isSecure = isSecure;
     this.server = server;
     this.reader = reader;
     if (server.clients.size < server.context.config.values.maxclients) {

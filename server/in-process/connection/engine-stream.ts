@@ -9,20 +9,20 @@ import { Duplex } from 'node:stream';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
-import { EngineConnection, noEffect, type ReplyReader } from './engine-connection.js';
+import { EngineConnection, noEffect } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
 
 type Callback = (error?: Error | null) => void;
 
-export class EngineStream extends Duplex implements ReplyReader {
+export class EngineStream extends Duplex {
   readonly remoteAddress = LOOPBACK_ADDRESS;
   readonly remoteFamily = 'IPv4';
   readonly remotePort = 0;
   readonly connecting = false;
-  readonly setNoDelay = noEffect;
-  readonly setKeepAlive = noEffect;
-  readonly ref = noEffect;
-  readonly unref = noEffect;
+  readonly setNoDelay: (...ignored: unknown[]) => this = noEffect;
+  readonly setKeepAlive: (...ignored: unknown[]) => this = noEffect;
+  readonly ref: (...ignored: unknown[]) => this = noEffect;
+  readonly unref: (...ignored: unknown[]) => this = noEffect;
 
   /** Null when the connection was refused. */
   private readonly connection: EngineConnection | null = null;
@@ -33,11 +33,11 @@ export class EngineStream extends Duplex implements ReplyReader {
   private hasPushedEnd = false;
   private readonly idle = new IdleTimer(() => this.emit('timeout'));
 
-  /** @param refused - The error of a refused connection, with which the stream is destroyed. */
-  constructor(server: Server, refused: Error | null = null) {
+  /** @param refused - The error of a refused connection, with which the stream is destroyed. @internal */
+  constructor(server: Server, refused: Error | null = null, isSecure = false) {
     super({ allowHalfOpen: false, decodeStrings: true });
     if (refused !== null) this.destroy(refused);
-    else this.connection = new EngineConnection(server, this);
+    else this.connection = new EngineConnection(server, this, isSecure);
   }
 
   /** Size of the unread replies. */
@@ -77,7 +77,7 @@ export class EngineStream extends Duplex implements ReplyReader {
     done(error);
   }
 
-  /** Listeners may write requests, so they must not run in the middle of the engine's work. */
+  /** Listeners may write requests, so they must not run in the middle of the engine's work. @internal */
   replied(): void {
     if (this.delivering) return;
     this.delivering = true;

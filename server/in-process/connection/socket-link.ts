@@ -68,7 +68,8 @@ class SocketLink {
     const { socket } = this;
     if (socket.destroyed) return;
     const refusal = server.refusalAt(address);
-    if (refusal === null) this.join(new EngineStream(server.engine), address);
+    const isSecure = this.isSecure && server.engine.listener.portFor(true) !== 0;
+    if (refusal === null) this.join(new EngineStream(server.engine, null, isSecure), address);
     else socket.destroy(refusal);
   }
 

@@ -14,8 +14,8 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../../protocol/checks.js';
-import type { Address, Network } from '../../context/network.js';
 import type { Server } from '../../server.js';
+import type { Address } from '../connection/address.js';
 import { connectError } from '../connection/connect-error.js';
 import { isOwnHost, Member } from './member.js';
 import { MemorySocket } from './memory-socket.js';
@@ -23,7 +23,7 @@ import { Pipe, type Route } from './route.js';
 
 /** A server, as `createServer` returns it. */
 export interface ServerInNetwork {
-  readonly engine: { readonly context: { readonly network: Network } };
+  readonly network: LocalNetwork;
 }
 
 export interface RouteOptions {
@@ -89,7 +89,29 @@ export class LocalNetwork {
     for (const member of this.members) member.heal();
   }
 
-  /** Adds a server. */
+  /** The servers, also closed ones. @internal */
+  get servers(): readonly ServerInNetwork[] {
+    return this.members.flatMap(({ server }) => (server as ServerInNetwork | null) ?? []);
+  }
+
+  /** Whether messages between two running servers are cut off, in any direction. @internal */
+  isCut(one: Server, other: Server): boolean {
+    return this.routesOf(one, other).some(({ isCut }) => isCut);
+  }
+
+  /** Whether messages between two running servers are cut off or delayed. @internal */
+  isImpaired(one: Server, other: Server): boolean {
+    return this.routesOf(one, other).some(({ delayMs, isCut }) => isCut || delayMs > 0);
+  }
+
+  private routesOf(...engines: readonly Server[]): readonly Route[] {
+    const [one, other] = engines.map((wanted) =>
+      this.members.find(({ engine }) => engine === wanted),
+    );
+    return one && other ? [one.routeTo(other), other.routeTo(one)] : [];
+  }
+
+  /** Adds a server. @internal */
   join(): Member {
     const member = new Member(this.members.length);
     this.members.push(member);
@@ -97,28 +119,31 @@ export class LocalNetwork {
     return member;
   }
 
-  /** A server closes. */
-  leave(server: ServerInNetwork): void {
-    const member = this.members.find((one) => one === memberIn(server));
-    if (member !== undefined) member.engine = null;
-  }
-
   /** Where the others find a server: the words for REPLICAOF. */
   addressOf(server: ServerInNetwork): Address {
     return this.memberOf(server).address;
   }
 
-  /** The server at an address, if it is in this network. */
+  /** The running server at an address, if it is in this network. @internal */
   serverAt(address: Address): Server | null {
     return this.memberAt(address)?.engine ?? null;
   }
 
-  /** Whether connections to an address stay in this network. */
-  has(address: Address): boolean {
-    return isOwnHost(address.host) || this.memberAt(address) !== undefined;
+  /**
+   * Whether a connection to an address stays in this network. There is no TLS handshake then, so those that would fail
+   * in it, or that a certificate would log in, go through the system.
+   *
+   * @internal
+   */
+  carries(address: Address, isSecure: boolean): boolean {
+    const member = this.memberAt(address);
+    if (isOwnHost(address.host) || member === undefined) return isOwnHost(address.host);
+    const wantsTls = member.doorAt(address)?.isSecure;
+    if (wantsTls === undefined || !isSecure) return wantsTls !== true;
+    return wantsTls && member.engine?.context.config.values.tlsAuthClientsUser === 'off';
   }
 
-  /** Opens a connection. When nobody accepts it, it emits an error, as a socket does. */
+  /** Opens a connection. When nobody accepts it, it emits an error, as a socket does. @internal */
   connect(from: Member, address: Address): MemorySocket {
     // Where nobody listens, the own system refuses.
     const to = this.memberAt(address) ?? from;
@@ -155,12 +180,8 @@ export class LocalNetwork {
   }
 
   private memberOf(server: ServerInNetwork): Member {
-    const member = this.members.find((one) => one === memberIn(server));
+    const member = this.members.find((one) => one.server !== null && one.server === server);
     if (member === undefined) throw new TypeError(NOT_A_MEMBER);
     return member;
   }
-}
-
-function memberIn(server: ServerInNetwork): Member | undefined {
-  return (server?.engine?.context.network as { readonly member?: Member } | undefined)?.member;
 }

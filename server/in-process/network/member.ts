@@ -8,6 +8,8 @@ import { Route } from './route.js';
 /** Where a server accepts connections. */
 export interface Door {
   readonly host: string;
+  /** Undefined for the bus of a cluster, which is in memory with and without TLS. */
+  readonly isSecure: boolean | undefined;
   readonly server: net.Server;
   readonly accept: (accepted: net.Socket) => void;
 }
@@ -29,6 +31,8 @@ export class Member {
   address: Address;
   /** Null before the server is made, and after it is closed. */
   engine: Server | null = null;
+  /** The `ValkeyServer`, which outlives its engines; null if it could not start. */
+  server: object | null = null;
   private readonly doors = new Set<Door>();
   /** By the receiving server. */
   private readonly routes = new Map<Member, Route>();
@@ -40,7 +44,13 @@ export class Member {
   }
 
   open(door: Door): void {
-    if (this.doors.size === 0) this.address = addressOf(door) ?? this.address;
+    if (this.doors.size === 0 && door.isSecure === false) {
+      const note = () => {
+        this.address = addressOf(door) ?? this.address;
+      };
+      if (door.server.listening) note();
+      else door.server.once('listening', note);
+    }
     this.doors.add(door);
     door.server.once('close', () => this.doors.delete(door));
   }

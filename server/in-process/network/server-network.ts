@@ -1,14 +1,17 @@
 /**
  * The network of one server in a test's process: the servers of its `LocalNetwork` reach each other in memory, and
- * everything else by the system. Clients, and connections with TLS, always use the system.
+ * everything else by the system. Clients always use the system. In memory, nothing is encrypted.
  */
 import { EventEmitter } from 'node:events';
 import type net from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import type { Address, Network } from '../../context/network.js';
+import type { Handshake } from '../../tls/acceptor.js';
 import type { Tls } from '../../tls/tls.js';
 import { noEffect } from '../connection/engine-connection.js';
 import type { LocalNetwork } from './local-network.js';
 import type { Member } from './member.js';
+import { MemorySocket } from './memory-socket.js';
 
 /** An address at which only the servers of the local network reach each other: the bus of a cluster. */
 export interface MemoryAddress extends Address {
@@ -16,14 +19,14 @@ export interface MemoryAddress extends Address {
 }
 
 export class ServerNetwork implements Network {
-  readonly member: Member;
+  private readonly member: Member;
   private readonly local: LocalNetwork;
   private readonly system: Network;
 
-  constructor(local: LocalNetwork, system: Network) {
+  constructor(local: LocalNetwork, member: Member, system: Network) {
     this.local = local;
     this.system = system;
-    this.member = local.join();
+    this.member = member;
   }
 
   get tls(): Tls {
@@ -41,16 +44,18 @@ export class ServerNetwork implements Network {
       host === this.member.ownHost || 'isInMemory' in address
         ? (new MemoryListener(address) as unknown as net.Server)
         : this.system.listen(address, backlog, accept);
-    this.member.open({ host, server, accept });
+    const { isSecure } = address as { readonly isSecure?: boolean };
+    this.member.open({ host, isSecure, server, accept });
     return server;
   }
 
-  secure(...args: Parameters<Network['secure']>): void {
-    this.system.secure(...args);
+  secure(accepted: net.Socket, handshake: Handshake): void {
+    if (accepted instanceof MemorySocket) handshake.done(accepted.resume() as unknown as TLSSocket);
+    else this.system.secure(accepted, handshake);
   }
 
   connect(address: Address, isSecure: boolean, opened: () => void): net.Socket {
-    if (isSecure || !this.local.has(address)) {
+    if (!this.local.carries(address, isSecure)) {
       return this.system.connect(address, isSecure, opened);
     }
     const socket = this.local.connect(this.member, address);

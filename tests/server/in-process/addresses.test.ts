@@ -8,9 +8,9 @@ import { Queue, QueueEvents, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t, { type Test } from 'tap';
-import { createServer } from '../../../server/index.js';
-import { type InProcessOptions, Redis as InProcessRedis } from '../../../server/testing/ioredis.js';
-import { startServer } from '../../helpers/server.js';
+import { createServer } from 'valkey-ts';
+import { type InProcessOptions, Redis as InProcessRedis } from 'valkey-ts/ioredis';
+import { startServer } from '../../helpers/library.js';
 
 const ADDRESS = 'cache.example:6379';
 const HOST = 'cache.example';

@@ -1,8 +1,8 @@
 /** The command history, events, and custom commands. */
 import { once } from 'node:events';
 import t from 'tap';
-import { ReplyError } from '../../../server/index.js';
-import { refusalOf, startServer } from '../../helpers/server.js';
+import { ReplyError } from 'valkey-ts';
+import { refusalOf, startServer } from '../../helpers/library.js';
 
 t.test('server.commands records requests of clients from its first use on', async (t) => {
   const { server } = await startServer(t);

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { createServer, ManualClock } from '../../../server/index.js';
-import { refusalOf, startServer } from '../../helpers/server.js';
+import { createServer, ManualClock } from 'valkey-ts';
+import { refusalOf, startServer } from '../../helpers/library.js';
 
 /** Reads the next data. */
 async function nextReply(stream: NodeJS.ReadableStream): Promise<string> {

@@ -7,8 +7,8 @@ import {
   type PlainData,
   type StreamEntry,
   stream,
-} from '../../../server/index.js';
-import { startServer } from '../../helpers/server.js';
+} from 'valkey-ts';
+import { startServer } from '../../helpers/library.js';
 
 const EVERYTHING: PlainData = {
   bytes: Uint8Array.of(0xff, 0, 0x80),

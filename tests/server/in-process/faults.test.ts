@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import t from 'tap';
-import { refusalOf, startServer } from '../../helpers/server.js';
+import { refusalOf, startServer } from '../../helpers/library.js';
 
 t.test(
   'fail replies to the next request of a command with an error, without running it',

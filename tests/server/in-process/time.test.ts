@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { mock } from 'node:test';
 import t, { type Test } from 'tap';
-import { createServer, ManualClock, TimersClock } from '../../../server/index.js';
-import { startServer } from '../../helpers/server.js';
+import { createServer, ManualClock, TimersClock } from 'valkey-ts';
+import { startServer } from '../../helpers/library.js';
 
 const START_MS = 1_700_000_000_000;
 

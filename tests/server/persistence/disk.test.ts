@@ -6,7 +6,8 @@ import { SystemClock } from '../../../datatypes/clock.js';
 import { CommandTable } from '../../../server/command-table/table.js';
 import { COMMANDS } from '../../../server/commands/index.js';
 import { Config } from '../../../server/config/config.js';
-import { createServer, ValkeyServer } from '../../../server/index.js';
+import { TestConnection } from '../../../server/in-process/test-connection.js';
+import { createServer, type ValkeyServer } from '../../../server/index.js';
 import { Server } from '../../../server/server.js';
 import { TestDisk } from '../../helpers/disk.js';
 import { temporaryFolder } from '../../helpers/program.js';
@@ -36,7 +37,12 @@ async function startOn(t: Test, disk: TestDisk, dir: string, settings: Settings)
     commands: new CommandTable(COMMANDS),
   });
   engine.context.shutdown.end = () => void engine.close();
-  const server = new ValkeyServer(engine, clock, { seed: 1, data: {} });
+  const connection = new TestConnection(engine);
+  const server = {
+    engine,
+    call: (...args) => connection.call(args),
+    close: () => engine.close().then(() => connection.close()),
+  };
   t.teardown(() => server.close());
   await engine.lifecycle.startFromDisk();
   return server;

@@ -1,8 +1,8 @@
 /** The class `Cluster` of `valkey-ts/ioredis`. */
 import { Cluster as IORedisCluster } from 'ioredis';
 import t from 'tap';
-import { Cluster, Redis } from '../../../server/testing/ioredis.js';
-import { startCluster } from '../../helpers/cluster.js';
+import { Cluster, Redis } from 'valkey-ts/ioredis';
+import { startCluster } from '../../helpers/library.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 

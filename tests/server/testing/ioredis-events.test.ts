@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import t from 'tap';
-import { createServer, type ValkeyServer } from '../../../server/index.js';
-import { Redis } from '../../../server/testing/ioredis.js';
+import { createServer, type ValkeyServer } from 'valkey-ts';
+import { Redis } from 'valkey-ts/ioredis';
 
 const EVENTS = ['wait', 'connecting', 'connect', 'ready', 'close', 'reconnecting', 'end'];
 

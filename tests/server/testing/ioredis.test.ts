@@ -1,9 +1,9 @@
 /** ioredis with a server in this process. */
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import t, { type Test } from 'tap';
-import { createServer } from '../../../server/index.js';
-import { Redis, setServer, unsetServer } from '../../../server/testing/ioredis.js';
-import { startServer } from '../../helpers/server.js';
+import { createServer } from 'valkey-ts';
+import { Redis, setServer, unsetServer } from 'valkey-ts/ioredis';
+import { startServer } from '../../helpers/library.js';
 
 t.test('Redis connects to the server in its options', async (t) => {
   const { server, call } = await startServer(t);

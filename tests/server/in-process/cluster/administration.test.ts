@@ -1,8 +1,8 @@
 /** What the subcommands of CLUSTER do to several nodes, and to their keys. */
 import t, { type Test } from 'tap';
-import { clusterOf } from '../../../../server/in-process/cluster/begin.js';
-import type { ClusterOptions, ValkeyServer } from '../../../../server/index.js';
-import { startCluster } from '../../../helpers/cluster.js';
+import type { ClusterOptions, ValkeyServer } from 'valkey-ts';
+import { clusterOf } from '../../../../server/in-process/cluster/agreement.js';
+import { startCluster } from '../../../helpers/library.js';
 
 /** The slot of the key `a`, which the last primary has. The first one has `b`. */
 const SLOT_OF_A = 15_495;

@@ -1,7 +1,7 @@
 /** `createCluster`: a whole cluster in a test's process, whose nodes fail, hand over and move slots in no time. */
 import t from 'tap';
-import { createCluster } from '../../../../server/index.js';
-import { startCluster } from '../../../helpers/cluster.js';
+import { createCluster } from 'valkey-ts';
+import { startCluster } from '../../../helpers/library.js';
 
 /** After this time, any failure has been noticed, and a replica has taken over. */
 const FAILOVER_MS = 25_000;

@@ -1,8 +1,8 @@
 /** The lines by which operators follow a cluster in its logs: they are those of the real server. */
 import t, { type Test } from 'tap';
-import { clusterOf } from '../../../../server/in-process/cluster/begin.js';
-import type { ValkeyServer } from '../../../../server/index.js';
-import { startCluster } from '../../../helpers/cluster.js';
+import type { ValkeyServer } from 'valkey-ts';
+import { clusterOf } from '../../../../server/in-process/cluster/agreement.js';
+import { startCluster } from '../../../helpers/library.js';
 
 /** Three shards with a replica each. In the lines, nodes are `A`, `B`, `C`, `a`, `b`, `c`, and all ids are `id`. */
 async function startLogged(t: Test) {
@@ -19,8 +19,7 @@ function watch(server: ValkeyServer, name: string) {
   const { context } = server.engine;
   const note = (line: string) =>
     void lines.push(line.replace(/[0-9a-f]{40}/g, 'id').replace(/'id=.*'/, 'client'));
-  // All servers of a process share one silent log.
-  Object.assign(context, { log: { ...context.log, notice: note, warning: note } });
+  Object.assign(context.log, { notice: note, warning: note });
   void server.call('CONFIG', 'SET', 'cluster-announce-human-nodename', name);
   return {
     server,

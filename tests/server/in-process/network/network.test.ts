@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import type net from 'node:net';
 import t, { type Test } from 'tap';
+import type { ValkeyServer } from 'valkey-ts';
 import { loopIterations } from '../../../../datatypes/event-loop.js';
-import type { ValkeyServer } from '../../../../server/index.js';
+import { type StartedServer, startServer } from '../../../helpers/library.js';
 import { RawReplica } from '../../../helpers/raw-replica.js';
-import { type StartedServer, startServer } from '../../../helpers/server.js';
 
 const CONFIG = { 'repl-diskless-sync-delay': 0 };
 

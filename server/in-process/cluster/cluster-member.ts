@@ -1,0 +1,56 @@
+/** A server that is a node of a test's cluster. It has no `nodes.conf`: a restart hands its state on in memory. */
+import { type SavedState, savedState } from '../../../cluster/saved-state.js';
+import type { Clock } from '../../../datatypes/clock.js';
+import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
+import type { ServerCluster } from '../../cluster/cluster.js';
+import type { MemoryAddress } from '../network/server-network.js';
+import { withoutSyncDelay } from '../replica.js';
+import { ValkeyServer } from '../valkey-server.js';
+import { clusterOf, settle } from './agreement.js';
+
+export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
+  /** All nodes of the cluster, this one among them. */
+  nodes: readonly ValkeyServer[] = [];
+
+  get cluster(): ServerCluster {
+    return clusterOf(this);
+  }
+
+  /** Begins as a node, with what it would have read from its `nodes.conf`. */
+  join(saved: SavedState): void {
+    const { cluster, engine } = this;
+    cluster.file = {
+      load: () => saved,
+      save: () => {},
+      saveAgain: () => {},
+      whenSafe: (work) => work(),
+    };
+    cluster.load();
+    cluster.start(() => ({ tcp: this.port, tls: this.tlsPort }));
+    const port = engine.context.config.values.clusterPort;
+    const bus: MemoryAddress = { host: LOOPBACK_ADDRESS, port, isInMemory: true };
+    cluster.bus.listen(bus);
+  }
+
+  override reset(): void {
+    throw new Error('Cannot reset the server: it is a node of a cluster. Use cluster.reset()');
+  }
+
+  protected override saveRole(): () => void {
+    const saved = savedState(this.cluster.state);
+    const restoreLogin = this.saveLogin();
+    return () => {
+      restoreLogin();
+      this.join(saved);
+    };
+  }
+
+  /** While another node is closed or cut off, the cluster may not be able to settle. */
+  protected override async rejoin(): Promise<void> {
+    const engines = this.nodes.map(({ engine }) => engine);
+    const isReachable = (one: (typeof engines)[number]) =>
+      !one.clients.isClosed && engines.every((other) => !this.network.isImpaired(one, other));
+    if (!engines.every(isReachable)) return;
+    await withoutSyncDelay(engines, () => settle('restart the node', this.nodes));
+  }
+}

@@ -1,0 +1,138 @@
+/** Makes the engine of an in-process server from its options: at the start, and again at each restart. */
+import type { Clock } from '../../datatypes/clock.js';
+import type { Command } from '../../datatypes/command/command.js';
+import { byteString } from '../../protocol/bytes/bytes.js';
+import { check, type Requirement } from '../../protocol/checks.js';
+import { splitIntoRules } from '../acl/rules.js';
+import { CommandTable } from '../command-table/table.js';
+import { Config } from '../config/config.js';
+import { InvalidSetting } from '../config/parameters/parameter.js';
+import { type ParameterName, parameterNamed } from '../config/parameters/table.js';
+import { SystemNetwork } from '../context/network.js';
+import type { LogWriter } from '../log/log.js';
+import { Server } from '../server.js';
+import { Tls } from '../tls/tls.js';
+import type { LocalNetwork } from './network/local-network.js';
+import type { Member } from './network/member.js';
+import { ServerNetwork } from './network/server-network.js';
+
+export type GivenConfig = Readonly<Record<string, string | number | boolean>>;
+
+export interface EngineOptions {
+  readonly clock: Clock;
+  readonly network: LocalNetwork;
+  readonly commands: readonly Command[];
+  readonly config?: GivenConfig | undefined;
+  readonly users?: Readonly<Record<string, string>> | undefined;
+}
+
+/** What the `ValkeyServer` gives each of its engines. */
+interface EngineParts {
+  readonly member: Member;
+  readonly log: Warnings;
+  readonly seed: number | undefined;
+  /** Called for SHUTDOWN. */
+  readonly exit: () => void;
+}
+
+/** An in-process server writes no log. Its last warning is kept, as the cause for a wait that fails. */
+export class Warnings implements LogWriter {
+  count = 0;
+  last = '';
+
+  debug(): void {}
+  verbose(): void {}
+  notice(): void {}
+
+  warning(message: string): void {
+    this.count++;
+    this.last = message;
+  }
+}
+
+/** @throws {TypeError | RangeError} When a parameter or a rule is invalid. */
+export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
+  const { clock, commands, network } = options;
+  const { exit, log, member, seed } = parts;
+  const config = configOf(options.config ?? {});
+  const system = new SystemNetwork(new Tls(config, clock, log), config.values);
+  const engine = new Server({
+    config,
+    clock,
+    seed,
+    log,
+    process: { exit, roleChanged() {} },
+    network: new ServerNetwork(network, member, system),
+    commands: new CommandTable(commands),
+  });
+  try {
+    makeUsers(engine, options.users ?? {});
+  } catch (error) {
+    void engine.close();
+    throw error;
+  }
+  member.engine = engine;
+  return engine;
+}
+
+/** The value that the option `config` gives a parameter, under any of its names. */
+export function givenValue(
+  config: GivenConfig | undefined,
+  name: ParameterName,
+): GivenConfig[string] | undefined {
+  return Object.entries(config ?? {}).findLast(([given]) => parameterNamed(given) === name)?.[1];
+}
+
+/** The text of a setting, which the engine holds as a byte string. */
+export function textOfSetting(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
+function configOf(settings: GivenConfig): Config {
+  const config = new Config();
+  config.override('save', '');
+  for (const [given, value] of Object.entries(settings)) {
+    const name = parameterNamed(given);
+    if (name === undefined) {
+      throw new RangeError(`Cannot start server: no parameter is called ${JSON.stringify(given)}`);
+    }
+    check('start server', name, A_SETTING, value);
+    apply(config, name, typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value));
+  }
+  return config;
+}
+
+const A_SETTING: Requirement = {
+  what: 'text, a number, true or false',
+  fits: (value) => ['string', 'number', 'boolean'].includes(typeof value),
+};
+
+function apply(config: Config, name: ParameterName, value: string): void {
+  try {
+    config.override(name, byteString(value));
+  } catch (error) {
+    if (!(error instanceof InvalidSetting)) throw error;
+    throw new RangeError(
+      `Cannot start server: ${name}: ${error.message}: value given is ${JSON.stringify(value)}`,
+    );
+  }
+}
+
+function makeUsers({ accounts, acl }: Server, users: Readonly<Record<string, string>>): void {
+  if (acl.file.isSet) {
+    const contents = acl.file.read();
+    if ('errors' in contents) throw new RangeError(`Cannot start server: ${contents.errors}`);
+    accounts.replaceAll(contents.users);
+  }
+  for (const [name, rules] of Object.entries(users)) {
+    const split = splitIntoRules(byteString(rules).split(' '));
+    const faulty =
+      'open' in split
+        ? { rule: split.open, fault: 'it is never closed' }
+        : accounts.set(byteString(name), split.rules);
+    if (faulty === undefined) continue;
+    throw new RangeError(
+      `Cannot start server: the rule '${faulty.rule}' of user ${name} is invalid: ${faulty.fault}`,
+    );
+  }
+}

@@ -1,0 +1,165 @@
+/** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
+import type { Clock } from '../../datatypes/clock.js';
+import {
+  A_NUMBER,
+  A_STRING,
+  AN_ARRAY,
+  AN_OBJECT,
+  eitherOf,
+  isPlainObject,
+  type Requirements,
+  TRUE_OR_FALSE,
+  wholeNumber,
+} from '../../protocol/checks.js';
+import { LocalNetwork } from './network/local-network.js';
+import type { PlainData } from './plain-values.js';
+import { ValkeyServer } from './valkey-server.js';
+
+export interface ServerOptions {
+  /** TCP port on 127.0.0.1. Default: 0, which chooses a free port. */
+  readonly port?: number;
+  /** Whether to listen on a port. Default: true. */
+  readonly listen?: boolean;
+  /**
+   * Whether to listen for TLS too, on the parameter `tls-port` or else a free port: see `server.tlsUrl`. Certificates
+   * are given in `config`. Default: whether `tls-port` is set.
+   */
+  readonly tls?: boolean;
+  /**
+   * Addresses such as `cache.example:6379` that are redirected to this server: sockets that this process opens to them
+   * reach the server without the network. See `server.listenAt`.
+   */
+  readonly addresses?: string | readonly string[];
+  /**
+   * The source of time and timers. `manual`: time only advances by `server.clock.advance(ms)`. `timers`: the global
+   * `Date` and timers, which jest, vitest and `node:test` can fake. Default: `system`. A Clock object may be shared by
+   * several servers.
+   */
+  readonly clock?: 'system' | 'manual' | 'timers' | Clock;
+  /**
+   * The network through which the server reaches others of this process, e.g. its primary: `other.network`. Default:
+   * one of its own, in which there are no others.
+   */
+  readonly network?: LocalNetwork;
+  /**
+   * Makes the server a replica of this one, with the same data from the start. They share the network, and the clock
+   * unless another one is given. Without `primaryauth` it logs in by the primary's `requirepass` or `users`.
+   */
+  readonly replicaOf?: ValkeyServer;
+  /** Seed of all random numbers, for reproducible tests. Default: a random seed. */
+  readonly seed?: number;
+  /**
+   * Parameters of `valkey.conf`, by name. A value is text, a number, or true and false for `yes` and `no`.
+   *
+   * Without `save` there are no automatic snapshots. Without `dir` or `appendonly`, no data is loaded at the start.
+   */
+  readonly config?: Readonly<Record<string, string | number | boolean>>;
+  /**
+   * Users and their rules, as ACL SETUSER takes them: `{ ada: 'on >secret ~app:* +@all' }`. Log in with AUTH, or by
+   * `server.client({ user: 'ada' })`.
+   */
+  readonly users?: Readonly<Record<string, string>>;
+  /** The initial data of database 0, as plain values: see `server.load`. */
+  readonly data?: PlainData;
+  /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */
+  readonly recordCommands?: boolean;
+}
+
+type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | 'recordCommands'>;
+
+/** Each node gets the options of a server. A `tls-port` in `config` is that of the first node. */
+export interface ClusterOptions extends SharedOptions, Pick<ServerOptions, 'clock' | 'data'> {
+  /** How many primaries share the slots. Default: 3. */
+  readonly shards?: number;
+  /** How many replicas each primary has. Default: 0. */
+  readonly replicas?: number;
+  /** The TCP port of the first node on 127.0.0.1; the others have the next ones. Default: free ports. */
+  readonly port?: number;
+  /**
+   * Addresses such as `cache.example:7000` that are redirected to the first node that is not closed: clients learn of
+   * the others from it. See `server.listenAt`.
+   */
+  readonly addresses?: string | readonly string[];
+}
+
+/** `config`, `users`, `tls`, `port` and `addresses` are those of the Sentinel itself. */
+export interface SentinelOptions<C extends Clock = Clock>
+  extends SharedOptions,
+    Pick<ServerOptions, 'port' | 'addresses'> {
+  /** The primaries to watch, by the names under which clients ask for them. They are all in one network. */
+  readonly primaries: Readonly<Record<string, ValkeyServer<C>>>;
+  /** How many Sentinels must find a primary down. Each is started by a call of its own. Default: 1. */
+  readonly quorum?: number;
+  /** After how many ms without a reply a server is down. Default: 30,000. */
+  readonly downAfterMs?: number;
+  /** `failover-timeout`: a failover that has failed is tried again after twice this time. Default: 180,000. */
+  readonly failoverTimeoutMs?: number;
+  /** `auth-user`: the user as which the Sentinel logs in with `authPass`. */
+  readonly authUser?: string;
+  /** `auth-pass`. Default: the Sentinel logs in by the primary's `requirepass` or `users`. */
+  readonly authPass?: string;
+  /** Plain values that are loaded into the primary, if there is only one. */
+  readonly data?: PlainData;
+}
+
+const MAX_SHARDS = 1000;
+const CLOCK_NAMES: ReadonlySet<unknown> = new Set(['system', 'manual', 'timers']);
+
+/** @internal */
+export const SERVER_OPTIONS: Requirements<ServerOptions> = {
+  port: wholeNumber(0, 65_535),
+  listen: TRUE_OR_FALSE,
+  tls: TRUE_OR_FALSE,
+  addresses: eitherOf(A_STRING, AN_ARRAY),
+  clock: {
+    what: 'system, manual, timers, or a Clock',
+    fits: (value) => CLOCK_NAMES.has(value) || isClock(value),
+    type: 'string',
+  },
+  network: {
+    what: 'the network of a server',
+    fits: (value) => value instanceof LocalNetwork,
+  },
+  replicaOf: { what: 'a server', fits: (value) => value instanceof ValkeyServer },
+  seed: A_NUMBER,
+  config: AN_OBJECT,
+  users: {
+    what: 'a plain object with the rules of each user as a string',
+    fits: (value) => isPlainObject(value) && Object.values(value).every(A_STRING.fits),
+  },
+  data: AN_OBJECT,
+  recordCommands: TRUE_OR_FALSE,
+};
+
+const { addresses, clock, config, data, recordCommands, seed, tls, users } = SERVER_OPTIONS;
+const SHARED = { addresses, config, data, recordCommands, seed, tls, users };
+
+/** @internal */
+export const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
+  shards: wholeNumber(1, MAX_SHARDS),
+  replicas: wholeNumber(0, MAX_SHARDS),
+  port: wholeNumber(1, 65_535),
+  clock,
+  ...SHARED,
+};
+
+/** @internal */
+export const SENTINEL_OPTIONS: Requirements<SentinelOptions> = {
+  primaries: {
+    what: 'a plain object of servers',
+    fits: (value) =>
+      isPlainObject(value) && Object.values(value).every(SERVER_OPTIONS.replicaOf.fits),
+  },
+  quorum: wholeNumber(1),
+  downAfterMs: A_NUMBER,
+  failoverTimeoutMs: wholeNumber(1),
+  authUser: A_STRING,
+  authPass: A_STRING,
+  port: SERVER_OPTIONS.port,
+  ...SHARED,
+};
+
+function isClock(value: unknown): boolean {
+  const methods = ['now', 'refresh', 'nowMicros', 'elapsedMs', 'after', 'every'] as const;
+  return methods.every((name) => typeof (value as Partial<Clock> | null)?.[name] === 'function');
+}

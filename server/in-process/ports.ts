@@ -1,0 +1,126 @@
+/** Where an in-process server is found: its ports, and the addresses that lead to it. A restart keeps all of them. */
+import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
+import type { ListeningAddress } from '../network/listener.js';
+import { type Address, addressKey, DEFAULT_PORT, readAddress } from './connection/address.js';
+import {
+  claimAddress,
+  claimedServer,
+  type LocalServer,
+  noteListening,
+  releaseAddresses,
+  releaseClaims,
+} from './connection/claimed-addresses.js';
+
+export interface PortOptions {
+  readonly listen?: boolean | undefined;
+  readonly port?: number | undefined;
+  readonly tls?: boolean | undefined;
+}
+
+/** The TLS port of a server that listens in its network only. */
+const OWN_TLS_PORT = DEFAULT_PORT + 1;
+
+export class Ports {
+  private readonly server: LocalServer;
+  /** With the ports that the system has chosen. */
+  bound: readonly ListeningAddress[] = [];
+  /** By `addressKey`. */
+  private readonly claimed = new Map<string, Address>();
+  private hasClaims = true;
+
+  constructor(server: LocalServer) {
+    this.server = server;
+  }
+
+  /** The port on 127.0.0.1; 0 if there is none. */
+  portFor(isSecure: boolean): number {
+    const isIt = (one: ListeningAddress) =>
+      one.isSecure === isSecure && one.host === LOOPBACK_ADDRESS;
+    return this.bound.findLast(isIt)?.port ?? 0;
+  }
+
+  /** The addresses that the options ask for. @param ownHost - Where only the servers of its network find the server. */
+  wanted({ listen = true, port = 0, tls = false }: PortOptions, ownHost: string) {
+    const { tlsPort } = this.server.engine.context.config.values;
+    const host = listen ? LOOPBACK_ADDRESS : ownHost;
+    const plain = { host, port: listen ? port : DEFAULT_PORT, isSecure: false };
+    const secure = { host, port: tlsPort || (listen ? 0 : OWN_TLS_PORT), isSecure: true };
+    return tls || tlsPort !== 0 ? [plain, secure] : [plain];
+  }
+
+  /**
+   * Listens at the addresses before it returns.
+   *
+   * @throws {Error} When a port is not available, or TLS is not configured.
+   */
+  openNow(addresses: readonly ListeningAddress[]): void {
+    this.configureTls(addresses);
+    for (const address of addresses) this.server.engine.listener.bind(address);
+    this.opened();
+  }
+
+  /**
+   * As `openNow`, also in a runtime that cannot bind a port synchronously.
+   *
+   * @returns Null if the server listens already; else a promise that it does.
+   */
+  open(addresses: readonly ListeningAddress[]): Promise<void> | null {
+    const { listener } = this.server.engine;
+    this.configureTls(addresses);
+    const expected = listener.tcpSockets.length + addresses.length;
+    const results = Promise.allSettled(addresses.map((address) => listener.bindSoon(address)));
+    if (listener.tcpSockets.length === expected) {
+      this.opened();
+      return null;
+    }
+    return results.then((all) => {
+      for (const result of all) if (result.status === 'rejected') throw result.reason;
+      this.opened();
+    });
+  }
+
+  /** After a restart: listens where the engine before it did. */
+  async reopen(): Promise<void> {
+    await this.open(this.bound);
+    if (this.hasClaims) return;
+    this.hasClaims = true;
+    for (const address of this.claimed.values()) claimAddress(this.server, address);
+  }
+
+  private configureTls(addresses: readonly ListeningAddress[]): void {
+    if (!addresses.some(({ host, isSecure }) => isSecure && host === LOOPBACK_ADDRESS)) return;
+    const refused = this.server.engine.context.network.tls.configure();
+    if (refused !== null) throw new Error(`Cannot listen with TLS: ${refused}`);
+  }
+
+  private opened(): void {
+    this.bound = this.server.engine.listener.tcpSockets.map(({ host, isSecure, port, server }) => {
+      const address = server.address();
+      return { host, isSecure, port: typeof address === 'object' && address ? address.port : port };
+    });
+    for (const address of this.bound) {
+      if (address.host === LOOPBACK_ADDRESS) noteListening(this.server, address);
+    }
+  }
+
+  /** @throws {TypeError} When an address is invalid. Nothing changes then. */
+  claim(addresses: readonly string[]): void {
+    for (const address of addresses.map(readAddress)) {
+      const isNew =
+        !this.claimed.has(addressKey(address)) || claimedServer(address) !== this.server;
+      this.claimed.set(addressKey(address), address);
+      if (this.hasClaims && isNew) claimAddress(this.server, address);
+    }
+  }
+
+  leaveClaims(): void {
+    this.claimed.clear();
+    releaseClaims(this.server);
+  }
+
+  /** The server closes. */
+  release(): void {
+    this.hasClaims = false;
+    releaseAddresses(this.server);
+  }
+}

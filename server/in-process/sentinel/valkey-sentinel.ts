@@ -1,0 +1,174 @@
+/** A Sentinel inside a test's process, and the servers that it watches. */
+import type { Clock } from '../../../datatypes/clock.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
+import { check, checkOptions, oneOf } from '../../../protocol/checks.js';
+import {
+  configurationLines,
+  type Directive,
+  readingOrder,
+} from '../../../replication/sentinel/configuration.js';
+import type { Primary } from '../../../replication/sentinel/instances.js';
+import { SentinelService } from '../../sentinel/service.js';
+import type { PlainData } from '../plain-values.js';
+import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
+import { type DataOptions, type ServerSetup, ValkeyServer } from '../valkey-server.js';
+import { DEFAULT_LIMIT_MS, waitUntil } from '../wait.js';
+import { directivesFor, type WatchOptions } from './directives.js';
+import { failoverObstacle, unknownInstance } from './knowledge.js';
+
+/** A Sentinel turns a former primary into a replica within this time, by its periods for INFO and hellos. */
+const RECONFIGURATION_MS = 30_000;
+
+/** A Sentinel, as `createSentinel` returns it. It has no data: `load` and `dump` go to the primary that it names. */
+export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
+  private readonly watched: WatchOptions;
+
+  /** @internal */
+  constructor(setup: ServerSetup<C>, watched: WatchOptions) {
+    super(setup);
+    this.watched = watched;
+  }
+
+  /** Begins to watch, and resolves when a failover could follow at once. @internal */
+  async watch(): Promise<void> {
+    this.startService(directivesFor(this, this.watched));
+    if (this.watched.data !== undefined) this.load(this.watched.data);
+    await Promise.all(this.peers.map((sentinel) => sentinel.discover()));
+  }
+
+  private startService(directives: readonly Directive[]): void {
+    const { engine } = this;
+    // Its hellos announce the ports that these settings name.
+    engine.context.config.override('port', `${engine.listener.portFor(false)}`);
+    engine.context.config.override('tls-port', `${engine.listener.portFor(true)}`);
+    const service = new SentinelService(engine.context, engine);
+    const lines = directives.toSorted((a, b) => readingOrder(a) - readingOrder(b));
+    const fault = service.read(lines.map((words) => ({ place: '', words })));
+    if (fault !== undefined) throw new RangeError(`Cannot start a Sentinel: ${fault}`);
+    engine.sentinel?.stop();
+    engine.sentinel = service;
+    service.start();
+  }
+
+  /** The Sentinels that were started for any of the same primaries, this one among them. */
+  private get peers(): readonly ValkeySentinel[] {
+    const primaries = Object.values(this.watched.primaries);
+    return this.neighbours.filter(
+      (other): other is ValkeySentinel =>
+        other instanceof ValkeySentinel &&
+        Object.values(other.watched.primaries).some((primary) => primaries.includes(primary)),
+    );
+  }
+
+  private get primaries(): readonly Primary[] {
+    return [...(this.engine.sentinel?.sentinel.state.primaries.values() ?? [])];
+  }
+
+  /** @internal */
+  override discover(): Promise<void> {
+    const obstacle = () => (this.isClosed ? null : unknownInstance(this, this.primaries));
+    return waitUntil('start the Sentinel', obstacle, { clock: this.clock });
+  }
+
+  /** @internal */
+  protected override saveRole(): () => void {
+    const state = this.engine.sentinel?.sentinel.state;
+    const lines = state === undefined ? [] : configurationLines(state);
+    return () => this.startService(lines.map(({ option, values }) => [option, ...values]));
+  }
+
+  /** @internal */
+  protected override rejoin(): Promise<void> {
+    return this.discover();
+  }
+
+  /**
+   * The server that this Sentinel names as the primary now.
+   *
+   * @param name - May be left out if the Sentinel watches one primary.
+   */
+  primaryOf(name?: string): ValkeyServer<C> {
+    const { ip, port } = this.primaryNamed(name).currentAddress;
+    const found = this.neighbours.find((server) => server.isAt({ host: ip, port }));
+    if (found === undefined) throw new Error(`No server of the network is at ${ip}:${port}`);
+    return found as ValkeyServer<C>;
+  }
+
+  private primaryNamed(name: string | undefined): Primary {
+    const { primaries } = this;
+    const [only] = primaries;
+    if (name === undefined && only !== undefined && primaries.length === 1) return only;
+    const found = primaries.find((primary) => primary.name === byteString(String(name)));
+    if (found === undefined) {
+      const names = oneOf(...primaries.map((primary) => primary.name));
+      check('choose a primary', 'the name in primaryOf(name)', names, name);
+    }
+    return found as Primary;
+  }
+
+  /**
+   * Has a replica take over, as SENTINEL FAILOVER COORDINATED does: no write is lost. A manual clock is moved until that
+   * is done.
+   *
+   * @returns The new primary.
+   * @throws {Error} When no replica can take over.
+   */
+  async failover(name?: string): Promise<ValkeyServer<C>> {
+    const before = this.primaryOf(name);
+    const bytes = Buffer.from(this.primaryNamed(name).name, 'latin1');
+    await this.call('SENTINEL', 'FAILOVER', bytes, ...(before.isClosed ? [] : ['COORDINATED']));
+    await this.settled();
+    const after = this.primaryOf(name);
+    if (after === before)
+      throw new Error('Cannot fail over: the Sentinel has aborted the failover');
+    return after;
+  }
+
+  /**
+   * Resolves when each primary that the Sentinel names is up, and the other servers are its replicas and in sync: after
+   * a primary was closed, that is when the failover is over. A manual clock is moved until then.
+   *
+   * @throws {Error} When no replica can take over, or it takes too long. The message says why.
+   */
+  async settled(): Promise<void> {
+    if (this.isClosed) throw new Error('Cannot wait for the Sentinel: it is closed');
+    const downAfterMs = Math.max(0, ...this.primaries.map(({ settings }) => settings.downAfterMs));
+    await waitUntil('wait for the Sentinel', () => failoverObstacle(this, this.primaries), {
+      clock: this.clock,
+      movesClock: true,
+      limitMs: downAfterMs + RECONFIGURATION_MS + DEFAULT_LIMIT_MS,
+    });
+    await Promise.all(this.peers.map((sentinel) => sentinel.discover()));
+  }
+
+  /** As `ValkeyServer.load`, at the current primary. */
+  override load(data: PlainData, options: DataOptions = {}): void {
+    this.primaryOf().load(data, options);
+  }
+
+  /** As `ValkeyServer.dump`, at the current primary. */
+  override dump(options: DataOptions & { readonly match?: string } = {}): PlainData {
+    return this.primaryOf().dump(options);
+  }
+
+  /**
+   * Resets the whole deployment for the next test: the primaries, their replicas, and all Sentinels that watch them.
+   * Closed servers start again, and each has the role that it was made with.
+   */
+  override async reset(options: ResetOptions = {}): Promise<void> {
+    checkOptions('reset the Sentinel', options, RESET_OPTIONS);
+    const { peers } = this;
+    const servers = new Set(peers.flatMap(({ watched }) => Object.values(watched.primaries)));
+    for (const primary of servers) {
+      for (const other of this.neighbours)
+        if (other.setup.replicaOf === primary) servers.add(other);
+    }
+    for (const sentinel of peers) sentinel.engine.sentinel?.stop();
+    for (const server of [...servers, ...peers]) if (server.isClosed) await server.startAnew();
+    for (const server of servers) server.reset(options);
+    for (const sentinel of peers) sentinel.resetState(options);
+    const replicas = [...servers].filter(({ setup }) => setup.replicaOf !== undefined);
+    await Promise.all(replicas.map((replica) => replica.inSync()));
+    await Promise.all(peers.map((sentinel) => sentinel.watch()));
+  }
+}

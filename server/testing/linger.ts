@@ -1,0 +1,56 @@
+/**
+ * What becomes of the servers of a test file after its last test.
+ *
+ * The file's own hooks may still use clients after ours, so the servers are not closed: they stop when no client has
+ * used them for 250 ms, and they do not keep the process alive. Connections stay open even then, because most client
+ * libraries emit an error when they lose one, and after the tests nothing handles errors.
+ */
+import { SystemClock } from '../../datatypes/clock.js';
+import { forgetVacated, releaseAddresses } from '../in-process/connection/claimed-addresses.js';
+import type { ValkeyServer } from '../index.js';
+
+const UNUSED_MS = 250;
+
+/** Keeps the ports of the servers from keeping the process alive. */
+export function unref(servers: readonly ValkeyServer[]): void {
+  for (const { engine } of servers) {
+    for (const { server } of engine.listener.tcpSockets) server.unref();
+  }
+}
+
+/** Stops the servers as soon as no client uses them. @param hasFixedPorts - Whether the options name the ports. */
+export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean): void {
+  unref(servers);
+  // The next test file may need the same port, or the real hosts at these addresses.
+  for (const server of servers) {
+    const { listener } = server.engine;
+    server.leaveAddresses();
+    if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
+  }
+  forgetVacated();
+  let uses = usesOf(servers);
+  const stopIfUnused = () => {
+    const usesBefore = uses;
+    uses = usesOf(servers);
+    if (uses !== usesBefore || servers.some(hasSockets)) return;
+    timer.cancel();
+    for (const server of servers) {
+      releaseAddresses(server);
+      void server.engine.stop();
+    }
+  };
+  const timer = new SystemClock({ keepsAlive: false }).every(() => UNUSED_MS, stopIfUnused);
+}
+
+/** A number that changes whenever a client connects or sends data. */
+function usesOf(servers: readonly ValkeyServer[]): number {
+  const all = servers.map(({ engine }) => engine.context.stats);
+  return all.reduce((sum, stats) => sum + stats.connectionsReceived + stats.readsProcessed, 0);
+}
+
+/** Whether a client is connected through a socket. Clients inside the process can still use a stopped server. */
+function hasSockets({ engine }: ValkeyServer): boolean {
+  return [...engine.clients.values()].some(
+    ({ isPrimary, isReplica, transport }) => transport?.isSocket && !isPrimary && !isReplica,
+  );
+}
