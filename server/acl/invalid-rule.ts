@@ -1,4 +1,4 @@
-/** Why a rule of a user is not valid. The texts are those of the real server. */
+/** Why a rule of a user is not valid. The texts are those of Valkey. */
 
 export const RuleFault = {
   syntax: 'Syntax error',

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { ConfigValues } from './parameters/table.js';
 
 /**
- * The absolute path of a file. Relative names start at `dir`, which is the working directory of the real server.
+ * The absolute path of a file. Relative names start at `dir`, which is the working directory of Valkey.
  *
  * @param name - A byte string: one character per byte.
  */

@@ -6,7 +6,7 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import type { Arena } from '../../datatypes/store/arena.js';
-import type { MemoryReport } from '../keyspace/memory-usage.js';
+import { type MemoryReport, residentBytes } from '../keyspace/memory-usage.js';
 
 /** In bytes. Each includes the one before. */
 export interface AllocatorFigures {
@@ -21,7 +21,7 @@ export interface AllocatorFigures {
 const heapBytes = () => getHeapStatistics().total_physical_size;
 
 /** Resident memory of the runtime outside V8's heap, measured before there is any data. */
-const NATIVE_BYTES = process.memoryUsage.rss() - heapBytes();
+const NATIVE_BYTES = residentBytes() - heapBytes();
 
 export function allocatorFigures(
   arena: Arena,

@@ -4,7 +4,7 @@ import { clusterInfo } from '../cluster/info.js';
 import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
-/** The Lua engine, which is a module in the real server. */
+/** The Lua engine, which is a module in Valkey. */
 export const LUA_MODULE = { name: 'lua', version: 1 } as const;
 
 export const MODULES: InfoSection = {

@@ -16,7 +16,7 @@ export const PERSISTENCE: InfoSection = {
 
 function saving({ aof, context, rdbSave, slotMigrations }: Server): string {
   const snapshot = rdbSave.snapshot ?? aof.rewrite.snapshot ?? slotMigrations?.snapshot;
-  // The real server counts copied memory pages; here it is values that a snapshot saved just before they changed.
+  // Valkey counts copied memory pages; here it is values that a snapshot saved just before they changed.
   const copyOnWriteBytes = snapshot?.copyOnWriteBytes ?? 0;
   return `loading:${context.dataset.isLoading ? 1 : 0}\r
 async_loading:${context.dataset.isAsyncLoading ? 1 : 0}\r

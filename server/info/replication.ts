@@ -4,7 +4,7 @@ import type { Replication } from '../replication/replication.js';
 import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
-/** What the real server shows as the offset of a replica that needs all data. */
+/** What Valkey shows as the offset of a replica that needs all data. */
 const NO_OFFSET = 1;
 
 export const REPLICATION: InfoSection = {

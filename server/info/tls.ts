@@ -18,7 +18,7 @@ export const TLS: InfoSection = {
 };
 
 function certificateLines(name: string, facts: CertificateFacts | null, nowMs: number): string {
-  // The real server counts with whole seconds.
+  // Valkey counts with whole seconds.
   const left = facts === null ? 0 : facts.expiresAtMs / 1000 - Math.floor(nowMs / 1000);
   return `tls_${name}_cert_serial:${facts?.serial ?? 'none'}\r
 tls_${name}_cert_expires_in_seconds:${Math.max(left, 0)}\r

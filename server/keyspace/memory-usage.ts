@@ -17,6 +17,15 @@ const STARTUP_BYTES = 1024 * 1024;
 const CONNECTION_BYTES = 3500;
 const PEAK_PERIOD_MS = 100;
 
+/** On Linux, Node reads this from /proc. Without that, or without a free descriptor, the peak stands in for it. */
+export function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return process.resourceUsage().maxRSS * 1024;
+  }
+}
+
 /** Memory of the machine. It does not change, and `totalmem` reads a file. */
 const SYSTEM_BYTES = os.totalmem();
 
@@ -91,7 +100,7 @@ export class MemoryUsage {
 
   /** Resident memory of the whole process, measured now. That takes 50 µs, five times as long as all of the cron. */
   get rssBytes(): number {
-    return process.memoryUsage.rss();
+    return residentBytes();
   }
 
   /** Used memory in bytes. Measures all clients. */

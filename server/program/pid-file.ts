@@ -23,5 +23,9 @@ export function writePidFile(path: string, pid: number, log: LogWriter): void {
 
 export function removePidFile(path: string, log: LogWriter): void {
   log.notice('Removing the pid file.');
-  rmSync(path, { force: true });
+  try {
+    rmSync(path, { force: true });
+  } catch (error) {
+    log.warning(`Failed to remove PID file: ${systemErrorText(error)}`);
+  }
 }

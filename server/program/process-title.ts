@@ -14,7 +14,7 @@ export interface TitleParts {
 /**
  * Sets the process title, now and whenever the template changes.
  *
- * As in the real server, other changes do not update it: a new port appears only when the template is set again. The
+ * As in Valkey, other changes do not update it: a new port appears only when the template is set again. The
  * system cuts a title that is longer than the command line of the process.
  *
  * @param setTitle - Called with the title, as text.

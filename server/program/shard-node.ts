@@ -97,7 +97,9 @@ function statusOf(server: Server, { now }: ServerCluster): NodeStatus {
 }
 
 function admitsReplicas({ acl, commands, context }: Server): boolean {
-  const { primaryauth, primaryuser } = context.config.values;
+  const { primaryauth, primaryuser, tlsAuthClientsUser, tlsReplication } = context.config.values;
+  // A certificate may name the user: only the attempt will tell.
+  if (tlsReplication && tlsAuthClientsUser !== 'off') return true;
   // Without a password, a replica sends no AUTH.
   const user = acl.users.get((primaryauth && primaryuser) || DEFAULT_USER);
   const psync = commands.originals.get('psync');

@@ -1,4 +1,4 @@
-/** Errors of OpenSSL as the real server logs them: `error:0A00010B:SSL routines::wrong version number`. */
+/** Errors of OpenSSL as Valkey logs them: `error:0A00010B:SSL routines::wrong version number`. */
 import { systemErrorText } from '../../persistence/strerror.js';
 import { isError } from '../../protocol/thrown.js';
 

@@ -1,7 +1,7 @@
 /**
  * From settings to what OpenSSL needs: reads the files that they name, and checks them one by one.
  *
- * So the log can say which of them is wrong, in the words of the real server.
+ * So the log can say which of them is wrong, in the words of Valkey.
  */
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';

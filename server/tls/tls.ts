@@ -141,7 +141,7 @@ export class Tls {
     return { options: this.materials.accepting, settings };
   }
 
-  /** For `tls.connect`. As with the real server, the certificate of the peer may name any host. */
+  /** For `tls.connect`. As with Valkey, the certificate of the peer may name any host. */
   get connectOptions(): ConnectionOptions {
     if (this.materials === null) throw new Error('Cannot connect with TLS: it is not configured');
     return { ...this.materials.connecting, checkServerIdentity: () => undefined };

@@ -13,7 +13,7 @@ export const cluster = {
   'cluster-node-timeout': integer(0, LONG_MAX, 15_000),
   'cluster-ping-interval': integer(0, LONG_MAX, 0, { hidden: true }),
   'cluster-message-gossip-perc': integer(1, 100, 10, { hidden: true }),
-  // The real server allows the range of an unsigned long, but parses the value as a signed one.
+  // Valkey allows the range of an unsigned long, but parses the value as a signed one.
   'cluster-blacklist-ttl': integer(LONG_MIN, LONG_MAX, 60),
   'cluster-manual-failover-timeout': integer(1, INT_MAX, 5000),
   'cluster-link-sendbuf-limit': memory(0, ULONG_MAX, 0),

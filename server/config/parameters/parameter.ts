@@ -5,7 +5,7 @@
  * path or a message with `Buffer.from(text, 'latin1')`.
  */
 
-/** Limits of the C types that the real server stores its settings in. */
+/** Limits of the C types that Valkey stores its settings in. */
 export const INT_MAX = 2_147_483_647n;
 export const INT_MIN = -2_147_483_648n;
 export const UINT_MAX = 4_294_967_295n;

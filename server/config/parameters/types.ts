@@ -120,7 +120,7 @@ const UNITS: ReadonlyMap<string, bigint> = new Map([
   ['gb', KILOBYTE ** 3n],
 ]);
 
-/** Reads a size such as `64mb`; null if it is none. A result above 64 bits wraps around, as in the real server. */
+/** Reads a size such as `64mb`; null if it is none. A result above 64 bits wraps around, as in Valkey. */
 function readBytes(word: string): bigint | null {
   const parts = /^([0-9]*)([a-zA-Z]*)$/.exec(word);
   const unit = UNITS.get(parts?.[2]?.toLowerCase() ?? '?');
@@ -173,7 +173,7 @@ function readMemoryOrPercent(word: string): MemoryOrPercent & { exact: bigint } 
   const percent = /^(?:0|[1-9][0-9]{0,17})%$/.test(word);
   const read = percent ? -BigInt(word.slice(0, -1)) : readBytes(word);
   if (read === null) throw new InvalidSetting('argument must be a memory or percent value');
-  // As in the real server, a percentage is stored as a negative number, so a size above 2^63 becomes one too.
+  // As in Valkey, a percentage is stored as a negative number, so a size above 2^63 becomes one too.
   const signed = BigInt.asIntN(64, read);
   if (signed < -100n) {
     throw new InvalidSetting('percentage argument must be less or equal to 100');

@@ -171,8 +171,10 @@ export function announcedIp(values: ConfigValues): string {
   const known = clusterAnnounceIp || boundIp(values);
   if (known !== undefined) return known;
   if (protectedMode && requirepass === '') return LOOPBACK_ADDRESS;
-  const found = Object.values(networkInterfaces())
-    .flat()
-    .find((one) => one?.family === 'IPv4' && !one.internal);
-  return found?.address ?? LOOPBACK_ADDRESS;
+  try {
+    const all = Object.values(networkInterfaces()).flat();
+    return all.find((one) => one?.family === 'IPv4' && !one.internal)?.address ?? LOOPBACK_ADDRESS;
+  } catch {
+    throw new ShardsRefused("This machine's addresses cannot be listed: set cluster-announce-ip");
+  }
 }

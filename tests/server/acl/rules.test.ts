@@ -1,4 +1,4 @@
-/** The rules of users: what ACL LIST shows of them, and which are refused. The texts are those of the real server. */
+/** The rules of users: what ACL LIST shows of them, and which are refused. The texts are those of Valkey. */
 import t from 'tap';
 import { refusalOf, startServer } from '../../helpers/server.js';
 

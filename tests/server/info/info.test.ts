@@ -349,3 +349,11 @@ t.test('MODULE LOAD, LOADEX and UNLOAD are refused without enable-module-command
     t.match(await refusalOf(call('MODULE', ...request)), /^ERR MODULE command not allowed\. /);
   }
 });
+
+t.test('INFO works when no descriptor is free to read the resident size', async (t) => {
+  const { call } = await startServer(t);
+  t.capture(process.memoryUsage, 'rss', () => {
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  });
+  t.ok(Number(field(await call('INFO', 'memory'), 'used_memory_rss')) > 10_000_000);
+});

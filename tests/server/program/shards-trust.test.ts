@@ -16,6 +16,9 @@ import { connect } from '../../helpers/wire.js';
 const READY = 'Ready: a cluster';
 const KEPT = '$4\r\nkept\r\n';
 
+// These tests mostly wait for the timers of a cluster.
+t.jobs = 3;
+
 /** A folder and free ports. The key `b` is in the first shard. */
 async function place(t: Test, nodes: number, dir = temporaryFolder(t)) {
   const [port, bus] = [await freePorts(nodes), await freePorts(nodes)];
