@@ -164,7 +164,13 @@ export function reset(state: ClusterState, isHard: boolean): void {
 
 /** CLUSTER BUMPEPOCH. @returns Whether the epoch is a new one. */
 export function bumpEpoch(state: ClusterState): boolean {
-  const isNew = state.takeNewestEpoch();
+  const { nodes, self } = state;
+  // Live primaries resolve a collision of epochs among themselves; a dead one never does.
+  const isTied = nodes.list.some(
+    (node) => node.isOutOfReach && node.configEpoch === self.configEpoch,
+  );
+  if (isTied) state.takeNewEpoch();
+  const isNew = isTied || state.takeNewestEpoch();
   if (isNew) broadcastPong(state);
   return isNew;
 }

@@ -334,7 +334,7 @@ export class Cluster {
 
   private receiveMeet(link: Link, packet: PingPacket, known: ClusterNode | null): void {
     const { state } = this;
-    const { gossip, sender } = packet;
+    const { sender } = packet;
     if (known !== null) {
       // It does not see that this node knows it: a new link shows that.
       const isOld = state.nowMs - known.contact.addedAtMs > state.handshakeMs;
@@ -345,10 +345,8 @@ export class Cluster {
     } else if (link.node === null && sender.id !== state.self.id) {
       const ip = sender.ip || state.host.peerIp(link);
       const node = startHandshake(state, ip, sender.ports, true);
-      if (node === undefined) return;
-      bindLink(state, link, node);
-      // Who wants to be met is trusted.
-      receiveGossip(state, node, gossip);
+      // Its gossip is ignored until the handshake is over: one forged MEET could fill the node table.
+      if (node !== undefined) bindLink(state, link, node);
     }
   }
 

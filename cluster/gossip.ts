@@ -90,16 +90,16 @@ function entryOf(state: ClusterState, node: ClusterNode): Gossip {
   };
 }
 
-/** Learns from the entries of a node that is known, or that wants to be met. */
+/** Learns from the entries of a node that has finished its handshake. */
 export function receiveGossip(
   state: ClusterState,
-  sender: ClusterNode | null,
+  sender: ClusterNode,
   entries: readonly Gossip[],
 ): void {
   for (const entry of entries) {
     const node = state.nodes.get(entry.id);
-    if (node === undefined) learnNode(state, sender, entry);
-    else if (!node.isMyself && sender !== null) hearOf(state, sender, node, entry);
+    if (node === undefined) learnNode(state, entry);
+    else if (!node.isMyself) hearOf(state, sender, node, entry);
   }
 }
 
@@ -131,11 +131,11 @@ function logReport(
   state.host.log('verbose', `${names} ${message}.`);
 }
 
-/** Another node has this id for sure, so no handshake is needed. Only a known node may bring others with it. */
-function learnNode(state: ClusterState, sender: ClusterNode | null, entry: Gossip): void {
+/** Another node has this id for sure, so no handshake is needed. */
+function learnNode(state: ClusterState, entry: Gossip): void {
   const { nodes, nowMs } = state;
   const isReachable = (entry.flags & (NodeFlag.withoutAddress | NodeFlag.handshake)) === 0;
-  if (sender === null || !isReachable || entry.ip === '') return;
+  if (!isReachable || entry.ip === '') return;
   if (nodes.forgottenAt(nowMs).has(entry.id)) return;
   // Until it tells its shard it is alone in one.
   const node = new ClusterNode(

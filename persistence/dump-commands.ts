@@ -1,11 +1,13 @@
 /** DUMP and RESTORE: values as bytes that any compatible server can restore. */
+
 import { type Call, EventClass } from '../datatypes/command/call.js';
 import { type Command, command } from '../datatypes/command/command.js';
 import { OnExpiry } from '../datatypes/keyspace/expired-keys.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
-import { SYNTAX_ERROR } from '../protocol/refusals/common.js';
+import { INT64_MAX } from '../protocol/bytes/numbers.js';
+import { invalidExpire, SYNTAX_ERROR } from '../protocol/refusals/common.js';
 import {
   BAD_DATA_FORMAT,
   BAD_PAYLOAD_FOOTER,
@@ -161,15 +163,14 @@ function readFrequency(call: Call, i: number): number {
   return Number(frequency);
 }
 
-/**
- * The expire time in argument 2, in ms since 1970; 0 for none. The sum of a TTL and the current time wraps around as
- * an int64 does.
- */
+/** The expire time in argument 2, in ms since 1970; 0 for none. */
 function readExpiry(call: Call, options: RestoreOptions): bigint {
   const ttl = call.bigint(2);
   if (ttl < 0n) throw INVALID_TTL;
   if (ttl === 0n || options.absoluteTtl) return ttl;
-  return BigInt.asIntN(64, ttl + BigInt(call.clock.now()));
+  const expireAtMs = ttl + BigInt(call.clock.now());
+  if (expireAtMs > INT64_MAX) throw invalidExpire('restore');
+  return expireAtMs;
 }
 
 /** Makes an entry of the payload in argument 3. It is not in a database yet. */

@@ -270,7 +270,10 @@ export class RequestParser {
     if (!limits.isStream && this.parsePlainWords(bytes, end, request)) return Parsed.complete;
     request.clear();
     const newline = bytes.subarray(this.at, end).indexOf(LF);
-    if (newline < 0 || bytes.subarray(this.at, this.at + newline).includes(0)) {
+    if (bytes.subarray(this.at, newline < 0 ? end : this.at + newline).includes(0)) {
+      return this.refuse('NUL byte in inline request');
+    }
+    if (newline < 0) {
       return end - this.at > INLINE_LIMIT_BYTES
         ? this.refuse('too big inline request')
         : Parsed.needsMore;

@@ -47,7 +47,11 @@ function leastBytes(type: number): number {
  *
  * @returns Null when they do not fill it exactly, or one is shorter than its type needs.
  */
-export function readExtensions(bytes: Buffer, from: number, count: number): Extensions | null {
+export function readExtensions(
+  bytes: Buffer,
+  from: number,
+  count: number,
+): Extensions | 'invalid id' | null {
   const found: Found = {
     hostname: '',
     nodename: '',
@@ -65,7 +69,7 @@ export function readExtensions(bytes: Buffer, from: number, count: number): Exte
     const length = bytes.readUInt32BE(at);
     const type = bytes.readUInt16BE(at + 4);
     if (length % 8 !== 0 || length < leastBytes(type) || length > bytes.length - at) return null;
-    if (!readExtension(bytes, at + HEAD_BYTES, at + length, type, found)) return null;
+    if (!readExtension(bytes, at + HEAD_BYTES, at + length, type, found)) return 'invalid id';
     at += length;
   }
   return at === bytes.length ? found : null;

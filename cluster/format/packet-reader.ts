@@ -40,6 +40,8 @@ import { isNodeId, isPlainText, textLength } from './texts.js';
 export class PacketReader {
   /** Why the last packet was refused, for the log. Empty for a type that is well known or new, but of no use here. */
   refusal = '';
+  /** Whether it was refused for an invalid node ID: its sender's view is corrupt, and the link must be dropped. */
+  hasInvalidId = false;
 
   private readonly settings: BusSettings;
 
@@ -56,6 +58,7 @@ export class PacketReader {
    */
   read(bytes: Buffer, undoubted?: IdSet): Packet | null {
     this.refusal = '';
+    this.hasInvalidId = false;
     if (bytes.length < LIGHT_HEADER_BYTES) return this.refuse('it is too short');
     if (bytes.readUInt32BE(Header.magic) !== MAGIC) return this.refuse('it is no packet');
     if (bytes.readUInt32BE(Header.length) !== bytes.length) return this.refuse('wrong length');
@@ -69,6 +72,11 @@ export class PacketReader {
   private refuse(reason: string): null {
     this.refusal = reason;
     return null;
+  }
+
+  private refuseId(reason: string): null {
+    this.hasInvalidId = true;
+    return this.refuse(reason);
   }
 
   private readLight(bytes: Buffer, type: number): Packet | null {
@@ -105,9 +113,9 @@ export class PacketReader {
   }
 
   private readSender(bytes: Buffer): Sender | null {
-    if (!isNodeId(bytes, Header.senderId)) return this.refuse('invalid id of its sender');
+    if (!isNodeId(bytes, Header.senderId)) return this.refuseId('invalid id of its sender');
     const isPrimary = bytes[Header.primaryId] === 0;
-    if (!isPrimary && !isNodeId(bytes, Header.primaryId)) return this.refuse('invalid primary');
+    if (!isPrimary && !isNodeId(bytes, Header.primaryId)) return this.refuseId('invalid primary');
     const ip = readIp(bytes, Header.ip);
     if (ip === null) return this.refuse('invalid address of its sender');
     const currentEpoch = readUint64(bytes, Header.currentEpoch);
@@ -157,6 +165,7 @@ export class PacketReader {
     const hasExtensions = ((bytes[Header.bits] ?? 0) & HeaderBit.readsExtensions) !== 0;
     const extensionCount = hasExtensions ? bytes.readUInt16BE(Header.extensionCount) : 0;
     const extensions = readExtensions(bytes, gossipEnd, extensionCount);
+    if (extensions === 'invalid id') return this.refuseId('invalid id in an extension');
     if (!extensions) return this.refuse('invalid extensions, or a wrong length');
     const gossip: Gossip[] = [];
     const view = new DataView(bytes.buffer, bytes.byteOffset, gossipEnd);
@@ -171,7 +180,7 @@ export class PacketReader {
   }
 
   private readGossip(bytes: Buffer, at: number): Gossip | null {
-    if (!isNodeId(bytes, at)) return this.refuse('gossip about an invalid id');
+    if (!isNodeId(bytes, at)) return this.refuseId('gossip about an invalid id');
     const ip = readIp(bytes, at + GossipField.ip);
     if (ip === null) return this.refuse('gossip with an invalid address');
     const { port, otherPort, busPort } = GossipField;
@@ -187,7 +196,7 @@ export class PacketReader {
 
   private readFail(bytes: Buffer, sender: Sender): Packet | null {
     if (bytes.length !== HEADER_BYTES + ID_BYTES) return this.refuse('wrong length for its type');
-    if (!isNodeId(bytes, HEADER_BYTES)) return this.refuse('invalid id of the failed node');
+    if (!isNodeId(bytes, HEADER_BYTES)) return this.refuseId('invalid id of the failed node');
     return { type: 'fail', sender, failedId: toLatin1(bytes, HEADER_BYTES, bytes.length) };
   }
 
@@ -199,7 +208,7 @@ export class PacketReader {
     const slotsAt = idAt + ID_BYTES;
     const ownerEpoch = readUint64(bytes, HEADER_BYTES);
     if (!Number.isSafeInteger(ownerEpoch)) return this.refuse('an epoch is too large');
-    if (!isNodeId(bytes, idAt)) return this.refuse('invalid id of the owner');
+    if (!isNodeId(bytes, idAt)) return this.refuseId('invalid id of the owner');
     const ownerId = toLatin1(bytes, idAt, slotsAt);
     return { type: 'update', sender, ownerId, ownerEpoch, ownerSlots: bytes.subarray(slotsAt) };
   }

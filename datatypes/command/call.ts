@@ -43,6 +43,8 @@ export interface Effects {
   notify(database: Database, eventClass: EventClass, event: string, key: Uint8Array): void;
   /** Propagates `request` instead of the client's request. Several calls propagate several requests. */
   propagateAs(request: readonly (string | Uint8Array)[]): void;
+  /** Propagates the client's request with `text` in place of argument `i`. */
+  propagateArgumentAs(i: number, text: string): void;
   /** Propagates `request` in addition to the client's request and before it, e.g. the deletion of an expired key. */
   propagateBefore(database: Database, request: readonly (string | Uint8Array)[]): void;
   /** Reports that all keys of these databases, `changes` in total, are about to be deleted. */
@@ -168,6 +170,13 @@ export abstract class Call extends RequestArguments {
     const key = this.bytes(i);
     effects.changed(this.db, key, changes);
     effects.notify(this.db, eventClass, event, key);
+  }
+
+  /** Reports a change of the key in argument `i` that has no keyspace event, such as that of XACK. */
+  changedWithoutEvent(i: number, changes: number): void {
+    const { effects } = this;
+    if (effects.hasListeners) effects.changed(this.db, this.bytes(i), changes);
+    else effects.dirty += changes;
   }
 
   /** As `changed`, but without notifying WATCH and client-side caching, as the real server does for some commands. */

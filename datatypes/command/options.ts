@@ -1,4 +1,5 @@
 /** Parsing of arguments and options that several commands share. Nothing here reads or changes keys. */
+import { formatDouble, isHexadecimal, parseDouble } from '../../protocol/bytes/doubles.js';
 import { longDoubleToNumber, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import { INT64_MAX, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import {
@@ -157,10 +158,16 @@ export function readPosition(call: Call, i: number): number {
   return Number.isNaN(value) ? Number(call.bigint(i)) : value;
 }
 
-/** As `readPosition`, but cut to the lowest 32 bits, for commands whose position is an `int` in the real server. */
-export function readInt32Position(call: Call, i: number): number {
-  const value = parseSafeInteger(call.buffer, call.start(i), call.end(i));
-  return Number.isNaN(value) ? Number(BigInt.asIntN(32, call.bigint(i))) : value | 0;
+/** Argument `i` as a double. @throws {Refusal} `otherwise`. */
+export function readDouble(call: Call, i: number, otherwise: Refusal): number {
+  const { buffer } = call;
+  const value = parseDouble(buffer, call.start(i), call.end(i));
+  if (Number.isNaN(value)) throw otherwise;
+  // Valkey 9.1.0 to 9.1.2 refuse hexadecimal numbers, also as replicas.
+  if (isHexadecimal(buffer, call.start(i), call.end(i))) {
+    call.effects.propagateArgumentAs(i, formatDouble(value));
+  }
+  return value;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Reads the arguments of GEOSEARCH and GEORADIUS. The member to search from, if any, is looked up at once. */
-import { formatFixed, parseDouble } from '../../protocol/bytes/doubles.js';
+import { formatFixed } from '../../protocol/bytes/doubles.js';
 import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   ANY_WITHOUT_COUNT,
@@ -17,9 +17,8 @@ import {
   VERTICES_NOT_A_NUMBER,
   WIDTH_NOT_A_NUMBER,
 } from '../../protocol/refusals/geo.js';
-import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Call } from '../command/call.js';
-import { readInt32 } from '../command/options.js';
+import { readDouble, readInt32 } from '../command/options.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { readUnit } from './distance.js';
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position, positionOfScore } from './geohash.js';
@@ -43,12 +42,6 @@ export interface Search {
   readonly storeAt: number;
   /** Whether members are stored with their distances as scores. */
   readonly storesDistance: boolean;
-}
-
-function readDouble(call: Call, i: number, otherwise: Refusal): number {
-  const value = parseDouble(call.buffer, call.start(i), call.end(i));
-  if (Number.isNaN(value)) throw otherwise;
-  return value;
 }
 
 /** Arguments `i` and `i` + 1 as a position. @throws {Refusal} NOT_A_FLOAT, invalidPosition when out of the limits. */

@@ -54,10 +54,10 @@ const DIRECTIONS: readonly (readonly [number, number])[] = [
 /** The geohashes that may contain members inside a shape, each once, in the order in which they are searched. */
 export function geohashesCovering(shape: Shape): Geohash[] {
   const { centre, bounds } = shape;
-  // A polygon around a pole has its centre there, beyond all geohashes. The real server then finds nothing.
-  if (Math.abs(centre.latitude) > LATITUDE_MAX) return [];
-  let step = stepFor(shape.reachM, centre.latitude);
-  let middle = geohashAt(centre.longitude, centre.latitude, step);
+  // The centre of a polygon near a pole can lie beyond all geohashes. The four of the first step cover the earth.
+  const isPolar = Math.abs(centre.latitude) > LATITUDE_MAX;
+  let step = isPolar ? 1 : stepFor(shape.reachM, centre.latitude);
+  let middle = geohashAt(centre.longitude, isPolar ? 0 : centre.latitude, step);
   if (step > 1 && reachesBeyond(middle, bounds)) {
     step--;
     middle = geohashAt(centre.longitude, centre.latitude, step);

@@ -32,8 +32,7 @@ interface ExpiryRequest {
  * @param step - Arguments per field: 2 for HSETEX, which writes values, 1 for HGETEX.
  */
 function readRequest(call: Call, name: string, allowed: number, step: number): ExpiryRequest {
-  // Searched from the key on: like the real server, which takes even a key named `fields` for the option.
-  const fieldsAt = findFields(call, 1);
+  const fieldsAt = findFields(call, 2);
   const { given, expiryAt } = readSetOptions(call, 2, allowed, fieldsAt);
   const count = readFieldCount(call, fieldsAt, step);
   const hash = step === 1 ? readHash(call, 1) : writeHash(call, 1);

@@ -32,17 +32,27 @@ export const pfadd = command(
   (call) => {
     const { value, created } = forWrite(call, call.argc - 2);
     let changes = created ? 1 : 0;
-    for (let i = 2; i < call.argc; i++) {
-      const place = hashElement(call.buffer, call.start(i), call.end(i));
-      if (value.raise(place & (REGISTERS - 1), place >>> INDEX_BITS)) changes++;
-    }
-    if (changes > 0) {
-      value.invalidateCache();
-      call.changed(1, EventClass.string, 'pfadd', changes);
+    let i = 2;
+    try {
+      for (; i < call.argc; i++) {
+        const place = hashElement(call.buffer, call.start(i), call.end(i));
+        if (value.raise(place & (REGISTERS - 1), place >>> INDEX_BITS)) changes++;
+      }
+    } finally {
+      if (changes > 0) {
+        value.invalidateCache();
+        call.changed(1, EventClass.string, 'pfadd', changes);
+        // A damaged HyperLogLog has refused element `i`: those before it stay added.
+        if (i < call.argc) propagateUpTo(call, i);
+      }
     }
     call.reply.integer(changes > 0 ? 1 : 0);
   },
 );
+
+function propagateUpTo(call: Call, end: number): void {
+  call.effects.propagateAs(Array.from({ length: end }, (_, i) => call.bytes(i)));
+}
 
 /** Merges the HyperLogLog of the key in argument `i` into the machine's registers. Returns whether it is dense. */
 function merge(call: Call, i: number): boolean {

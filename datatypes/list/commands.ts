@@ -4,7 +4,7 @@ import { NO_SUCH_KEY } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
-import { readInt32Position, readPosition } from '../command/options.js';
+import { readPosition } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import { blmove, brpoplpush, lmove, rpoplpush } from './move.js';
@@ -185,7 +185,7 @@ export const lset = command(
     const lists = listsOf(call.keyspace);
     const ref = call.writeAs(1, Type.list);
     if (ref === NONE) throw NO_SUCH_KEY;
-    const index = readInt32Position(call, 2);
+    const index = readSetIndex(call);
     // Like the real server, which converts the encoding before it checks the index.
     lists.grow(ref, call.length(3), 1);
     const { buffer, db } = call;
@@ -196,6 +196,16 @@ export const lset = command(
     call.reply.ok();
   },
 );
+
+/**
+ * The index of LSET. Valkey up to 9.1.2 takes the lowest 32 bits of a larger one, and propagates the request as it came:
+ * from a primary or an AOF, it has that meaning.
+ */
+function readSetIndex(call: Call): number {
+  const index = readPosition(call, 2);
+  if (index === (index | 0) || !call.mustObey) return index;
+  return Number(BigInt.asIntN(32, call.bigint(2)));
+}
 
 export const ltrim = command(
   {

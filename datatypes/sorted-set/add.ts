@@ -1,5 +1,5 @@
 /** ZADD and ZINCRBY. */
-import { parseDouble } from '../../protocol/bytes/doubles.js';
+
 import {
   SCORE_NOT_A_NUMBER,
   ZADD_CONDITIONS,
@@ -10,6 +10,7 @@ import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
+import { readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
 import { Encoding, Type } from '../store/entry.js';
@@ -68,9 +69,7 @@ function optionAt(call: Call, i: number): number {
 
 /** Argument `i` as a score. @throws {Refusal} NOT_A_FLOAT */
 function readScore(call: Call, i: number): number {
-  const score = parseDouble(call.buffer, call.start(i), call.end(i));
-  if (Number.isNaN(score)) throw NOT_A_FLOAT;
-  return score;
+  return readDouble(call, i, NOT_A_FLOAT);
 }
 
 export interface ZaddOutcome {

@@ -1,11 +1,11 @@
 /** Unions, intersections and differences: ZUNION, ZINTER, ZDIFF, their STORE forms, ZINTERCARD. */
-import { parseDouble } from '../../protocol/bytes/doubles.js';
+
 import { noInputKeys, WEIGHT_NOT_A_FLOAT } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
-import { readLimit } from '../command/options.js';
+import { readDouble, readLimit } from '../command/options.js';
 import type { LargeSortedSet } from './large.js';
 import { type Input, readInput } from './operation-inputs.js';
 import { replySpan } from './reply.js';
@@ -25,7 +25,7 @@ const AGGREGATES: readonly (readonly [word: string, aggregate: Aggregate])[] = [
   ['max', (one, other) => pick(one, other, other > one)],
 ];
 
-/** Like C's comparisons, and unlike Math.min, this returns the first of 0 and -0, and the first if either is NaN. */
+/** Like C's comparisons, and unlike Math.min, this returns the first of 0 and -0. */
 function pick(one: number, other: number, wantsOther: boolean): number {
   return wantsOther ? other : one;
 }
@@ -60,7 +60,8 @@ function readCombination(call: Call, at: number, name: string, operation: Operat
   for (let i = at + 1 + inputs.length; i < call.argc; i++) {
     const left = call.argc - i - 1;
     if (operation !== 'diff' && left >= inputs.length && call.is(i, 'weights')) {
-      for (let n = 0; n < inputs.length; n++) weights[n] = readWeight(call, ++i);
+      for (let n = 0; n < inputs.length; n++)
+        weights[n] = readDouble(call, ++i, WEIGHT_NOT_A_FLOAT);
     } else if (operation !== 'diff' && left >= 1 && call.is(i, 'aggregate')) {
       aggregate = readAggregate(call, ++i);
     } else if (!name.endsWith('store') && call.is(i, 'withscores')) withScores = true;
@@ -68,12 +69,6 @@ function readCombination(call: Call, at: number, name: string, operation: Operat
   }
   const weighted = inputs.map((input, n) => ({ input, weight: weights[n] ?? 1 }));
   return { inputs: weighted, aggregate, withScores };
-}
-
-function readWeight(call: Call, i: number): number {
-  const weight = parseDouble(call.buffer, call.start(i), call.end(i));
-  if (Number.isNaN(weight)) throw WEIGHT_NOT_A_FLOAT;
-  return weight;
 }
 
 function readAggregate(call: Call, i: number): Aggregate {
@@ -105,7 +100,7 @@ function intersect(result: LargeSortedSet, combination: Combination): void {
     for (const { input, weight } of others) {
       const other = input.find(bytes, start, end);
       if (Number.isNaN(other)) return;
-      score = combination.aggregate(score, other * weight);
+      score = combination.aggregate(score, notNaN(other * weight));
     }
     if (!Number.isNaN(result.find(bytes, start, end))) return;
     result.addToDict(bytes, start, end, score);

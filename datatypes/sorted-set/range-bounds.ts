@@ -1,6 +1,6 @@
 /** Reads ranges by score, by member (BYLEX) and by rank, and finds the ranks of their members. */
 import { compareBytes, equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/bytes.js';
-import { parseUsualDecimal } from '../../protocol/bytes/doubles.js';
+import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
 import type { Call } from '../command/call.js';
 import { readPosition } from '../command/options.js';
@@ -64,8 +64,12 @@ function readBound(call: Call, i: number, open: boolean): number {
   if (text === '') return 0;
   if (DECIMAL.test(text)) return Number(text);
   const infinite = INFINITE.exec(text);
-  if (infinite === null) throw INVALID_SCORE_RANGE;
-  return infinite[1] === '-' ? -Infinity : Infinity;
+  if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
+  const score = parseHexadecimal(text);
+  if (Number.isNaN(score)) throw INVALID_SCORE_RANGE;
+  // Valkey 9.1.0 to 9.1.2 refuse hexadecimal numbers, also as replicas.
+  call.effects.propagateArgumentAs(i, `${open ? '(' : ''}${formatDouble(score)}`);
+  return score;
 }
 
 /** Compares a member with a bound. Returns a number below, equal to or above 0. */

@@ -5,7 +5,6 @@ import { block, double, integer, key, keyArg, oneOf, text, word } from '../../pr
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readPosition } from '../command/options.js';
-import { LargeSortedSet } from './large.js';
 import {
   limitSpan,
   type RankSpan,
@@ -77,12 +76,7 @@ function readSpan(call: Call, { keyAt }: RangeForm, request: RangeRequest) {
   const maxAt = backwards ? startAt : startAt + 1;
   const range =
     by === 'score' ? readScoreRange(call, minAt, maxAt) : readLexRange(call, minAt, maxAt);
-  return (set: SortedSet): RankSpan => {
-    const span = spanOf(set, range, backwards);
-    // In a large set, a negative offset counts from the end, as in the real server.
-    const fromEnd = offset < 0 && set instanceof LargeSortedSet;
-    return limitSpan(span, fromEnd ? offset + span.count : offset, count);
-  };
+  return (set: SortedSet): RankSpan => limitSpan(spanOf(set, range, backwards), offset, count);
 }
 
 function replyRange(call: Call, form: RangeForm): void {

@@ -120,7 +120,7 @@ export const xclaim = command(
     }
     call.reply.resolveArray(deferred, entries);
     if (!hasAdvanced) return;
-    call.effects.dirty++;
+    call.changedWithoutEvent(1, 1);
     // A propagated claim contains the group's last ID, so XGROUP SETID is needed only without one.
     if (entries + dropped === 0) propagateGroupId(call, call.bytes(1), group);
   },
@@ -275,7 +275,7 @@ function advanceLastId(group: Group, lastId: StreamId | null): boolean {
 /** Removes a pending entry that is no longer in the stream. */
 function dropDeleted(call: Call, group: Group, place: RecordPlace, id: StreamId): void {
   propagateClaim(call, call.bytes(1), group, place, id);
-  call.effects.dirty++;
+  call.changedWithoutEvent(1, 1);
   group.drop(place, id);
 }
 
@@ -296,7 +296,7 @@ function claimEntry(call: Call, claim: Claim, place: RecordPlace, id: StreamId):
   if (deliveries !== null) group.setDeliveries(place, deliveries);
   else if (!claim.justIds) group.setDeliveries(place, plus(group.deliveries(place), 1));
   consumer.activeAtMs = nowMs;
-  call.effects.dirty++;
+  call.changedWithoutEvent(1, 1);
   propagateClaim(call, call.bytes(1), group, place, id);
   return true;
 }

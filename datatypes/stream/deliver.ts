@@ -36,12 +36,9 @@ export function requireConsumer(
 
 /** Creates the consumer named in argument `i`, which must not exist. */
 export function createConsumer(call: Call, keyAt: number, group: Group, i: number): Consumer {
-  const { effects } = call;
-  effects.dirty++;
-  if (effects.hasListeners) {
-    effects.notify(call.db, EventClass.stream, 'xgroup-createconsumer', call.bytes(keyAt));
-  }
-  return group.addConsumer(call.buffer, call.start(i), call.end(i), call.clock.now());
+  const consumer = group.addConsumer(call.buffer, call.start(i), call.end(i), call.clock.now());
+  call.changed(keyAt, EventClass.stream, 'xgroup-createconsumer');
+  return consumer;
 }
 
 export interface Delivery {
@@ -94,7 +91,11 @@ function makePending(
   propagateClaim(call, key, group, place, id);
 }
 
-/** Replies with a consumer's pending entries after an ID, which counts as another delivery of those in the stream. */
+/**
+ * Replies with a consumer's pending entries after an ID, which counts as another delivery of those in the stream.
+ *
+ * @returns The number of these deliveries.
+ */
 export function replyHistory(
   call: Call,
   stream: Stream,
@@ -102,13 +103,14 @@ export function replyHistory(
   group: Group,
   after: StreamId,
   count: number,
-): void {
+): number {
   const { reply } = call;
   const place = new RecordPlace();
   const { pendingPlace } = scratchOf(call);
   const id = new StreamId();
   const deferred = reply.defer();
   let entries = 0;
+  let delivered = 0;
   const found = after.increment() && consumer.pending.seek(after, place);
   let more = found || (!after.isZero && consumer.pending.isAt(place));
   for (; more && entries < count; more = consumer.pending.next(place)) {
@@ -118,6 +120,7 @@ export function replyHistory(
       group.pending.seek(id, pendingPlace);
       group.setDeliveredAtMs(pendingPlace, call.clock.now());
       group.setDeliveries(pendingPlace, plus(group.deliveries(pendingPlace), 1));
+      delivered++;
     } else {
       reply.array(2);
       replyId(call, id);
@@ -126,4 +129,5 @@ export function replyHistory(
     entries++;
   }
   reply.resolveArray(deferred, entries);
+  return delivered;
 }

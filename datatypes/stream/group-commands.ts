@@ -55,8 +55,7 @@ const create = command(
     };
     if (found === null) createStream(call, 2, addGroup);
     else addGroup(found);
-    if (found === null) call.changed(2, EventClass.stream, 'xgroup-create');
-    else call.countAndNotify(2, EventClass.stream, 'xgroup-create');
+    call.changed(2, EventClass.stream, 'xgroup-create');
     call.reply.ok();
   },
 );
@@ -85,7 +84,7 @@ const setid = command(
     if (call.argc > 7) throw wrongSubcommandArity(call.text(1), 'XGROUP');
     group.lastId = readPosition(call, stream, false);
     group.entriesRead = entriesRead;
-    call.countAndNotify(2, EventClass.stream, 'xgroup-setid');
+    call.changed(2, EventClass.stream, 'xgroup-setid');
     call.reply.ok();
   },
 );
@@ -109,7 +108,7 @@ const destroy = command(
     if (group !== undefined) {
       const removed = stream.groups.take(group);
       call.keyspace.free(removed.size, () => removed.freeSome());
-      call.countAndNotify(2, EventClass.stream, 'xgroup-destroy');
+      call.changed(2, EventClass.stream, 'xgroup-destroy');
       call.keyspace.observer.streamChanged(call.db, call.buffer, call.start(2), call.end(2));
     }
     call.reply.integer(group === undefined ? 0 : 1);
@@ -156,7 +155,7 @@ const delconsumer = command(
     if (consumer === undefined) return call.reply.integer(0);
     const pending = consumer.pending.size;
     group.removeConsumer(consumer);
-    call.countAndNotify(2, EventClass.stream, 'xgroup-delconsumer');
+    call.changed(2, EventClass.stream, 'xgroup-delconsumer');
     call.reply.integer(pending);
   },
 );
@@ -232,7 +231,7 @@ export const xack = command(
       group.drop(pendingPlace, id);
       acknowledged++;
     }
-    call.effects.dirty += acknowledged;
+    if (acknowledged > 0) call.changedWithoutEvent(1, acknowledged);
     call.reply.integer(acknowledged);
   },
 );

@@ -38,7 +38,9 @@ export function addedUpTo(stream: Stream, id: StreamId): Count {
 export function lagOf(stream: Stream, group: Group): Count | null {
   if (stream.entriesAdded === 0) return 0;
   if (group.entriesRead !== UNKNOWN_READ && !hasGapsAfter(stream, group.lastId)) {
-    return minus(stream.entriesAdded, group.entriesRead);
+    // Entries that were trimmed before the group read them are no lag.
+    const lag = minus(stream.entriesAdded, group.entriesRead);
+    return lag < 0 ? lag : Math.min(Number(lag), stream.length);
   }
   const read = addedUpTo(stream, group.lastId);
   return read === UNKNOWN_READ ? null : minus(stream.entriesAdded, read);

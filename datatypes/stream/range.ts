@@ -176,7 +176,7 @@ export const xsetid = command(
     stream.lastId = id;
     if (added !== null) stream.entriesAdded = added;
     if (maxDeleted !== null && !maxDeleted.isZero) stream.maxDeletedId = maxDeleted;
-    call.countAndNotify(1, EventClass.stream, 'xsetid');
+    call.changed(1, EventClass.stream, 'xsetid');
     call.reply.ok();
   },
 );

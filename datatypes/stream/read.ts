@@ -259,7 +259,8 @@ function serve(call: Call, request: ReadRequest, source: Source): boolean {
   );
   if (!source.wantsNew) {
     replyKey(call, source.keyAt);
-    replyHistory(call, stream, consumer, group, after, request.count);
+    const delivered = replyHistory(call, stream, consumer, group, after, request.count);
+    if (delivered > 0) call.changedWithoutEvent(source.keyAt, 0);
     return true;
   }
   const isNew = group.lastId.compare(stream.edgeId(true, after)) < 0;
@@ -267,6 +268,7 @@ function serve(call: Call, request: ReadRequest, source: Source): boolean {
   replyKey(call, source.keyAt);
   const { count, needsAck } = request;
   deliverNew(call, call.bytes(source.keyAt), { stream, group, consumer, count, needsAck });
+  call.changedWithoutEvent(source.keyAt, 0);
   return true;
 }
 

@@ -37,6 +37,8 @@ export interface TrimOptions {
   /** Argument indexes of the threshold and of `~` or `=`; 0 when not given. */
   thresholdAt: number;
   operatorAt: number;
+  /** Argument indexes of each LIMIT. */
+  readonly limitsAt: number[];
 }
 
 export function noTrimming(): TrimOptions {
@@ -48,6 +50,7 @@ export function noTrimming(): TrimOptions {
     limit: -1,
     thresholdAt: 0,
     operatorAt: 0,
+    limitsAt: [],
   };
 }
 
@@ -69,6 +72,7 @@ export function readTrimOption(call: Call, i: number, options: TrimOptions): num
   const limit = Number(call.bigint(i + 1));
   if (limit < 0) throw STREAM_LIMIT_NEGATIVE;
   options.limit = limit;
+  options.limitsAt.push(i);
   return i + 1;
 }
 
@@ -190,6 +194,8 @@ export function propagateExact(
     const isMaxLength = options.strategy === Strategy.maxLength;
     request[options.operatorAt] = '=';
     request[options.thresholdAt] = String(isMaxLength ? length : stream.oldestId(new StreamId()));
+    // An exact threshold with LIMIT is a syntax error for a tool that replays the request as a client.
+    for (const at of options.limitsAt.toReversed()) request.splice(at, 2);
   }
   call.effects.propagateAs(request);
 }

@@ -10,6 +10,7 @@ import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
 import { ByteViews, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
+import { MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';
 import { Corruption, unknownStringForm } from './corruption.js';
 import { LENGTH_32_BITS, LENGTH_64_BITS } from './strings.js';
 
@@ -141,6 +142,22 @@ export class RdbReader {
     const { textBytes, textStart, textEnd } = this;
     if (textBytes !== this.scratch) return textBytes.subarray(textStart, textEnd);
     return copied(textBytes, textStart, textEnd);
+  }
+
+  /** As `string`, for a listpack. Its back lengths get the form that they have in memory. It is not validated. */
+  listpack(): Uint8Array | null {
+    const bytes = this.string();
+    return bytes && unpadded(bytes);
+  }
+
+  /** As `listpack`, but leaves the result in `textBytes`. Returns false on failure. */
+  listpackText(): boolean {
+    if (!this.text()) return false;
+    if (this.textEnd - this.textStart < MIN_BOUNDARY_LISTPACK_BYTES) return true;
+    this.textBytes = unpadded(this.textBytes.subarray(this.textStart, this.textEnd));
+    this.textStart = 0;
+    this.textEnd = this.textBytes.length;
+    return true;
   }
 
   /** Keeps the bytes of the last `text` valid until this is called again. */

@@ -40,12 +40,11 @@ const RDB_HASH_WITH_EXPIRY = 22;
 
 const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
-    const { entries } = keyspace;
-    if (entries.encoding(ref) === Encoding.listpack) return RDB_HASH_LISTPACK;
-    return entries.hasVolatileFields(ref) ? RDB_HASH_WITH_EXPIRY : RDB_HASH;
+    if (keyspace.singleton(PackedValue).isPortable(keyspace, ref)) return RDB_HASH_LISTPACK;
+    return keyspace.entries.hasVolatileFields(ref) ? RDB_HASH_WITH_EXPIRY : RDB_HASH;
   },
   write(keyspace, ref, out) {
-    if (keyspace.entries.encoding(ref) === Encoding.listpack) {
+    if (keyspace.singleton(PackedValue).isPortable(keyspace, ref)) {
       out.string(keyspace.singleton(PackedValue).contentsOf(keyspace, ref));
     } else writePairs(keyspace.singleton(SavedHash).open(keyspace, ref), out);
   },
@@ -168,7 +167,7 @@ function readFieldExpireTime(reader: RdbReader): FieldExpireTime {
 }
 
 function readPacked(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
-  if (!reader.text()) return NONE;
+  if (!reader.listpackText()) return NONE;
   const { textBytes, textStart, textEnd } = reader;
   const count = checkListpack(textBytes, textStart, textEnd);
   if (count === 0) return reader.empty();

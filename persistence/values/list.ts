@@ -12,8 +12,16 @@ import { ListCursor } from '../../datatypes/store/encodings/list-cursor.js';
 import type { ListNode } from '../../datatypes/store/encodings/list-node.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
+import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
 import type { Quicklist } from '../../datatypes/store/encodings/quicklist.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
+import { viewOf } from '../../protocol/bytes/byte-views.js';
+import {
+  hasBoundaryElement,
+  MIN_BOUNDARY_LISTPACK_BYTES,
+  type NodeContents,
+  splitAtBoundaries,
+} from '../rdb/back-lengths.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
@@ -41,6 +49,8 @@ const PACKED = 2;
 /** Lists with this many nodes are frozen. */
 const FROZEN_FROM_NODES = 16;
 const NODES_AT_ONCE = 8;
+/** Nodes that are counted in one part, if their contents need not be searched. */
+const COUNTED_AT_ONCE = 1024;
 const ELEMENTS_AT_ONCE = 512;
 
 const RDB_WRITER: ValueWriter = {
@@ -49,12 +59,12 @@ const RDB_WRITER: ValueWriter = {
     const lists = listsOf(keyspace);
     const list = lists.large(ref);
     if (list === null) {
-      out.length(1);
-      out.length(PACKED);
-      out.string(keyspace.singleton(PackedValue).contentsOf(keyspace, ref));
-      return;
+      const listpack = keyspace.singleton(PackedValue).listpackIn(keyspace);
+      return writeListpack(keyspace.entries.openPacked(ref, listpack), out);
     }
-    out.length(list.size);
+    let count = 0;
+    for (let i = 0; i < list.size; i++) count += splitNode(lists, list.node(i))?.length ?? 1;
+    out.length(count);
     for (let i = 0; i < list.size; i++) writeNode(lists, list.node(i), out);
   },
   freeze(keyspace, ref) {
@@ -73,6 +83,9 @@ function frozenCopy(lists: Lists, ref: Ref): Quicklist | null {
 class FrozenList implements FrozenValue {
   private readonly lists: Lists;
   private readonly list: Quicklist;
+  /** How many of the list's nodes were counted, and as how many they are written. */
+  private counted = 0;
+  private writtenCount = 0;
   private next = 0;
 
   constructor(lists: Lists, list: Quicklist) {
@@ -84,10 +97,21 @@ class FrozenList implements FrozenValue {
     const { lists } = this;
     // Defragmentation may have moved blocks.
     const list = this.list.open(this.list.head);
-    if (this.next === 0) out.length(list.size);
+    if (!this.countSome(list)) return false;
+    if (this.next === 0) out.length(this.writtenCount);
     const stop = Math.min(list.size, this.next + NODES_AT_ONCE);
     for (; this.next < stop; this.next++) writeNode(lists, list.node(this.next), out);
     return stop === list.size;
+  }
+
+  /** Counts the next nodes. Returns true when all are counted. */
+  private countSome(list: Quicklist): boolean {
+    for (let work = 0; this.counted < list.size && work < COUNTED_AT_ONCE; this.counted++) {
+      const node = list.node(this.counted);
+      this.writtenCount += splitNode(this.lists, node)?.length ?? 1;
+      work += maySplit(node) ? COUNTED_AT_ONCE / NODES_AT_ONCE : 1;
+    }
+    return this.counted === list.size;
   }
 
   release(): void {
@@ -95,12 +119,44 @@ class FrozenList implements FrozenValue {
   }
 }
 
+const maySplit = (node: ListNode) => !node.isPlain && node.bytes >= MIN_BOUNDARY_LISTPACK_BYTES;
+
+/** The nodes that are written for one with a boundary element (see back-lengths.ts); null for any other. */
+function splitNode({ nodes }: Lists, node: ListNode): NodeContents[] | null {
+  if (!maySplit(node)) return null;
+  let listpack = nodes.contentsOf(node);
+  if (node.compressedBytes > 0) {
+    const compressed = listpack;
+    listpack = new Uint8Array(node.bytes);
+    lzfDecompress(viewOf(compressed), 0, compressed.length, viewOf(listpack), 0, node.bytes);
+  }
+  return hasBoundaryElement(listpack) ? splitAtBoundaries(listpack, node.count) : null;
+}
+
+function writeContents(nodes: readonly NodeContents[], out: RdbWriter): void {
+  for (const { bytes, isPlain } of nodes) {
+    out.length(isPlain ? PLAIN : PACKED);
+    out.string(bytes);
+  }
+}
+
 /** Writes a node. One that is already compressed stays so, whatever the settings say. */
 function writeNode(lists: Lists, node: ListNode, out: RdbWriter): void {
+  const split = splitNode(lists, node);
+  if (split !== null) return writeContents(split, out);
   out.length(node.isPlain ? PLAIN : PACKED);
   const contents = lists.nodes.contentsOf(node);
   if (node.compressedBytes > 0) out.compressedString(contents, node.bytes);
   else out.string(contents);
+}
+
+/** Writes a list that is a single listpack. */
+function writeListpack({ contents, count }: Listpack, out: RdbWriter): void {
+  const nodes = hasBoundaryElement(contents)
+    ? splitAtBoundaries(contents, count)
+    : [{ isPlain: false, bytes: contents }];
+  out.length(nodes.length);
+  writeContents(nodes, out);
 }
 
 /** Reads the next part of a value into `list`. Returns false when it is invalid. */
@@ -142,7 +198,7 @@ function readNodePart(keyspace: Keyspace, list: Quicklist, reader: RdbReader): b
     reader.refuse(Corruption.container);
     return false;
   }
-  const contents = reader.string();
+  const contents = container === PLAIN ? reader.string() : reader.listpack();
   if (contents === null) return false;
   const { length } = contents;
   if (length === 0) {

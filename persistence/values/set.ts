@@ -18,6 +18,7 @@ import {
   frozenTableRequests,
   isCollectionFrom,
 } from './frozen-value.js';
+import { PackedValue } from './packed-value.js';
 
 /** The type bytes of sets. */
 export const RDB_SET = 2;
@@ -26,13 +27,12 @@ export const RDB_SET_LISTPACK = 20;
 
 const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
-    const encoding = keyspace.entries.encoding(ref);
-    if (encoding === Encoding.hashtable) return RDB_SET;
-    return encoding === Encoding.intset ? RDB_SET_INTSET : RDB_SET_LISTPACK;
+    if (keyspace.entries.encoding(ref) === Encoding.intset) return RDB_SET_INTSET;
+    return keyspace.singleton(PackedValue).isPortable(keyspace, ref) ? RDB_SET_LISTPACK : RDB_SET;
   },
   write(keyspace, ref, out) {
     const set = savedSet(keyspace, ref);
-    if (set.encoding !== Encoding.hashtable) return out.string(set.packed);
+    if (RDB_WRITER.typeOf(keyspace, ref) !== RDB_SET) return out.string(set.packed);
     out.length(set.size);
     set.forEach((bytes, start, end) => {
       out.stringOf(bytes, start, end);
@@ -73,7 +73,7 @@ function readIntsetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMet
 }
 
 function readPackedSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
-  const packed = reader.string();
+  const packed = reader.listpack();
   if (packed === null) return NONE;
   const count = checkListpack(packed, 0, packed.length);
   if (count === 0) return reader.empty();

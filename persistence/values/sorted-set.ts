@@ -54,11 +54,12 @@ const TEXT_MINUS_INFINITE = 255;
 
 const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
-    const isLarge = keyspace.entries.encoding(ref) === Encoding.skiplist;
-    return isLarge ? RDB_ZSET_2 : RDB_ZSET_LISTPACK;
+    return keyspace.singleton(PackedValue).isPortable(keyspace, ref)
+      ? RDB_ZSET_LISTPACK
+      : RDB_ZSET_2;
   },
   write(keyspace, ref, out) {
-    if (keyspace.entries.encoding(ref) === Encoding.listpack) {
+    if (keyspace.singleton(PackedValue).isPortable(keyspace, ref)) {
       return out.string(keyspace.singleton(PackedValue).contentsOf(keyspace, ref));
     }
     const set = openSortedSet(keyspace, ref);
@@ -93,7 +94,7 @@ function entryOf(
 }
 
 function readListpackSortedSet(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
-  const packed = reader.string();
+  const packed = reader.listpack();
   if (packed === null || checkListpack(packed, 0, packed.length) < 0) return NONE;
   if (packed.length === EMPTY_LISTPACK_BYTES) return reader.empty();
   const { block } = new Listpack(keyspace.arena).load(packed, 0, packed.length);

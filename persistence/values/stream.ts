@@ -24,6 +24,7 @@ import type { Group } from '../../datatypes/stream/group.js';
 import { addedUpTo } from '../../datatypes/stream/lag.js';
 import { Stream } from '../../datatypes/stream/value.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import { padded } from '../rdb/back-lengths.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
@@ -94,7 +95,8 @@ function* nodeParts({ node, nodes }: Stream, out: RdbWriter): Generator<void, vo
   for (let more = nodes.toFirst(place); more; more = nodes.next(place)) {
     nodes.readId(place, id).writeBytes(key, 0);
     out.string(key);
-    out.string(node.listpack.open(nodes.word(place, 0)).contents);
+    const { contents } = node.listpack.open(nodes.word(place, 0));
+    out.string(out.padsBackLengths ? padded(contents) : contents);
     if (++written % NODES_AT_ONCE === 0) yield;
   }
 }
@@ -195,7 +197,7 @@ function readNodes(reader: RdbReader, { node, nodes }: Stream): number {
   let entries = 0;
   for (let i = 0; i < count; i++) {
     const key = reader.string();
-    const body = reader.string();
+    const body = reader.listpack();
     if (key === null || body === null || key.length !== ID_BYTES) return -1;
     const id = new StreamId().readBytes(key, 0);
     if (checkListpack(body, 0, body.length) <= 0 || nodes.seek(id, place)) return -1;

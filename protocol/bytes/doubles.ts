@@ -5,33 +5,63 @@ import { grisuDigits, LOWER_DIGITS } from './grisu.js';
 import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITE = /^[+-]?inf(inity)?$/i;
 /** Matches text with a digit other than 0 before the exponent. It is not zero, even if it rounds to zero. */
 const NOT_ZERO = /^[^e]*[1-9]/i;
+const HEXADECIMAL_NOT_ZERO = /^[^p]*[1-9a-f]/i;
 
 const ZERO = 0x30;
 const POINT = 0x2e;
 const MINUS = 0x2d;
 const PLUS = 0x2b;
 const LETTER_E = 0x65;
+const LETTER_X = 0x78;
 
 /**
- * Parses a double: decimal text with an optional exponent, or an infinity in any case.
+ * Parses a double: decimal or hexadecimal text with an optional exponent, or an infinity in any case.
  *
- * @returns NaN for any other text (`nan` and hexadecimal included), and for finite numbers that overflow or round
- *   to zero.
+ * @returns NaN for any other text (`nan` included), and for finite numbers that overflow or round to zero.
  */
 export function parseDouble(bytes: Uint8Array, start: number, end: number): number {
   const usual = parseUsualDecimal(bytes, start, end);
   if (!Number.isNaN(usual)) return usual;
   const text = toLatin1(bytes, start, end);
-  if (!DECIMAL.test(text)) {
-    if (!INFINITE.test(text)) return NaN;
-    return bytes[start] === MINUS ? -Infinity : Infinity;
-  }
-  const value = Number(text);
-  if (!Number.isFinite(value) || (value === 0 && NOT_ZERO.test(text))) return NaN;
-  return value;
+  if (INFINITE.test(text)) return bytes[start] === MINUS ? -Infinity : Infinity;
+  const isDecimal = DECIMAL.test(text);
+  const value = isDecimal ? Number(text) : parseHexadecimal(text);
+  const isUnderflow = value === 0 && (isDecimal ? NOT_ZERO : HEXADECIMAL_NOT_ZERO).test(text);
+  return Number.isFinite(value) && !isUnderflow ? value : NaN;
+}
+
+/** Whether a text that was parsed as a double is hexadecimal. */
+export function isHexadecimal(bytes: Uint8Array, start: number, end: number): boolean {
+  const at = bytes[start] === ZERO ? start + 1 : start + 2;
+  return at < end && ((bytes[at] as number) | 0x20) === LETTER_X;
+}
+
+const MANTISSA_BITS = 53;
+/** The exponent of the smallest subnormal double. */
+const MIN_EXPONENT = -1074;
+/** Hexadecimal digits that hold a mantissa and the bits that decide how it is rounded. */
+const KEPT_DIGITS = 16;
+
+/** Parses text such as `-0x1.8p3` as C's strtod does: rounded to even, infinite if too large. NaN for other text. */
+export function parseHexadecimal(text: string): number {
+  const [, sign, whole = '', fraction = '', power = '0'] = HEXADECIMAL.exec(text) ?? [];
+  if (whole === '' && fraction === '') return NaN;
+  const digits = (whole + fraction).replace(/^0+/, '');
+  // One more digit stands for all that are cut off.
+  const sticky = /[^0]/.test(digits.slice(KEPT_DIGITS)) ? '1' : '0';
+  const mantissa = BigInt(`0x${digits.slice(0, KEPT_DIGITS).padEnd(KEPT_DIGITS, '0')}${sticky}`);
+  const exponent = Number(power) + 4 * (digits.length - fraction.length - KEPT_DIGITS - 1);
+  const bits = mantissa.toString(2).length;
+  const dropped = Math.max(bits - MANTISSA_BITS, MIN_EXPONENT - exponent);
+  if (mantissa === 0n || dropped > bits) return sign === '-' ? -0 : 0;
+  const shift = BigInt(dropped);
+  const rounded = (mantissa + (1n << (shift - 1n)) - 1n + ((mantissa >> shift) & 1n)) >> shift;
+  const size = Number(rounded) * 2 ** (exponent + dropped);
+  return sign === '-' ? -size : size;
 }
 
 /** Matches what C's strtod reads at the start of a text. */

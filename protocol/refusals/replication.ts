@@ -112,3 +112,4 @@ export const FAILOVER_TO_STRANGER = refusal(
 );
 
 export const FAILOVER_TARGET_OFFLINE = refusal('ERR', 'FAILOVER target replica is not online.');
+export const INVALID_PRIMARY_HOST = refusal('ERR', 'Invalid master host');

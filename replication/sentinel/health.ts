@@ -3,6 +3,7 @@
 import { type AnyInstance, Peer, Primary, primaryOf } from './instances.js';
 import type { Channel } from './link.js';
 import type { SentinelState } from './state.js';
+import { isStale } from './votes.js';
 
 /** A connection for hellos that is silent for so many `publish-period` is dead: a Sentinel hears its own hellos too. */
 const SILENT_PERIODS = 3;
@@ -56,7 +57,8 @@ function isUnfitPrimary({ nowMs, periods }: SentinelState, instance: AnyInstance
 /** Works out `isDownForAll`, and reports a change. */
 export function checkDownForAll(state: SentinelState, primary: Primary): void {
   const { isDown, peers, settings } = primary;
-  const witnesses = 1 + [...peers.values()].filter(({ saysDown }) => saysDown).length;
+  const witnesses =
+    1 + [...peers.values()].filter((peer) => peer.saysDown && !isStale(state, peer)).length;
   const isDownForAll = isDown && witnesses >= settings.quorum;
   if (isDownForAll === primary.isDownForAll) return;
   primary.isDownForAll = isDownForAll;

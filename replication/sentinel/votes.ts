@@ -63,16 +63,25 @@ function mostVoted(counts: ReadonlyMap<string, number>): string | undefined {
   return [...counts].sort(([, a], [, b]) => b - a)[0]?.[0];
 }
 
+/** Whether a peer's last answer is too old to count. */
+export function isStale({ nowMs, periods }: SentinelState, peer: Peer): boolean {
+  return nowMs - peer.repliedAtMs > periods['ask-period'] * VALID_PERIODS;
+}
+
 /** Asks the other Sentinels whether the primary is down, and for their votes while this one wants to be the leader. */
 export function askPeers(state: SentinelState, primary: Primary, isAtOnce: boolean): void {
   const { nowMs, periods } = state;
   const { failover } = primary;
   // In a coordinated failover the primary is up, and the votes are still needed.
-  if (!primary.isDown && failover.stage !== 'wait_start') return;
+  if (!primary.isDown && failover.stage !== 'wait_start') {
+    // Reports of an earlier outage must not count toward the quorum of the next one.
+    for (const peer of primary.peers.values()) peer.saysDown = false;
+    return;
+  }
   const period = periods['ask-period'];
   for (const peer of primary.peers.values()) {
     const silentMs = nowMs - peer.repliedAtMs;
-    if (silentMs > period * VALID_PERIODS) {
+    if (isStale(state, peer)) {
       peer.saysDown = false;
       peer.leader = '';
     }

@@ -156,6 +156,9 @@ export class Bus<Link extends BusLink> {
       this.context.log.warning(
         `Invalid packet on the cluster bus from ${from}: ${this.reader.refusal}`,
       );
+      if (!this.reader.hasInvalidId) return;
+      this.close(link);
+      this.user.closed(link);
     }
   }
 

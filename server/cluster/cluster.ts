@@ -25,7 +25,7 @@ type ClientPorts = Omit<NodePorts, 'bus'>;
 
 export interface ClusterEffects extends HostEffects {
   /** This primary is about to end: asks a replica that has all data to take its place. */
-  appointSuccessor(): void;
+  appointSuccessor(isEligible: (nodeId: string) => boolean): void;
   areWritesPaused(): boolean;
   /** The primary of this replica does not answer on the bus: ends a full sync that has stood still for as long. */
   endStalledSync(): void;
@@ -211,7 +211,10 @@ export class ServerCluster {
   }
 
   beforeShutdown(options: ShutdownOptions): Promise<boolean> {
-    if (options.has('failover') && this.state.self.isPrimary) this.effects.appointSuccessor();
+    const { nodes, self } = this.state;
+    if (options.has('failover') && self.isPrimary) {
+      this.effects.appointSuccessor((id) => nodes.get(id)?.has(NodeFlag.neverFailsOver) === false);
+    }
     this.context.log.notice('Saving the cluster configuration file before exiting.');
     this.file.saveAgain();
     return new Promise((resolve) => this.file.whenSafe(() => resolve(true)));

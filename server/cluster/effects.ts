@@ -53,7 +53,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');
       following.fail(nowMs);
     },
-    appointSuccessor: () => appointSuccessor(context, replication),
+    appointSuccessor: (isEligible) => appointSuccessor(context, replication, isEligible),
     areWritesPaused: () => pause.scope !== null || context.effects.isSuspended,
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),
     resumeWrites: () => pause.end('failover'),
@@ -66,7 +66,11 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
 
 const FIRST_THAT_CAN_SUCCEED = 0x09_00_00;
 
-function appointSuccessor({ log }: ServerContext, replication: Replication): void {
+function appointSuccessor(
+  { log }: ServerContext,
+  replication: Replication,
+  isEligible: (nodeId: string) => boolean,
+): void {
   const { all } = replication.replicas;
   if (all.some(({ terms }) => terms.version < FIRST_THAT_CAN_SUCCEED)) {
     log.notice('Unable to perform auto failover on shutdown since there are legacy replicas.');
@@ -74,7 +78,7 @@ function appointSuccessor({ log }: ServerContext, replication: Replication): voi
   }
   const successor = all.find(
     ({ acknowledged, state, terms }) =>
-      state === 'online' && acknowledged === replication.offset && terms.nodeId !== '',
+      state === 'online' && acknowledged === replication.offset && isEligible(terms.nodeId),
   );
   if (successor === undefined) {
     log.notice('Unable to find a replica to perform the auto failover on shutdown.');

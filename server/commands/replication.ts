@@ -17,6 +17,7 @@ import {
   FAILOVER_WITHOUT_REPLICAS,
   FILTERED_WITHOUT_MARK,
   FORCED_FAILOVER_TERMS,
+  INVALID_PRIMARY_HOST,
   INVALID_PRIMARY_PORT,
   NO_FAILOVER,
   NO_FILTERS,
@@ -323,6 +324,7 @@ function follow(call: ServerCall): void {
   }
   if (client.isReplica) throw NOT_FOR_REPLICAS;
   const host = call.text(1);
+  if (!/^[^\0- ]+$/.test(host)) throw INVALID_PRIMARY_HOST;
   const port = call.int(2, INVALID_PRIMARY_PORT);
   if (port < 0 || port > MAX_PORT) throw INVALID_PRIMARY_PORT;
   const { address } = primaryLink.following;

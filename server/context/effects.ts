@@ -37,6 +37,8 @@ export class ServerEffects extends KeyChanges implements Effects {
   private isSeparate = false;
   /** Whether the running command has propagated other requests, or nothing, in place of its own. */
   private isReplaced = false;
+  /** What `propagateArgumentAs` has replaced in the running command's request, by index. */
+  private replacedArguments: Map<number, string> | null = null;
   /** The `Destination` bits to propagate the running command to even if it changes no data. */
   private forcedDestinations = 0;
 
@@ -129,6 +131,7 @@ export class ServerEffects extends KeyChanges implements Effects {
       if (destinations !== 0) this.queueRequest(request, destinations);
     }
     this.isReplaced = false;
+    this.replacedArguments = null;
     this.forcedDestinations = 0;
     this.depth--;
     if (this.depth === 0 && this.hasWorkAtEnd) this.finishUnit();
@@ -138,6 +141,10 @@ export class ServerEffects extends KeyChanges implements Effects {
     const { propagation } = this;
     const isAlone = this.depth === 1 && !propagation.isPending;
     this.hasWorkAtEnd = true;
+    if (this.replacedArguments !== null) {
+      this.queueWords(this.database, replaced(request, this.replacedArguments), destinations);
+      return;
+    }
     try {
       if (isAlone) propagation.propagateAlone(this.database, request, destinations);
       else propagation.queue(this.database, request, destinations);
@@ -205,6 +212,11 @@ export class ServerEffects extends KeyChanges implements Effects {
     this.hasWorkAtEnd = true;
   }
 
+  propagateArgumentAs(i: number, text: string): void {
+    this.replacedArguments ??= new Map();
+    this.replacedArguments.set(i, text);
+  }
+
   /** @param destinations - `Destination` bits. Default: all. */
   propagateBefore(database: Database, request: Words, destinations?: number): void {
     if (!this.propagates) return;
@@ -228,4 +240,8 @@ export class ServerEffects extends KeyChanges implements Effects {
   forcePropagation(destinations: number = Destination.all): void {
     this.forcedDestinations = destinations;
   }
+}
+
+function replaced(request: Request, texts: ReadonlyMap<number, string>): Words {
+  return Array.from({ length: request.argc }, (_, i) => texts.get(i) ?? request.argument(i));
 }

@@ -5,6 +5,7 @@
  * so that clients still get replies, e.g. the error LOADING. An incomplete request or transaction at the end of the
  * last file, left by a crash, is cut off if `aof-load-truncated` allows it.
  */
+
 import { closeSync, openSync } from 'node:fs';
 import type { AofDirectory } from '../../persistence/aof/directory.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
@@ -22,6 +23,7 @@ import type { Clients } from '../clients/clients.js';
 import type { CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
+import { errorForLog } from '../log/user-data.js';
 import type { Aof } from './aof.js';
 import { LoadFailure, type Loading } from './loading.js';
 
@@ -341,7 +343,7 @@ export class AofLoader {
   private logRefusal(refusal: Refusal, command: string): void {
     const shown = refusal.code === 'ERR' ? textOf(refusal) : `-${refusal.message}`;
     this.context.log.warning(
-      `== CRITICAL == This server is sending an error to its AOF-loading-client: '${shown}' after processing the command '${command}'`,
+      `== CRITICAL == This server is sending an error to its AOF-loading-client: '${errorForLog(shown, this.context.config.values)}' after processing the command '${command}'`,
     );
     this.context.stats.errorRepliesToPeers++;
     if (this.context.config.values.propagationErrorBehavior !== 'panic') return;

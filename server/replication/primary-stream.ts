@@ -5,6 +5,7 @@
  * What has run goes unchanged into this server's own stream, so that offsets agree along a chain of replicas. A request
  * that is not whole, and a transaction without its EXEC, wait: after a cut they come again.
  */
+
 import type { FileMetadata } from '../../persistence/rdb-encoder.js';
 import { DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -15,6 +16,7 @@ import type { Client } from '../clients/state/client.js';
 import { quoted } from '../config/parameters/quoting.js';
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
+import { errorForLog } from '../log/user-data.js';
 import type { Aof } from '../persistence/aof.js';
 import type { Replication } from './replication.js';
 
@@ -121,7 +123,7 @@ export class PrimaryStream {
   requestFailed(error: Refusal, command: string): void {
     const { config, log, shutdown, stats } = this.context;
     log.warning(
-      `== CRITICAL == This replica is sending an error to its primary: '-${error.message}' after processing the command '${command}'`,
+      `== CRITICAL == This replica is sending an error to its primary: '-${errorForLog(error.message, config.values)}' after processing the command '${command}'`,
     );
     this.logLatestBytes();
     stats.errorRepliesToPeers++;

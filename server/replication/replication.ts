@@ -4,6 +4,7 @@
  * On a primary the stream is what commands propagate. On a replica it is what came from the primary: see
  * primary-link.ts.
  */
+
 import { nextTick } from '../../datatypes/event-loop.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -26,6 +27,7 @@ import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
+import { errorForLog } from '../log/user-data.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import { Feed } from './feed.js';
@@ -369,7 +371,7 @@ export class Replication implements ReplicasHost {
     const { clients } = this.parts;
     if (error !== null) {
       log.warning(
-        `== CRITICAL == This primary is sending an error to its replica: '-${error.message}' after processing the command '${command}'`,
+        `== CRITICAL == This primary is sending an error to its replica: '-${errorForLog(error.message, this.context.config.values)}' after processing the command '${command}'`,
       );
       stats.errorRepliesToPeers++;
     }

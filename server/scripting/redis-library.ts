@@ -91,7 +91,8 @@ export function makeLogFunction(log: LogWriter): NativeBody {
       const word = textOf(thread.arg(i));
       if (word !== undefined) words.push(word);
     }
-    log[level](words.join(' '));
+    // With line breaks, a script could forge lines of the log.
+    log[level](words.join(' ').replace(/[\r\n]/g, ' '));
     return 0;
   };
 }

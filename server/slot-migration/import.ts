@@ -4,6 +4,7 @@
  * The source is a client whose requests are obeyed like those of a primary. Until the slots belong to this node, their
  * keys are hidden. If the move fails, they are deleted.
  */
+
 import { takeSlots } from '../../cluster/administration.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { OUT_OF_MEMORY } from '../../protocol/refusals/common.js';
@@ -15,6 +16,7 @@ import { ReplyMode } from '../clients/state/options.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
+import { errorForLog } from '../log/user-data.js';
 import { type ImportState, type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
 
 export interface ImportParts {
@@ -79,7 +81,7 @@ export class SlotImport implements SlotSource {
 
   requestFailed(error: Refusal, command: string): void {
     this.context.log.warning(
-      `Slot migration ${this.job}: command '${command}' failed: ${error.message}`,
+      `Slot migration ${this.job}: command '${command}' failed: ${errorForLog(error.message, this.context.config.values)}`,
     );
     this.fail(
       error === OUT_OF_MEMORY

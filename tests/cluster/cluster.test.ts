@@ -1,10 +1,16 @@
 /** How nodes join and leave, whom they believe, and where they send requests. */
 import t from 'tap';
-import { assignSlots, forgetNode, replicate, reset } from '../../cluster/administration.js';
+import {
+  assignSlots,
+  bumpEpoch,
+  forgetNode,
+  replicate,
+  reset,
+} from '../../cluster/administration.js';
 import { markFailed } from '../../cluster/failure-detection.js';
 import { openSlotsText, readOpenSlots } from '../../cluster/format/open-slots.js';
 import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
-import type { Packet, Sender } from '../../cluster/packet.js';
+import { NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
 import { type RoutedRequest, routeOf } from '../../cluster/routing.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
@@ -345,3 +351,52 @@ function strangePacket(random: Random, ids: readonly string[], id: string): Pack
     },
   ]);
 }
+
+t.test('gossip in the MEET of an unknown node adds no nodes', async (t) => {
+  const world = new World(1, { primaries: 3, replicas: 0 });
+  world.time.advance(3000);
+  const [first, second] = world.nodes;
+  const sender = { ...second.state.sender(), id: 'e'.repeat(40), ip: '10.9.9.9' };
+  const entry = {
+    id: 'f'.repeat(40),
+    ip: '10.9.9.8',
+    ports: PORTS,
+    flags: 1,
+    pingSentAt: 0,
+    pongReceivedAt: 0,
+  };
+  first.process.do((cluster) => {
+    const packet = { type: 'meet', sender, gossip: [entry], extensions: NO_EXTENSIONS } as const;
+    // The model has no connection for this link.
+    first.process.send = () => {};
+    cluster.received(cluster.accepted(), packet);
+  });
+  t.equal(first.state.nodes.size, 4, 'the sender is in handshake');
+  t.equal(first.state.nodes.get(entry.id), undefined);
+});
+
+t.test('one BUMPEPOCH overtakes a dead node with an equal or higher epoch', async (t) => {
+  const world = new World(1, { primaries: 3, replicas: 0 });
+  world.time.advance(3000);
+  const [first, second] = world.nodes;
+  const dead = known(first, second);
+  change(first, bumpEpoch);
+  change(first, (state) => markFailed(state, dead));
+  for (const lead of [0, 1000]) {
+    dead.configEpoch = first.state.self.configEpoch + lead;
+    t.ok(change(first, bumpEpoch));
+    t.equal(first.state.self.configEpoch, dead.configEpoch + 1);
+    t.notOk(change(first, bumpEpoch));
+  }
+});
+
+t.test('a replica stops reporting a failed primary when it gets another one', async (t) => {
+  const world = new World(1, { primaries: 3, replicas: 3 });
+  world.time.advance(3000);
+  const [, other, , replica] = world.nodes;
+  const { self } = replica.state;
+  change(replica, (state) => markFailed(state, self.primary));
+  t.ok(self.has(NodeFlag.seesPrimaryFailed));
+  change(replica, (state) => replicate(state, known(replica, other)));
+  t.notOk(self.has(NodeFlag.seesPrimaryFailed));
+});

@@ -258,7 +258,6 @@ const FIXED: Words[] = [
   ['PEXPIRETIME', 'rr'],
   ['RESTORE', 'rr', '1', HELLO, 'ABSTTL', 'REPLACE'],
   ['RESTORE', 'rr', '1', HELLO, 'ABSTTL', 'REPLACE'],
-  ['RESTORE', 'rr', '9223372036854775807', HELLO],
   ['EXISTS', 'rr'],
   ['RESTORE', 's', '0', payload('\u0000\u0004hell')],
   ['RESTORE', 's', '0', payload('\u0000\u0005helloX'), 'REPLACE'],

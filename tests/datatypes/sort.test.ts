@@ -49,7 +49,7 @@ t.test('SORT GET returns the values that patterns name, null for missing ones', 
 t.test('SORT refuses elements that are no numbers, but a NUL ends a number', async (t) => {
   const { call } = await startServer(t);
   const refused = "ERR One or more scores can't be converted into double";
-  for (const text of ['a', '', ' 1', '1 ', 'nan', '0x10', '1e400']) {
+  for (const text of ['a', '', ' 1', '1 ', 'nan', '0x', '1e400']) {
     await call('SADD', 's', text, '5');
     t.equal(await refusalOf(call('SORT', 's')), refused, JSON.stringify(text));
     await call('DEL', 's');

@@ -65,7 +65,7 @@ function lexical(seed: number): Words[] {
     const bounds = [pick(BOUNDS), pick(BOUNDS)];
     script.push(
       ['ZLEXCOUNT', 'z', ...bounds],
-      ['ZRANGEBYLEX', 'z', ...bounds, 'LIMIT', String(random.int(4) - 1), pick(['-1', '0', '2'])],
+      ['ZRANGEBYLEX', 'z', ...bounds, 'LIMIT', String(random.int(4)), pick(['-1', '0', '2'])],
       ['ZREVRANGEBYLEX', 'z', ...bounds],
       ['ZRANGE', 'z', ...bounds, 'BYLEX', 'REV'],
     );

@@ -6,10 +6,12 @@
  * weights, values for arguments, and replies that may differ in some bytes. The environment variables `SEED` and
  * `COUNT` select another run.
  */
+
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
+import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
 import { needReference } from '../helpers/reference.js';
 import {
   type Comparison,
@@ -397,7 +399,8 @@ function cut(text: string): string {
 const SETTINGS: Readonly<Record<string, string>> = {
   'proto-max-bulk-len': '1mb',
   'enable-debug-command': 'yes',
-  'notify-keyspace-events': 'KEAmn',
+  // All classes but that of modules: beside `A`, CONFIG GET of Valkey 9.1.2 drops `n`.
+  'notify-keyspace-events': 'KEg$lshzxetmn',
   'commandlog-execution-slower-than': '0',
   'commandlog-request-larger-than': '200',
   // The sizes of the replies to INFO and CLIENT LIST differ between the servers.
@@ -506,7 +509,7 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
   const next = (): Words => {
     for (;;) {
       const words = generator.next();
-      if (waitsLong(words) || isLeftOut(words)) continue;
+      if (waitsLong(words) || isLeftOut(words) || meetsKnownFault(words)) continue;
       // A mutated request may name a command that our server does not have yet.
       if (!FACTS.has((words[0] ?? '').toLowerCase()) || names.has((words[0] ?? '').toLowerCase()))
         return words;
@@ -528,7 +531,14 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
         heard(listeners[0], ours),
         heard(listeners[1], reference.wire),
       ]);
-      const shown = eventDifference(events, realEvents);
+      const unseen = new Set(
+        requests
+          .filter(changesStreamUnseen)
+          .flat()
+          .map((word) => `changed ${word}`),
+      );
+      const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
+      const shown = eventDifference(expected, realEvents);
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }

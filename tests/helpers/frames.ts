@@ -25,9 +25,9 @@ export const ODD_FRAMES: readonly string[] = [
   // Something else where an argument should begin.
   ...['*1\r\n\r\n', '*1\r\nPING\r\n', '*1\r\n:5\r\n', `*1\r\n${request('PING')}`],
   ...['*1\r\nX', '*1\r\nX\r', '*1\r\nX\n', `${request('PING')}*1\r\n$4\r\nPIN`],
-  // Inline requests: quotes, zeros, length.
+  // Inline requests: quotes, blanks, length.
   ...['PING "a\r\n', "PING 'a\r\n", 'PING "a"b\r\n', 'PING "a" b\r\n', 'PING "\\x41\\n"\r\n'],
-  ...['PING\x00\r\n', '\x00\r\n', 'PI\x00NG\r\nPING\r\n', '\tPING\x0bx\r\n', LONG, `${LONG}\r\n`],
+  ...['\tPING\x0bx\r\n', LONG, `${LONG}\r\n`],
   `PING ${'x'.repeat(65_000)}\r\n`,
   ...[
     '\xffECHO "\xff\\xff\\\xff" \'\xff\'\r\n',

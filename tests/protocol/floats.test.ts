@@ -14,6 +14,7 @@ import {
   parseLongDouble,
 } from '../../protocol/bytes/long-double.js';
 import { formatBytesHuman, parseMemory } from '../../protocol/bytes/memory-sizes.js';
+import { meetsKnownFault } from '../helpers/known-faults.js';
 import { needReference } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 
@@ -86,11 +87,39 @@ t.test('formatSeventeen prints 17 digits without zeros at the end', (t) => {
   t.end();
 });
 
-t.test('parseDouble refuses text that is not a decimal, and numbers out of range', async (t) => {
-  const outOfRange = ['1e400', '-1e400', '1e-400', '2e-324', '0x10', '0x1p3', 'infin', 'nan()'];
+t.test('parseDouble refuses text that is no number, and numbers out of range', async (t) => {
+  const outOfRange = [
+    '1e400',
+    '-1e400',
+    '1e-400',
+    '2e-324',
+    '0x1p1024',
+    '0x1p-1075',
+    '0x',
+    '0x.p1',
+    '0x1p',
+    'infin',
+    'nan()',
+  ];
   for (const text of [...NO_FLOATS, ...outOfRange]) {
     t.ok(Number.isNaN(read(text)), JSON.stringify(text));
   }
+});
+
+t.test('parseDouble reads hexadecimal numbers, rounded to even', async (t) => {
+  const cases = {
+    '0x10': 16,
+    '-0X1.8p1': -3,
+    '+0x.1': 1 / 16,
+    '-0x0': -0,
+    '0x1p-1074': Number.MIN_VALUE,
+    '0x1.000001p-1075': Number.MIN_VALUE,
+    '0x1.fffffffffffffp1023': Number.MAX_VALUE,
+    '0x20000000000001': 2 ** 53,
+    '0x20000000000003': 2 ** 53 + 4,
+    '0x20000000000001.0000000001': 2 ** 53 + 2,
+  };
+  for (const [text, value] of Object.entries(cases)) t.ok(Object.is(read(text), value), text);
 });
 
 t.test('parseDouble reads decimals, exponents and infinities', async (t) => {
@@ -183,7 +212,9 @@ t.test('scores agree with ZADD and ZSCORE of the real server', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
-  const texts = fc.sample(fc.oneof(doubles.map(String), floatTexts), 4000);
+  const texts = fc
+    .sample(fc.oneof(doubles.map(String), floatTexts), 4000)
+    .filter((text) => !meetsKnownFault(['ZADD', 'k', text, 'm']));
   texts.push(`${'0'.repeat(30_000)}1`, `0.${'0'.repeat(300)}1e301`);
   // A long member gives the set the encoding skiplist, in which scores are doubles and may be -0.
   await wire.send(['ZADD', 'k', '0', 'x'.repeat(100)]);

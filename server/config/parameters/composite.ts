@@ -280,7 +280,12 @@ export function primaryAddress(flags: { alias: string }): Parameter<string> {
       }
       return { value: `${host} ${port}`, text: `${host} ${port}` };
     },
-    lines: ({ text }) => (text === '' ? [] : [text]),
+    lines({ text }) {
+      if (text === '') return [];
+      const portAt = text.lastIndexOf(' ');
+      const host = text.slice(0, portAt);
+      return [`${/^[\w.:%-]+$/.test(host) ? host : quoted(host)}${text.slice(portAt)}`];
+    },
   };
 }
 

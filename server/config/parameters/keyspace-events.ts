@@ -41,10 +41,10 @@ function letters(from: readonly (readonly [string, number])[], bits: number): st
   return from.map(([letter, bit]) => (bits & bit ? letter : '')).join('');
 }
 
-/** The text of CONFIG GET. As in the real server, `A` replaces the letter of new keys (`n`) too. */
+/** The text of CONFIG GET. */
 function text(bits: number): string {
-  const classes = (bits & ALL) === ALL ? 'A' : letters([...CLASSES, NEW_KEY], bits);
-  return classes + letters(CHANNELS, bits);
+  const classes = (bits & ALL) === ALL ? 'A' : letters(CLASSES, bits);
+  return classes + letters([NEW_KEY, ...CHANNELS], bits);
 }
 
 /** The value is a sum of bits of `EventClass` and `EventChannel`. */

@@ -1,9 +1,12 @@
 /** What a Sentinel keeps, whom it believes, and whom it promotes. */
+
 import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { bestReplica } from '../../../replication/sentinel/candidate.js';
 import { type Directive, readDirective } from '../../../replication/sentinel/configuration.js';
+import { checkDownForAll } from '../../../replication/sentinel/health.js';
 import { addReplica } from '../../../replication/sentinel/membership.js';
+import { askPeers } from '../../../replication/sentinel/votes.js';
 import { Network, Timeline } from './model-network.js';
 import { ModelSentinel } from './model-sentinel.js';
 
@@ -116,3 +119,21 @@ t.test(
     t.equal(bestReplica(state, primary), undefined, 'nothing new is known of it');
   },
 );
+
+t.test('stale reports of peers do not count toward the quorum', async (t) => {
+  const { primary, state } = start(['known-sentinel', 'mymaster', '10.0.0.101', '26379', OTHER]);
+  const peer = primary.peers.get(OTHER);
+  const isOdownAfter = (ms: number) => {
+    state.nowMs += ms;
+    primary.isDown = true;
+    checkDownForAll(state, primary);
+    return primary.isDownForAll;
+  };
+  Object.assign(peer, { saysDown: true, repliedAtMs: state.nowMs });
+  t.ok(isOdownAfter(1000));
+  t.notOk(isOdownAfter(5000), 'too old');
+  peer.repliedAtMs = state.nowMs;
+  primary.isDown = false;
+  askPeers(state, primary, false);
+  t.notOk(isOdownAfter(1000), 'about an earlier outage');
+});

@@ -248,3 +248,16 @@ t.test('With tls-cluster the bus uses TLS', async (t) => {
   await once(stranger, 'close');
   t.match(other.logged.at(-1), /^Error accepting cluster node connection: /);
 });
+
+t.test('Gossip about an invalid node ID drops the link', async (t) => {
+  const port = await freePort();
+  const [ours, other] = [new SimpleNode(t, port), new SimpleNode(t, 0)];
+  await once(ours.bus.listen({ host: '127.0.0.1', port }), 'listening');
+  const link = other.open(port);
+  await other.hears('pong');
+  const { sender } = other;
+  const entry = { ...sender, id: 'A'.repeat(40), pingSentAt: 0, pongReceivedAt: 0 };
+  other.bus.send(link, { type: 'ping', sender, gossip: [entry], extensions: EXTENSIONS });
+  await ours.loses();
+  t.match(ours.logged.join(), 'gossip about an invalid id');
+});

@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';
 import {
+  addReplica,
   formCluster,
   type Kind,
   latestMove,
@@ -215,3 +216,35 @@ function otherKey(): string {
   const isNear = (slot: number) => slot !== SLOT && SLOT < 8192 === slot < 8192;
   for (let i = 0; ; i++) if (isNear(keySlot(Buffer.from(`${i}`)))) return `${i}`;
 }
+
+t.test(
+  'writes during the snapshot keep their database, and evictions reach the replica of the target',
+  async (t) => {
+    const [source, target, replica] = await Promise.all(
+      [1, 2, 3].map(() => startClusterNode(t, 'ours', DATABASES)),
+    );
+    await formCluster(SLOT < 8192 ? [source, target] : [target, source]);
+    const staying = ['a', 'b'].find((tag) => keySlot(Buffer.from(tag)) < 8192 !== SLOT < 8192);
+    await target.ask(`DEBUG POPULATE 300 {${staying}} 10000`);
+    await addReplica(target, replica);
+    const used = /used_memory:(\d+)/.exec(await target.ask('INFO memory'))[1];
+    await target.ask(
+      `CONFIG SET maxmemory-policy allkeys-random maxmemory ${Number(used) + 500_000}`,
+    );
+    await source.ask('SELECT 2');
+    await source.ask('DEBUG POPULATE 100 {moving} 10000');
+    await source.ask('CONFIG SET rdb-key-save-delay 5000');
+    await source.ask(`CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE ${target.id}`);
+    await untilState(source, 'snapshotting');
+    await source.ask('SELECT 0');
+    t.match(await source.ask('SET {moving}:during v'), '+OK');
+    await untilState(target, 'success');
+    t.match(await target.ask('INFO stats'), /evicted_keys:[1-9]/);
+    await target.ask('CONFIG SET maxmemory 0');
+    await target.ask('SELECT 2');
+    t.match(await target.ask('GET {moving}:during'), '$-1');
+    await until(
+      async () => (await replica.ask('DEBUG DIGEST')) === (await target.ask('DEBUG DIGEST')),
+    );
+  },
+);

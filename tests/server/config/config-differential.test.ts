@@ -157,19 +157,9 @@ const SPECIAL_SETS: readonly (readonly string[])[] = [
   ...['1 2', '800 200 0', 'a b c', '-2001 1 2', '0 0 2001', '1 2 3 4', '', '1 2 +03'].map(
     (value) => ['oom-score-adj-values', value],
   ),
-  ...[
-    'KEA',
-    'Kx',
-    'g$lshzxetdmnK',
-    'Kg$',
-    'A',
-    'q',
-    'KEm',
-    'KEn',
-    'gnK',
-    'KEAnm',
-    'Eg$lshzxetd',
-  ].map((value) => ['notify-keyspace-events', value]),
+  ...['KEA', 'Kx', 'g$lshzxetmnK', 'Kg$', 'A', 'q', 'KEm', 'KEn', 'gnK', 'KEAm', 'Eg$lshzxetd'].map(
+    (value) => ['notify-keyspace-events', value],
+  ),
   ...['101', '-1', 'a', '50.0 100.0 0', '1e1', '99.999999', '50 50', '99.99999999999', 'nan'].map(
     (value) => ['latency-tracking-info-percentiles', value],
   ),

@@ -400,3 +400,30 @@ t.test('WAIT waits for a write whose offset this server has had in another histo
   await clock.advance(200);
   t.equal(await count, 0);
 });
+
+for (const reply of ['-BUSY Valkey is busy running a script', '+CONTINUE']) {
+  t.test(`a replica without data drops the link on ${reply}, and sends PSYNC again`, async (t) => {
+    const asked: string[] = [];
+    const primary = net
+      .createServer((socket) => {
+        socket.on('error', () => {});
+        socket.on('data', (bytes) => {
+          const sync = /P?SYNC/.exec(`${bytes}`);
+          if (sync !== null) asked.push(sync[0]);
+          const usual = bytes.includes('PING')
+            ? '+PONG\r\n'
+            : '+OK\r\n'.repeat(`${bytes}`.split('REPLCONF').length - 1);
+          socket.write(sync === null ? usual : `${reply}\r\n`);
+        });
+      })
+      .listen(0, '127.0.0.1');
+    t.teardown(() => primary.close());
+    await once(primary, 'listening');
+    const replica = await start(t, {
+      replicaof: `127.0.0.1 ${(primary.address() as AddressInfo).port}`,
+    });
+    await untilReply(async () => asked.length, /2/);
+    t.same(asked, ['PSYNC', 'PSYNC']);
+    t.equal(await field(replica, 'master_link_status'), 'down');
+  });
+}

@@ -1,0 +1,46 @@
+/**
+ * Faults of Valkey 9.1.2 that later versions have fixed, as far as random requests meet them. This server behaves as the
+ * later versions do. tests/differential/known-faults.test.ts shows each fault, and the right behaviour.
+ */
+
+type Words = readonly string[];
+
+const INT32_MAX = 2 ** 31 - 1;
+
+const after = (words: Words, option: string) => words.filter((_, i) => words[i - 1] === option);
+
+/** Each gets a request in lower case, and tells whether 9.1.2 may answer it wrongly. */
+const FAULTS: Readonly<Record<string, (words: Words) => boolean>> = {
+  'hexadecimal doubles are refused': (words) =>
+    /^(z|geo|eval|fcall)/.test(words[0] ?? '') && words.some((word) => /^\(?[+-]?0x/.test(word)),
+  'LSET cuts its index to 32 bits': ([name, , index]) =>
+    name === 'lset' && Math.abs(Number(index)) > INT32_MAX,
+  'a key named `fields` is taken for the option': ([name, key]) =>
+    (name === 'hsetex' || name === 'hgetex') && key === 'fields',
+  'a negative LIMIT offset counts from the end of a large sorted set': (words) =>
+    /^z(rev)?range/.test(words[0] ?? '') && after(words, 'limit').some((word) => Number(word) < 0),
+  'a term of 0 × inf makes the whole score of an intersection 0': (words) =>
+    /^zinter/.test(words[0] ?? '') &&
+    words.includes('weights') &&
+    words.slice(words.indexOf('weights')).some((word) => Number(word) === 0 || /inf/.test(word)),
+  'the TTL of RESTORE overflows': (words) =>
+    /^restore/.test(words[0] ?? '') && Number(words[2]) > 9.2e18 && !words.includes('absttl'),
+};
+
+/** Whether 9.1.2 may answer a request wrongly, so that it is no use for a comparison. */
+export function meetsKnownFault(words: Words): boolean {
+  const lower = words.map((word) => word.toLowerCase());
+  return Object.values(FAULTS).some((meets) => meets(lower));
+}
+
+/** Whether a request can change a stream without 9.1.2 telling WATCH and client-side caching. */
+export function changesStreamUnseen([name = '']: Words): boolean {
+  return /^(xgroup|xsetid|xreadgroup|xack|xclaim|xautoclaim)$/i.test(name);
+}
+
+/** A request that 9.1.2 has propagated, without the LIMIT that it leaves beside an exact threshold. */
+export function withoutTrimLimit(words: Words): Words {
+  if (!/^x(add|trim)$/i.test(words[0] ?? '')) return words;
+  const isLimit = (i: number) => i > 1 && words[i]?.toLowerCase() === 'limit';
+  return words.filter((_, i) => !isLimit(i) && !isLimit(i - 1));
+}
