@@ -18,7 +18,7 @@ import {
 } from '../../protocol/spec.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { asString } from '../string/value.js';
 import {
@@ -228,7 +228,10 @@ export const bitfield = command(
     if (length === 0) replyReads(call, operations);
     else runWrites(call, operations, length);
   },
-  { findKeys: (call) => [{ index: 1, flags: onlyReads(call) ? READ_ONLY : READ_AND_WRITE }] },
+  {
+    ...FAST_PATH,
+    findKeys: (call) => [{ index: 1, flags: onlyReads(call) ? READ_ONLY : READ_AND_WRITE }],
+  },
 );
 
 export const bitfieldRo = command(
@@ -257,4 +260,5 @@ export const bitfieldRo = command(
     if (writtenBytes(operations) > 0) throw BITFIELD_RO_WRITES;
     replyReads(call, operations);
   },
+  FAST_PATH,
 );

@@ -2,7 +2,7 @@
 import { BIT_OUT_OF_RANGE } from '../../protocol/refusals/strings.js';
 import { integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { asString } from '../string/value.js';
 import { bitfield, bitfieldRo } from './bitfield.js';
@@ -46,6 +46,7 @@ export const setbit = command(
     }
     call.reply.integer(previous);
   },
+  FAST_PATH,
 );
 
 export const getbit = command(
@@ -69,6 +70,7 @@ export const getbit = command(
     const at = start + Math.floor(offset / 8);
     call.reply.integer(at < end ? ((bytes[at] as number) >>> (7 - (offset % 8))) & 1 : 0);
   },
+  FAST_PATH,
 );
 
 export const BITMAP_COMMANDS: readonly Command[] = [

@@ -3,14 +3,10 @@ import type { CommandSpec, KeyFlag } from '../../protocol/spec.js';
 import type { RequestArguments } from './arguments.js';
 import type { Call } from './call.js';
 
-export interface Command {
+export interface Command extends CommandExtras {
   readonly spec: CommandSpec;
   /** Runs the command. Writes exactly one reply or throws a refusal. */
   run(call: Call): void;
-  /** Finds the keys of a request when the key specs cannot describe their positions. */
-  readonly findKeys?: KeyFinder;
-  /** The databases that a request names: `all`, or those in some arguments. Left out when it is only the client's. */
-  readonly databases?: 'all' | DatabaseFinder;
   /** The subcommands of a container, e.g. CLIENT LIST for CLIENT. */
   readonly subcommands?: readonly Command[];
 }
@@ -30,7 +26,36 @@ export type KeyFinder = (call: RequestArguments) => readonly (number | FoundKey)
 /** Returns the indexes of the arguments that are numbers of databases; none if the request is malformed. */
 export type DatabaseFinder = (call: RequestArguments) => readonly number[];
 
-export type CommandExtras = Pick<Command, 'findKeys' | 'databases'>;
+/** What the server must know of a command beyond its spec. Clients see none of it. */
+export interface CommandExtras {
+  /** Finds the keys of a request when the key specs cannot describe their positions. */
+  readonly findKeys?: KeyFinder;
+  /** The databases that a request names: `all`, or those in some arguments. Left out when it is only the client's. */
+  readonly databases?: 'all' | DatabaseFinder;
+  /**
+   * It may skip the gate when nothing could refuse it. Only for a command that works on keys or publishes, never
+   * blocks, runs no other command, and changes no state that the gate checks.
+   */
+  readonly takesFastPath?: boolean;
+  /**
+   * Its time is bounded by the sizes of its request, its reply and the memory that it allocates or frees, and grows at
+   * most logarithmically with the data. Its calls may then be timed in batches: see server/execution/timing.ts.
+   */
+  readonly hasBoundedTime?: boolean;
+  /** It can be propagated although it has no flag `write`, so it waits while writes are paused. */
+  readonly mayReplicate?: boolean;
+  /** It runs a script or function, which may declare flags of its own. */
+  readonly runsScript?: boolean;
+  /** A RESP2 client with subscriptions may call it. */
+  readonly runsWhileSubscribed?: boolean;
+  /** After MULTI it runs at once instead of being queued, because it ends the transaction or the connection. */
+  readonly runsInMulti?: boolean;
+  /** It can harm the process: `enable-debug-command` or `enable-module-command` must allow it. */
+  readonly guard?: 'debug' | 'module';
+}
+
+/** The extras of GET, SET and the other short commands on keys. */
+export const FAST_PATH: CommandExtras = { takesFastPath: true, hasBoundedTime: true };
 
 /** Declares a command. */
 export function command(

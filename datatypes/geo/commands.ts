@@ -2,7 +2,7 @@
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, key, keyArg, oneOf, optional, text, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { addMembers, notifyAdded, ZaddOption, type ZaddRequest } from '../sorted-set/add.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { readSortedSet } from '../sorted-set/value.js';
@@ -105,6 +105,7 @@ export const geodist = command(
     const metres = distance(longitude, latitude, other.longitude, other.latitude);
     reply.text(formatDistance(metres, unitM, () => preciseDistance(one, other)));
   },
+  FAST_PATH,
 );
 
 export const geohash = command(
@@ -129,6 +130,7 @@ export const geohash = command(
       else call.reply.text(geohashText(position));
     }
   },
+  FAST_PATH,
 );
 
 export const geopos = command(
@@ -153,6 +155,7 @@ export const geopos = command(
       else replyPosition(call.reply, position);
     }
   },
+  FAST_PATH,
 );
 
 export const GEO_COMMANDS: readonly Command[] = [

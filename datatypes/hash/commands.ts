@@ -2,7 +2,7 @@
 import { wrongArity } from '../../protocol/refusals/common.js';
 import { block, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { HASH_EXPIRY_COMMANDS, listForFound, propagateFields } from './expiry.js';
 import { HASH_INCREMENT_COMMANDS } from './increment.js';
 import { hrandfield } from './random.js';
@@ -50,6 +50,7 @@ export const hset = command(
     summary: 'Sets fields of a hash and counts the new ones.',
   },
   (call) => call.reply.integer(setPairs(call)),
+  FAST_PATH,
 );
 
 export const hmset = command(
@@ -69,6 +70,7 @@ export const hmset = command(
     setPairs(call);
     call.reply.ok();
   },
+  FAST_PATH,
 );
 
 export const hsetnx = command(
@@ -100,6 +102,7 @@ export const hsetnx = command(
     }
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 export const hget = command(
@@ -116,6 +119,7 @@ export const hget = command(
     summary: 'Returns the value of a field.',
   },
   (call) => replyValue(call, readHash(call, 1), 2),
+  FAST_PATH,
 );
 
 export const hmget = command(
@@ -136,6 +140,7 @@ export const hmget = command(
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) replyValue(call, hash, i);
   },
+  FAST_PATH,
 );
 
 export const hgetall = command(
@@ -222,6 +227,7 @@ export const hlen = command(
     summary: 'Counts the fields of a hash.',
   },
   (call) => call.reply.integer(readHash(call, 1).size),
+  FAST_PATH,
 );
 
 export const hexists = command(
@@ -241,6 +247,7 @@ export const hexists = command(
     const hash = readHash(call, 1);
     call.reply.integer(hash.find(call.buffer, call.start(2), call.end(2)) ? 1 : 0);
   },
+  FAST_PATH,
 );
 
 export const hstrlen = command(
@@ -261,6 +268,7 @@ export const hstrlen = command(
     const found = hash.find(call.buffer, call.start(2), call.end(2));
     call.reply.integer(found ? hash.value.length : 0);
   },
+  FAST_PATH,
 );
 
 export const hdel = command(
@@ -295,6 +303,7 @@ export const hdel = command(
     }
     call.reply.integer(deleted);
   },
+  FAST_PATH,
 );
 
 export const HASH_COMMANDS: readonly Command[] = [

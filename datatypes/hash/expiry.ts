@@ -2,7 +2,7 @@
 import { invalidExpire } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
 import { conditionAllows, readCondition, readExpireTime, type SetterForm } from '../keys/expiry.js';
 import { NEVER } from '../store/entry.js';
@@ -42,6 +42,7 @@ export const hexpire = command(
     summary: 'Lets fields expire after a number of seconds.',
   },
   expireBy({ name: 'hexpire', inSeconds: true, relative: true }),
+  FAST_PATH,
 );
 
 export const hpexpire = command(
@@ -68,6 +69,7 @@ export const hpexpire = command(
     summary: 'Lets fields expire after a number of milliseconds.',
   },
   expireBy({ name: 'hpexpire', inSeconds: false, relative: true }),
+  FAST_PATH,
 );
 
 export const hexpireat = command(
@@ -94,6 +96,7 @@ export const hexpireat = command(
     summary: 'Lets fields expire at a Unix time in seconds.',
   },
   expireBy({ name: 'hexpireat', inSeconds: true, relative: false }),
+  FAST_PATH,
 );
 
 export const hpexpireat = command(
@@ -120,6 +123,7 @@ export const hpexpireat = command(
     summary: 'Lets fields expire at a Unix time in milliseconds.',
   },
   expireBy({ name: 'hpexpireat', inSeconds: false, relative: false }),
+  FAST_PATH,
 );
 
 function expireBy(form: SetterForm): Command['run'] {
@@ -235,6 +239,7 @@ export const hpersist = command(
     if (done.length === count) return;
     propagateFields(call, ['HPERSIST', call.bytes(1), 'FIELDS', String(done.length)], done);
   },
+  FAST_PATH,
 );
 
 export const HASH_EXPIRY_COMMANDS: readonly Command[] = [

@@ -17,7 +17,7 @@ import { NOT_A_FLOAT } from '../../protocol/refusals/common.js';
 import { INCREMENT_OVERFLOW, NOT_FINITE } from '../../protocol/refusals/strings.js';
 import { double, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
 import { type HashValue, KEEP_TTL, writeHash } from './value.js';
@@ -101,6 +101,7 @@ export const hincrby = command(
     if (mayDiffer) propagateValue(call, digits, expireTime);
     call.reply.integer(sum);
   },
+  FAST_PATH,
 );
 
 const ZERO = Buffer.from('0');
@@ -137,6 +138,7 @@ export const hincrbyfloat = command(
     propagateValue(call, digits, expireTime);
     call.reply.text(digits);
   },
+  FAST_PATH,
 );
 
 export const HASH_INCREMENT_COMMANDS: readonly Command[] = [hincrby, hincrbyfloat];

@@ -43,4 +43,5 @@ export const hscan = command(
     });
     reply.resolveScan(header, next, count);
   },
+  { takesFastPath: true },
 );

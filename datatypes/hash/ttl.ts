@@ -1,7 +1,7 @@
 /** Commands that return the expiry of fields: HTTL, HEXPIRETIME and their like. */
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, text } from '../../protocol/spec.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import type { TimeForm } from '../keys/expiry.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
@@ -59,6 +59,7 @@ export const httl = command(
     summary: 'Returns the seconds until fields expire.',
   },
   replyTimes({ inSeconds: true, relative: true }),
+  FAST_PATH,
 );
 
 export const hpttl = command(
@@ -80,6 +81,7 @@ export const hpttl = command(
     summary: 'Returns the milliseconds until fields expire.',
   },
   replyTimes({ inSeconds: false, relative: true }),
+  FAST_PATH,
 );
 
 export const hexpiretime = command(
@@ -101,6 +103,7 @@ export const hexpiretime = command(
     summary: 'Returns the Unix times in seconds at which fields expire.',
   },
   replyTimes({ inSeconds: true, relative: false }),
+  FAST_PATH,
 );
 
 export const hpexpiretime = command(
@@ -122,6 +125,7 @@ export const hpexpiretime = command(
     summary: 'Returns the Unix times in milliseconds at which fields expire.',
   },
   replyTimes({ inSeconds: false, relative: false }),
+  FAST_PATH,
 );
 
 export const HASH_TTL_COMMANDS: readonly Command[] = [httl, hpttl, hexpiretime, hpexpiretime];

@@ -1,7 +1,7 @@
 /** Commands that also set the expiry of fields, or delete them: HSETEX, HGETEX, HGETDEL. */
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
 import { EXPIRY_OPTIONS, readExpireAt, readSetOptions, SetOption } from '../command/options.js';
 import { NONE } from '../store/arena.js';
@@ -88,6 +88,7 @@ export const hsetex = command(
     else setAll(call, request);
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 /** Whether NX (no such key) or XX (the key exists), if given, holds. */
@@ -204,6 +205,7 @@ export const hgetex = command(
     if (persists) propagateFields(call, ['HPERSIST', call.bytes(1), ...fields], done);
     else propagateFields(call, ['HPEXPIREAT', call.bytes(1), String(expireTime), ...fields], done);
   },
+  FAST_PATH,
 );
 
 export const hgetdel = command(
@@ -243,6 +245,7 @@ export const hgetdel = command(
     if (hash.size === 0) call.removeEmptied(1);
     if (found !== null && deleted < count) propagateFields(call, ['HDEL', call.bytes(1)], found);
   },
+  FAST_PATH,
 );
 
 export const HASH_WITH_EXPIRY_COMMANDS: readonly Command[] = [hsetex, hgetex, hgetdel];

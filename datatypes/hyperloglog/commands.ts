@@ -1,7 +1,7 @@
 /** PFADD, PFCOUNT and PFMERGE: estimate the number of distinct elements in at most 12 KB. */
 import { key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { hashElement, INDEX_BITS, REGISTERS } from './element-hash.js';
 import { pfdebug, pfselftest } from './pfdebug.js';
@@ -48,6 +48,7 @@ export const pfadd = command(
     }
     call.reply.integer(changes > 0 ? 1 : 0);
   },
+  FAST_PATH,
 );
 
 function propagateUpTo(call: Call, end: number): void {
@@ -100,6 +101,7 @@ export const pfcount = command(
     summary: 'Estimates the number of distinct elements that were added to HyperLogLogs.',
   },
   (call) => call.reply.integer(call.argc === 2 ? countOne(call) : countUnion(call)),
+  { takesFastPath: true, mayReplicate: true },
 );
 
 export const pfmerge = command(

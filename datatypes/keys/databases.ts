@@ -8,7 +8,7 @@ import {
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { integer, oneOf, word } from '../../protocol/spec.js';
 import type { Call, Effects } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { readInt32 } from '../command/options.js';
 import type { Database } from '../keyspace/database.js';
 import { countVisibleKeys } from '../keyspace/slot-keys.js';
@@ -26,6 +26,7 @@ export const dbsize = command(
     summary: 'Counts the keys of the database.',
   },
   (call) => call.reply.integer(countVisibleKeys(call.db)),
+  FAST_PATH,
 );
 
 export const flushdb = command(

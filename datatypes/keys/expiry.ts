@@ -4,7 +4,7 @@ import { invalidExpire } from '../../protocol/refusals/common.js';
 import { GT_WITH_LT, NX_WITH_OTHERS, unsupportedOption } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, oneOf, unixTime, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast } from '../command/expire-time.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
@@ -57,6 +57,7 @@ export const expire = command(
     summary: 'Lets a key expire after a number of seconds.',
   },
   expireBy({ name: 'expire', inSeconds: true, relative: true }),
+  FAST_PATH,
 );
 
 export const pexpire = command(
@@ -80,6 +81,7 @@ export const pexpire = command(
     summary: 'Lets a key expire after a number of milliseconds.',
   },
   expireBy({ name: 'pexpire', inSeconds: false, relative: true }),
+  FAST_PATH,
 );
 
 export const expireat = command(
@@ -103,6 +105,7 @@ export const expireat = command(
     summary: 'Lets a key expire at a Unix time in seconds.',
   },
   expireBy({ name: 'expireat', inSeconds: true, relative: false }),
+  FAST_PATH,
 );
 
 export const pexpireat = command(
@@ -126,6 +129,7 @@ export const pexpireat = command(
     summary: 'Lets a key expire at a Unix time in milliseconds.',
   },
   expireBy({ name: 'pexpireat', inSeconds: false, relative: false }),
+  FAST_PATH,
 );
 
 function expireBy(form: SetterForm): Command['run'] {
@@ -216,6 +220,7 @@ export const persist = command(
     call.changed(1, EventClass.generic, 'persist');
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 const NO_KEY = -2;
@@ -257,6 +262,7 @@ export const ttl = command(
     summary: 'Returns the seconds until a key expires.',
   },
   replyExpiry({ inSeconds: true, relative: true }),
+  FAST_PATH,
 );
 
 export const pttl = command(
@@ -274,6 +280,7 @@ export const pttl = command(
     summary: 'Returns the milliseconds until a key expires.',
   },
   replyExpiry({ inSeconds: false, relative: true }),
+  FAST_PATH,
 );
 
 export const expiretime = command(
@@ -290,6 +297,7 @@ export const expiretime = command(
     summary: 'Returns the Unix time in seconds at which a key expires.',
   },
   replyExpiry({ inSeconds: true, relative: false }),
+  FAST_PATH,
 );
 
 export const pexpiretime = command(
@@ -306,4 +314,5 @@ export const pexpiretime = command(
     summary: 'Returns the Unix time in milliseconds at which a key expires.',
   },
   replyExpiry({ inSeconds: false, relative: false }),
+  FAST_PATH,
 );

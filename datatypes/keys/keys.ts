@@ -2,7 +2,7 @@
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { key, keyArg, pattern } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import type { Database } from '../keyspace/database.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';
 import { RemovalReason } from '../keyspace/removal-reason.js';
@@ -43,6 +43,7 @@ export const unlink = command(
     summary: 'Deletes keys, and frees the memory of large values in the background.',
   },
   (call) => deleteAll(call, RemovalReason.unlinked),
+  FAST_PATH,
 );
 
 /** DEL and UNLINK. They differ only in how large values are freed. */
@@ -75,6 +76,7 @@ export const exists = command(
     for (let i = 1; i < call.argc; i++) if (call.inspect(i) !== NONE) count++;
     call.reply.integer(count);
   },
+  FAST_PATH,
 );
 
 export const touch = command(
@@ -100,6 +102,7 @@ export const touch = command(
     }
     call.reply.integer(count);
   },
+  FAST_PATH,
 );
 
 export const type = command(
@@ -120,6 +123,7 @@ export const type = command(
     const { entries, typeNames } = call.keyspace;
     call.reply.simple(ref === NONE ? 'none' : (typeNames[entries.type(ref)] as string));
   },
+  FAST_PATH,
 );
 
 export const randomkey = command(

@@ -5,7 +5,7 @@ import { SAME_OBJECT } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, word } from '../../protocol/spec.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { readInt32 } from '../command/options.js';
 import type { Database } from '../keyspace/database.js';
 import { NONE, type Ref } from '../store/arena.js';
@@ -27,6 +27,7 @@ export const rename = command(
     renameKey(call, true);
     call.reply.ok();
   },
+  FAST_PATH,
 );
 
 export const renamenx = command(
@@ -43,6 +44,7 @@ export const renamenx = command(
     summary: 'Gives a key a new name, unless another key has it.',
   },
   (call) => call.reply.integer(renameKey(call, false) ? 1 : 0),
+  FAST_PATH,
 );
 
 /** Returns whether the key was renamed. @throws {Refusal} NO_SUCH_KEY. */
@@ -168,7 +170,7 @@ export const move = command(
     summary: 'Moves a key to another database, unless that has a key of the same name.',
   },
   (call) => call.reply.integer(moveKey(call) ? 1 : 0),
-  { databases: () => [2] },
+  { ...FAST_PATH, databases: () => [2] },
 );
 
 function moveKey(call: Call): boolean {

@@ -149,6 +149,7 @@ export const scan = command(
       (visit) => `${scanKeys(call.db, cursor, options.count, visit, slots)}`,
     );
   },
+  { takesFastPath: true },
 );
 
 /** In a cluster: the one slot that keys of the MATCH pattern can be in; null if there may be several. */

@@ -3,7 +3,7 @@ import { INDEX_OUT_OF_RANGE } from '../../protocol/refusals/collections.js';
 import { NO_SUCH_KEY } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPosition } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -27,6 +27,7 @@ export const lpush = command(
     summary: 'Adds elements at the head of a list, which is created if need be.',
   },
   (call) => push(call, End.head, true),
+  FAST_PATH,
 );
 
 export const rpush = command(
@@ -44,6 +45,7 @@ export const rpush = command(
     summary: 'Adds elements at the tail of a list, which is created if need be.',
   },
   (call) => push(call, End.tail, true),
+  FAST_PATH,
 );
 
 export const lpushx = command(
@@ -61,6 +63,7 @@ export const lpushx = command(
     summary: 'Adds elements at the head of a list, if there is one.',
   },
   (call) => push(call, End.head, false),
+  FAST_PATH,
 );
 
 export const rpushx = command(
@@ -78,6 +81,7 @@ export const rpushx = command(
     summary: 'Adds elements at the tail of a list, if there is one.',
   },
   (call) => push(call, End.tail, false),
+  FAST_PATH,
 );
 
 /** Adds the arguments from 2 on at one end. @param creates - Whether a missing key becomes a list. */
@@ -107,6 +111,7 @@ export const llen = command(
     const ref = call.readAs(1, Type.list);
     call.reply.integer(ref === NONE ? 0 : listsOf(call.keyspace).length(ref));
   },
+  FAST_PATH,
 );
 
 export const lindex = command(

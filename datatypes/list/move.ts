@@ -1,7 +1,7 @@
 /** Commands that move an element from one list to another: LMOVE, RPOPLPUSH and their blocking forms. */
 import { double, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { readTimeout } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { ByteStrings } from '../store/byte-strings.js';
@@ -34,6 +34,7 @@ export const lmove = command(
     const to = readEnd(call, 4);
     if (!move(call, from, to)) call.reply.nil();
   },
+  FAST_PATH,
 );
 
 export const rpoplpush = command(
@@ -52,6 +53,7 @@ export const rpoplpush = command(
   (call) => {
     if (!move(call, End.tail, End.head)) call.reply.nil();
   },
+  FAST_PATH,
 );
 
 export const blmove = command(

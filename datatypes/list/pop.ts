@@ -9,7 +9,7 @@ import {
 import { double, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import { blockForKeys } from '../command/blocking.js';
 import type { Call } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { readPositive, readTimeout } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -29,6 +29,7 @@ export const lpop = command(
     summary: 'Removes the first elements of a list and returns them.',
   },
   (call) => pop(call, 'lpop', End.head),
+  FAST_PATH,
 );
 
 export const rpop = command(
@@ -45,6 +46,7 @@ export const rpop = command(
     summary: 'Removes the last elements of a list and returns them.',
   },
   (call) => pop(call, 'rpop', End.tail),
+  FAST_PATH,
 );
 
 function pop(call: Call, name: string, end: End): void {

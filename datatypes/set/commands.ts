@@ -2,7 +2,7 @@
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg, pattern, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -30,6 +30,7 @@ export const sadd = command(
     if (added > 0) call.changed(1, EventClass.set, 'sadd', added);
     call.reply.integer(added);
   },
+  FAST_PATH,
 );
 
 function addToNew(call: Call): number {
@@ -74,6 +75,7 @@ export const srem = command(
     const removed = ref === NONE ? 0 : removeMembers(call, ref);
     call.reply.integer(removed);
   },
+  FAST_PATH,
 );
 
 function removeMembers(call: Call, ref: Ref): number {
@@ -105,6 +107,7 @@ export const sismember = command(
     const has = ref !== NONE && setAt(call, ref).has(call.buffer, call.start(2), call.end(2));
     call.reply.integer(has ? 1 : 0);
   },
+  FAST_PATH,
 );
 
 export const smismember = command(
@@ -127,6 +130,7 @@ export const smismember = command(
       call.reply.integer(set?.has(call.buffer, call.start(i), call.end(i)) ? 1 : 0);
     }
   },
+  FAST_PATH,
 );
 
 export const scard = command(
@@ -145,6 +149,7 @@ export const scard = command(
     const ref = call.readAs(1, Type.set);
     call.reply.integer(ref === NONE ? 0 : setAt(call, ref).size);
   },
+  FAST_PATH,
 );
 
 export const smembers = command(
@@ -182,6 +187,7 @@ export const smove = command(
     summary: 'Takes a member out of one set and adds it to another.',
   },
   (call) => call.reply.integer(moveMember(call) ? 1 : 0),
+  FAST_PATH,
 );
 
 function isSet(call: Call, ref: Ref): boolean {
@@ -237,6 +243,7 @@ export const sscan = command(
     if (ref === NONE) call.reply.emptyScan();
     else scanSet(call, ref, cursor);
   },
+  { takesFastPath: true },
 );
 
 function scanSet(call: Call, ref: Ref, cursor: number): void {

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { checkRandomCount } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import type { MemberVisitor } from '../store/encodings/member-table.js';
@@ -50,6 +50,7 @@ export const spop = command(
     if (count >= set.size) popAll(call, set);
     else popSome(call, ref, set, Number(count));
   },
+  FAST_PATH,
 );
 
 function popOne(call: Call): void {

@@ -9,7 +9,7 @@ import {
 import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
@@ -202,6 +202,7 @@ export const zadd = command(
       call.reply.integer(outcome.added + outcome.updated);
     } else call.reply.integer(outcome.added);
   },
+  FAST_PATH,
 );
 
 export const zincrby = command(
@@ -227,6 +228,7 @@ export const zincrby = command(
     notifyAdded(call, outcome, 'zincr');
     replyScore(call, outcome.score);
   },
+  FAST_PATH,
 );
 
 function replyScore(call: Call, score: number): void {

@@ -8,7 +8,7 @@ import {
 import { double, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import { blockForKeys } from '../command/blocking.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPositive, readTimeout } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -67,6 +67,7 @@ export const zpopmin = command(
     summary: 'Removes the members with the lowest scores and returns them.',
   },
   (call) => popSome(call, 'min'),
+  FAST_PATH,
 );
 
 export const zpopmax = command(
@@ -84,6 +85,7 @@ export const zpopmax = command(
     summary: 'Removes the members with the highest scores and returns them.',
   },
   (call) => popSome(call, 'max'),
+  FAST_PATH,
 );
 
 function popSome(call: Call, end: End): void {

@@ -3,7 +3,7 @@ import { formatDouble, formatSeventeen } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, wrongArity } from '../../protocol/refusals/common.js';
 import { double, integer, key, keyArg, pattern, text, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { LargeSortedSet } from './large.js';
 import { type MemberRange, readLexRange, readScoreRange, spanOf } from './range-bounds.js';
@@ -26,6 +26,7 @@ export const zcard = command(
   (call) => {
     call.reply.integer(readSortedSet(call, 1)?.size ?? 0);
   },
+  FAST_PATH,
 );
 
 export const zscore = command(
@@ -44,6 +45,7 @@ export const zscore = command(
   (call) => {
     replyScoreOf(call, readSortedSet(call, 1), 2);
   },
+  FAST_PATH,
 );
 
 export const zmscore = command(
@@ -64,6 +66,7 @@ export const zmscore = command(
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) replyScoreOf(call, set, i);
   },
+  FAST_PATH,
 );
 
 function replyScoreOf(call: Call, set: SortedSet | null, i: number): void {
@@ -86,6 +89,7 @@ export const zrank = command(
     summary: 'Returns the rank of a member, counted from the lowest score.',
   },
   (call) => replyRank(call, 'zrank', false),
+  FAST_PATH,
 );
 
 export const zrevrank = command(
@@ -102,6 +106,7 @@ export const zrevrank = command(
     summary: 'Returns the rank of a member, counted from the highest score.',
   },
   (call) => replyRank(call, 'zrevrank', true),
+  FAST_PATH,
 );
 
 function replyRank(call: Call, name: string, backwards: boolean): void {
@@ -132,6 +137,7 @@ export const zcount = command(
     summary: 'Counts the members whose scores are in a range.',
   },
   (call) => replyCount(call, readScoreRange(call, 2, 3)),
+  FAST_PATH,
 );
 
 export const zlexcount = command(
@@ -148,6 +154,7 @@ export const zlexcount = command(
     summary: 'Counts the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => replyCount(call, readLexRange(call, 2, 3)),
+  FAST_PATH,
 );
 
 function replyCount(call: Call, range: MemberRange): void {
@@ -197,6 +204,7 @@ export const zscan = command(
     else set.walk(0, set.size, false, visit);
     reply.resolveScan(header, next, count);
   },
+  { takesFastPath: true },
 );
 
 export const ZSET_READ_COMMANDS: readonly Command[] = [

@@ -1,7 +1,7 @@
 /** Commands that remove members: ZREM, ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX. */
 import { double, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import {
@@ -53,6 +53,7 @@ export const zrem = command(
       }
       return removed;
     }),
+  FAST_PATH,
 );
 
 function removeSpan(call: Call, event: string, findSpan: (set: SortedSet) => RankSpan): void {

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { Sequence, type StreamId } from '../store/encodings/stream-id.js';
 import { createStream, replyId, scratchOf, writeStream } from './shared.js';
 import {
@@ -98,6 +98,7 @@ export const xadd = command(
       call.keyspace.observer.streamChanged(call.db, call.buffer, call.start(1), call.end(1));
     }
   },
+  FAST_PATH,
 );
 
 /** Reads the arguments up to the ID, and the ID into `id`. */

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/refusals/streams.js';
 import { integer, key, keyArg, text, unixTime, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import type { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
@@ -124,6 +124,7 @@ export const xclaim = command(
     // A propagated claim contains the group's last ID, so XGROUP SETID is needed only without one.
     if (entries + dropped === 0) propagateGroupId(call, call.bytes(1), group);
   },
+  FAST_PATH,
 );
 
 export const xautoclaim = command(

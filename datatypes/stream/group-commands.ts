@@ -11,7 +11,7 @@ import {
 } from '../../protocol/refusals/streams.js';
 import { integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command, container } from '../command/command.js';
+import { command, container, FAST_PATH } from '../command/command.js';
 import { replyHelp } from '../command/help.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
 import { createConsumer } from './deliver.js';
@@ -234,6 +234,7 @@ export const xack = command(
     if (acknowledged > 0) call.changedWithoutEvent(1, acknowledged);
     call.reply.integer(acknowledged);
   },
+  FAST_PATH,
 );
 
 /** @throws {Refusal} XGROUP_NEEDS_KEY. */

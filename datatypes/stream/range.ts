@@ -11,7 +11,7 @@ import {
 } from '../../protocol/refusals/streams.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import {
   readEnd,
@@ -37,6 +37,7 @@ export const xlen = command(
     summary: 'Returns how many entries a stream has.',
   },
   (call) => call.reply.integer(readStream(call, 1)?.length ?? 0),
+  FAST_PATH,
 );
 
 export const xrange = command(
@@ -142,6 +143,7 @@ export const xdel = command(
     if (removed > 0) call.changed(1, EventClass.stream, 'xdel', removed);
     call.reply.integer(removed);
   },
+  FAST_PATH,
 );
 
 export const xsetid = command(

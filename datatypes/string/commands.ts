@@ -14,7 +14,7 @@ import {
 } from '../../protocol/spec.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { NEVER, Type } from '../store/entry.js';
 import { decr, decrby, incr, incrby, incrbyfloat } from './increment.js';
@@ -43,6 +43,7 @@ export const get = command(
     const value = call.db.stringAt(ref);
     call.reply.bulkFrom(value.block, value.bytes, value.start, value.end);
   },
+  FAST_PATH,
 );
 
 export const set = command(
@@ -87,7 +88,10 @@ export const set = command(
     setArgument(call, 1, 2, NEVER);
     call.reply.ok();
   },
-  { findKeys: (call) => [{ index: 1, flags: hasGet(call) ? GET_AND_SET : SET_ONLY }] },
+  {
+    ...FAST_PATH,
+    findKeys: (call) => [{ index: 1, flags: hasGet(call) ? GET_AND_SET : SET_ONLY }],
+  },
 );
 
 const GET_AND_SET: readonly KeyFlag[] = ['RW', 'access', 'update'];
@@ -121,6 +125,7 @@ export const mget = command(
       replyString(call, ref !== NONE && entries.type(ref) === Type.string ? ref : NONE);
     }
   },
+  FAST_PATH,
 );
 
 /** @throws {Refusal} wrongArity when a key has no value. */
@@ -197,6 +202,7 @@ export const getdel = command(
     replyString(call, ref);
     if (ref !== NONE) deleteKey(call);
   },
+  FAST_PATH,
 );
 
 export const delifeq = command(
@@ -221,6 +227,7 @@ export const delifeq = command(
     deleteKey(call);
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 export const STRING_COMMANDS: readonly Command[] = [

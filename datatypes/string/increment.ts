@@ -20,7 +20,7 @@ import {
 } from '../../protocol/refusals/strings.js';
 import { double, integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
 import { asString } from './value.js';
@@ -78,6 +78,7 @@ export const incr = command(
     summary: 'Adds one to the integer a key holds.',
   },
   (call) => add(call, 1),
+  FAST_PATH,
 );
 
 export const decr = command(
@@ -94,6 +95,7 @@ export const decr = command(
     summary: 'Subtracts one from the integer a key holds.',
   },
   (call) => add(call, -1),
+  FAST_PATH,
 );
 
 export const incrby = command(
@@ -115,6 +117,7 @@ export const incrby = command(
     const exact = call.bigint(2);
     addExactly(call, asString(call, call.write(1)), exact);
   },
+  FAST_PATH,
 );
 
 export const decrby = command(
@@ -137,6 +140,7 @@ export const decrby = command(
     if (exact === INT64_MIN) throw DECREMENT_OVERFLOW;
     addExactly(call, asString(call, call.write(1)), -exact);
   },
+  FAST_PATH,
 );
 
 /** The value of a missing key. */
@@ -176,4 +180,5 @@ export const incrbyfloat = command(
     // Propagates the result, as another machine may add with another precision.
     if (effects.propagates) effects.propagateAs(['SET', call.bytes(1), digits, 'KEEPTTL']);
   },
+  FAST_PATH,
 );

@@ -2,7 +2,7 @@
 import { OFFSET_OUT_OF_RANGE } from '../../protocol/refusals/strings.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { isReversed, readPosition } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
@@ -54,6 +54,7 @@ export const append = command(
     call.changed(1, EventClass.string, 'append');
     call.reply.integer(length);
   },
+  FAST_PATH,
 );
 
 export const setrange = command(
@@ -91,6 +92,7 @@ export const setrange = command(
     call.changed(1, EventClass.string, 'setrange');
     call.reply.integer(length);
   },
+  FAST_PATH,
 );
 
 /** Replies with the bytes from offset argument 2 to argument 3, both included. Negative offsets count from the end. */
@@ -161,4 +163,5 @@ export const strlen = command(
     const ref = asString(call, call.read(1));
     call.reply.integer(ref === NONE ? 0 : call.db.stringAt(ref).length);
   },
+  FAST_PATH,
 );

@@ -4,7 +4,7 @@ import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
 import { INVALID_NUMKEYS } from '../../protocol/refusals/strings.js';
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast, notifyExpire } from '../command/expire-time.js';
 import {
   CONDITION_OPTIONS,
@@ -128,6 +128,7 @@ export const setex = command(
     summary: 'Sets a key to a string for some seconds.',
   },
   (call) => setFor(call, SetOption.ex, 'setex'),
+  FAST_PATH,
 );
 
 export const psetex = command(
@@ -144,6 +145,7 @@ export const psetex = command(
     summary: 'Sets a key to a string for some milliseconds.',
   },
   (call) => setFor(call, SetOption.px, 'psetex'),
+  FAST_PATH,
 );
 
 export const setnx = command(
@@ -164,6 +166,7 @@ export const setnx = command(
     setArgument(call, 1, 2, NEVER);
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 export const getset = command(
@@ -185,6 +188,7 @@ export const getset = command(
     if (!call.effects.propagates) return;
     call.effects.propagateAs(['SET', call.bytes(1), call.bytes(2)]);
   },
+  FAST_PATH,
 );
 
 export const getex = command(
@@ -222,6 +226,7 @@ export const getex = command(
     if (expiryAt !== 0) expireAt(call, ref, expireAtMs);
     else if ((given & SetOption.persist) !== 0) persist(call, ref);
   },
+  FAST_PATH,
 );
 
 /** Sets the expiry of the key in argument 1; with an expire time in the past, deletes the key. */

@@ -1,10 +1,12 @@
 /** Carries out what the cluster's logic decides about replication, clients and keys. */
+
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import type { DataSync } from '../replication/data-sync.js';
 import type { PrimaryLink } from '../replication/primary-link.js';
 import type { Replication } from '../replication/replication.js';
+import type { ShutdownWait } from '../replication/shutdown-wait.js';
 import type { ClusterEffects } from './cluster.js';
 import { replicationPortOf } from './endpoint.js';
 
@@ -15,6 +17,7 @@ export interface EffectsParts {
   readonly pubsub: Pubsub;
   readonly primaryLink: PrimaryLink;
   readonly replication: Replication;
+  readonly shutdownWait: Pick<ShutdownWait, 'offset'>;
 }
 
 export function clusterEffects(parts: EffectsParts): ClusterEffects {
@@ -53,7 +56,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');
       following.fail(nowMs);
     },
-    appointSuccessor: (isEligible) => appointSuccessor(context, replication, isEligible),
+    appointSuccessor: (isEligible) => appointSuccessor(parts, isEligible),
     areWritesPaused: () => pause.scope !== null || context.effects.isSuspended,
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),
     resumeWrites: () => pause.end('failover'),
@@ -67,8 +70,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
 const FIRST_THAT_CAN_SUCCEED = 0x09_00_00;
 
 function appointSuccessor(
-  { log }: ServerContext,
-  replication: Replication,
+  { context: { log }, replication, shutdownWait }: EffectsParts,
   isEligible: (nodeId: string) => boolean,
 ): void {
   const { all } = replication.replicas;
@@ -78,7 +80,7 @@ function appointSuccessor(
   }
   const successor = all.find(
     ({ acknowledged, state, terms }) =>
-      state === 'online' && acknowledged === replication.offset && isEligible(terms.nodeId),
+      state === 'online' && acknowledged >= shutdownWait.offset && isEligible(terms.nodeId),
   );
   if (successor === undefined) {
     log.notice('Unable to find a replica to perform the auto failover on shutdown.');

@@ -1,16 +1,49 @@
-/** The commands of a server, by name. They are looked up from the bytes of a request, without creating a string. */
+/**
+ * The commands of a server, by name, and what the server knows of each. They are looked up from the bytes of a request,
+ * without creating a string.
+ */
 import type { Command } from '../../datatypes/command/command.js';
 import type { Request } from '../../protocol/request.js';
+import type { ArgumentSpec } from '../../protocol/spec.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
 import type { Demands } from './demands.js';
 import { ACL_CATEGORIES, aclCategories } from './facts.js';
-import { CommandProperties } from './properties.js';
+import { onlyKeyOf } from './keys.js';
+
+/** The index of a command's first key, if it is the same in all requests; otherwise 0. */
+function firstKeyOf({ spec }: Command): number {
+  const [keys] = spec.keys ?? [];
+  if (keys === undefined || keys.begin === 'unknown' || !('index' in keys.begin)) return 0;
+  const { begin, find } = keys;
+  return find !== 'unknown' && 'countAt' in find ? begin.index + find.first : begin.index;
+}
+
+/** The names of the words in a request without options. */
+function requiredWords(args: readonly ArgumentSpec[] = []): string[] {
+  return args.flatMap(({ arguments: inner, name, optional, token, type }) => {
+    if (optional) return [];
+    const words = type === 'block' ? requiredWords(inner) : [name];
+    return token === undefined ? words : [token, ...words];
+  });
+}
+
+function firstElementOf({ spec }: Command): number {
+  if (spec.group !== 'hash' && spec.group !== 'set' && spec.group !== 'sorted_set') return 0;
+  return 1 + requiredWords(spec.args).findIndex((name) => name === 'field' || name === 'member');
+}
+
+/** Whether the keys that a command reads are noted for clients that track. */
+function isTracked({ runsScript, spec }: Command): boolean {
+  if (!spec.flags.includes('readonly') || spec.flags.includes('pubsub')) return false;
+  // The keys of a script are noted by the commands that it calls.
+  return !runsScript;
+}
 
 /** Works out what a request demands when its command does not tell: EVAL and FCALL demand what their script says. */
 export type DemandsOfRequest = (entry: CommandEntry, request: Request) => Demands;
 
-/** A command of the table, with its statistics. */
-export class CommandEntry extends CommandProperties {
+/** A command of the table, with the properties that the server tests for each request, and its statistics. */
+export class CommandEntry implements Demands {
   readonly command: Command;
   /** The name in COMMAND and statistics: `get`, `client|list`. */
   readonly fullName: string;
@@ -18,12 +51,61 @@ export class CommandEntry extends CommandProperties {
   id = 0;
   readonly subcommands: CommandTable | null;
 
+  readonly isWrite: boolean;
+  readonly isDenyOom: boolean;
+  readonly needsNoAuth: boolean;
+  readonly runsWhileLoading: boolean;
+  readonly runsWhileLoadingBeside: boolean;
+  readonly runsWhileStale: boolean;
+  readonly isRead: boolean;
+  readonly isFast: boolean;
+  /** Whether the command log may contain its calls. */
+  readonly isLogged: boolean;
+  readonly mayReplicate: boolean;
+  /** Whether it runs a script or function. */
+  readonly runsScript: boolean;
+  /** Whether scripts must not call it. */
+  readonly isNoScript: boolean;
+  /** Whether it runs while a slow script is still running. */
+  readonly isAllowBusy: boolean;
+  /** Whether it is refused within a transaction. */
+  readonly isNoMulti: boolean;
+  /** Whether it runs at once within a transaction, instead of being queued. */
+  readonly runsInMulti: boolean;
+  readonly isExec: boolean;
+  /** Whether it may read or write keys. */
+  readonly touchesKeys: boolean;
+  /** Whether MONITOR does not show it after it has run. Commands that run scripts are shown before. */
+  readonly isHiddenFromMonitors: boolean;
+  /** The setting that must allow it is `enable-<guard>-command`; null for most commands. */
+  readonly guard: 'debug' | 'module' | null;
+  private readonly arity: number;
+  /** The index of its first key, if it is the same in all requests; otherwise 0. */
+  readonly firstKey: number;
+  /** The index of the first field or member that it looks up, in a request without options; 0 without any. */
+  readonly firstElement: number;
+  /** The index of its key, if all requests have a single one at the same place; otherwise 0. */
+  readonly onlyKey: number;
+  /** What it may do with that key: bits of `KeyAccess`. */
+  readonly onlyKeyAccess: number;
+  /** Whether it names Pub/Sub channels. */
+  readonly usesChannels: boolean;
+  /** See `CommandExtras`. */
+  readonly hasBoundedTime: boolean;
+  readonly takesFastPath: boolean;
+  /** Whether client-side caching remembers the keys that it reads. */
+  readonly isTracked: boolean;
+  /** Whether it always sends exactly one reply before the next command runs. */
+  readonly repliesImmediately: boolean;
+  /** Whether a client with subscriptions may call it in RESP2. */
+  readonly runsWhileSubscribed: boolean;
+
   /** Null for most commands: they always demand the same. */
   demandsOfRequest: DemandsOfRequest | null = null;
 
   calls = 0;
   usec = 0;
-  /** Duration of the last short call that was measured, in µs; negative before the first. */
+  /** Duration of its last short call that was timed, in µs; negative before the first. */
   usualUsec = -1;
   rejectedCalls = 0;
   failedCalls = 0;
@@ -33,10 +115,47 @@ export class CommandEntry extends CommandProperties {
   private knownCategories: readonly string[] | null = null;
 
   constructor(command: Command) {
-    super(command);
+    const { spec } = command;
+    this.arity = spec.arity;
+    this.isWrite = spec.flags.includes('write');
+    this.isDenyOom = spec.flags.includes('denyoom');
+    this.needsNoAuth = spec.flags.includes('no_auth');
+    this.runsWhileLoading = spec.flags.includes('loading');
+    this.runsWhileLoadingBeside = !spec.flags.includes('no_async_loading');
+    this.runsWhileStale = spec.flags.includes('stale');
+    this.isRead = spec.flags.includes('readonly');
+    this.isFast = spec.flags.includes('fast');
+    this.isLogged = !spec.flags.includes('skip_commandlog');
+    this.mayReplicate = this.isWrite || command.mayReplicate === true;
+    this.runsScript = command.runsScript === true;
+    this.isNoScript = spec.flags.includes('noscript');
+    this.isAllowBusy = spec.flags.includes('allow_busy');
+    this.isNoMulti = spec.flags.includes('no_multi');
+    this.runsInMulti = command.runsInMulti === true;
+    this.isExec = spec.name === 'exec';
+    this.touchesKeys = this.mayReplicate || this.isRead;
+    this.isHiddenFromMonitors = spec.flags.includes('admin') || spec.flags.includes('skip_monitor');
+    this.firstKey = firstKeyOf(command);
+    this.firstElement = firstElementOf(command);
+    const onlyKey = onlyKeyOf(command);
+    this.onlyKey = onlyKey?.index ?? 0;
+    this.onlyKeyAccess = onlyKey?.access ?? 0;
+    this.usesChannels = spec.flags.includes('pubsub');
+    this.isTracked = isTracked(command);
+    this.runsWhileSubscribed = command.runsWhileSubscribed === true;
+    this.hasBoundedTime = command.hasBoundedTime === true;
+    this.guard = command.guard ?? null;
+    const isSingle = !spec.flags.includes('blocking') && !command.subcommands;
+    this.takesFastPath = command.takesFastPath === true;
+    this.repliesImmediately = isSingle && !this.isNoScript && !this.runsScript;
     this.command = command;
     this.fullName = command.spec.name;
     this.subcommands = command.subcommands ? new CommandTable(command.subcommands) : null;
+  }
+
+  /** @param argc - Number of arguments, including the command's name. */
+  arityFits(argc: number): boolean {
+    return this.arity >= 0 ? argc === this.arity : argc >= -this.arity;
   }
 
   /** Its ACL categories, without `@`. */

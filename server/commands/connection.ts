@@ -35,6 +35,7 @@ const ping = command(
     else if (call.argc === 2) call.reply.bulk(call.buffer, call.start(1), call.end(1));
     else call.reply.pong();
   },
+  { runsWhileSubscribed: true },
 );
 
 /** The reply to a RESP2 client with subscriptions, which takes every reply for a message. */
@@ -122,6 +123,7 @@ const quit = command(
     call.reply.ok();
     call.server.replies.closeAfter(call.client);
   },
+  { runsWhileSubscribed: true, runsInMulti: true },
 );
 
 const reset = command(
@@ -140,6 +142,7 @@ const reset = command(
     call.reply.resp = call.client.resp;
     call.reply.simple('RESET');
   },
+  { runsWhileSubscribed: true, runsInMulti: true },
 );
 
 /** Gives the client the state of a new one, except for the name and version of its library. */

@@ -89,8 +89,12 @@ function feedMonitors(call: ServerCall): void {
   if (monitors.count > 0 && call.entry !== null) monitors.feed(call, call.entry);
 }
 
+function scriptCommand(variant: Variant, run: (call: ServerCall) => void): Command {
+  return command(specOf(variant), run, { runsScript: true, mayReplicate: !variant.isReadOnly });
+}
+
 function evalCommand(variant: Variant): Command {
-  return command(specOf(variant), (call: ServerCall) => {
+  return scriptCommand(variant, (call: ServerCall) => {
     feedMonitors(call);
     const { debugging, scripts } = call.server;
     if (call.client.debugMode === 'copy') return debugging.debugCopy(call);
@@ -112,7 +116,7 @@ function readEval(call: ServerCall): { keyCount: number; script: Script } {
 }
 
 function evalshaCommand(variant: Variant): Command {
-  return command(specOf(variant), (call: ServerCall) => {
+  return scriptCommand(variant, (call: ServerCall) => {
     feedMonitors(call);
     if (call.length(1) !== SHA_LENGTH) throw NO_SCRIPT;
     if (call.client.debugMode !== null) throw EVAL_FOR_DEBUGGING;
@@ -124,7 +128,7 @@ function evalshaCommand(variant: Variant): Command {
 }
 
 function fcallCommand(variant: Variant): Command {
-  return command(specOf(variant), (call: ServerCall) => {
+  return scriptCommand(variant, (call: ServerCall) => {
     feedMonitors(call);
     const { scripts } = call.server;
     const name = scripts.args.text(call.request, 1);

@@ -130,6 +130,7 @@ const load = command(
     summary: 'Loads a module from a file.',
   },
   (call: ServerCall) => loadModule(call, 3),
+  { guard: 'module' },
 );
 
 const loadex = command(
@@ -151,6 +152,7 @@ const loadex = command(
     summary: 'Loads a module with settings of its own.',
   },
   loadWithSettings,
+  { guard: 'module' },
 );
 
 const unload = command(
@@ -172,6 +174,7 @@ const unload = command(
     }
     call.reply.ok();
   },
+  { guard: 'module' },
 );
 
 export const module = container(

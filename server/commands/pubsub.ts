@@ -61,6 +61,7 @@ const subscribe = command(
     summary: 'Subscribes to channels.',
   },
   (call: ServerCall) => subscribeTo(call, 'subscribe', 'channel'),
+  { runsWhileSubscribed: true },
 );
 
 const unsubscribe = command(
@@ -75,6 +76,7 @@ const unsubscribe = command(
     summary: 'Unsubscribes from channels: those given, or all.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'unsubscribe', 'channel'),
+  { runsWhileSubscribed: true },
 );
 
 const psubscribe = command(
@@ -89,6 +91,7 @@ const psubscribe = command(
     summary: 'Subscribes to all channels whose names match patterns.',
   },
   (call: ServerCall) => subscribeTo(call, 'psubscribe', 'pattern'),
+  { runsWhileSubscribed: true },
 );
 
 const punsubscribe = command(
@@ -103,6 +106,7 @@ const punsubscribe = command(
     summary: 'Unsubscribes from patterns: those given, or all.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'punsubscribe', 'pattern'),
+  { runsWhileSubscribed: true },
 );
 
 const ssubscribe = command(
@@ -121,6 +125,7 @@ const ssubscribe = command(
     if (!call.mayBlock) throw SSUBSCRIBE_NOT_ALLOWED;
     subscribeTo(call, 'ssubscribe', 'shardChannel');
   },
+  { runsWhileSubscribed: true },
 );
 
 const sunsubscribe = command(
@@ -136,6 +141,7 @@ const sunsubscribe = command(
     summary: 'Unsubscribes from shard channels: those given, or all.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'sunsubscribe', 'shardChannel'),
+  { runsWhileSubscribed: true },
 );
 
 /**
@@ -163,6 +169,7 @@ const publish = command(
     passOn(call, false);
     call.reply.integer(call.server.pubsub.publish(call.bytes(1), call.bytes(2)));
   },
+  { takesFastPath: true, mayReplicate: true },
 );
 
 const spublish = command(
@@ -181,6 +188,7 @@ const spublish = command(
     passOn(call, true);
     call.reply.integer(call.server.pubsub.publishToShard(call.bytes(1), call.bytes(2)));
   },
+  { takesFastPath: true, mayReplicate: true },
 );
 
 /** Writes the names that have subscribers: those that match the pattern in argument 2, or all. */

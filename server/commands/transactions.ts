@@ -53,6 +53,7 @@ const exec = command(
     // The queued requests have been propagated; EXEC itself is not.
     call.effects.propagateNothing();
   },
+  { runsInMulti: true },
 );
 
 const discard = command(
@@ -71,6 +72,7 @@ const discard = command(
     server.watchedKeys.endTransaction(client);
     reply.ok();
   },
+  { runsInMulti: true },
 );
 
 const watch = command(

@@ -184,7 +184,7 @@ export class Executor implements CommandRunner {
 
   /** As `admit` and `run`, without all that is not needed on the fast path. */
   private runFast(call: ClientCall, client: Client, request: Request, entry: CommandEntry): void {
-    const { clients, effects } = this;
+    const { clients, effects, timing } = this;
     const { reply } = call;
     const replyStart = reply.pendingBytes;
     const dirtyBefore = effects.dirty;
@@ -192,6 +192,7 @@ export class Executor implements CommandRunner {
     this.point(call, client, request, entry);
     clients.executing = client;
     this.attributedErrors = reply.errors;
+    if (!entry.hasBoundedTime) timing.endBatch();
     effects.begin(call.db.id);
     try {
       this.running = entry;
@@ -203,7 +204,10 @@ export class Executor implements CommandRunner {
       this.running = null;
       this.count(client, entry);
       if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
-      this.timing.add(entry, reply.pendingBytes - replyStart);
+      const replyBytes = reply.pendingBytes - replyStart;
+      if (!entry.hasBoundedTime || !timing.addToBatch(entry, replyBytes)) {
+        this.timeLast(call, entry, replyBytes);
+      }
     } catch (error) {
       this.failedAfter(entry, error);
     }
@@ -216,7 +220,7 @@ export class Executor implements CommandRunner {
   runAgain(blocked: BlockedRequest): void {
     const { again } = this;
     const { client } = blocked;
-    this.timing.look();
+    this.timing.readClock();
     again.reply = this.parts.replies.outputOf(client);
     again.blocked = blocked;
     this.admit(again, client, blocked.request, blocked.entry, null);
@@ -245,7 +249,7 @@ export class Executor implements CommandRunner {
     queued.client = client;
     queued.reply = reply;
     queued.mustObey = client.mustObey;
-    unitTime.begin(this.timing.lastLookMs);
+    unitTime.begin(this.timing.lastReadMs);
     try {
       for (const [i, { request, entry }] of queue.entries()) {
         const refused = this.access.refuseQueued(client, entry, request);
@@ -269,7 +273,7 @@ export class Executor implements CommandRunner {
   /** Runs a command that a script calls. Its reply goes to a writer of the script. */
   runInner(call: ClientCall, entry: CommandEntry): void {
     const { attributedErrors } = this;
-    this.run(call, entry);
+    this.run(call, entry, true);
     this.attributedErrors = attributedErrors;
   }
 
@@ -373,15 +377,19 @@ export class Executor implements CommandRunner {
    *
    * Nothing is thrown once it has begun: what a command did stays done, is propagated and has its reply, even if what
    * follows fails.
+   *
+   * @param isInner - Whether a script calls it.
    */
-  private run(call: ClientCall, entry: CommandEntry): void {
+  private run(call: ClientCall, entry: CommandEntry, isInner = false): void {
     const { effects, timing } = this;
     const { expiryPolicy } = this.parts;
     const { client, reply } = call;
     const isShort = timing.isShort(entry, call.request);
-    if (!isShort) timing.distribute();
+    const isEstimated = isInner && isShort && timing.mayEstimate(entry);
+    if (isInner && !isEstimated) timing.readClock();
+    else if (!isShort) timing.endBatch();
     this.attributedErrors = reply.errors;
-    const startMs = timing.lastLookMs;
+    const startMs = timing.lastReadMs;
     const usecBefore = isShort ? 0 : this.stats.commandsUsec;
     const replyStart = reply.pendingBytes;
     const dirtyBefore = effects.dirty;
@@ -394,16 +402,19 @@ export class Executor implements CommandRunner {
       const replyBytes = reply.pendingBytes - replyStart;
       if (this.suspended.isSuspending) {
         this.suspended.add(call, entry, { startMs, usecBefore, replyBytes, dirtyBefore, outer });
-        timing.look();
+        timing.readClock();
         return;
       }
       // A command whose client is blocked is counted when it is over.
-      if (client.waiting !== null) timing.look();
+      if (client.waiting !== null) timing.readClock();
       else {
         this.count(client, entry);
         if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
-        if (isShort) timing.add(entry, replyBytes);
-        else this.time(call, entry, startMs, usecBefore, replyBytes);
+        if (!isShort) this.time(call, entry, startMs, usecBefore, replyBytes);
+        else if (isInner) {
+          if (!isEstimated || !timing.estimate(entry, replyBytes))
+            this.timeLast(call, entry, replyBytes);
+        } else if (!timing.addToBatch(entry, replyBytes)) this.timeLast(call, entry, replyBytes);
       }
       this.show(call, entry);
     } catch (error) {
@@ -468,6 +479,11 @@ export class Executor implements CommandRunner {
     this.attributedErrors = reply.errors;
   }
 
+  /** Times and records a call that has just ended, and has run no other commands. */
+  private timeLast(call: ClientCall, entry: CommandEntry, replyBytes: number): void {
+    this.parts.accounting.record(call, entry, this.timing.measure(entry, replyBytes), replyBytes);
+  }
+
   /** Times a command by itself, with all that it ran. */
   private time(
     call: ClientCall,
@@ -477,8 +493,8 @@ export class Executor implements CommandRunner {
     replyBytes: number,
   ): void {
     const { timing } = this;
-    timing.look();
-    const usec = Math.floor((timing.lastLookMs - startMs) * 1000);
+    timing.readClock();
+    const usec = Math.floor((timing.lastReadMs - startMs) * 1000);
     entry.usec += usec;
     this.stats.commandsUsec = usecBefore + usec;
     this.parts.accounting.record(call, entry, usec, replyBytes);

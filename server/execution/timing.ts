@@ -1,22 +1,32 @@
 /**
  * How long commands take.
  *
- * Looking at the clock costs as much as a good part of a GET. So short commands, whose work is bounded by their
- * complexity and by the size of request and reply, are timed together, up to 16 in one turn: each gets an equal part.
- * A turn with only one short command is timed every 16th time, and otherwise taken to be as long as the last time.
- * When a setting asks for the time of single calls (`isExact`), each is timed by itself.
+ * Reading the clock costs a tenth of a pipelined GET. So *short* calls, those of a command with `hasBoundedTime` and a
+ * small request, are timed in batches of up to 16, and each gets an equal share. A short call is still timed by itself,
+ * and so can reach the command log, whenever it may have been slow:
+ *
+ * - it is the first of its turn, which covers every client that does not pipeline;
+ * - its reply is large, or it has allocated or freed much memory;
+ * - an earlier batch took as long as `commandlog-execution-slower-than`, for a cause that the above did not show;
+ * - a setting asks for the time of every call (`isExact`).
+ *
+ * Between the calls of a script lies the script's own work, so they form no batches. Every 16th short one is timed, and
+ * the others are taken to be as long as the last call of their command.
  */
+import type { Arena } from '../../datatypes/store/arena.js';
 import type { Request } from '../../protocol/request.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 
-/** The most short commands that are timed together. */
-const MAX_UNTIMED = 16;
-/** The size of request and reply up to which a command counts as short. */
+const MAX_BATCH = 16;
+/** The sizes up to which a call counts as short: of its request, its reply, and the change of memory in its batch. */
 export const SHORT_REQUEST_BYTES = 4096;
 const SHORT_REPLY_BYTES = 16 * 1024;
-/** No short command takes this long. µs. */
-const NEVER_TAKEN_USEC = 1000;
+const SHORT_MEMORY_BYTES = 256 * 1024;
+/** No short call takes this long. µs. */
+const MAX_SHORT_USEC = 1000;
+/** How many calls are timed by themselves after a slow batch. */
+const SINGLES_AFTER_SLOW_BATCH = 4096;
 
 /** Settings that may ask for the time of single calls. */
 const CALL_THRESHOLDS = [
@@ -27,104 +37,153 @@ const CALL_THRESHOLDS = [
 ] as const;
 
 export class Timing {
-  /** Whether a setting asks for the time of single short calls. */
+  /** Whether a setting asks for the time of every call. */
   isExact = false;
-  /**
-   * When the clock was last looked at, on the scale of `Clock.elapsedMs`: the next command of the turn starts there.
-   */
-  lastLookMs = 0;
+  /** When the clock was last read, on the scale of `Clock.elapsedMs`: the next command of the turn starts there. */
+  lastReadMs = 0;
 
   private readonly context: ServerContext;
+  private readonly arena: Arena;
   /** When the turn began, and how many commands had run before it. */
   private turnStartMs = 0;
   private countBefore = 0;
-  /** Short commands that ran since the last look. */
-  private readonly untimed: (CommandEntry | null)[] = new Array(MAX_UNTIMED).fill(null);
-  private untimedCount = 0;
-  /** Turns of a single short command since one was timed. */
-  private guesses = 0;
+  /** The short calls since the clock was last read. */
+  private readonly batch: (CommandEntry | null)[] = new Array(MAX_BATCH).fill(null);
+  private batchSize = 0;
+  /** `Arena.usedBytes` when the clock was last read. */
+  private usedBytes = 0;
+  /** How many of the next short calls are timed by themselves. */
+  private singlesLeft = 0;
+  /** Short calls of scripts since one was timed. */
+  private estimates = 0;
 
   constructor(context: ServerContext) {
     this.context = context;
+    this.arena = context.arena;
     context.config.onChange(CALL_THRESHOLDS, () => this.thresholdsChanged());
     this.thresholdsChanged();
   }
 
-  /** Whether a call belongs to the short ones, as far as can be said before it runs. */
+  /** Whether a call is short, as far as can be said before it runs. */
   isShort(entry: CommandEntry, request: Request): boolean {
-    return entry.isConstantTime && !this.isExact && request.mostWireBytes < SHORT_REQUEST_BYTES;
+    return entry.hasBoundedTime && !this.isExact && request.mostWireBytes < SHORT_REQUEST_BYTES;
   }
 
   /** @param atMs - On the scale of `Clock.elapsedMs`. */
   beginTurn(atMs: number): void {
-    this.lastLookMs = atMs;
+    this.restartAt(atMs);
     this.turnStartMs = atMs;
     this.countBefore = this.context.stats.commandsProcessed;
+    if (this.singlesLeft === 0) this.singlesLeft = 1;
   }
 
   endTurn(): void {
     const { stats } = this.context;
-    if (this.untimedCount === 1 && this.lastLookMs === this.turnStartMs) this.endSingle();
-    else this.distribute();
-    const usec = (this.lastLookMs - this.turnStartMs) * 1000;
+    this.endBatch();
+    const usec = (this.lastReadMs - this.turnStartMs) * 1000;
     stats.countTurn(usec, stats.commandsProcessed - this.countBefore);
   }
 
-  /** A short command ended: it is timed with others. */
-  add(entry: CommandEntry, replyBytes: number): void {
-    this.untimed[this.untimedCount++] = entry;
-    if (replyBytes > SHORT_REPLY_BYTES || this.untimedCount === MAX_UNTIMED) this.distribute();
-  }
-
-  /** Times the short commands that ran since the last look. */
-  distribute(): void {
-    const count = this.untimedCount;
-    if (count === 0) return;
-    const nowMs = this.context.clock.elapsedMs();
-    this.attribute(((nowMs - this.lastLookMs) * 1000) / count, nowMs);
-  }
-
-  /** Looks at the clock: what comes next starts now. */
-  look(): void {
-    if (this.untimedCount > 0) this.distribute();
-    else this.lastLookMs = this.context.clock.elapsedMs();
-  }
-
-  /** Ends a turn of a single short command. */
-  private endSingle(): void {
-    const { usualUsec } = this.untimed[0] as CommandEntry;
-    if (usualUsec < 0 || ++this.guesses === MAX_UNTIMED) {
-      this.guesses = 0;
-      this.distribute();
-    } else this.attribute(usualUsec, this.turnStartMs + usualUsec / 1000);
-  }
-
-  /** Adds `usec` to each of the commands that are not timed yet. */
-  private attribute(usec: number, nowMs: number): void {
-    const { config, stats } = this.context;
-    const count = this.untimedCount;
-    this.lastLookMs = nowMs;
-    this.untimedCount = 0;
-    stats.commandsUsec += usec * count;
-    const whole = Math.floor(usec);
-    const { latencyTracking } = config.values;
-    for (let i = 0; i < count; i++) {
-      const entry = this.untimed[i] as CommandEntry;
-      entry.usec += usec;
-      entry.usualUsec = usec;
-      if (latencyTracking) entry.recordLatency(whole);
+  /** Adds a short call that has ended to the batch. Returns false if the caller must time it by `measure` instead. */
+  addToBatch(entry: CommandEntry, replyBytes: number): boolean {
+    if (this.singlesLeft > 0) {
+      this.singlesLeft--;
+      return false;
     }
+    if (this.wasHeavy(replyBytes)) return false;
+    this.batch[this.batchSize++] = entry;
+    if (this.batchSize === MAX_BATCH) this.endBatch();
+    return true;
+  }
+
+  /** Whether the next short call of a script can go without timing. */
+  mayEstimate(entry: CommandEntry): boolean {
+    if (entry.usualUsec >= 0 && ++this.estimates < MAX_BATCH) return true;
+    this.estimates = 0;
+    return false;
+  }
+
+  /** Credits a short call of a script with its usual time. Returns false as `addToBatch` does. */
+  estimate(entry: CommandEntry, replyBytes: number): boolean {
+    if (this.wasHeavy(replyBytes)) return false;
+    this.credit(entry, entry.usualUsec);
+    return true;
+  }
+
+  private wasHeavy(replyBytes: number): boolean {
+    const change = Math.abs(this.arena.usedBytes - this.usedBytes);
+    return replyBytes > SHORT_REPLY_BYTES || change > SHORT_MEMORY_BYTES;
+  }
+
+  /**
+   * Times a short call that has just ended. The calls of the open batch get their usual time, and this one the rest.
+   *
+   * @returns Its duration in µs.
+   */
+  measure(entry: CommandEntry, replyBytes: number): number {
+    const nowMs = this.context.clock.elapsedMs();
+    const { batchSize } = this;
+    let usec = (nowMs - this.lastReadMs) * 1000;
+    const share = usec / (batchSize + 1);
+    for (let i = 0; i < batchSize; i++) {
+      const earlier = this.batch[i] as CommandEntry;
+      const own = Math.min(Math.max(earlier.usualUsec, 0), share);
+      this.credit(earlier, own);
+      usec -= own;
+    }
+    if (!this.wasHeavy(replyBytes) && usec < MAX_SHORT_USEC) entry.usualUsec = usec;
+    entry.usec += usec;
+    this.context.stats.commandsUsec += usec;
+    this.restartAt(nowMs);
+    return Math.floor(usec);
+  }
+
+  /** Divides the time since the clock was last read among the calls of the batch. */
+  endBatch(): void {
+    const { batchSize } = this;
+    if (batchSize === 0) return;
+    const { clock, config } = this.context;
+    const nowMs = clock.elapsedMs();
+    const usec = (nowMs - this.lastReadMs) * 1000;
+    const share = usec / batchSize;
+    for (let i = 0; i < batchSize; i++) {
+      const entry = this.batch[i] as CommandEntry;
+      if (usec < MAX_SHORT_USEC) entry.usualUsec = share;
+      this.credit(entry, share);
+    }
+    const threshold = config.values.commandlogExecutionSlowerThan;
+    if (usec >= threshold && threshold >= 0) this.singlesLeft = SINGLES_AFTER_SLOW_BATCH;
+    this.restartAt(nowMs);
+  }
+
+  /** Ends the batch, if there is one: what comes next starts now. */
+  readClock(): void {
+    if (this.batchSize > 0) this.endBatch();
+    else this.restartAt(this.context.clock.elapsedMs());
+  }
+
+  private restartAt(nowMs: number): void {
+    this.lastReadMs = nowMs;
+    this.batchSize = 0;
+    this.usedBytes = this.arena.usedBytes;
+  }
+
+  private credit(entry: CommandEntry, usec: number): void {
+    const { config, stats } = this.context;
+    entry.usec += usec;
+    stats.commandsUsec += usec;
+    if (config.values.latencyTracking) entry.recordLatency(Math.floor(usec));
   }
 
   /** Also to be called when `cluster-slot-stats-enabled` has changed. */
   thresholdsChanged(): undefined {
     const { values } = this.context.config;
-    const isReachable = (threshold: number, most: number) => threshold >= 0 && threshold < most;
+    const isReachable = (threshold: number, max: number) => threshold >= 0 && threshold <= max;
     this.isExact =
       (values.clusterEnabled && values.clusterSlotStatsEnabled) ||
       values.latencyMonitorThreshold > 0 ||
-      isReachable(values.commandlogExecutionSlowerThan, NEVER_TAKEN_USEC) ||
-      isReachable(values.commandlogRequestLargerThan, SHORT_REQUEST_BYTES) ||
+      isReachable(values.commandlogExecutionSlowerThan, MAX_SHORT_USEC - 1) ||
+      isReachable(values.commandlogRequestLargerThan, SHORT_REQUEST_BYTES - 1) ||
       isReachable(values.commandlogReplyLargerThan, SHORT_REPLY_BYTES);
   }
 }

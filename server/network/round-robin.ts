@@ -23,7 +23,7 @@ const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 export interface RoundRobinParts {
   readonly replies: Pick<Replies, 'flush'>;
-  readonly executor: { readonly timing: Pick<Timing, 'lastLookMs'> };
+  readonly executor: { readonly timing: Pick<Timing, 'lastReadMs'> };
 }
 
 export class RoundRobin {
@@ -68,7 +68,7 @@ export class RoundRobin {
 
   private get isOver(): boolean {
     if (this.bytesLeft > 0) return false;
-    return this.requestsLeft <= 0 || this.parts.executor.timing.lastLookMs >= this.endsAtMs;
+    return this.requestsLeft <= 0 || this.parts.executor.timing.lastReadMs >= this.endsAtMs;
   }
 
   /** Lets a client go on in the next round. */

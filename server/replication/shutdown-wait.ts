@@ -14,6 +14,9 @@ export interface ShutdownWaitParts {
 }
 
 export class ShutdownWait {
+  /** The offset that replicas were waited for. What follows it in the stream changes no data. */
+  offset = 0;
+
   private readonly context: ServerContext;
   private readonly parts: ShutdownWaitParts;
   private timer: Timer | null = null;
@@ -42,6 +45,7 @@ export class ShutdownWait {
     const { shutdownTimeout } = config.values;
     // Without what is sent below to ask the replicas.
     const { offset } = replication;
+    this.offset = offset;
     if (options.has('now') || shutdownTimeout === 0 || this.lagging(offset).length === 0) {
       this.report(offset);
       return true;

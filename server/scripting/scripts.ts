@@ -354,7 +354,7 @@ export class Scripts implements ScriptHost {
       client: call.client,
       request: call.request,
       flags,
-      startMs: this.parts.executor.timing.lastLookMs,
+      startMs: this.parts.executor.timing.lastReadMs,
       isReadOnly: readOnlyCall || neverWrites,
       watcher: runnable.watcher ?? null,
       loadingReply: call.mustObey && !call.client.isPrimary ? call.reply : null,

@@ -135,6 +135,7 @@ const debug = command(
     }
     found.run(call);
   },
+  { guard: 'debug' },
 );
 
 /** The entry of the key in argument `i`, expired or not, or NONE. */

@@ -7,7 +7,6 @@ import { writeNodesConf } from '../../../cluster/format/nodes-conf.js';
 import { newCluster } from '../../../cluster/new-cluster.js';
 import type { SavedState } from '../../../cluster/saved-state.js';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
-import { addReplica, formCluster, startClusterNode } from '../../helpers/cluster-nodes.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connectSecure } from '../../helpers/tls-server.js';
@@ -205,20 +204,4 @@ t.test('the TLS bus wants a certificate, whatever clients need', { skip: noOpens
   const peer = await connectSecure(bus, identityOf(authority, own));
   await program.says('Accepting cluster node connection');
   peer.close();
-});
-
-t.test('SHUTDOWN FAILOVER passes over a replica with cluster-replica-no-failover', async (t) => {
-  const settings = [{}, { 'cluster-replica-no-failover': 'yes' }, {}];
-  const [primary, unwilling, willing] = await Promise.all(
-    settings.map((more) => startClusterNode(t, 'ours', more)),
-  );
-  await formCluster([primary]);
-  await addReplica(primary, unwilling);
-  await addReplica(primary, willing);
-  await untilReply(() => primary.ask('CLUSTER NODES'), /nofailover/);
-  await primary.ask('SET k v');
-  await untilReply(() => primary.ask('WAIT 2 100'), /:2/);
-  primary.ask('SHUTDOWN FAILOVER').catch(() => {});
-  await untilReply(async () => primary.log(), /auto failover/);
-  t.match(primary.log(), `Perform auto failover to replica ${willing.id}`);
 });

@@ -163,8 +163,9 @@ t.test('Timing divides the time of a turn between its short commands', async (t)
   if (one === undefined || other === undefined) throw new Error('There is no such command');
   const before = other.usec;
   timing.beginTurn(clock.elapsedMs());
-  timing.add(one, 10);
-  timing.add(other, 10);
+  t.notOk(timing.addToBatch(one, 10), 'the first call is timed by itself');
+  t.ok(timing.addToBatch(one, 10));
+  t.ok(timing.addToBatch(other, 10));
   await clock.advance(4);
   timing.endTurn();
   t.same([one.usec, other.usec - before, context.stats.commandsUsec], [2000, 2000, 4000]);

@@ -39,13 +39,13 @@ class CountingClock extends ManualClock {
   }
 }
 
-t.test('INFO commandstats measures only every 16th of short commands', async (t) => {
+t.test('INFO commandstats times each call of a client that does not pipeline', async (t) => {
   const clock = new CountingClock();
   await using server = await createServer({ listen: false, clock });
   for (let i = 0; i < 5; i++) await server.call('SET', 'k', 'v');
   const before = clock.reads;
   for (let i = 0; i < 49; i++) await server.call('GET', 'k');
-  t.equal(clock.reads - before, 1 + 3, 'the first, and every 16th');
+  t.equal(clock.reads - before, 49, 'one more reading of the clock for each');
   const text = await server.call('INFO', 'commandstats');
   t.equal(field(text, 'cmdstat_get')?.split(',r')[0], 'calls=49,usec=12250,usec_per_call=250.00');
 });

@@ -24,7 +24,7 @@ function startInput(t: Test, settings = {}) {
   const replies = makeReplies(context, clients);
   const served: string[] = [];
   const executor = {
-    timing: { lastLookMs: 0 },
+    timing: { lastReadMs: 0 },
     serve: (client: Client, request: { argument(i: number): Uint8Array }) => {
       const word = Buffer.from(request.argument(1)).toString();
       if (word === 'block') client.blocked = true;
