@@ -35,8 +35,7 @@ export const dump = command(
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
-    complexity:
-      'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
+    complexity: 'O(N) for a value of N bytes.',
     summary: 'Returns the value of a key as bytes for RESTORE.',
   },
   (call) => {
@@ -73,8 +72,7 @@ export const restore = command(
       integer('seconds', { token: 'IDLETIME', since: '5.0.0', optional: true }),
       integer('frequency', { token: 'FREQ', since: '5.0.0', optional: true }),
     ],
-    complexity:
-      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
     summary: 'Sets a key to a value that DUMP returned.',
   },
   restoreKey,
@@ -98,8 +96,7 @@ export const restoreAsking = command(
       integer('seconds', { token: 'IDLETIME', since: '5.0.0', optional: true }),
       integer('frequency', { token: 'FREQ', since: '5.0.0', optional: true }),
     ],
-    complexity:
-      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
     internal: true,
     summary: 'RESTORE as nodes of a cluster send it to one that is importing the slot.',
   },

@@ -219,7 +219,7 @@ export const bitfield = command(
         { optional: true, multiple: true },
       ),
     ],
-    complexity: 'O(1) for each subcommand specified',
+    complexity: 'O(N) for N operations.',
     summary: 'Reads and changes integers of any width in a string.',
   },
   (call) => {
@@ -252,7 +252,7 @@ export const bitfieldRo = command(
         multipleToken: true,
       }),
     ],
-    complexity: 'O(1) for each subcommand specified',
+    complexity: 'O(N) for N operations.',
     summary: 'Reads integers of any width in a string.',
   },
   (call) => {

@@ -7,7 +7,7 @@ export function replyHelp(call: Call, container: string, lines: readonly string[
     `${container} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`,
     ...lines,
     'HELP',
-    '    Print this help.',
+    '    Show this text.',
   ];
   call.reply.array(all.length);
   for (const line of all) call.reply.simple(line);

@@ -60,8 +60,7 @@ export const geoadd = command(
       word('CH', { since: '6.2.0', optional: true, name: 'change' }),
       block('data', [double('longitude'), double('latitude'), text('member')], { multiple: true }),
     ],
-    complexity:
-      'O(log(N)) for each item added, where N is the number of elements in the sorted set.',
+    complexity: 'O(M log N) to add M positions to a set of N members.',
     summary: 'Adds positions to a sorted set, or moves them.',
   },
   (call) => {
@@ -91,7 +90,7 @@ export const geodist = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member1'), text('member2'), optional(UNIT_ARGUMENT)],
     complexity: 'O(1)',
-    summary: 'Returns the distance between two members.',
+    summary: 'Measures how far apart two members are.',
   },
   (call) => {
     const { argc, reply } = call;
@@ -118,7 +117,7 @@ export const geohash = command(
     acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { optional: true, multiple: true })],
-    complexity: 'O(1) for each member requested.',
+    complexity: 'O(N) for N members.',
     summary: 'Returns the positions of members as geohash strings.',
   },
   (call) => {
@@ -143,7 +142,7 @@ export const geopos = command(
     acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { optional: true, multiple: true })],
-    complexity: 'O(1) for each member requested.',
+    complexity: 'O(N) for N members.',
     summary: 'Returns the longitudes and latitudes of members.',
   },
   (call) => {

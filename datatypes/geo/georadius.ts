@@ -65,7 +65,7 @@ const STORE_ARGUMENT = oneOf(
 );
 
 const COMPLEXITY =
-  'O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.';
+  'O(log N + M) for a set of N members, M of them in the geohash cells that cover the circle.';
 
 export const georadius = command(
   {

@@ -35,7 +35,7 @@ const SEARCH_ARGUMENTS = [
 ];
 
 const COMPLEXITY =
-  'O(N+log(M)) where N is the number of elements in the grid-aligned bounding box area around the shape provided as the filter and M is the number of items inside the shape';
+  'O(log N + M) for a set of N members, M of them in the geohash cells that cover the shape.';
 
 export const geosearch = command(
   {

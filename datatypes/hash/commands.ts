@@ -45,8 +45,7 @@ export const hset = command(
     acl: ['hash'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), block('data', [text('field'), text('value')], { multiple: true })],
-    complexity:
-      'O(1) for each field/value pair added, so O(N) to add N field/value pairs when the command is called with multiple field/value pairs.',
+    complexity: 'O(N) for N fields.',
     summary: 'Sets fields of a hash and counts the new ones.',
   },
   (call) => call.reply.integer(setPairs(call)),
@@ -63,7 +62,7 @@ export const hmset = command(
     acl: ['hash'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), block('data', [text('field'), text('value')], { multiple: true })],
-    complexity: 'O(N) where N is the number of fields being set.',
+    complexity: 'O(N) for N fields.',
     summary: 'Sets fields of a hash.',
   },
   (call) => {
@@ -116,7 +115,7 @@ export const hget = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('field')],
     complexity: 'O(1)',
-    summary: 'Returns the value of a field.',
+    summary: 'Reads one field of a hash.',
   },
   (call) => replyValue(call, readHash(call, 1), 2),
   FAST_PATH,
@@ -132,7 +131,7 @@ export const hmget = command(
     acl: ['hash'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('field', { multiple: true })],
-    complexity: 'O(N) where N is the number of fields being requested.',
+    complexity: 'O(N) for N fields.',
     summary: 'Returns the values of fields.',
   },
   (call) => {
@@ -154,7 +153,7 @@ export const hgetall = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for a hash of N fields.',
     summary: 'Returns all fields of a hash with their values.',
   },
   (call) => {
@@ -178,7 +177,7 @@ export const hkeys = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for a hash of N fields.',
     summary: 'Lists the fields of a hash.',
   },
   (call) => {
@@ -201,7 +200,7 @@ export const hvals = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for a hash of N fields.',
     summary: 'Lists the values of a hash.',
   },
   (call) => {
@@ -281,7 +280,7 @@ export const hdel = command(
     acl: ['hash'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('field', { multiple: true })],
-    complexity: 'O(N) where N is the number of fields to be removed.',
+    complexity: 'O(N) for N fields.',
     summary: 'Deletes fields and, with the last one, the hash.',
   },
   (call) => {

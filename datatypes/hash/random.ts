@@ -28,7 +28,7 @@ export const hrandfield = command(
         optional: true,
       }),
     ],
-    complexity: 'O(N) where N is the number of fields returned',
+    complexity: 'O(N) for N fields in the reply.',
     summary: 'Returns fields chosen at random.',
   },
   (call) => {

@@ -22,8 +22,7 @@ export const hscan = command(
       integer('count', { token: 'COUNT', optional: true }),
       word('NOVALUES', { optional: true }),
     ],
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
     summary: 'Iterates over the fields of a hash, some at each call.',
   },
   (call) => {

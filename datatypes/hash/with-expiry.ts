@@ -76,7 +76,7 @@ export const hsetex = command(
         { token: 'FIELDS' },
       ),
     ],
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(N) for N fields.',
     summary: 'Sets fields of a hash and when they expire.',
   },
   (call) => {
@@ -179,7 +179,7 @@ export const hgetex = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(N) for N fields.',
     summary: 'Returns the values of fields and sets when they expire.',
   },
   (call) => {
@@ -223,7 +223,7 @@ export const hgetdel = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) where N is the number of fields to be retrieved and deleted.',
+    complexity: 'O(N) for N fields.',
     summary: 'Returns the values of fields and deletes them.',
   },
   (call) => {

@@ -26,7 +26,7 @@ export const pfadd = command(
     acl: ['hyperloglog'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { optional: true, multiple: true })],
-    complexity: 'O(1) to add every element.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds elements to a HyperLogLog, which is created if need be.',
   },
   (call) => {
@@ -97,7 +97,7 @@ export const pfcount = command(
     keys: [key(1, ['RW', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity:
-      'O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.',
+      'O(N) for N keys, each of 16,384 registers. The count of a single key is cached until it changes.',
     summary: 'Estimates the number of distinct elements that were added to HyperLogLogs.',
   },
   (call) => call.reply.integer(call.argc === 2 ? countOne(call) : countUnion(call)),
@@ -114,7 +114,7 @@ export const pfmerge = command(
     acl: ['hyperloglog'],
     keys: [key(1, ['RW', 'access', 'insert']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destkey'), keyArg('sourcekey', { optional: true, multiple: true, keySpec: 1 })],
-    complexity: 'O(N) to merge N HyperLogLogs, but with high constant times.',
+    complexity: 'O(N) for N keys, each of 16,384 registers.',
     summary: 'Merges HyperLogLogs into the first of them.',
   },
   (call) => {

@@ -43,7 +43,7 @@ export const flushdb = command(
         optional: true,
       }),
     ],
-    complexity: 'O(N) where N is the number of keys in the selected database',
+    complexity: 'O(N) for a database of N keys.',
     summary: 'Deletes all keys of the database.',
   },
   (call) => flush(call, [call.db]),
@@ -63,7 +63,7 @@ export const flushall = command(
         optional: true,
       }),
     ],
-    complexity: 'O(N) where N is the total number of keys in all databases',
+    complexity: 'O(N) for N keys in all databases.',
     summary: 'Deletes all keys of all databases.',
   },
   (call) => {
@@ -114,8 +114,7 @@ export const swapdb = command(
     flags: ['fast', 'write'],
     acl: ['dangerous', 'keyspace'],
     args: [integer('index1'), integer('index2')],
-    complexity:
-      'O(N) where N is the count of clients watching or blocking on keys from both databases.',
+    complexity: 'O(N) for N keys of the two databases that clients watch or wait for.',
     summary: 'Exchanges two databases.',
   },
   (call) => {

@@ -21,7 +21,7 @@ export const del = command(
     keys: [key(1, ['RM', 'delete'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity:
-      'O(N) where N is the number of keys that will be removed. When a key to remove holds a value other than a string, the individual complexity for this key is O(M) where M is the number of elements in the list, set, sorted set or hash. Removing a single key that holds a string value is O(1).',
+      'O(N) for N keys, plus O(M) for each collection of M elements that is not freed lazily.',
     summary: 'Deletes keys and says how many there were.',
   },
   (call) => deleteAll(call, RemovalReason.deleted),
@@ -38,8 +38,7 @@ export const unlink = command(
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
     keys: [key(1, ['RM', 'delete'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity:
-      'O(1) for each key removed regardless of its size. Then the command does O(N) work in a different thread in order to reclaim memory, where N is the number of allocations the deleted objects where composed of.',
+    complexity: 'O(N) for N keys. Large values are freed afterwards, in slices between requests.',
     summary: 'Deletes keys, and frees the memory of large values in the background.',
   },
   (call) => deleteAll(call, RemovalReason.unlinked),
@@ -68,7 +67,7 @@ export const exists = command(
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(N) where N is the number of keys to check.',
+    complexity: 'O(N) for N keys.',
     summary: 'Counts which of the keys exist; one named twice counts twice.',
   },
   (call) => {
@@ -90,7 +89,7 @@ export const touch = command(
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(N) where N is the number of keys that will be touched.',
+    complexity: 'O(N) for N keys.',
     summary: 'Counts which of the keys exist, and notes that they were used.',
   },
   (call) => {
@@ -186,8 +185,7 @@ export const keys = command(
     acl: ['dangerous', 'keyspace'],
     tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
     args: [pattern('pattern')],
-    complexity:
-      'O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.',
+    complexity: 'O(N) for a database of N keys, each of which is matched against the pattern.',
     summary: 'Lists the keys whose names match a pattern.',
   },
   (call) => {

@@ -108,17 +108,14 @@ const refcount = command(
 
 const HELP = [
   'ENCODING <key>',
-  '    Return the kind of internal representation used in order to store the value',
-  '    associated with a <key>.',
+  '    Name the encoding in which the value is kept in memory.',
   'FREQ <key>',
-  '    Return the access frequency index of the <key>. The returned integer is',
-  '    proportional to the logarithm of the recent access frequency of the key.',
+  '    Show the logarithmic LFU counter of the key. Needs an LFU maxmemory-policy.',
   'IDLETIME <key>',
-  '    Return the idle time of the <key>, that is the approximated number of',
-  '    seconds elapsed since the last access to the key.',
+  '    Show about how many seconds ago the key was last used. Needs a',
+  '    maxmemory-policy other than LFU.',
   'REFCOUNT <key>',
-  '    Return the number of references of the value associated with the specified',
-  '    <key>.',
+  '    Show how many keys share the value.',
 ] as const;
 
 const help = command(
@@ -142,7 +139,7 @@ export const object = container(
     since: '2.2.3',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds commands about the storage and the use of values.',
   },
   [encoding, freq, help, idletime, refcount],

@@ -134,8 +134,7 @@ export const scan = command(
       integer('count', { token: 'COUNT', optional: true }),
       text('type', { token: 'TYPE', since: '6.0.0', optional: true }),
     ],
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
     summary: 'Goes through the keys of the database, some at each call.',
   },
   (call) => {

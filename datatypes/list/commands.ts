@@ -22,8 +22,7 @@ export const lpush = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { multiple: true })],
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the head of a list, which is created if need be.',
   },
   (call) => push(call, End.head, true),
@@ -40,8 +39,7 @@ export const rpush = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { multiple: true })],
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the tail of a list, which is created if need be.',
   },
   (call) => push(call, End.tail, true),
@@ -58,8 +56,7 @@ export const lpushx = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { multiple: true })],
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the head of a list, if there is one.',
   },
   (call) => push(call, End.head, false),
@@ -76,8 +73,7 @@ export const rpushx = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { multiple: true })],
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the tail of a list, if there is one.',
   },
   (call) => push(call, End.tail, false),
@@ -124,8 +120,7 @@ export const lindex = command(
     acl: ['list'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('index')],
-    complexity:
-      'O(N) where N is the number of elements to traverse to get to the element at index. This makes asking for the first or the last element of the list O(1).',
+    complexity: 'O(1) at either end of the list, and at most O(N) for a list of N elements.',
     summary: 'Returns the element of a list at an index.',
   },
   (call) => {
@@ -150,8 +145,7 @@ export const lrange = command(
     acl: ['list'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('start'), integer('stop')],
-    complexity:
-      'O(S+N) where S is the distance of start offset from HEAD for small lists, from nearest end (HEAD or TAIL) for large lists; and N is the number of elements in the specified range.',
+    complexity: 'O(M) for M elements in the reply, after finding the first as LINDEX does.',
     summary: 'Returns the elements of a list in a range of indexes.',
   },
   (call) => {
@@ -182,8 +176,7 @@ export const lset = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), integer('index'), text('element')],
-    complexity:
-      'O(N) where N is the length of the list. Setting either the first or the last element of the list is O(1).',
+    complexity: 'O(1) at either end of the list, and at most O(N) for a list of N elements.',
     summary: 'Replaces the element of a list at an index.',
   },
   (call) => {
@@ -222,7 +215,7 @@ export const ltrim = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), integer('start'), integer('stop')],
-    complexity: 'O(N) where N is the number of elements to be removed by the operation.',
+    complexity: 'O(N) for N elements that are cut off.',
     summary: 'Keeps only the elements of a list in a range of indexes.',
   },
   (call) => {

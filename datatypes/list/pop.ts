@@ -25,7 +25,7 @@ export const lpop = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
-    complexity: 'O(N) where N is the number of elements returned',
+    complexity: 'O(N) for N popped elements.',
     summary: 'Removes the first elements of a list and returns them.',
   },
   (call) => pop(call, 'lpop', End.head),
@@ -42,7 +42,7 @@ export const rpop = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
-    complexity: 'O(N) where N is the number of elements returned',
+    complexity: 'O(N) for N popped elements.',
     summary: 'Removes the last elements of a list and returns them.',
   },
   (call) => pop(call, 'rpop', End.tail),
@@ -110,8 +110,7 @@ export const lmpop = command(
       oneOf('where', [word('LEFT'), word('RIGHT')]),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(N+M) where N is the number of provided keys and M is the number of elements returned.',
+    complexity: 'O(K + N) for K keys and N popped elements.',
     summary: 'Removes elements from the first of several lists that exists.',
   },
   (call) => {
@@ -142,8 +141,7 @@ export const blmpop = command(
       oneOf('where', [word('LEFT'), word('RIGHT')]),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(N+M) where N is the number of provided keys and M is the number of elements returned.',
+    complexity: 'O(K + N) for K keys and N popped elements.',
     summary: 'Removes elements from the first of several lists that exists, or waits for one.',
   },
   (call) => {
@@ -215,7 +213,7 @@ export const blpop = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
-    complexity: 'O(N) where N is the number of provided keys.',
+    complexity: 'O(K) for K keys.',
     summary:
       'Removes the first element of the first of several lists that exists, or waits for one.',
   },
@@ -232,7 +230,7 @@ export const brpop = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
-    complexity: 'O(N) where N is the number of provided keys.',
+    complexity: 'O(K) for K keys.',
     summary:
       'Removes the last element of the first of several lists that exists, or waits for one.',
   },

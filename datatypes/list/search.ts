@@ -29,7 +29,7 @@ export const lrem = command(
     acl: ['list'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), integer('count'), text('element')],
-    complexity: 'O(N+M) where N is the length of the list and M is the number of elements removed.',
+    complexity: 'O(N) for a list of N elements.',
     summary: 'Deletes elements that are equal to a given one.',
   },
   (call) => {
@@ -66,9 +66,8 @@ export const linsert = command(
       text('pivot'),
       text('element'),
     ],
-    complexity:
-      'O(N) where N is the number of elements to traverse before seeing the value pivot. This means that inserting somewhere on the left end on the list (head) can be considered O(1) and inserting somewhere on the right end (tail) is O(N).',
-    summary: 'Inserts an element before or after another one.',
+    complexity: 'O(N) for N elements in front of the pivot.',
+    summary: 'Puts an element next to the first occurrence of a pivot.',
   },
   (call) => {
     const after = call.is(2, 'after');
@@ -142,8 +141,8 @@ export const lpos = command(
       integer('len', { token: 'MAXLEN', optional: true }),
     ],
     complexity:
-      'O(N) where N is the number of elements in the list, for the average case. When searching for elements near the head or the tail of the list, or when the MAXLEN option is provided, the command may run in constant time.',
-    summary: 'Returns the indexes of an element in a list.',
+      'O(N) for N compared elements: the whole list, unless matches or MAXLEN end the search.',
+    summary: 'Finds where an element occurs in a list.',
   },
   (call) => {
     const options = readLposOptions(call);

@@ -20,8 +20,7 @@ export const sadd = command(
     flags: ['denyoom', 'fast', 'write'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('member', { multiple: true })],
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(N) for N elements.',
     summary: 'Adds members to a set, which is created if need be.',
   },
   (call) => {
@@ -67,7 +66,7 @@ export const srem = command(
     flags: ['fast', 'write'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('member', { multiple: true })],
-    complexity: 'O(N) where N is the number of members to be removed.',
+    complexity: 'O(N) for N members.',
     summary: 'Removes members from a set.',
   },
   (call) => {
@@ -119,7 +118,7 @@ export const smismember = command(
     flags: ['fast', 'readonly'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { multiple: true })],
-    complexity: 'O(N) where N is the number of elements being checked for membership',
+    complexity: 'O(N) for N members.',
     summary: 'Says for each of several members whether a set has it.',
   },
   (call) => {
@@ -162,7 +161,7 @@ export const smembers = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
-    complexity: 'O(N) where N is the set cardinality.',
+    complexity: 'O(N) for a set of N members.',
     summary: 'Lists the members of a set.',
   },
   (call) => {
@@ -233,8 +232,7 @@ export const sscan = command(
       pattern('pattern', { token: 'MATCH', optional: true }),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
     summary: 'Iterates over the members of a set, some at each call.',
   },
   (call) => {

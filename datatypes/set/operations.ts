@@ -24,8 +24,7 @@ export const sinter = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'At most O(K × N) for K sets, the smallest of N members.',
     summary: 'Returns the members that several sets have in common.',
   },
   (call) => {
@@ -52,8 +51,7 @@ export const sinterstore = command(
     flags: ['denyoom', 'write'],
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'At most O(K × N) for K sets, the smallest of N members.',
     summary: 'Stores the members that several sets have in common.',
   },
   (call) => {
@@ -89,8 +87,7 @@ export const sintercard = command(
       keyArg('key', { multiple: true }),
       integer('limit', { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'At most O(K × N) for K sets, the smallest of N members.',
     summary: 'Counts the members that several sets have in common, up to a limit.',
   },
   (call) => {
@@ -134,7 +131,7 @@ export const sunion = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all sets together.',
     summary: 'Returns the members of any of several sets.',
   },
   (call) => replyResult(call, union(call, readSets(call, 1), false)),
@@ -149,7 +146,7 @@ export const sunionstore = command(
     flags: ['denyoom', 'write'],
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all sets together.',
     summary: 'Stores the members of any of several sets.',
   },
   (call) => store(call, union(call, readSets(call, 2), true), 'sunionstore'),
@@ -165,7 +162,7 @@ export const sdiff = command(
     tips: ['nondeterministic_output_order'],
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all sets together.',
     summary: 'Returns the members of a set that other sets do not have.',
   },
   (call) => replyResult(call, difference(call, readSets(call, 1), false)),
@@ -180,7 +177,7 @@ export const sdiffstore = command(
     flags: ['denyoom', 'write'],
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all sets together.',
     summary: 'Stores the members of a set that other sets do not have.',
   },
   (call) => store(call, difference(call, readSets(call, 2), true), 'sdiffstore'),

@@ -35,8 +35,7 @@ export const spop = command(
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '3.2.0', optional: true })],
-    complexity:
-      'Without the count argument O(1), otherwise O(N) where N is the value of the passed count.',
+    complexity: 'O(N) for N popped members.',
     summary: 'Removes random members from a set and returns them.',
   },
   (call) => {
@@ -130,8 +129,7 @@ export const srandmember = command(
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('count', { since: '2.6.0', optional: true })],
-    complexity:
-      'Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.',
+    complexity: 'O(N) for N members in the reply.',
     summary: 'Returns random members of a set.',
   },
   (call) => {

@@ -66,8 +66,7 @@ const STORE_KEY: KeySpec = {
   find: 'unknown',
 };
 
-const COMPLEXITY =
-  'O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).';
+const COMPLEXITY = 'At most O(N log N) for N elements; O(N) if BY asks for no order.';
 
 export const sort = command(
   {

@@ -188,9 +188,8 @@ export const zadd = command(
       word('INCR', { since: '3.0.2', optional: true, name: 'increment' }),
       block('data', [double('score'), text('member')], { multiple: true }),
     ],
-    complexity:
-      'O(log(N)) for each item added, where N is the number of elements in the sorted set.',
-    summary: 'Adds members to a sorted set, or updates their scores.',
+    complexity: 'O(M log N) to add M positions to a set of N members.',
+    summary: 'Gives members their scores, and adds those that are new.',
   },
   (call) => {
     const options = readZaddOptions(call);
@@ -215,7 +214,7 @@ export const zincrby = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), integer('increment'), text('member')],
-    complexity: 'O(log(N)) where N is the number of elements in the sorted set.',
+    complexity: 'O(log N) for a set of N members.',
     summary: 'Adds to the score of a member.',
   },
   (call) => {

@@ -163,8 +163,7 @@ export const zunion = command(
       }),
       word('WITHSCORES', { optional: true }),
     ],
-    complexity:
-      'O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
     summary: 'Returns the members of any of several sorted sets.',
   },
   (call) => replyCombined(call, 'union'),
@@ -192,7 +191,7 @@ export const zinter = command(
       word('WITHSCORES', { optional: true }),
     ],
     complexity:
-      'O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.',
+      'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
     summary: 'Returns the members that several sorted sets share.',
   },
   (call) => replyCombined(call, 'inter'),
@@ -215,7 +214,7 @@ export const zdiff = command(
       word('WITHSCORES', { optional: true }),
     ],
     complexity:
-      'O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.',
+      'At most O(K × N + M log M) for K inputs, the first of N members, and M members in the result.',
     summary: 'Returns the members of a sorted set that others lack.',
   },
   (call) => replyCombined(call, 'diff'),
@@ -243,8 +242,7 @@ export const zunionstore = command(
         optional: true,
       }),
     ],
-    complexity:
-      'O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
     summary: 'Stores the members of any of several sorted sets.',
   },
   (call) => storeCombined(call, 'union'),
@@ -273,7 +271,7 @@ export const zinterstore = command(
       }),
     ],
     complexity:
-      'O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.',
+      'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
     summary: 'Stores the members that several sorted sets share.',
   },
   (call) => storeCombined(call, 'inter'),
@@ -297,7 +295,7 @@ export const zdiffstore = command(
       keyArg('key', { multiple: true, keySpec: 1 }),
     ],
     complexity:
-      'O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.',
+      'At most O(K × N + M log M) for K inputs, the first of N members, and M members in the result.',
     summary: 'Stores the members of a sorted set that others lack.',
   },
   (call) => storeCombined(call, 'diff'),
@@ -319,8 +317,7 @@ export const zintercard = command(
       keyArg('key', { multiple: true }),
       integer('limit', { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(N*K) worst case with N being the smallest input sorted set, K being the number of input sorted sets.',
+    complexity: 'At most O(K × N) for K inputs, the smallest of N members.',
     summary: 'Counts the members that several sorted sets share.',
   },
   (call) => {

@@ -62,8 +62,7 @@ export const zpopmin = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { optional: true })],
-    complexity:
-      'O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(M log N) to pop M of N members.',
     summary: 'Removes the members with the lowest scores and returns them.',
   },
   (call) => popSome(call, 'min'),
@@ -80,8 +79,7 @@ export const zpopmax = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { optional: true })],
-    complexity:
-      'O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(M log N) to pop M of N members.',
     summary: 'Removes the members with the highest scores and returns them.',
   },
   (call) => popSome(call, 'max'),
@@ -172,8 +170,7 @@ export const zmpop = command(
       oneOf('where', [word('MIN'), word('MAX')]),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(K + M log N) for K keys, to pop M of N members.',
     summary: 'Removes members of the first of several sorted sets that exists and returns them.',
   },
   (call) => {
@@ -203,8 +200,7 @@ export const bzmpop = command(
       oneOf('where', [word('MIN'), word('MAX')]),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(K + M log N) for K keys, to pop M of N members.',
     summary: 'Removes members of the first of several sorted sets that exists, or waits for one.',
   },
   (call) => {
@@ -226,8 +222,8 @@ export const bzpopmin = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
-    summary: 'Removes the member with the lowest score and returns it, or waits for one.',
+    complexity: 'O(log N) for a set of N members.',
+    summary: 'Pops the lowest-scored member, and blocks while all sets are empty.',
   },
   (call) => popOneOrWait(call, 'min'),
 );
@@ -242,8 +238,8 @@ export const bzpopmax = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
-    summary: 'Removes the member with the highest score and returns it, or waits for one.',
+    complexity: 'O(log N) for a set of N members.',
+    summary: 'Pops the highest-scored member, and blocks while all sets are empty.',
   },
   (call) => popOneOrWait(call, 'max'),
 );

@@ -26,7 +26,7 @@ export const zrandmember = command(
         optional: true,
       }),
     ],
-    complexity: 'O(N) where N is the number of members returned',
+    complexity: 'O(N) for N members in the reply.',
     summary: 'Returns random members.',
   },
   (call) => {

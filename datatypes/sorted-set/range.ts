@@ -116,8 +116,7 @@ export const zrange = command(
       }),
       word('WITHSCORES', { optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, scores or names.',
   },
   (call) => replyRange(call, replied('unset', 'unset')),
@@ -133,8 +132,7 @@ export const zrevrange = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true })],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, the highest score first.',
   },
   (call) => replyRange(call, replied('rank', true)),
@@ -156,8 +154,7 @@ export const zrangebyscore = command(
       word('WITHSCORES', { since: '2.0.0', optional: true }),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range.',
   },
   (call) => replyRange(call, replied('score', false)),
@@ -179,8 +176,7 @@ export const zrevrangebyscore = command(
       word('WITHSCORES', { optional: true }),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range, the highest score first.',
   },
   (call) => replyRange(call, replied('score', true)),
@@ -201,8 +197,7 @@ export const zrangebylex = command(
       text('max'),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => replyRange(call, replied('lex', false)),
@@ -223,8 +218,7 @@ export const zrevrangebylex = command(
       text('min'),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, the last first.',
   },
   (call) => replyRange(call, replied('lex', true)),
@@ -248,8 +242,7 @@ export const zrangestore = command(
       word('REV', { optional: true }),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
     ],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements stored into the destination key.',
+    complexity: 'O(log N + M log M) to store M of N members.',
     summary: 'Stores a range of members as a sorted set.',
   },
   (call) => {

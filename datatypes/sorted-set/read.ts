@@ -40,7 +40,7 @@ export const zscore = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member')],
     complexity: 'O(1)',
-    summary: 'Returns the score of a member.',
+    summary: 'Reads the score that a member has.',
   },
   (call) => {
     replyScoreOf(call, readSortedSet(call, 1), 2);
@@ -58,7 +58,7 @@ export const zmscore = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { multiple: true })],
-    complexity: 'O(N) where N is the number of members being requested.',
+    complexity: 'O(N) for N members.',
     summary: 'Returns the scores of members.',
   },
   (call) => {
@@ -85,7 +85,7 @@ export const zrank = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member'), word('WITHSCORE', { optional: true })],
-    complexity: 'O(log(N))',
+    complexity: 'O(log N) for a set of N members.',
     summary: 'Returns the rank of a member, counted from the lowest score.',
   },
   (call) => replyRank(call, 'zrank', false),
@@ -102,7 +102,7 @@ export const zrevrank = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member'), word('WITHSCORE', { optional: true })],
-    complexity: 'O(log(N))',
+    complexity: 'O(log N) for a set of N members.',
     summary: 'Returns the rank of a member, counted from the highest score.',
   },
   (call) => replyRank(call, 'zrevrank', true),
@@ -133,7 +133,7 @@ export const zcount = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), double('min'), double('max')],
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(log N) for a set of N members.',
     summary: 'Counts the members whose scores are in a range.',
   },
   (call) => replyCount(call, readScoreRange(call, 2, 3)),
@@ -150,7 +150,7 @@ export const zlexcount = command(
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('min'), text('max')],
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(log N) for a set of N members.',
     summary: 'Counts the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => replyCount(call, readLexRange(call, 2, 3)),
@@ -179,8 +179,7 @@ export const zscan = command(
       integer('count', { token: 'COUNT', optional: true }),
       word('NOSCORES', { optional: true }),
     ],
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
     summary: 'Iterates over the members of a sorted set, some at each call.',
   },
   (call) => {

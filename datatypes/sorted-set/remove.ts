@@ -39,8 +39,7 @@ export const zrem = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('member', { multiple: true })],
-    complexity:
-      'O(M*log(N)) with N being the number of elements in the sorted set and M the number of elements to be removed.',
+    complexity: 'O(M log N) to remove M of N members.',
     summary: 'Removes members from a sorted set.',
   },
   (call) =>
@@ -74,8 +73,7 @@ export const zremrangebyrank = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), integer('start'), integer('stop')],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members in a range of ranks.',
   },
   (call) => {
@@ -94,8 +92,7 @@ export const zremrangebyscore = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), double('min'), double('max')],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members whose scores are in a range.',
   },
   (call) => {
@@ -114,8 +111,7 @@ export const zremrangebylex = command(
     acl: ['sortedset'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('min'), text('max')],
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => {

@@ -65,8 +65,7 @@ export const xadd = command(
       oneOf('id-selector', [word('*', { name: 'auto-id' }), text('id')]),
       block('data', [text('field'), text('value')], { multiple: true }),
     ],
-    complexity:
-      'O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.',
+    complexity: 'O(1), plus what XTRIM takes if it trims.',
     summary: 'Adds an entry to a stream, which is created if need be.',
   },
   (call) => {

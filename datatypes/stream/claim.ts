@@ -83,7 +83,7 @@ export const xclaim = command(
       word('JUSTID', { optional: true }),
       text('lastid', { token: 'LASTID', optional: true }),
     ],
-    complexity: 'O(log N) with N being the number of messages in the PEL of the consumer group.',
+    complexity: 'O(M log N) to claim M of N pending entries.',
     summary: 'Gives pending entries to another consumer, as if delivered to it.',
   },
   (call) => {
@@ -146,7 +146,7 @@ export const xautoclaim = command(
       integer('count', { token: 'COUNT', optional: true }),
       word('JUSTID', { optional: true }),
     ],
-    complexity: 'O(1) if COUNT is small.',
+    complexity: 'O(COUNT × log N) for N pending entries.',
     summary: 'Gives entries that have been pending for long to another consumer.',
   },
   (call) => {

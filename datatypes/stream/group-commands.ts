@@ -99,7 +99,7 @@ const destroy = command(
     acl: ['stream'],
     keys: [key(2, ['RW', 'delete'])],
     args: [keyArg(), text('group')],
-    complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
+    complexity: 'O(N) for N pending entries of the group.',
     summary: 'Removes a consumer group.',
   },
   (call) => {
@@ -162,19 +162,19 @@ const delconsumer = command(
 
 const HELP = [
   'CREATE <key> <groupname> <id|$> [option]',
-  '    Create a new consumer group. Options are:',
+  '    Add a group that has read up to <id>. Options:',
   '    * MKSTREAM',
-  '      Create the empty stream if it does not exist.',
+  '      Begin an empty stream if the key is missing.',
   '    * ENTRIESREAD entries_read',
-  "      Set the group's entries_read counter (internal use).",
+  "      How many entries count as read, for the group's lag.",
   'CREATECONSUMER <key> <groupname> <consumer>',
-  '    Create a new consumer in the specified group.',
+  '    Add a consumer to a group.',
   'DELCONSUMER <key> <groupname> <consumer>',
-  '    Remove the specified consumer.',
+  '    Delete a consumer with its pending entries.',
   'DESTROY <key> <groupname>',
-  '    Remove the specified group.',
+  '    Delete a group with its consumers.',
   'SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]',
-  '    Set the current group ID and entries_read counter.',
+  '    Move the position up to which a group has read.',
 ] as const;
 
 const help = command(
@@ -198,7 +198,7 @@ export const xgroup = container(
     since: '5.0.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds commands about consumer groups.',
   },
   [create, createconsumer, delconsumer, destroy, help, setid],
@@ -214,7 +214,7 @@ export const xack = command(
     acl: ['stream'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), text('group'), text('id', { multiple: true })],
-    complexity: 'O(1) for each message ID processed.',
+    complexity: 'O(M log N) to acknowledge M of N pending entries.',
     summary: 'Acknowledges entries: they are pending no longer.',
   },
   (call) => {

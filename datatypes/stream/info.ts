@@ -113,11 +113,11 @@ const consumers = command(
 
 const HELP = [
   'CONSUMERS <key> <groupname>',
-  '    Show consumers of <groupname>.',
+  "    List a group's consumers, with their pending entries and idle times.",
   'GROUPS <key>',
-  '    Show the stream consumer groups.',
+  "    List a stream's groups, with their positions and lags.",
   'STREAM <key> [FULL [COUNT <count>]',
-  '    Show information about the stream.',
+  '    Describe a stream; with FULL also its entries, groups and consumers.',
 ] as const;
 
 const help = command(
@@ -141,7 +141,7 @@ export const xinfo = container(
     since: '5.0.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds commands that describe streams.',
   },
   [consumers, groups, help, stream],

@@ -37,7 +37,7 @@ export const xpending = command(
       ),
     ],
     complexity:
-      'O(N) with N being the number of elements returned, so asking for a small fixed number of entries per call is O(1). O(M), where M is the total number of entries scanned when used with the IDLE filter. When the command returns just the summary and the list of consumers is small, it runs in O(1) time; otherwise, an additional O(N) time for iterating every consumer.',
+      'O(N) for N examined entries: those in the reply, and those that IDLE rules out. The summary takes O(C) for C consumers.',
     summary: 'Returns the entries that were delivered to a group and not acknowledged.',
   },
   (call) => {

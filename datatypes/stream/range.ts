@@ -55,8 +55,7 @@ export const xrange = command(
       text('end'),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
+    complexity: 'O(log N + M) to return M of N entries.',
     summary: 'Returns the entries between two IDs.',
   },
   (call) => replyRange(call, 2, 3, false),
@@ -77,8 +76,7 @@ export const xrevrange = command(
       text('start'),
       integer('count', { token: 'COUNT', optional: true }),
     ],
-    complexity:
-      'O(N) with N being the number of elements returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
+    complexity: 'O(log N + M) to return M of N entries.',
     summary: 'Returns the entries between two IDs, the last one first.',
   },
   (call) => replyRange(call, 3, 2, true),
@@ -122,7 +120,7 @@ export const xdel = command(
     acl: ['stream'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('id', { multiple: true })],
-    complexity: 'O(1) for each single item to delete in the stream, regardless of the stream size.',
+    complexity: 'O(M log N) to delete M of N entries.',
     summary: 'Deletes entries of a stream by their IDs.',
   },
   (call) => {

@@ -103,8 +103,7 @@ export const xreadgroup = command(
         token: 'STREAMS',
       }),
     ],
-    complexity:
-      'For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.',
+    complexity: 'O(log N + M) for each stream, to deliver M of its N entries.',
     summary:
       'Returns entries that a group has not read yet for one of its consumers, or the pending entries of the consumer.',
   },

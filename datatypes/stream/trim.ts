@@ -221,8 +221,7 @@ export const xtrim = command(
         integer('count', { token: 'LIMIT', since: '6.2.0', optional: true }),
       ]),
     ],
-    complexity:
-      'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
+    complexity: 'O(N) for N removed nodes, each of up to stream-node-max-entries entries.',
     summary: 'Shortens a stream by its oldest entries.',
   },
   (call) => {

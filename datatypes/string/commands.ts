@@ -114,7 +114,7 @@ export const mget = command(
     tips: ['request_policy:multi_shard'],
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(N) where N is the number of keys to retrieve.',
+    complexity: 'O(N) for N keys.',
     summary: 'Returns the strings of several keys; nil where there is no string.',
   },
   (call) => {
@@ -144,7 +144,7 @@ export const mset = command(
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
     keys: [key(1, ['OW', 'update'], -1, 2)],
     args: [block('data', [keyArg(), text('value')], { multiple: true })],
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(N) for N keys.',
     summary: 'Sets several keys, each to its string.',
   },
   (call) => {
@@ -164,7 +164,7 @@ export const msetnx = command(
     acl: ['string'],
     keys: [key(1, ['OW', 'insert'], -1, 2)],
     args: [block('data', [keyArg(), text('value')], { multiple: true })],
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(N) for N keys.',
     summary: 'Sets several keys, but only if none of them exists.',
   },
   (call) => {

@@ -179,7 +179,7 @@ export const lcs = command(
       integer('min-match-len', { token: 'MINMATCHLEN', optional: true }),
       word('WITHMATCHLEN', { optional: true }),
     ],
-    complexity: 'O(N*M) where N and M are the lengths of s1 and s2, respectively',
+    complexity: 'O(N × M) for strings of N and M bytes.',
     summary: 'Finds the longest subsequence that the strings of two keys have in common.',
   },
   (call) => {

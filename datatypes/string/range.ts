@@ -25,8 +25,7 @@ export const append = command(
     acl: ['string'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('value')],
-    complexity:
-      'O(1). The amortized time complexity is O(1) assuming the appended value is small and the already present value is of any size, since the dynamic string library used by the server will double the free space available on every reallocation.',
+    complexity: 'O(N) for N appended bytes, amortized over many calls.',
     summary: 'Appends to the string a key holds, or sets it if there is none.',
   },
   (call) => {
@@ -67,8 +66,7 @@ export const setrange = command(
     acl: ['string'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), integer('offset'), text('value')],
-    complexity:
-      'O(1), not counting the time taken to copy the new string in place. Usually, this string is very small so the amortized complexity is O(1). Otherwise, complexity is O(M) with M being the length of the value argument.',
+    complexity: 'O(N) for N bytes that are written or filled with zeros.',
     summary: 'Overwrites part of a string from an offset on, with zero bytes up to it if need be.',
   },
   (call) => {
@@ -111,8 +109,7 @@ function replyRange(call: Call): void {
   call.reply.bulkFrom(block, bytes, start + first, start + last + 1);
 }
 
-const RANGE_COMPLEXITY =
-  'O(N) where N is the length of the returned string. The complexity is ultimately determined by the returned length, but because creating a substring from an existing string is very cheap, it can be considered O(1) for small strings.';
+const RANGE_COMPLEXITY = 'O(N) for N bytes in the reply.';
 
 export const getrange = command(
   {

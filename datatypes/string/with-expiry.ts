@@ -278,7 +278,7 @@ export const msetex = command(
         { optional: true },
       ),
     ],
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(N) for N keys.',
     summary: 'Sets several keys, each to its string, all with one condition and one expiry.',
   },
   (call) => {

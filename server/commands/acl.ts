@@ -31,7 +31,7 @@ const SHARED = {
 } as const;
 const ADMIN = { ...SHARED, flags: ['admin', 'loading', 'noscript', 'stale'] } as const;
 const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded'] as const;
-const FOR_EACH_USER = 'O(N). Where N is the number of configured users.';
+const FOR_EACH_USER = 'O(N) for N users.';
 
 const MAX_PASSWORD_BITS = 4096;
 const USUAL_PASSWORD_BITS = 256;
@@ -45,7 +45,7 @@ const cat = command(
     name: 'acl|cat',
     arity: -2,
     args: [text('category', { optional: true })],
-    complexity: 'O(1) since the categories and commands are a fixed set.',
+    complexity: 'O(N) for N commands.',
     summary: 'Lists the categories of commands, or the commands of one.',
   },
   (call: ServerCall) => {
@@ -75,7 +75,7 @@ const setuser = command(
     arity: -3,
     tips: ON_ALL_NODES,
     args: [text('username'), text('rule', { optional: true, multiple: true })],
-    complexity: 'O(N). Where N is the number of rules provided.',
+    complexity: 'O(N) for N rules.',
     summary: 'Makes a user, or changes one, by rules.',
     history: [
       ['6.2.0', 'Rules for channels of Pub/Sub.'],
@@ -101,7 +101,7 @@ const deluser = command(
     arity: -3,
     tips: ON_ALL_NODES,
     args: [text('username', { multiple: true })],
-    complexity: 'O(1) amortized time considering the typical user.',
+    complexity: 'O(N) for N connected clients.',
     summary: 'Removes users, and closes their connections.',
   },
   (call: ServerCall) => {
@@ -118,8 +118,7 @@ const getuser = command(
     name: 'acl|getuser',
     arity: 3,
     args: [text('username')],
-    complexity:
-      'O(N). Where N is the number of password, command and pattern rules that the user has.',
+    complexity: 'O(N) for N passwords and rules of the user.',
     summary: 'Shows the passwords and rules of a user.',
     history: [
       ['6.2.0', 'The reply has the patterns of channels.'],
@@ -263,7 +262,7 @@ const log = command(
     name: 'acl|log',
     arity: -2,
     args: [oneOf('operation', [integer('count'), word('RESET')], { optional: true })],
-    complexity: 'O(N) with N being the number of entries shown.',
+    complexity: 'O(N) for N entries in the reply.',
     summary: 'Shows what was denied last, or forgets it.',
     history: [['7.2.0', 'Entries have an ID, and the times of their first and last denial.']],
   },
@@ -314,7 +313,7 @@ const dryrun = command(
     since: '7.0.0',
     arity: -4,
     args: [text('username'), text('command'), text('arg', { optional: true, multiple: true })],
-    complexity: 'O(1).',
+    complexity: 'O(1)',
     summary: 'Tells whether a user may run a request, without running it.',
   },
   (call: ServerCall) => {
@@ -378,7 +377,7 @@ export const acl: Command = container(
     name: 'acl',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds the commands about users and their rights.',
   },
   [

@@ -32,7 +32,7 @@ const COMMAND: CommandSpec = {
   name: 'command',
   arity: -1,
   tips: UNORDERED,
-  complexity: 'O(N) where N is the total number of commands',
+  complexity: 'O(N) for all N commands.',
   summary: 'Describes every command of this server.',
 };
 
@@ -55,7 +55,7 @@ const docs = command(
     arity: -2,
     tips: UNORDERED,
     args: NAMES,
-    complexity: 'O(N) where N is the number of commands to look up',
+    complexity: 'O(N) for N commands in the reply.',
     summary: 'Documents commands: all of them, or those named.',
   },
   (call: ServerCall) => {
@@ -81,7 +81,7 @@ const info = command(
     arity: -2,
     tips: UNORDERED,
     args: NAMES,
-    complexity: 'O(N) where N is the number of commands to look up',
+    complexity: 'O(N) for N commands in the reply.',
     summary: 'Describes commands: all of them, or those named.',
   },
   (call: ServerCall) => {
@@ -120,7 +120,7 @@ const list = command(
         { token: 'FILTERBY', optional: true },
       ),
     ],
-    complexity: 'O(N) where N is the total number of commands',
+    complexity: 'O(N) for all N commands.',
     summary: 'Lists the names of commands.',
   },
   (call: ServerCall) => {
@@ -175,7 +175,7 @@ const getkeys = command(
     name: 'command|getkeys',
     arity: -3,
     args: FULL_COMMAND,
-    complexity: 'O(N) where N is the number of arguments to the command',
+    complexity: 'O(N) for a request of N arguments.',
     summary: 'Returns the keys of a request.',
   },
   (call: ServerCall) => {
@@ -193,7 +193,7 @@ const getkeysandflags = command(
     since: '7.0.0',
     arity: -3,
     args: FULL_COMMAND,
-    complexity: 'O(N) where N is the number of arguments to the command',
+    complexity: 'O(N) for a request of N arguments.',
     summary: 'Returns the keys of a request, and how the command uses each of them.',
   },
   (call: ServerCall) => {
@@ -210,23 +210,21 @@ const getkeysandflags = command(
 
 const HELP = [
   '(no subcommand)',
-  '    Return details about all commands.',
+  '    The same as INFO for every command.',
   'COUNT',
-  '    Return the total number of commands in this server.',
+  '    Show how many commands there are.',
   'LIST',
-  '    Return a list of all commands in this server.',
+  '    List the names of the commands.',
   'INFO [<command-name> ...]',
-  '    Return details about multiple commands.',
-  '    If no command names are given, documentation details for all',
-  '    commands are returned.',
+  '    Show the arity, flags, keys and ACL categories of commands.',
+  '    Without names: of every command.',
   'DOCS [<command-name> ...]',
-  '    Return documentation details about multiple commands.',
-  '    If no command names are given, documentation details for all',
-  '    commands are returned.',
+  '    Show the summary, history and arguments of commands.',
+  '    Without names: of every command.',
   'GETKEYS <full-command>',
-  '    Return the keys from a full command.',
+  '    Pick out the keys of a request.',
   'GETKEYSANDFLAGS <full-command>',
-  '    Return the keys and the access flags from a full command.',
+  '    Pick out the keys of a request, each with how it is used.',
 ];
 
 const help = command(

@@ -20,13 +20,13 @@ const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded
 
 const HELP = [
   'GET <pattern>',
-  '    Return parameters matching the glob-like <pattern> and their values.',
+  '    Show the parameters whose names match a glob, with their values.',
   'SET <directive> <value>',
-  '    Set the configuration <directive> to <value>.',
+  '    Change parameters: all of them, or none.',
   'RESETSTAT',
-  '    Reset statistics reported by the INFO command.',
+  '    Set the counters of INFO to zero.',
   'REWRITE',
-  '    Rewrite the configuration file.',
+  '    Write the current settings to the file that the server started with.',
 ];
 
 function textsFrom(call: ServerCall, first: number): string[] {
@@ -42,7 +42,7 @@ const configGet = command(
     since: '2.0.0',
     arity: -3,
     args: [text('parameter', { multiple: true })],
-    complexity: 'O(N) when N is the number of configuration parameters provided',
+    complexity: 'O(N) for N parameters.',
     summary: 'Returns the parameters that match patterns, with their values.',
     history: [['7.0.0', 'Several patterns may be given.']],
   },
@@ -72,7 +72,7 @@ const configSet = command(
     arity: -4,
     tips: ON_ALL_NODES,
     args: [block('data', [text('parameter'), text('value')], { multiple: true })],
-    complexity: 'O(N) when N is the number of configuration parameters provided',
+    complexity: 'O(N) for N parameters.',
     summary: 'Changes parameters while the server runs: all of those given, or none.',
     history: [['7.0.0', 'Several parameters may be set at once.']],
   },
@@ -157,7 +157,7 @@ export const config = container(
     since: '2.0.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'A container for commands about the settings.',
   },
   [configGet, configSet, configRewrite, configResetStat, configHelp],

@@ -94,7 +94,7 @@ const auth = command(
     flags: ['allow_busy', 'fast', 'loading', 'no_auth', 'noscript', 'stale'],
     acl: ['connection'],
     args: [text('username', { since: '6.0.0', optional: true }), text('password')],
-    complexity: 'O(N) where N is the number of passwords defined for the user',
+    complexity: 'O(N) for a user with N passwords.',
     summary: 'Logs the client in with a password.',
     history: [['6.0.0', 'A user name may stand before the password.']],
   },

@@ -35,12 +35,9 @@ function countedKeys(flags: KeySpec['flags'], notes: string): KeySpec {
 
 const WRITE_KEYS = countedKeys(
   ['RW', 'access', 'update'],
-  'We cannot tell how the keys will be used so we assume the worst, RW and UPDATE',
+  'The script may read and change any of these keys.',
 );
-const READ_KEYS = countedKeys(
-  ['RO', 'access'],
-  'We cannot tell how the keys will be used so we assume the worst, RO and ACCESS',
-);
+const READ_KEYS = countedKeys(['RO', 'access'], 'The script may read any of these keys.');
 
 interface Variant {
   readonly name: string;
@@ -69,7 +66,7 @@ function specOf({ name, since, isReadOnly, first, summary }: Variant): CommandSp
     acl: ['scripting'],
     keys: [isReadOnly ? READ_KEYS : WRITE_KEYS],
     args: [text(first), integer('numkeys'), optional(many(keyArg())), optional(many(text('arg')))],
-    complexity: `Depends on the ${kind} that is executed.`,
+    complexity: `That of the ${kind}.`,
     summary,
   };
 }

@@ -32,16 +32,16 @@ const doctor = command(
 
 const HELP = [
   'DOCTOR',
-  '    Return memory problems reports.',
+  '    Check the use of memory, and give advice.',
   'MALLOC-STATS',
-  '    Return internal statistics report from the memory allocator.',
+  "    List the arena's pages by the size of their blocks.",
   'PURGE',
-  '    Attempt to purge dirty pages for reclamation by the allocator.',
+  '    Give empty pages back to the system, and compact the others.',
   'STATS',
-  '    Return information about the memory usage of the server.',
+  '    Break down the used memory by purpose.',
   'USAGE <key> [SAMPLES <count>]',
-  '    Return memory in bytes used by <key> and its value. Nested values are',
-  '    sampled up to <count> times (default: 5, 0 means sample all).',
+  '    Estimate the bytes that a key takes with its value, from <count> elements:',
+  '    5 by default, all for 0.',
 ];
 
 const help = command(
@@ -65,7 +65,7 @@ const mallocStats = command(
     arity: 2,
     flags: ['loading'],
     tips: TIPS,
-    complexity: 'Depends on how much memory is allocated, could be slow',
+    complexity: 'O(N) for N pages of the arena.',
     summary: 'Lists the memory of the allocator by the size of its blocks.',
   },
   (call: ServerCall) => call.reply.verbatim('txt', allocatorReport(call.server.context.arena)),
@@ -79,7 +79,7 @@ const purge = command(
     arity: 2,
     flags: ['loading'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-    complexity: 'Depends on how much memory is allocated, could be slow',
+    complexity: 'O(N) for N pages of the arena.',
     summary: 'Gives unused memory back to the operating system.',
   },
   (call: ServerCall) => {
@@ -114,7 +114,7 @@ const usage = command(
     flags: ['readonly'],
     keys: [key(2, ['RO'])],
     args: [keyArg(), integer('count', { token: 'SAMPLES', optional: true })],
-    complexity: 'O(N) where N is the number of samples.',
+    complexity: 'O(N) for N sampled elements.',
     summary: 'Returns how many bytes a key and its value take.',
   },
   (call: ServerCall) => {
@@ -160,7 +160,7 @@ export const memory: Command = container(
     since: '4.0.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds the commands about memory.',
   },
   [doctor, help, mallocStats, purge, stats, usage],

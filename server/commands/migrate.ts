@@ -54,8 +54,7 @@ export const migrate = command(
         multiple: true,
       }),
     ],
-    complexity:
-      'This command actually executes a DUMP+DEL in the source instance, and a RESTORE in the target instance. See the pages of these commands for time complexity. Also an O(N) data transfer between the two instances is performed.',
+    complexity: "O(N) for values of N bytes, plus RESTORE on the target and the network's latency.",
     summary: 'Moves or copies keys to another server.',
   },
   (call: ServerCall) => {

@@ -23,13 +23,13 @@ const CHANGES = {
 
 const HELP = [
   'LIST',
-  '    Return a list of loaded modules.',
+  '    Show the modules that are on.',
   'LOAD <path> [<arg> ...]',
-  '    Load a module library from <path>, passing to it any optional arguments.',
+  '    Turn on a module, with arguments for it.',
   'LOADEX <path> [[CONFIG NAME VALUE] [CONFIG NAME VALUE]] [ARGS ...]',
-  '    Load a module library from <path>, while passing it module configurations and optional arguments.',
+  '    As LOAD, and set parameters of the module.',
   'UNLOAD <name>',
-  '    Unload a module.',
+  '    Turn off a module.',
 ];
 
 const help = command(
@@ -52,7 +52,7 @@ const list = command(
     flags: ['admin', 'noscript'],
     acl: ['dangerous'],
     tips: ['nondeterministic_output_order'],
-    complexity: 'O(N) where N is the number of loaded modules.',
+    complexity: 'O(N) for N modules.',
     summary: 'Lists the modules that are loaded.',
   },
   replyModules,
@@ -183,7 +183,7 @@ export const module = container(
     name: 'module',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Commands for modules.',
   },
   [help, list, load, loadex, unload],

@@ -20,7 +20,7 @@ const save = command(
     arity: 1,
     flags: ['admin', 'no_async_loading', 'no_multi', 'noscript'],
     acl: ['dangerous'],
-    complexity: 'O(N) where N is the total number of keys in all databases',
+    complexity: 'O(N) for N keys in all databases.',
     summary: 'Saves all data to disk. Clients are not served meanwhile.',
   },
   ({ server, reply }: ServerCall) => {

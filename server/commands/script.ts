@@ -24,7 +24,7 @@ const load = command(
     flags: ['noscript', 'stale'],
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [text('script')],
-    complexity: 'O(N) with N being the length in bytes of the script body.',
+    complexity: 'O(N) to compile N bytes.',
     summary: 'Adds a script to the cache and returns its SHA-1.',
   },
   (call: ServerCall) => {
@@ -43,8 +43,7 @@ const exists = command(
     flags: ['noscript', 'stale'],
     tips: ['request_policy:all_shards', 'response_policy:agg_logical_and'],
     args: [many(text('sha1'))],
-    complexity:
-      'O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).',
+    complexity: 'O(N) for N digests.',
     summary: 'Says for each SHA-1 whether its script is in the cache.',
   },
   (call: ServerCall) => {
@@ -66,7 +65,7 @@ const flush = command(
     flags: ['noscript', 'stale'],
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [oneOf('flush-type', [word('ASYNC'), word('SYNC')], { since: '6.2.0', optional: true })],
-    complexity: 'O(N) with N being the number of scripts in cache',
+    complexity: 'O(N) for N cached scripts.',
     summary: 'Empties the cache of scripts.',
   },
   (call: ServerCall) => {
@@ -107,7 +106,7 @@ const show = command(
     arity: 3,
     flags: ['noscript', 'stale'],
     args: [text('sha1')],
-    complexity: 'O(1).',
+    complexity: 'O(1)',
     summary: 'Returns the text of a cached script.',
   },
   (call: ServerCall) => {
@@ -161,22 +160,21 @@ const help = command(
   (call) =>
     replyHelp(call, 'SCRIPT', [
       'DEBUG (YES|SYNC|NO) [<engine_name>]',
-      '    Set the debug mode for subsequent scripts executed of the specified engine.',
-      "    Default engine name: 'lua'",
+      "    Run this connection's next EVAL in the debugger: on a copy of the data, or",
+      '    with SYNC on the data itself. The only engine is lua.',
       'EXISTS <sha1> [<sha1> ...]',
-      '    Return information about the existence of the scripts in the script cache.',
+      '    Tell for each digest whether its script is cached.',
       'FLUSH [ASYNC|SYNC]',
-      '    Flush the Lua scripts cache. Very dangerous on replicas.',
-      '    When called without the optional mode argument, the behavior is determined',
-      '     by the lazyfree-lazy-user-flush configuration directive. Valid modes are:',
-      '    * ASYNC: Asynchronously flush the scripts cache.',
-      '    * SYNC: Synchronously flush the scripts cache.',
+      '    Empty the script cache: EVALSHA fails until a script is loaded again.',
+      '    The mode, by default that of lazyfree-lazy-user-flush, says when memory is freed:',
+      '    * ASYNC: in the background.',
+      '    * SYNC: before the reply.',
       'KILL',
-      '    Kill the currently executing Lua script.',
+      '    End the running script, unless it has written.',
       'LOAD <script>',
-      '    Load a script into the scripts cache without executing it.',
+      '    Compile and cache a script, and return its digest for EVALSHA.',
       'SHOW <sha1>',
-      '    Show a script from the scripts cache.',
+      '    Return the source of a cached script.',
     ]),
 );
 
@@ -187,7 +185,7 @@ export const script = container(
     since: '2.6.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'A container for commands about scripts.',
   },
   [load, exists, flush, kill, show, debug, help],

@@ -63,8 +63,7 @@ export const shutdown = command(
         { optional: true },
       ),
     ],
-    complexity:
-      'O(N) when saving, where N is the total number of keys in all databases when saving data, otherwise O(1)',
+    complexity: 'O(1), plus what SAVE takes if it saves.',
     summary: 'Ends the server, and saves the data before if that is configured.',
   },
   (call: ServerCall) => {

@@ -35,7 +35,7 @@ const exec = command(
     arity: 1,
     flags: ['loading', 'noscript', 'skip_commandlog', 'stale'],
     acl: ['transaction'],
-    complexity: 'Depends on commands in the transaction',
+    complexity: 'The sum of the queued commands.',
     summary: 'Runs the queued requests, with nothing in between.',
   },
   (call: ServerCall) => {
@@ -64,7 +64,7 @@ const discard = command(
     arity: 1,
     flags: ['allow_busy', 'fast', 'loading', 'noscript', 'stale'],
     acl: ['transaction'],
-    complexity: 'O(N), when N is the number of queued commands',
+    complexity: 'O(N) for a queue of N commands.',
     summary: 'Ends the transaction without running the queued requests.',
   },
   ({ client, reply, server }: ServerCall) => {
@@ -85,7 +85,7 @@ const watch = command(
     acl: ['transaction'],
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
-    complexity: 'O(1) for every key.',
+    complexity: 'O(N) for N keys.',
     summary: 'Lets the next transaction fail if one of the keys changes before EXEC.',
   },
   (call: ServerCall) => {

@@ -2,7 +2,8 @@
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { LatencyEvent } from '../metrics/latency.js';
 
-const DISABLED = `I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Valkey instance. You may use "CONFIG SET latency-monitor-threshold <milliseconds>." in order to enable it.\n`;
+const DISABLED =
+  'The latency monitor is off. CONFIG SET latency-monitor-threshold <ms> turns it on.\n';
 const NO_SPIKES =
   'No latency spike has been seen since this server started, or since LATENCY RESET: all is well.\n';
 
@@ -23,10 +24,10 @@ export function latencyReport(
   values: ConfigValues,
 ): string {
   if (events.size === 0) return values.latencyMonitorThreshold === 0 ? DISABLED : NO_SPIKES;
-  let text = 'Latency spikes are observed in this Valkey instance.\n\n';
+  let text = 'These events have exceeded latency-monitor-threshold:\n\n';
   let number = 1;
   for (const [name, event] of events) text += `${number++}. ${describe(name, event)}\n`;
-  text += '\nHere is some advice for you:\n\n';
+  text += '\nWhat may help:\n\n';
   for (const advice of adviceFor([...events.keys()], values)) text += `- ${advice}\n`;
   return text;
 }
@@ -39,9 +40,9 @@ function describe(name: string, event: LatencyEvent): string {
   const spanSeconds = (samples[count - 1]?.atSeconds ?? 0) - (samples[0]?.atSeconds ?? 0);
   const period = count > 1 ? spanSeconds / (count - 1) : 1;
   return (
-    `${name}: ${count} latency spikes (average ${Math.floor(mean)}ms, ` +
-    `mean deviation ${Math.floor(deviation)}ms, period ${period.toFixed(2)} sec). ` +
-    `Worst all time event ${event.worstMs}ms.`
+    `${name}: ${count} spikes of ${Math.floor(mean)} ms on average ` +
+    `(+/- ${Math.floor(deviation)} ms), one every ${period.toFixed(2)} s. ` +
+    `The longest took ${event.worstMs} ms.`
   );
 }
 

@@ -11,12 +11,9 @@ const MIN_USED_BYTES = 5 * MIB;
 const MIN_UNUSED_BYTES = 10 * MIB;
 const LARGE_CLIENT_BYTES = 200 * 1024;
 
-const TOO_LITTLE_USED =
-  "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be used in these conditions. Please, leave for your mission on Earth and fill it with some data. The new Sam and I will be back to our programming as soon as I finished rebooting.\n";
-const NO_ISSUE =
-  "Hi Sam, I can't find any memory issue in your instance. I can only account for what occurs on this base.\n";
-const OPENING = 'Sam, I detected a few issues in this Valkey instance memory implants:\n\n';
-const CLOSING = "I'm here to keep you safe, Sam. I want to help you.\n";
+const TOO_LITTLE_USED = 'Less than 5 MB are in use: too little for a diagnosis.\n';
+const NO_ISSUE = 'No memory problem was found.\n';
+const OPENING = 'These memory problems were found:\n\n';
 
 interface Issue {
   readonly title: string;
@@ -81,9 +78,7 @@ export function memoryReport(server: Server): string {
   if (server.memoryUsage.usedBytes < MIN_USED_BYTES) return TOO_LITTLE_USED;
   const found = ISSUES.filter((issue) => issue.applies(server));
   if (found.length === 0) return NO_ISSUE;
-  return (
-    OPENING + found.map(({ title, advice }) => ` * ${title}: ${advice}\n\n`).join('') + CLOSING
-  );
+  return OPENING + found.map(({ title, advice }) => ` * ${title}: ${advice}\n\n`).join('');
 }
 
 /** The report of MEMORY MALLOC-STATS: the arena's pages by the size of their blocks. */

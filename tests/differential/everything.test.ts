@@ -18,6 +18,7 @@ import {
   clientLines,
   dumped,
   exact,
+  helpSyntax,
   information,
   kind,
   logged,
@@ -288,7 +289,7 @@ function comparisonOf(words: Words): Comparison {
 
 /** Describes the difference between two replies to a request; null when there is none. */
 function difference(words: Words, ours: string, real: string): string | null {
-  if (ours === real) return null;
+  if (helpSyntax(ours) === helpSyntax(real)) return null;
   const refused = ours.startsWith('-') || real.startsWith('-');
   const comparison = refused ? exact : comparisonOf(words);
   if (comparison.same(ours, real, words)) return null;

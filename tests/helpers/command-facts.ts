@@ -2,15 +2,15 @@
 import { readFileSync } from 'node:fs';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 
-/** Facts about one command, without prose (summary, history, notes), which differs from the real server's. */
+/** Facts about one command, without prose (summary, complexity, history, notes), which differs from the real server's. */
 export interface CommandFacts {
   /** arity, flags, first, last, step, ACL categories, tips, key specs. */
   readonly info: readonly unknown[];
-  /** since, group, complexity, … as flat lists of names and values. */
+  /** since, group, arguments, … as flat lists of names and values. */
   readonly docs: Readonly<Record<string, unknown>>;
 }
 
-const PROSE = new Set(['summary', 'history', 'subcommands', 'notes']);
+const PROSE = new Set(['summary', 'complexity', 'history', 'subcommands', 'notes']);
 
 /** Converts a flat list of names and values, as RESP2 sends a map, and leaves out prose. */
 function fields(flat: readonly unknown[]): Record<string, unknown> {

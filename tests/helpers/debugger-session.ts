@@ -31,7 +31,9 @@ export async function runSession(port: number, session: DebuggerSession): Promis
   } finally {
     line.close();
   }
-  return heard.map((text) => text.replace(/0x[0-9a-f]{4,}/g, '0x...'));
+  // The help is in our own words.
+  const withoutHelp = (text: string) => (text.includes('+LUA debugger help:') ? '(help)' : text);
+  return heard.map((text) => withoutHelp(text).replace(/0x[0-9a-f]{4,}/g, '0x...'));
 }
 
 /** A connection that knows when a reply is complete: it is a status, an array of them, or ends with the connection. */

@@ -212,3 +212,11 @@ export const scanned: Comparison = {
     return whole(ours) && whole(real) ? unordered.same(ours, real, request) : ours[0] === real[0];
   },
 };
+
+/** A reply to HELP without its explanations, which are in our own words: only the lines of syntax are left. */
+export function helpSyntax(reply: string): string {
+  if (!/^\*\d+\r\n\+[A-Z]+ <subcommand>/.test(reply)) return reply;
+  return split(reply)
+    .filter((line) => /^\+\S/.test(line))
+    .join('\r\n');
+}

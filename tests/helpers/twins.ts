@@ -2,6 +2,7 @@
  * Runs the same commands on the real server and on ours, and records for comparison: replies, keyspace events, requests
  * for the append-only file, and the data in the end.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
@@ -10,6 +11,7 @@ import { ENCODING_NAMES } from '../../datatypes/store/entry.js';
 import { Destination } from '../../persistence/propagation.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
 import { needReference, type RunningReference } from './reference.js';
+import { helpSyntax } from './reply-comparison.js';
 import { connect, type WireConnection } from './wire.js';
 
 /** All classes of keyspace events, including key misses and new keys. */
@@ -62,7 +64,7 @@ async function runReal(
   await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
   const replies: string[] = [];
   await wire.send(['HELLO', `${resp}`]);
-  for (const words of script) replies.push(latin1(await wire.send(toBytes(words))));
+  for (const words of script) replies.push(helpSyntax(latin1(await wire.send(toBytes(words)))));
   await wire.send(['HELLO', '2']);
   const stored = await storedOnReal(wire);
   await wire.send(['PUBLISH', 'end', '']);
@@ -133,7 +135,7 @@ async function runOurs(
   for (const client of clients.values()) client.resp = resp;
   const replies: string[] = [];
   for (const words of script) {
-    replies.push(latin1(await wire.send(toBytes(words))));
+    replies.push(helpSyntax(latin1(await wire.send(toBytes(words)))));
   }
   wire.close();
   return { replies, events, propagated, stored: storedHere(database) };

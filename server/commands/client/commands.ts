@@ -228,7 +228,7 @@ export const client = container(
     since: '2.4.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds the commands about connections.',
   },
   [

@@ -58,7 +58,7 @@ export const clientUnpause = command(
     arity: 2,
     flags: ['admin', 'loading', 'noscript', 'stale'],
     acl: ['connection', 'dangerous'],
-    complexity: 'O(N) Where N is the number of paused clients',
+    complexity: 'O(N) for N clients that the pause holds.',
     summary: 'Runs the requests that were held back, and ends the pause.',
   },
   (call: ServerCall) => {
@@ -79,7 +79,7 @@ export const clientUnblock = command(
       integer('client-id'),
       oneOf('unblock-type', [word('TIMEOUT'), word('ERROR')], { optional: true }),
     ],
-    complexity: 'O(log N) where N is the number of client connections',
+    complexity: 'O(1)',
     summary: 'Unblocks a client that waits, for example in BLPOP.',
   },
   (call: ServerCall) => {

@@ -41,7 +41,7 @@ export const clientTracking = command(
       word('OPTOUT', { optional: true }),
       word('NOLOOP', { optional: true }),
     ],
-    complexity: 'O(1). Some options may introduce additional complexity.',
+    complexity: 'O(1), plus a check of each PREFIX against the others.',
     summary: 'Turns messages about changes of cached keys on or off.',
   },
   (call: ServerCall) => {

@@ -31,7 +31,7 @@ const cluster = container(
     since: '3.0.0',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds the commands about a cluster and its nodes.',
   },
   [

@@ -228,8 +228,7 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
       flags: ['admin', 'noscript', 'stale'],
       acl: ['dangerous'],
       args: [oneOf('reset-type', [word('HARD'), word('SOFT')], { optional: true })],
-      complexity:
-        'O(N) where N is the number of known nodes. The command may execute a FLUSHALL as a side effect.',
+      complexity: 'O(N) for N known nodes. A replica also deletes all its keys.',
       summary: 'Makes this node a new one that knows no other.',
     },
     resetNode,

@@ -119,7 +119,7 @@ export const clusterscan = inCluster(
       text('type', { token: 'TYPE', optional: true }),
       integer('slot', { token: 'SLOT', optional: true }),
     ],
-    complexity: 'O(N) where N is the number of elements returned.',
+    complexity: 'O(COUNT) for one call.',
     summary: 'Iterates over the keys of a whole cluster, slot by slot.',
   },
   scan,

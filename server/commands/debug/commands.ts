@@ -121,7 +121,7 @@ const debug = command(
     arity: -2,
     flags: ['admin', 'loading', 'noscript', 'stale'],
     acl: ['dangerous'],
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Holds commands for tests and for finding bugs.',
     internal: true,
   },

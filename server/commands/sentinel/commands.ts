@@ -91,7 +91,7 @@ const listPrimaries = renamed(
   ['primaries', 'masters'],
   {
     arity: 2,
-    complexity: 'O(N) where N is the number of primaries',
+    complexity: 'O(N) for N monitored primaries.',
     summary: 'Shows all primaries.',
   },
   (call) => {
@@ -116,7 +116,7 @@ const listReplicas = renamed(
   {
     arity: 3,
     args: [PRIMARY_NAME],
-    complexity: 'O(N) where N is the number of replicas',
+    complexity: 'O(N) for N replicas.',
     summary: 'Shows the replicas of a primary.',
   },
   (call) => replyMembers(call, 'replicas'),
@@ -128,7 +128,7 @@ const listSentinels = command(
     name: 'sentinel|sentinels',
     arity: 3,
     args: [PRIMARY_NAME],
-    complexity: 'O(N) where N is the number of Sentinels',
+    complexity: 'O(N) for N other Sentinels.',
     summary: 'Shows the other Sentinels that watch a primary.',
   },
   (call: ServerCall) => replyMembers(call, 'peers'),
@@ -210,7 +210,7 @@ export const sentinel = container(
     ...ADMIN,
     name: 'sentinel',
     arity: -2,
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand.',
     summary: 'Commands of a Sentinel.',
   },
   [

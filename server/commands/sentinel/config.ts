@@ -131,7 +131,7 @@ export const config = command(
         text('parameter', { token: 'GET', multiple: true }),
       ]),
     ],
-    complexity: 'O(N) when N is the number of configuration parameters provided',
+    complexity: 'O(N) for N parameters.',
     summary: 'Shows or changes settings of the Sentinel itself.',
     history: [['7.2.0', 'Several settings can be shown or changed in one call.']],
   },

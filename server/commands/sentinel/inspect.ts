@@ -26,7 +26,7 @@ export const debug = command(
     since: '7.0.0',
     arity: -2,
     args: [block('data', [text('parameter'), text('value')], { optional: true, multiple: true })],
-    complexity: 'O(N) where N is the number of configurable parameters',
+    complexity: 'O(N) for N parameters.',
     summary: 'Shows or changes how often things are done, in ms.',
   },
   (call: ServerCall) => {
@@ -135,7 +135,7 @@ export const infoCache = command(
     since: '3.2.0',
     arity: -3,
     args: [text('nodename', { multiple: true })],
-    complexity: 'O(N) where N is the number of instances',
+    complexity: 'O(N) for N primaries and replicas.',
     summary:
       'Returns the last replies to INFO of primaries and their replicas, with their ages in ms.',
   },

@@ -94,7 +94,7 @@ export const reset = command(
     name: 'sentinel|reset',
     arity: 3,
     args: [pattern('pattern')],
-    complexity: 'O(N) where N is the number of monitored primaries',
+    complexity: 'O(N) for N monitored primaries.',
     summary: 'Forgets the replicas and Sentinels of primaries, and finds them again.',
   },
   (call: ServerCall) => {

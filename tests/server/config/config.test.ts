@@ -148,5 +148,5 @@ t.test('CONFIG RESETSTAT sets counters to zero, CONFIG HELP lists subcommands', 
   t.equal(server.engine.context.stats.errorReplies, 0);
   const help = (await call('CONFIG', 'HELP')) as string[];
   t.equal(help.at(0), 'CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:');
-  t.same(help.slice(-2), ['HELP', '    Print this help.']);
+  t.same(help.slice(-2), ['HELP', '    Show this text.']);
 });

@@ -244,7 +244,7 @@ t.test('MEMORY STATS shows every database that was ever used', async (t) => {
 
 t.test('MEMORY DOCTOR finds no problem in an empty server', async (t) => {
   const { call } = await startServer(t);
-  t.match(await call('MEMORY', 'DOCTOR'), /^Hi Sam, this instance is empty/);
+  t.match(await call('MEMORY', 'DOCTOR'), /too little for a diagnosis/);
 });
 
 t.test('MEMORY DOCTOR reports a former peak', async (t) => {

@@ -213,6 +213,6 @@ t.test('LATENCY LATEST, HISTORY, DOCTOR and RESET work with and without events',
   server.engine.context.latency.note('fork', 7.5);
   t.same(await call('LATENCY', 'LATEST'), [['fork', 1_700_000_000, 7, 7, 7, 1]]);
   t.same(await call('LATENCY', 'HISTORY', 'fork'), [[1_700_000_000, 7]]);
-  t.match(await call('LATENCY', 'DOCTOR'), /1\. fork: 1 latency spikes \(average 7ms/);
+  t.match(await call('LATENCY', 'DOCTOR'), /1\. fork: 1 spikes of 7 ms on average/);
   t.equal(await call('LATENCY', 'RESET', 'fork', 'fork'), 1);
 });

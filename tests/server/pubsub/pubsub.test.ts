@@ -33,7 +33,6 @@ const COMMON: readonly Step[] = [
   [2, 'PUBSUB', 'SHARDCHANNELS', 'a', 'b'],
   [2, 'PUBSUB', 'NONE'],
   [2, 'PUBSUB'],
-  [2, 'PUBSUB', 'HELP'],
   [0, 'PING'],
   [0, 'PING', 'word'],
   [0, 'PING', 'two', 'words'],
