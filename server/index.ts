@@ -48,6 +48,14 @@ export type { Fault, FaultMatch, Faults, RefusalMatch } from './in-process/fault
 export type { ClientFacts, ServerEvents } from './in-process/interception.js';
 export type { LocalClient as LocalConnection } from './in-process/local-client.js';
 export type { CommandMatch } from './in-process/match.js';
+export {
+  type BloomOptions,
+  BloomValue,
+  bloom,
+  JsonValue,
+  json,
+  Serialized,
+} from './in-process/module-values.js';
 export type {
   CutOptions,
   LocalNetwork,
@@ -117,7 +125,8 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
   const { replicaOf } = options;
   const clock = clockOf(options.clock ?? replicaOf?.clock ?? 'system');
   const network = replicaOf?.network ?? options.network ?? new LocalNetwork(clock);
-  const server = new ValkeyServer({ ...options, clock, commands, network });
+  const modules = options.modules ?? replicaOf?.setup.modules;
+  const server = new ValkeyServer({ ...options, clock, commands, modules, network });
   return { server, ready: server.begin() };
 }
 

@@ -1,6 +1,8 @@
 /** Reads keys as plain values: see plain-values.ts. */
+
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { InternalClient } from './internal-client.js';
+import { JSON_TYPE_NAME, JsonValue, Serialized } from './module-values.js';
 import {
   type DumpedText,
   Expiring,
@@ -13,11 +15,7 @@ import {
   type StreamState,
 } from './plain-values.js';
 
-/**
- * Reads the keys that match a glob pattern. Bytes of a name that are not UTF-8 are written as `\xff`.
- *
- * @throws {TypeError} When a key has a type without a plain value, such as a module's.
- */
+/** Reads the keys that match a glob pattern. Bytes of a name that are not UTF-8 are written as `\xff`. */
 export function dump(client: InternalClient, match: string): PlainData {
   const keys = client.list('KEYS', match).sort((a, b) => Buffer.compare(a, b));
   return Object.fromEntries(keys.map((key) => [nameOf(key), dumpKey(client, key)]));
@@ -44,8 +42,12 @@ function keyValueOf(client: InternalClient, key: Uint8Array): PlainValue {
       return hash(client, key);
     case 'stream':
       return streamOf(client, key);
+    case JSON_TYPE_NAME: {
+      const text = client.text('JSON.GET', key);
+      return new JsonValue(JSON.parse(text), text);
+    }
     default:
-      throw new TypeError(`Cannot dump key ${nameOf(key)}: no plain value is of type ${type}`);
+      return new Serialized(type, client.run('DUMP', key) as Uint8Array);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Makes the engine of an in-process server from its options: at the start, and again at each restart. */
+
 import type { Clock } from '../../datatypes/clock.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
@@ -10,6 +11,9 @@ import { InvalidSetting } from '../config/parameters/parameter.js';
 import { type ParameterName, parameterNamed } from '../config/parameters/table.js';
 import { SystemNetwork } from '../context/network.js';
 import type { LogWriter } from '../log/log.js';
+import { builtInModule } from '../modules/code.js';
+import { unusedSetting } from '../modules/modules.js';
+import type { AnyModule, BuiltInModuleName } from '../modules/names.js';
 import { Server } from '../server.js';
 import { Tls } from '../tls/tls.js';
 import type { LocalNetwork } from './network/local-network.js';
@@ -23,6 +27,7 @@ export interface EngineOptions {
   readonly network: LocalNetwork;
   readonly commands: readonly Command[];
   readonly config?: GivenConfig | undefined;
+  readonly modules?: readonly (BuiltInModuleName | AnyModule)[] | undefined;
   readonly users?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -50,7 +55,7 @@ export class Warnings implements LogWriter {
   }
 }
 
-/** @throws {TypeError | RangeError} When a parameter or a rule is invalid. */
+/** @throws {TypeError | RangeError} When a parameter, a module or a rule is invalid. */
 export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { clock, commands, network } = options;
   const { exit, log, member, seed } = parts;
@@ -66,6 +71,7 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
     commands: new CommandTable(commands),
   });
   try {
+    loadModules(engine, options.modules ?? []);
     makeUsers(engine, options.users ?? {});
   } catch (error) {
     void engine.close();
@@ -93,13 +99,41 @@ function configOf(settings: GivenConfig): Config {
   config.override('save', '');
   for (const [given, value] of Object.entries(settings)) {
     const name = parameterNamed(given);
-    if (name === undefined) {
-      throw new RangeError(`Cannot start server: no parameter is called ${JSON.stringify(given)}`);
-    }
-    check('start server', name, A_SETTING, value);
-    apply(config, name, typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value));
+    if (name === undefined && !given.includes('.')) throw unknownParameter(given);
+    check('start server', name ?? given, A_SETTING, value);
+    const text = typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value);
+    if (name !== undefined) apply(config, name, text);
+    else config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
   }
   return config;
+}
+
+function unknownParameter(name: string): RangeError {
+  const hint = /^(loadmodule|bundle)$|\./.test(name)
+    ? '. Modules are loaded by the option `modules`'
+    : '';
+  return new RangeError(
+    `Cannot start server: no parameter is called ${JSON.stringify(name)}${hint}`,
+  );
+}
+
+function loadModules(
+  { context, modules }: Server,
+  given: NonNullable<EngineOptions['modules']>,
+): void {
+  const settings = context.config.moduleSettings;
+  for (const one of new Set(given)) {
+    const source =
+      typeof one === 'string'
+        ? { module: builtInModule(one), path: one }
+        : { module: one, path: null };
+    modules.load({ ...source, args: [] }, settings);
+  }
+  const unused = unusedSetting(
+    settings,
+    modules.loaded.map(({ module }) => module),
+  );
+  if (unused !== undefined) throw unknownParameter(unused);
 }
 
 const A_SETTING: Requirement = {

@@ -35,6 +35,11 @@ export class InternalClient extends ProcessTransport {
     return this.server.commands.named(name) !== undefined;
   }
 
+  /** The types of values that the server has, as TYPE names them. */
+  get typeNames(): readonly string[] {
+    return this.server.context.keyspace.typeNames;
+  }
+
   /** Selects a database, by number, for the next commands. */
   select(db: number): void {
     this.client.db = databaseOf(this.server, db);

@@ -1,4 +1,5 @@
 /** Writes plain values to keys: see plain-values.ts. */
+
 import {
   A_DURATION,
   A_NUMBER,
@@ -16,8 +17,10 @@ import {
   type Requirements,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { ReplyError } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
 import type { InternalClient } from './internal-client.js';
+import { type ModuleValue, moduleTypeOf } from './module-values.js';
 import {
   Expiring,
   type PendingEntry,
@@ -35,8 +38,13 @@ const MAX_ARGUMENTS = 1000;
 
 type Command = readonly RequestArgument[];
 
+/** The types that a server has, as TYPE names them. */
+interface Types {
+  readonly typeNames: readonly string[];
+}
+
 const A_KEYS_VALUE: Requirement = {
-  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...) or expiring(...)`,
+  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...), json(...), bloom(...) or expiring(...)`,
   fits: (value) =>
     A_TEXT.fits(value) ||
     Array.isArray(value) ||
@@ -44,6 +52,7 @@ const A_KEYS_VALUE: Requirement = {
     isMap(value) ||
     isPlainObject(value) ||
     value instanceof Stream ||
+    moduleTypeOf(value) !== undefined ||
     value instanceof Expiring,
 };
 const A_COUNT = wholeNumber(0);
@@ -84,16 +93,27 @@ const PENDING: Requirements<PendingEntry> = {
  * @throws {TypeError} When a value is not one of those in plain-values.ts.
  */
 export function load(client: InternalClient, data: PlainData): void {
-  for (const command of commandsFor(data)) client.runAll(command);
+  for (const command of commandsFor(client, data)) {
+    const reply = client.runAll(command);
+    // BF.INSERT tells of an item that does not fit in its array of results.
+    if (Array.isArray(reply) && reply.at(-1) instanceof ReplyError) throw reply.at(-1);
+  }
 }
 
 /** @throws {TypeError} When `load` would refuse the data. */
-export function checkData(data: PlainData): void {
-  commandsFor(data);
+export function checkData(server: Types, data: PlainData): void {
+  commandsFor(server, data);
 }
 
-function commandsFor(data: PlainData): Command[] {
+function commandsFor({ typeNames }: Types, data: PlainData): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
+  for (const [key, value] of Object.entries(data)) {
+    const type = moduleTypeOf(value instanceof Expiring ? value.value : value);
+    if (type === undefined || typeNames.includes(type)) continue;
+    throw new TypeError(
+      `Cannot load key ${key}: the server has no type ${type}. Start it with the option \`modules\``,
+    );
+  }
   return Object.entries(data).flatMap(([key, value]) => [['DEL', key], ...commandsOf(key, value)]);
 }
 
@@ -118,6 +138,7 @@ function commandsOf(key: string, value: PlainValue): Command[] {
   }
   if (isMap(value)) return inParts(['ZADD', key], scoresAndMembers(key, value));
   if (value instanceof Stream) return [...streamCommands(key, value)];
+  if (moduleTypeOf(value) !== undefined) return [(value as ModuleValue).commandFor(key)];
   return hashCommands(key, value as PlainHash);
 }
 

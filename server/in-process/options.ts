@@ -1,4 +1,5 @@
 /** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
+
 import type { Clock } from '../../datatypes/clock.js';
 import {
   A_NUMBER,
@@ -11,6 +12,7 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { type AnyModule, BUILT_IN_MODULES, type BuiltInModuleName } from '../modules/names.js';
 import { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { ValkeyServer } from './valkey-server.js';
@@ -59,6 +61,11 @@ export interface ServerOptions {
    * `server.client({ user: 'ada' })`.
    */
   readonly users?: Readonly<Record<string, string>>;
+  /**
+   * The modules to load: `json`, `bloom`, or one made with `valkey-ts/module`. Their settings go into `config`, as
+   * `json.max-path-limit`. Default: none, or those of `replicaOf`.
+   */
+  readonly modules?: readonly (BuiltInModuleName | AnyModule)[];
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */
@@ -68,7 +75,9 @@ export interface ServerOptions {
 type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | 'recordCommands'>;
 
 /** Each node gets the options of a server. A `tls-port` in `config` is that of the first node. */
-export interface ClusterOptions extends SharedOptions, Pick<ServerOptions, 'clock' | 'data'> {
+export interface ClusterOptions
+  extends SharedOptions,
+    Pick<ServerOptions, 'clock' | 'data' | 'modules'> {
   /** How many primaries share the slots. Default: 3. */
   readonly shards?: number;
   /** How many replicas each primary has. Default: 0. */
@@ -127,6 +136,10 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
     what: 'a plain object with the rules of each user as a string',
     fits: (value) => isPlainObject(value) && Object.values(value).every(A_STRING.fits),
   },
+  modules: {
+    what: `an array of ${BUILT_IN_MODULES.map((name) => `'${name}'`).join(', ')}, and modules of your own`,
+    fits: (value) => Array.isArray(value) && value.every(isModule),
+  },
   data: AN_OBJECT,
   recordCommands: TRUE_OR_FALSE,
 };
@@ -140,6 +153,7 @@ export const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
   replicas: wholeNumber(0, MAX_SHARDS),
   port: wholeNumber(1, 65_535),
   clock,
+  modules: SERVER_OPTIONS.modules,
   ...SHARED,
 };
 
@@ -162,4 +176,10 @@ export const SENTINEL_OPTIONS: Requirements<SentinelOptions> = {
 function isClock(value: unknown): boolean {
   const methods = ['now', 'refresh', 'nowMicros', 'elapsedMs', 'after', 'every'] as const;
   return methods.every((name) => typeof (value as Partial<Clock> | null)?.[name] === 'function');
+}
+
+/** Loading checks the contents of a module. */
+function isModule(value: unknown): boolean {
+  if (typeof value === 'object') return value !== null;
+  return BUILT_IN_MODULES.some((name) => name === value);
 }

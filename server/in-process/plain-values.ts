@@ -9,9 +9,11 @@
  * | an object                          | a hash; `expiring(...)` for a field that expires       |
  * | a Map from member to score         | a sorted set                                           |
  * | `stream(...)`                      | a stream, with its groups                              |
+ * | `json(...)`, `bloom(...)`          | a document or filter: see module-values.ts             |
  * | `expiring(...)` around any of them | a key that expires                                     |
  */
 import { A_DURATION, AN_ARRAY, check } from '../../protocol/checks.js';
+import type { ModuleValue } from './module-values.js';
 
 /** Text or bytes. A number is written in digits. */
 export type PlainText = string | number | bigint | Uint8Array;
@@ -23,6 +25,7 @@ export type PlainValue =
   | ReadonlyMap<PlainText, number>
   | PlainHash
   | Stream
+  | ModuleValue
   | Expiring;
 
 export interface PlainHash {

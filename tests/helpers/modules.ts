@@ -1,19 +1,14 @@
 /** Servers with the built-in modules, and clients that see their exact replies. */
 import type { Test } from 'tap';
 import type { ValkeyServer } from '../../server/index.js';
-import { builtInAt } from '../../server/modules/modules.js';
 import { BytesClient } from './bytes-client.js';
 import { type StartedServer, startServer } from './server.js';
 
 type Options = Parameters<typeof startServer>[1];
 
-export async function startWithModules(t: Test, options: Options = {}): Promise<StartedServer> {
+export function startWithModules(t: Test, options: Options = {}): Promise<StartedServer> {
   const config = { 'enable-debug-command': 'yes', ...options.config };
-  const started = await startServer(t, { ...options, config });
-  for (const path of ['json', 'bloom']) {
-    started.server.engine.modules.load({ module: builtInAt(path), path, args: [] }, new Map());
-  }
-  return started;
+  return startServer(t, { modules: ['json', 'bloom'], ...options, config });
 }
 
 /** A request in RESP. Each character of a word is one byte. */

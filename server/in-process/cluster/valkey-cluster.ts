@@ -114,7 +114,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
    * @throws {TypeError} When a value is invalid. No key changes then.
    */
   load(data: PlainData, options: DataOptions = {}): void {
-    checkData(data);
+    for (const { engine } of this.nodes.slice(0, 1)) checkData(engine.context.keyspace, data);
     const shares = new Map<ValkeyServer, [string, PlainValue][]>();
     for (const node of this.router.primaries('load data')) shares.set(node, []);
     for (const entry of Object.entries(data)) shares.get(this.primaryOf(entry[0]))?.push(entry);

@@ -1,0 +1,106 @@
+/** The helpers that client libraries have for JSON and Bloom, on a server and on a cluster. */
+import { createClient, createCluster } from 'redis';
+import t, { type Test } from 'tap';
+import { glide } from '../helpers/glide.js';
+import { startCluster, startServer } from '../helpers/library.js';
+
+const options = { modules: ['json', 'bloom'], clock: 'system' };
+const DOCUMENT = { name: 'Ada', age: 36, admin: false, tags: ['a'], address: { city: 'Köln' } };
+/** One for each of three shards. */
+const KEYS = ['b', 'c', 'a'];
+
+async function useNodeRedis(t: Test, client) {
+  await client.connect();
+  const { bf, json } = client;
+  for (const key of KEYS) {
+    const [other, filter] = [`{${key}}other`, `{${key}}filter`];
+    t.equal(await json.set(key, '$', DOCUMENT), 'OK');
+    t.equal(await json.set(key, '$', 1, { NX: true }), null);
+    t.same(await json.get(key), DOCUMENT);
+    t.same(await json.get(key, { path: '$..city' }), ['Köln']);
+    t.same(await json.arrAppend(key, '$.tags', 'b', 'c'), [3]);
+    t.same(await json.arrInsert(key, '$.tags', 0, 'z'), [4]);
+    t.same(await json.arrIndex(key, '$.tags', 'b'), [2]);
+    t.same(await json.arrPop(key, { path: '$.tags' }), ['c']);
+    t.same(await json.arrTrim(key, '$.tags', 1, 1), [1]);
+    t.same(await json.arrLen(key, { path: '$.tags' }), [1]);
+    t.same(await json.numIncrBy(key, '$.age', 1), [37]);
+    t.same(await json.numMultBy(key, '$.age', 2), [74]);
+    t.same(await json.strAppend(key, ' L', { path: '$.name' }), [5]);
+    t.same(await json.strLen(key, { path: '$.name' }), [5]);
+    t.same(await json.toggle(key, '$.admin'), [1]);
+    t.equal(await json.merge(key, '$', { admin: null, age: 1 }), 'OK');
+    t.same(await json.objKeys(key), ['name', 'age', 'tags', 'address']);
+    t.equal(await json.objLen(key), 4);
+    t.equal(await json.type(key), 'object');
+    t.equal(await json.mSet([{ key: other, path: '$', value: { age: 2 } }]), 'OK');
+    t.same(await json.mGet([key, other], '$.age'), [[1], [2]]);
+    t.equal(await json.clear(key, { path: '$.tags' }), 1);
+    t.ok((await json.debugMemory(key)) > 0);
+    t.equal(await json.del(key), 1);
+
+    t.equal(await bf.reserve(filter, 0.001, 50, { EXPANSION: 3 }), 'OK');
+    t.equal(await bf.add(filter, 'x'), true);
+    t.same(await bf.mAdd(filter, ['x', 'y']), [false, true]);
+    t.same(await bf.insert(filter, ['z'], { NOCREATE: true }), [true]);
+    t.equal(await bf.exists(filter, 'z'), true);
+    t.same(await bf.mExists(filter, ['y', 'no']), [true, false]);
+    t.equal(await bf.card(filter), 3);
+    t.match(await bf.info(filter), { Capacity: 50, 'Number of items inserted': 3 });
+  }
+  await client.close();
+}
+
+async function useGlide(t: Test, Client, url: string) {
+  const addresses = [{ host: '127.0.0.1', port: Number(new URL(url).port) }];
+  const client = await Client.createClient({ addresses, requestTimeout: 60_000 });
+  const json = glide.GlideJson;
+  for (const key of KEYS) {
+    t.equal(await json.set(client, key, '$', JSON.stringify(DOCUMENT)), 'OK');
+    t.equal(await json.get(client, key, { path: '$..city', indent: ' ' }), '[ "Köln"]');
+    t.same(await json.arrappend(client, key, '$.tags', ['"b"']), [2]);
+    t.same(await json.arrinsert(client, key, '$.tags', 0, ['"z"']), [3]);
+    t.same(await json.arrindex(client, key, '$.tags', '"b"'), [2]);
+    t.equal(await json.arrpop(client, key, { path: '.tags' }), '"b"');
+    t.same(await json.arrtrim(client, key, '$.tags', 0, 0), [1]);
+    t.equal(await json.arrlen(client, key, { path: '.tags' }), 1);
+    t.equal(await json.numincrby(client, key, '$.age', 1), '[37]');
+    t.equal(await json.nummultby(client, key, '.age', 2), '74');
+    t.same(await json.strappend(client, key, '"!"', { path: '$.name' }), [4]);
+    t.same(await json.strlen(client, key, { path: '$.name' }), [4]);
+    t.same(await json.toggle(client, key, { path: '$.admin' }), [true]);
+    t.equal(await json.toggle(client, key, { path: '.admin' }), false);
+    t.same(await json.objkeys(client, key, { path: '.address' }), ['city']);
+    t.equal(await json.objlen(client, key), 5);
+    t.same(await json.type(client, key, { path: '$.age' }), ['integer']);
+    t.same(await json.resp(client, key, { path: '.tags' }), ['[', 'z']);
+    t.equal(await json.debugFields(client, key), 7);
+    t.ok((await json.debugMemory(client, key)) > 0);
+    t.equal(await json.clear(client, key, { path: '$.tags' }), 1);
+    t.equal(await json.forget(client, key, { path: '$.name' }), 1);
+  }
+  t.same(await json.mget(client, [...KEYS, 'missing'], '.age'), ['74', '74', '74', null]);
+  client.close();
+}
+
+const NEEDS_GLIDE = { skip: glide === null && 'GLIDE has no build for this system' };
+
+// In RESP3, node-redis expects the replies of Redis's modules, some of which have other types than Valkey's.
+t.test('node-redis, on a server', async (t) => {
+  const { server } = await startServer(t, { ...options, listen: true });
+  await useNodeRedis(t, createClient({ url: server.url, RESP: 2 }));
+});
+
+t.test('node-redis, on a cluster', async (t) => {
+  const { url } = await startCluster(t, options);
+  await useNodeRedis(t, createCluster({ rootNodes: [{ url }], RESP: 2 }));
+});
+
+t.test('GLIDE, on a server', NEEDS_GLIDE, async (t) => {
+  const { server } = await startServer(t, { ...options, listen: true });
+  await useGlide(t, glide.GlideClient, server.url);
+});
+
+t.test('GLIDE, on a cluster', NEEDS_GLIDE, async (t) => {
+  await useGlide(t, glide.GlideClusterClient, (await startCluster(t, options)).url);
+});
