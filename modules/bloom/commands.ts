@@ -73,10 +73,11 @@ function bloomCommand(
   run: (call: Call, host: Host) => void,
 ): ModuleCommand<BloomSettings> {
   const keys = [key(1, ['RW', 'access', 'update'])];
-  return command({ name, arity: -1, keys, ...kind }, (call, host) => {
+  const checkedRun = (call: Call, host: Host) => {
     if (call.argc < fewest || call.argc > most) throw wrongArity(name);
     run(call, host);
-  });
+  };
+  return command({ name, arity: -1, keys, ...kind }, checkedRun, { takesFastPath: true });
 }
 
 export const BLOOM_COMMANDS = [

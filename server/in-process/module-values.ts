@@ -10,7 +10,6 @@ import {
   wholeNumber,
 } from '../../protocol/checks.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
-import type { PlainText } from './plain-values.js';
 
 const A_JSON_VALUE: Requirement = {
   what: 'a value that JSON.stringify takes',
@@ -69,10 +68,10 @@ const BLOOM_OPTIONS: Requirements<BloomOptions> = {
 
 /** A filter of the Bloom module. `dump` cannot tell its items, and returns a `Serialized`. */
 export class BloomValue {
-  readonly items: readonly PlainText[];
+  readonly items: readonly RequestArgument[];
   readonly options: BloomOptions;
 
-  constructor(items: readonly PlainText[], options: BloomOptions) {
+  constructor(items: readonly RequestArgument[], options: BloomOptions) {
     this.items = items;
     this.options = options;
   }
@@ -93,7 +92,7 @@ export class BloomValue {
 }
 
 /** Makes a Bloom filter that has these items. */
-export function bloom(items: readonly PlainText[], options: BloomOptions = {}): BloomValue {
+export function bloom(items: readonly RequestArgument[], options: BloomOptions = {}): BloomValue {
   check('make a Bloom filter', 'its items', AN_ARRAY, items);
   checkOptions('make a Bloom filter', options, BLOOM_OPTIONS);
   return new BloomValue(items, options);

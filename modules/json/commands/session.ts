@@ -225,14 +225,15 @@ export function jsonCommand(
   run: (call: Call, session: Session) => void,
   maxArgc = Infinity,
 ): JsonCommand {
-  return command(spec, (call, _host, session) => {
+  const checkedRun: JsonCommand['run'] = (call, _host, session) => {
     if (call.argc > maxArgc) throw wrongArity(spec.name);
     try {
       run(call, session);
     } finally {
       session.workspace.reset();
     }
-  });
+  };
+  return command(spec, checkedRun, { takesFastPath: true });
 }
 
 /** The spec of a command that reads the key in argument 1. */
