@@ -30,7 +30,7 @@ export function report({ name, ours, real, digits }: Measure): void {
       shown(median(ours), digits),
       shown(median(real), digits),
       ratio,
-      ratios.length > 1 ? spread : '',
+      ratios.length > 1 && ratio !== 'unknown' ? spread : '',
     ),
   );
 }

@@ -1,4 +1,5 @@
 /** `npm run bench`: runs each benchmark on this server and on the real one. */
+
 import { appendOnly } from './append-only.js';
 import { cache } from './cache.js';
 import { cacheMemory } from './cache-memory.js';
@@ -17,6 +18,7 @@ import { largeValues } from './large-values.js';
 import { limitedUser } from './limited-user.js';
 import { longPipelines } from './long-pipelines.js';
 import { memoryPerKey } from './memory-per-key.js';
+import { modules } from './modules.js';
 import { oneAtATime } from './one-at-a-time.js';
 import { readOptions } from './options.js';
 import { pipelined } from './pipelined.js';
@@ -56,6 +58,7 @@ const BENCHMARKS = {
   'waking-clients': wakingClients,
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,
+  modules,
 } as const;
 
 const names = [
