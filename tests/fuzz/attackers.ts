@@ -1,7 +1,9 @@
 /** The attackers, each of which generates one kind of hostile steps for a trial. */
+
 import type { Random } from '../../datatypes/random.js';
 import { fileAttacker } from './attackers/files.js';
 import { modeAttacker } from './attackers/modes.js';
+import { moduleAttacker } from './attackers/modules.js';
 import { payloadAttacker } from './attackers/payloads.js';
 import { protocolAttacker } from './attackers/protocol.js';
 import { requestAttacker } from './attackers/requests.js';
@@ -26,6 +28,8 @@ export interface Means {
   readonly settable: readonly Settable[];
   /** Values of all types and encodings in RDB format: the type byte, then the value without its key. */
   readonly values: readonly Buffer[];
+  /** JSON documents and Bloom filters, in the same format. */
+  readonly moduleValues: readonly Buffer[];
 }
 
 export function makeAttackers(means: Means): readonly Attacker[] {
@@ -37,5 +41,6 @@ export function makeAttackers(means: Means): readonly Attacker[] {
     scriptAttacker(means),
     payloadAttacker(means),
     fileAttacker(means),
+    moduleAttacker(means),
   ];
 }

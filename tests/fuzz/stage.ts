@@ -1,4 +1,5 @@
 /** Runs the steps of a trial on a server, and records costs and unexpected errors. */
+
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,6 +16,8 @@ import {
 } from '../../server/config/file.js';
 import { StartRefused } from '../../server/context/failures.js';
 import type { LogWriter } from '../../server/log/log.js';
+import { builtInModule } from '../../server/modules/code.js';
+import { BUILT_IN_MODULES } from '../../server/modules/names.js';
 import { LoadFailure } from '../../server/persistence/loading.js';
 import { Server } from '../../server/server.js';
 import { TestDisk } from '../helpers/disk.js';
@@ -180,6 +183,9 @@ export class Stage {
       seed: 1,
       commands: new CommandTable(COMMANDS),
     });
+    for (const path of BUILT_IN_MODULES) {
+      server.modules.load({ module: builtInModule(path), path, args: [] }, new Map());
+    }
     try {
       await server.lifecycle.startFromDisk();
       return server;
