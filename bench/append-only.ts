@@ -26,7 +26,9 @@ export async function appendOnly({ rounds, requests, summary }: BenchOptions): P
       };
       await compareWithReference(`SET, 32 bytes, pipeline 16, appendfsync ${policy}`, {
         ...load,
-        ...{ pipeline: 16, valueBytes: 32, command: SET },
+        pipeline: 16,
+        valueBytes: 32,
+        command: SET,
       });
     }
   } finally {

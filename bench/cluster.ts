@@ -198,8 +198,13 @@ async function measure(contestant: Contestant) {
     await second.until('CLUSTER NODES', new RegExp(`${replica.id} .*master,fail `));
     const crash = await timed(() => first.until('SET {06S} v', /OK/));
     return {
-      ...{ ...warm, messages, firstMessages, crash },
-      ...{ firstMoved: cold.moved, firstListed: cold.listed, firstDeleted: cold.deleted },
+      ...warm,
+      messages,
+      firstMessages,
+      crash,
+      firstMoved: cold.moved,
+      firstListed: cold.listed,
+      firstDeleted: cold.deleted,
       failover: handover.longestMs,
     };
   } finally {

@@ -18,18 +18,23 @@ export async function encrypted({ rounds, requests, summary }: BenchOptions): Pr
   const load = { ...USUAL, keys: 100_000, valueBytes: 32, connection };
   const filling: Load = {
     ...load,
-    ...{ command: SET, pipeline: 16, sequential: true, requests: load.keys },
+    command: SET,
+    pipeline: 16,
+    sequential: true,
+    requests: load.keys,
   };
   const prepare = (port: number) => runLoad(port, filling);
   const comparison = { ...load, rounds, summary, settings, prepare, command: GET };
   // Each round begins with the handshakes of all clients, so there have to be many requests.
   await compareWithReference('GET over TLS, 32 bytes, one at a time', {
     ...comparison,
-    ...{ pipeline: 1, requests: Math.ceil(requests / 4) },
+    pipeline: 1,
+    requests: Math.ceil(requests / 4),
   });
   await compareWithReference('GET over TLS, 32 bytes, pipeline 16', {
     ...comparison,
-    ...{ pipeline: 16, requests },
+    pipeline: 16,
+    requests,
   });
   for (const undo of cleanups) undo();
 }

@@ -86,7 +86,7 @@ class Others {
       const pongReceivedAt = Math.floor((Date.now() - Math.random() * PERIOD_MS) / 1000);
       return { id, ip, ports, flags, pingSentAt: 0, pongReceivedAt };
     });
-    const bits = { seesClusterDown: false, pausesWrites: false, forcesVote: false };
+    const bits = { isClusterDown: false, isPaused: false, forceAck: false };
     const sender = { ...node, ...bits, currentEpoch, replicationOffset: 0 };
     const bytes = this.writer.write({ type, sender, gossip, extensions: node.extensions });
     socket.write(Buffer.from(bytes));

@@ -2,7 +2,7 @@
 import type { SlotRange } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';
-import { type ClusterNode, nameOf, placeOf } from './node.js';
+import { type ClusterNode, nameOf, nameWithShard } from './node.js';
 import { becomePrimary, becomeReplica, stopFailovers } from './roles.js';
 import { logEmptied } from './slot-claims.js';
 import { deleteRange } from './slot-map.js';
@@ -16,8 +16,8 @@ export type ReplicateRefusal = 'myself' | 'is-a-replica' | 'has-slots';
 /** CLUSTER FORGET: removes a node, and keeps gossip from bringing it back for a while. */
 export function forgetNode(state: ClusterState, node: ClusterNode): ForgetRefusal | undefined {
   if (node.isMyself) return 'myself';
-  if (state.self.primary === node) return 'own-primary';
-  state.nodes.forget(node.id, state.nowMs + state.settings.blacklistTtlMs);
+  if (state.myself.primary === node) return 'own-primary';
+  state.nodes.blacklist(node.id, state.nowMs + state.settings.blacklistTtlMs);
   removeNode(state, node);
   state.changed('written');
   return undefined;
@@ -35,7 +35,7 @@ export function assignSlots(
 ): void {
   for (const [first, last] of ranges) {
     deleteRange(state.slots.importing, first, last);
-    state.slots.giveRange(first, last, owner);
+    state.slots.assignRange(first, last, owner);
   }
   state.changed('written');
 }
@@ -57,33 +57,33 @@ export function grantSlots(
     }
     slots.granted.set(slot, target);
     // If the slot has just come from there, that claim was an old one until now.
-    slots.arrived.delete(slot);
+    slots.imported.delete(slot);
   }
 }
 
 /** CLUSTER MIGRATESLOTS: their owner has left these slots to this node. */
 export function takeSlots(state: ClusterState, taken: Iterable<number>): void {
-  const { self, slots } = state;
+  const { myself, slots } = state;
   for (const slot of taken) {
     const source = slots.ownerOf(slot);
-    slots.give(slot, self);
-    if (source !== null) slots.arrived.set(slot, source);
+    slots.assign(slot, myself);
+    if (source !== null) slots.imported.set(slot, source);
   }
   // Only a newer epoch makes others believe that the slots are here now.
-  state.takeNewEpoch();
+  state.bumpEpoch();
   broadcastPong(state);
 }
 
 /** CLUSTER SETSLOT NODE: a slot has arrived at its new owner. @param hasKeys - Whether keys of it are still here. */
-export function finishMove(
+export function setSlotNode(
   state: ClusterState,
   slot: number,
   owner: ClusterNode,
   hasKeys: boolean,
 ): void {
-  const { host, self, slots } = state;
-  host.log('notice', `Assigning slot ${slot} to node ${placeOf(owner)}`);
-  const ownPrimary = self.primary ?? self;
+  const { host, myself, slots } = state;
+  host.log('notice', `Assigning slot ${slot} to node ${nameWithShard(owner)}`);
+  const ownPrimary = myself.primary ?? myself;
   const wasOwn = slots.ownerOf(slot) === ownPrimary;
   const source = slots.importing.get(slot);
   // The owner has told the others before the administrator did.
@@ -92,12 +92,12 @@ export function finishMove(
   const isImported = owner === ownPrimary && source !== undefined;
   if (!hasKeys) slots.migrating.delete(slot);
   if (isImported) slots.importing.delete(slot);
-  slots.give(slot, owner);
+  slots.assign(slot, owner);
   state.changed('written');
-  if (isImported && owner === self) {
-    slots.arrived.set(slot, source);
+  if (isImported && owner === myself) {
+    slots.imported.set(slot, source);
     // Only a newer epoch makes others believe that the slot is here now.
-    if (state.takeNewestEpoch())
+    if (state.bumpEpochIfBehind())
       host.log('notice', `ConfigEpoch updated after importing slot ${slot}`);
     broadcastPong(state);
   } else if (wasOwn && ownPrimary.slotCount === 0) loseLastSlot(state, owner);
@@ -105,22 +105,22 @@ export function finishMove(
 
 /** The own shard has no slots any more: this node follows the last one, if it may. */
 function loseLastSlot(state: ClusterState, owner: ClusterNode): void {
-  const { host, self, settings } = state;
+  const { host, myself, settings } = state;
   if (settings.allowReplicaMigration) {
-    const role = `a replica of ${placeOf(owner)}`;
+    const role = `a replica of ${nameWithShard(owner)}`;
     host.log('notice', `Lost my last slot during slot migration. Reconfiguring myself as ${role}`);
     becomeReplica(state, owner, true);
     broadcastPong(state);
-  } else if (self.isPrimary) logEmptied(state, owner);
+  } else if (myself.isPrimary) logEmptied(state, owner);
 }
 
 /** CLUSTER REPLICATE. */
 export function replicate(state: ClusterState, primary: ClusterNode): ReplicateRefusal | undefined {
-  const { self } = state;
-  if (primary === self) return 'myself';
+  const { myself } = state;
+  if (primary === myself) return 'myself';
   if (primary.isReplica) return 'is-a-replica';
-  if (self.slotCount > 0) return 'has-slots';
-  if (self.primary === primary) return undefined;
+  if (myself.slotCount > 0) return 'has-slots';
+  if (myself.primary === primary) return undefined;
   becomeReplica(state, primary, true);
   broadcastPong(state);
   return undefined;
@@ -128,56 +128,56 @@ export function replicate(state: ClusterState, primary: ClusterNode): ReplicateR
 
 /** CLUSTER REPLICATE NO ONE: a replica becomes a primary without slots, in a shard of its own. */
 export function stopReplicating(state: ClusterState): void {
-  const { self, slots } = state;
-  if (self.isPrimary) return;
+  const { myself, slots } = state;
+  if (myself.isPrimary) return;
   becomePrimary(state);
   slots.closeAll();
   beginShard(state);
   broadcastPong(state);
 }
 
-function beginShard({ host, self }: ClusterState): void {
-  self.shardId = host.randomId();
-  host.log('notice', `Moving myself to a new shard ${self.shardId}.`);
+function beginShard({ host, myself }: ClusterState): void {
+  myself.shardId = host.randomId();
+  host.log('notice', `Moving myself to a new shard ${myself.shardId}.`);
 }
 
 /** CLUSTER RESET: forgets all nodes and slots. @param isHard - Others will see this node as a new one. */
 export function reset(state: ClusterState, isHard: boolean): void {
-  const { host, nodes, self, slots } = state;
+  const { host, nodes, myself, slots } = state;
   stopFailovers(state);
-  if (self.isReplica) becomePrimary(state);
+  if (myself.isReplica) becomePrimary(state);
   for (const node of [...nodes]) if (!node.isMyself) removeNode(state, node);
-  nodes.forgetNobody();
-  slots.forget(self);
+  nodes.clearBlacklist();
+  slots.forget(myself);
   slots.closeAll();
   beginShard(state);
   if (isHard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
-    self.configEpoch = 0;
+    myself.configEpoch = 0;
     host.log('notice', 'configEpoch set to 0 via CLUSTER RESET HARD');
-    nodes.rename(self, host.randomId());
-    state.host.log('notice', `Node hard reset, now I'm ${self.id}`);
+    nodes.rename(myself, host.randomId());
+    state.host.log('notice', `Node hard reset, now I'm ${myself.id}`);
   }
   state.changed('synced');
 }
 
 /** CLUSTER BUMPEPOCH. @returns Whether the epoch is a new one. */
 export function bumpEpoch(state: ClusterState): boolean {
-  const { nodes, self } = state;
+  const { nodes, myself } = state;
   // Live primaries resolve a collision of epochs among themselves; a dead one never does.
   const isTied = nodes.list.some(
-    (node) => node.isOutOfReach && node.configEpoch === self.configEpoch,
+    (node) => node.isPfailOrFail && node.configEpoch === myself.configEpoch,
   );
-  if (isTied) state.takeNewEpoch();
-  const isNew = isTied || state.takeNewestEpoch();
+  if (isTied) state.bumpEpoch();
+  const isNew = isTied || state.bumpEpochIfBehind();
   if (isNew) broadcastPong(state);
   return isNew;
 }
 
 /** CLUSTER SET-CONFIG-EPOCH: the first epoch of a node that is alone. */
-export function setFirstEpoch(state: ClusterState, epoch: number): void {
-  state.self.configEpoch = epoch;
+export function setInitialEpoch(state: ClusterState, epoch: number): void {
+  state.myself.configEpoch = epoch;
   state.host.log('notice', `configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
   state.changed('written');

@@ -1,25 +1,18 @@
 /**
- * A node of a cluster: knows the other nodes and who has which slots, finds out who has failed, and replaces its
- * primary.
+ * A node of a cluster: membership, slot ownership, failure detection and failover. Valkey: `cluster_legacy.c`.
  *
- * This is its brain, without sockets, clock or files. It is told what happened and when, and asks its host to act:
- *
- * ```ts
- * cluster.at(nowMs, dateMs).tick();
- * cluster.at(nowMs, dateMs).received(link, packet);
- * ```
- *
- * Each rule has a file of its own. This one only decides whom to ask.
+ * This is the logic, without sockets, clock or files. It is told what happened and when, and asks its host to act:
+ * `cluster.at(nowMs, dateMs).received(link, packet)`. Each rule has a file of its own; this one dispatches to them.
  */
 
 import { isSameSet } from '../datatypes/keyspace/slot-set.js';
 import { continueElection, receiveVote, receiveVoteRequest, resetElection } from './election.js';
 import {
-  announceFailed,
-  answered,
-  checkReachable,
+  broadcastFail,
   clearFailed,
+  markPfailIfSilent,
   receiveFail,
+  receivePong,
 } from './failure-detection.js';
 import { type PingType, receiveExtensions, receiveGossip, sendPing } from './gossip.js';
 import {
@@ -28,51 +21,51 @@ import {
   closeLink,
   dropLink,
   finishHandshake,
-  keepLink,
-  mustMeetAgain,
+  maintainLink,
+  needsMeet,
   startHandshake,
 } from './handshake.js';
-import { noticeStandstill, updateHealth } from './health.js';
+import { detectStall, updateClusterState } from './health.js';
 import type { ClusterHost } from './host.js';
 import {
   continueManualFailover,
   type FailoverMode,
   type FailoverRefusal,
-  learnPausedOffset,
   receiveManualFailover,
-  remindReplica,
+  receivePausedOffset,
+  sendPausedOffset,
   startManualFailover,
 } from './manual-failover.js';
-import { type ClusterNode, isInSameShard, Link, nameOf, placeOf } from './node.js';
+import { type ClusterNode, isInSameShard, Link, nameOf, nameWithShard } from './node.js';
 import { NodeFlag, type NodePorts, type Packet, type Sender } from './packet.js';
 import { migrateReplica } from './replica-migration.js';
-import { learnRole } from './roles.js';
+import { updateRole } from './roles.js';
 import {
-  correctClaim,
   receiveClaim,
   receiveUpdate,
-  resolveCollision,
-  secureArrivals,
-  settleStrayKeys,
+  resolveEpochCollision,
+  secureImportedSlots,
+  sendUpdateIfStale,
+  verifySlotsWithData,
 } from './slot-claims.js';
-import { ClusterState, STARTING_MS } from './state.js';
+import { ClusterState, WRITABLE_DELAY_MS } from './state.js';
 
 type PingPacket = Extract<Packet, { readonly type: PingType }>;
 
-/** One node chosen by chance is pinged each second. */
+/** One random node is pinged each second. */
 const TICKS_PER_PING = 10;
-/** Of so many nodes, it is the one with the oldest pong. */
+/** Of this many random nodes, the one with the oldest PONG is pinged. */
 const CANDIDATES = 5;
 const NO_PORTS: NodePorts = { tcp: 0, tls: 0, bus: 0 };
-/** What a node says of itself in each packet. */
-const TOLD_FLAGS =
-  NodeFlag.neverFailsOver |
-  NodeFlag.readsLightPublish |
-  NodeFlag.readsLightModule |
-  NodeFlag.seesPrimaryFailed;
+/** Flags that are taken from the header of each packet. */
+const SELF_REPORTED_FLAGS =
+  NodeFlag.noFailover |
+  NodeFlag.lightPublishSupported |
+  NodeFlag.lightModuleSupported |
+  NodeFlag.myPrimaryFail;
 
-/** Whether a packet was cut off for a while: newer ones have come over the other link of the pair. */
-function isLate(node: ClusterNode, sender: Sender): boolean {
+/** Whether a packet was delayed, and overtaken by newer ones on the pair's other link. */
+function isStale(node: ClusterNode, sender: Sender): boolean {
   return sender.currentEpoch < node.contact.currentEpoch;
 }
 
@@ -97,7 +90,7 @@ export class Cluster {
     const passedMs = state.nowMs === 0 ? 0 : nowMs - state.nowMs;
     state.nowMs = nowMs;
     state.dateMs = dateMs;
-    noticeStandstill(state, passedMs);
+    detectStall(state, passedMs);
     return this;
   }
 
@@ -108,67 +101,67 @@ export class Cluster {
    *   serves clients at once, and believes that the others do.
    */
   start(isIrreplaceable = false): void {
-    const { host, nowMs, self } = this.state;
-    this.state.startedAtMs = isIrreplaceable ? Math.min(0, nowMs - STARTING_MS) : nowMs;
-    if (self.primary !== null) host.follow(self.primary, false);
-    if (self.isPrimary) settleStrayKeys(this.state);
-    this.settle();
+    const { host, nowMs, myself } = this.state;
+    this.state.startedAtMs = isIrreplaceable ? Math.min(0, nowMs - WRITABLE_DELAY_MS) : nowMs;
+    if (myself.primary !== null) host.replicateFrom(myself.primary, false);
+    if (myself.isPrimary) verifySlotsWithData(this.state);
+    this.afterEvent();
   }
 
-  /** Does what is due. To be called ten times a second. */
+  /** To be called ten times a second. Valkey: `clusterCron`. */
   tick(): void {
     const { nodes, settings } = this.state;
-    for (const node of [...nodes.list]) if (!node.isMyself) this.lookAfter(node);
-    if (++this.ticks % TICKS_PER_PING === 0 && !settings.skipsRandomPings) this.pingByChance();
-    remindReplica(this.state);
+    for (const node of [...nodes.list]) if (!node.isMyself) this.checkNode(node);
+    if (++this.ticks % TICKS_PER_PING === 0 && !settings.skipsRandomPings) this.pingRandomNode();
+    sendPausedOffset(this.state);
     migrateReplica(this.state);
-    this.settle();
-    updateHealth(this.state);
+    this.afterEvent();
+    updateClusterState(this.state);
   }
 
-  private lookAfter(node: ClusterNode): void {
+  private checkNode(node: ClusterNode): void {
     const { state } = this;
     const { nowMs, settings, startedAtMs } = state;
-    keepLink(state, node);
+    maintainLink(state, node);
     if (node.isInHandshake) return;
-    checkReachable(state, node);
-    const { outgoing } = node.contact;
-    if (!outgoing?.isOpen) return;
+    markPfailIfSilent(state, node);
+    const { outbound } = node.contact;
+    if (!outbound?.isOpen) return;
     const intervalMs = settings.pingIntervalMs || settings.nodeTimeoutMs / 2;
     const isOld = nowMs - node.contact.pongReceivedAtMs > intervalMs;
-    if (mustMeetAgain(state, node)) {
+    if (needsMeet(state, node)) {
       const reason = 'because there is no inbound link for it';
       state.host.log('notice', `Sending MEET packet to node ${nameOf(node)} ${reason}`);
-      sendPing(state, outgoing, 'meet');
+      sendPing(state, outbound, 'meet');
     } else if (
       node.contact.pingSentAtMs === 0 &&
       (isOld || node.contact.pongReceivedAtMs < startedAtMs)
     ) {
-      sendPing(state, outgoing, 'ping');
+      sendPing(state, outbound, 'ping');
     }
   }
 
-  private pingByChance(): void {
+  private pingRandomNode(): void {
     const { host, nodes } = this.state;
     const free = nodes.list.filter(
       ({ contact, isInHandshake }) =>
-        contact.outgoing?.isOpen && contact.pingSentAtMs === 0 && !isInHandshake,
+        contact.outbound?.isOpen && contact.pingSentAtMs === 0 && !isInHandshake,
     );
     if (free.length === 0) return;
     const candidates = Array.from({ length: CANDIDATES }, () => free[host.randomInt(free.length)]);
     const oldest = candidates.reduce((a, b) =>
       (b?.contact.pongReceivedAtMs ?? 0) < (a?.contact.pongReceivedAtMs ?? 0) ? b : a,
     );
-    if (oldest?.contact.outgoing) sendPing(this.state, oldest.contact.outgoing, 'ping');
+    if (oldest?.contact.outbound) sendPing(this.state, oldest.contact.outbound, 'ping');
   }
 
-  /** After each event: goes on with a failover, and looks whether requests are still served. */
-  private settle(): void {
+  /** Continues a failover, and updates `cluster_state`. Valkey: `clusterBeforeSleep`. */
+  private afterEvent(): void {
     const { state } = this;
     continueManualFailover(state);
     continueElection(state);
     if (state.changes === this.seenChanges) return;
-    updateHealth(state);
+    updateClusterState(state);
     this.seenChanges = state.changes;
   }
 
@@ -192,7 +185,7 @@ export class Cluster {
     if (!link.isOpen) return;
     if (packet.sender === null) this.receiveLight(link, packet);
     else this.receiveFull(link, packet, packet.sender);
-    this.settle();
+    this.afterEvent();
   }
 
   private receiveLight(link: Link, packet: Packet): void {
@@ -200,7 +193,7 @@ export class Cluster {
       closeLink(this.state, link);
       return;
     }
-    link.node.contact.heardAtMs = this.state.nowMs;
+    link.node.contact.dataReceivedAtMs = this.state.nowMs;
     if (packet.type === 'publish' || packet.type === 'shardPublish') {
       this.state.host.deliver(packet);
     }
@@ -208,44 +201,47 @@ export class Cluster {
 
   private receiveFull(link: Link, packet: Packet, sender: Sender): void {
     const { state } = this;
-    if ((sender.flags & NodeFlag.readsExtensions) !== 0) link.readsExtensions = true;
+    if ((sender.flags & NodeFlag.extensionsSupported) !== 0) link.supportsExtensions = true;
     if (link.node !== null && !link.node.isInHandshake && link.node.id !== sender.id) {
-      this.loseAddress(link, link.node);
+      this.handleMismatchingId(link, link.node);
       return;
     }
     const known = state.nodes.get(sender.id);
     const node = known === undefined || known.isMyself ? null : known;
     if (node !== null) {
       if (link.node === null) bindLink(state, link, node);
-      this.learnHeader(node, sender);
+      this.processHeader(node, sender);
     }
     if (packet.type === 'ping' || packet.type === 'pong' || packet.type === 'meet') {
       this.receivePing(link, packet, node);
-    } else if (node !== null && !isLate(node, sender)) {
+    } else if (node !== null && !isStale(node, sender)) {
       this.receiveOther(node, packet, sender);
     }
   }
 
-  /** Somebody else answers at the address of a node, or sends on its connection. Nothing of that is believed. */
-  private loseAddress(link: Link, node: ClusterNode): void {
+  /** A packet has another sender than the link's node. It is dropped with the link, and the node loses its address. */
+  private handleMismatchingId(link: Link, node: ClusterNode): void {
     const { state } = this;
     closeLink(state, link);
-    if (link.isIncoming) return;
-    state.host.log('notice', `PONG contains mismatching sender ID. About node ${placeOf(node)}`);
-    node.mark(NodeFlag.withoutAddress, true);
+    if (link.isInbound) return;
+    state.host.log(
+      'notice',
+      `PONG contains mismatching sender ID. About node ${nameWithShard(node)}`,
+    );
+    node.setFlag(NodeFlag.noAddr, true);
     node.ip = '';
     node.ports = NO_PORTS;
-    if (!node.isFailed) announceFailed(state, node);
+    if (!node.isFailed) broadcastFail(state, node);
     state.changed();
   }
 
-  private learnHeader(node: ClusterNode, sender: Sender): void {
+  private processHeader(node: ClusterNode, sender: Sender): void {
     const { state } = this;
-    node.contact.heardAtMs = state.nowMs;
-    if (isLate(node, sender)) return;
+    node.contact.dataReceivedAtMs = state.nowMs;
+    if (isStale(node, sender)) return;
     node.contact.currentEpoch = sender.currentEpoch;
-    node.flags = (node.flags & ~TOLD_FLAGS) | (sender.flags & TOLD_FLAGS);
-    node.flags |= sender.flags & NodeFlag.readsExtensions;
+    node.flags = (node.flags & ~SELF_REPORTED_FLAGS) | (sender.flags & SELF_REPORTED_FLAGS);
+    node.flags |= sender.flags & NodeFlag.extensionsSupported;
     if (sender.currentEpoch > state.currentEpoch) {
       state.currentEpoch = sender.currentEpoch;
       state.host.save('none');
@@ -263,15 +259,15 @@ export class Cluster {
       }
     }
     node.replicationOffset = sender.replicationOffset;
-    learnPausedOffset(state, node, sender);
+    receivePausedOffset(state, node, sender);
   }
 
   private receiveOther(node: ClusterNode, packet: Packet, sender: Sender): void {
     const { state } = this;
     if (packet.type === 'fail') receiveFail(state, node, packet.failedId);
-    else if (packet.type === 'voteRequest') receiveVoteRequest(state, node, sender);
-    else if (packet.type === 'vote') receiveVote(state, node, sender);
-    else if (packet.type === 'manualFailover') receiveManualFailover(state, node);
+    else if (packet.type === 'authRequest') receiveVoteRequest(state, node, sender);
+    else if (packet.type === 'authAck') receiveVote(state, node, sender);
+    else if (packet.type === 'mfStart') receiveManualFailover(state, node);
     else if (packet.type === 'update') receiveUpdate(state, node, packet);
     else if (packet.type === 'publish' || packet.type === 'shardPublish') {
       state.host.deliver(packet);
@@ -282,52 +278,52 @@ export class Cluster {
     const { state } = this;
     const { gossip, sender } = packet;
     if (packet.type !== 'pong') {
-      this.learnOwnIp(link, packet.type === 'meet');
+      this.updateOwnIp(link, packet.type === 'meet');
       if (packet.type === 'meet') this.receiveMeet(link, packet, known);
       if (!link.isOpen) return;
       sendPing(state, link, 'pong');
     }
     let node = known;
-    if (!link.isIncoming && link.node?.isInHandshake) {
+    if (!link.isInbound && link.node?.isInHandshake) {
       node = finishHandshake(state, link.node, sender);
-      if (node !== null) this.learnHeader(node, sender);
+      if (node !== null) this.processHeader(node, sender);
     }
     if (node === null) return;
-    node.mark(NodeFlag.meet, false);
-    if (packet.type === 'ping' && link.isIncoming) {
+    node.setFlag(NodeFlag.meet, false);
+    if (packet.type === 'ping' && link.isInbound) {
       changeAddress(state, node, sender.ip || state.host.peerIp(link), sender.ports);
     }
-    const isAnswer = packet.type === 'pong' && !link.isIncoming;
+    const isAnswer = packet.type === 'pong' && !link.isInbound;
     const askedAtMs = isAnswer ? node.contact.pingSentAtMs : 0;
     if (isAnswer) {
-      link.isAnswered = true;
-      answered(state, node);
+      link.hasReceivedPong = true;
+      receivePong(state, node);
     }
-    if (isLate(node, sender)) return;
+    if (isStale(node, sender)) return;
     const wasReplica = node.isReplica;
-    if (!learnRole(state, node, sender, askedAtMs)) return;
-    if (sender.primaryId === '') this.learnSlots(node, sender, wasReplica);
+    if (!updateRole(state, node, sender, askedAtMs)) return;
+    if (sender.primaryId === '') this.processSlots(node, sender, wasReplica);
     receiveGossip(state, node, gossip);
     receiveExtensions(state, node, packet);
   }
 
-  private learnSlots(node: ClusterNode, sender: Sender, wasReplica: boolean): void {
+  private processSlots(node: ClusterNode, sender: Sender, wasReplica: boolean): void {
     const { state } = this;
     const { configEpoch: epoch, slots } = sender;
     const claim = { claimant: node, epoch, slots };
     if (wasReplica || !isSameSet(node.slots, slots)) receiveClaim(state, claim);
-    secureArrivals(state, claim, true);
-    if (!isSameSet(node.slots, slots)) correctClaim(state, node, epoch, slots);
-    resolveCollision(state, node, slots);
+    secureImportedSlots(state, claim, true);
+    if (!isSameSet(node.slots, slots)) sendUpdateIfStale(state, node, epoch, slots);
+    resolveEpochCollision(state, node, slots);
   }
 
-  /** The address under which others see this node is the own one, unless the configuration has another. */
-  private learnOwnIp(link: Link, isMeet: boolean): void {
-    const { host, self, settings } = this.state;
+  /** Takes the local address of the link as the own IP, unless `cluster-announce-ip` is set. */
+  private updateOwnIp(link: Link, isMeet: boolean): void {
+    const { host, myself, settings } = this.state;
     const ip = host.ownIp(link);
-    if (settings.announceIp !== '' || ip === '' || ip === self.ip) return;
-    if (!isMeet && self.ip !== '') return;
-    self.ip = ip;
+    if (settings.announceIp !== '' || ip === '' || ip === myself.ip) return;
+    if (!isMeet && myself.ip !== '') return;
+    myself.ip = ip;
     host.log('notice', `IP address for this node updated to ${ip}`);
     this.state.changed();
   }
@@ -336,13 +332,13 @@ export class Cluster {
     const { state } = this;
     const { sender } = packet;
     if (known !== null) {
-      // It does not see that this node knows it: a new link shows that.
-      const isOld = state.nowMs - known.contact.addedAtMs > state.handshakeMs;
-      if (!isOld || known.contact.outgoing === null) return;
+      // A known node sends MEET when it has no inbound link from this one: a new outbound link gives it one.
+      const isOld = state.nowMs - known.contact.addedAtMs > state.handshakeTimeoutMs;
+      if (!isOld || known.contact.outbound === null) return;
       const cause = 'after receiving a MEET packet from this known node';
       state.host.log('notice', `Freeing outbound link to node ${nameOf(known)} ${cause}`);
-      closeLink(state, known.contact.outgoing);
-    } else if (link.node === null && sender.id !== state.self.id) {
+      closeLink(state, known.contact.outbound);
+    } else if (link.node === null && sender.id !== state.myself.id) {
       const ip = sender.ip || state.host.peerIp(link);
       const node = startHandshake(state, ip, sender.ports, true);
       // Its gossip is ignored until the handshake is over: one forged MEET could fill the node table.
@@ -356,16 +352,16 @@ export class Cluster {
    * @param isSharded - Only to those of the own shard.
    */
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
-    const { host, nodes, self } = this.state;
+    const { host, nodes, myself } = this.state;
     const type = isSharded ? 'shardPublish' : 'publish';
     const light: Packet = { type, sender: null, channel, message };
     let full: Packet | null = null;
     for (const node of nodes) {
-      const { outgoing } = node.contact;
-      if (!outgoing?.isOpen || node.isInHandshake) continue;
-      if (isSharded && !isInSameShard(node, self)) continue;
-      const readsLight = outgoing.isAnswered && node.has(NodeFlag.readsLightPublish);
-      if (readsLight) host.send(outgoing, light);
+      const { outbound } = node.contact;
+      if (!outbound?.isOpen || node.isInHandshake) continue;
+      if (isSharded && !isInSameShard(node, myself)) continue;
+      const readsLight = outbound.hasReceivedPong && node.has(NodeFlag.lightPublishSupported);
+      if (readsLight) host.send(outbound, light);
       else {
         // A full packet may have to wait for the disk, so it has copies.
         full ??= {
@@ -374,7 +370,7 @@ export class Cluster {
           channel: Buffer.from(channel),
           message: Buffer.from(message),
         };
-        host.send(outgoing, full);
+        host.send(outbound, full);
       }
     }
   }
@@ -392,7 +388,7 @@ export class Cluster {
   /** Makes one of the changes of `administration.ts`, and acts upon it. */
   change<Result>(work: (state: ClusterState) => Result): Result {
     const result = work(this.state);
-    this.settle();
+    this.afterEvent();
     return result;
   }
 }

@@ -8,37 +8,37 @@ import { broadcastPong } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
 import { becomePrimary } from './roles.js';
-import { correctClaim, settleStrayKeys } from './slot-claims.js';
+import { sendUpdateIfStale, verifySlotsWithData } from './slot-claims.js';
 import type { ClusterState, Election } from './state.js';
 
 const MAX_STEP_MS = 500;
-/** A replica that has never synced knows little of the others, so it waits longer. */
+/** The extra delay of a replica that has never synced: it may not know the other replicas' offsets yet. */
 const WITHOUT_DATA_MS = 500;
-const SHORTEST_ELECTION_MS = 2000;
+const MIN_AUTH_TIMEOUT_MS = 2000;
 const LOG_PERIOD_MS = 1000;
 const DATA_TOO_OLD =
   'Disconnected from primary for longer than allowed. ' +
   "Please check the 'cluster-replica-validity-factor' configuration option.";
 
-/** Calls an election, asks for votes, or wins: whatever is due. */
+/** Schedules an election, requests votes, or wins. Valkey: `clusterHandleReplicaFailover`. */
 export function continueElection(state: ClusterState): void {
-  const { nowMs, self } = state;
-  const { primary } = self;
-  if (primary === null || !self.isReplica || !mustReplace(state, primary)) {
-    state.failoverObstacle.reason = '';
+  const { nowMs, myself } = state;
+  const { primary } = myself;
+  if (primary === null || !myself.isReplica || !needsFailover(state, primary)) {
+    state.cantFailover.reason = '';
     return;
   }
   if (!hasFreshData(state)) {
-    explain(state, DATA_TOO_OLD);
+    logCantFailover(state, DATA_TOO_OLD);
     return;
   }
-  // Its votes were given while the primary held back writes.
+  // The votes of a manual failover are valid only while the primary pauses writes.
   if (state.election?.isManual && !state.manualFailover?.canStart) {
     resetElection(state, 'news that the primary has failed');
   }
-  const limitMs = Math.max(state.settings.nodeTimeoutMs * 2, SHORTEST_ELECTION_MS);
+  const limitMs = Math.max(state.settings.nodeTimeoutMs * 2, MIN_AUTH_TIMEOUT_MS);
   if (state.election === null || nowMs - state.election.startsAtMs > limitMs * 2) {
-    state.election = callElection(state);
+    state.election = scheduleElection(state);
     // Other replicas compare their offsets with this one.
     broadcastPong(state, (node) => node.primary === primary);
   }
@@ -51,37 +51,41 @@ export function continueElection(state: ClusterState): void {
     );
   }
   if (nowMs < election.startsAtMs) {
-    explain(state, 'Waiting the delay before I can start a new failover.');
+    logCantFailover(state, 'Waiting the delay before I can start a new failover.');
   } else if (nowMs - election.startsAtMs > limitMs) {
-    explain(state, 'Failover attempt expired.', election);
+    logCantFailover(state, 'Failover attempt expired.', election);
   } else if (election.epoch === 0) {
-    askForVotes(state, election);
-  } else if (election.voters.size >= state.nodes.majority) {
+    requestVotes(state, election);
+  } else if (election.voters.size >= state.nodes.quorum) {
     win(state, primary, election.epoch);
   } else {
-    explain(state, 'Waiting for votes, but majority still not reached.', election);
+    logCantFailover(state, 'Waiting for votes, but majority still not reached.', election);
   }
 }
 
-/** Tells the log why this replica does not become the primary yet: when that changes, and once a second. */
-function explain(state: ClusterState, reason: string, counted: Election | null = null): void {
-  const { failoverObstacle, host, nodes, nowMs } = state;
-  const { loggedAtMs, reason: former } = failoverObstacle;
+/** Logs why this replica cannot fail over yet: when the reason changes, and once a second. */
+function logCantFailover(
+  state: ClusterState,
+  reason: string,
+  counted: Election | null = null,
+): void {
+  const { cantFailover, host, nodes, nowMs } = state;
+  const { loggedAtMs, reason: former } = cantFailover;
   const periodMs = reason === DATA_TOO_OLD ? LOG_PERIOD_MS * 10 : LOG_PERIOD_MS;
   if (reason === former && nowMs - loggedAtMs < periodMs) return;
-  failoverObstacle.reason = reason;
-  failoverObstacle.loggedAtMs = nowMs;
+  cantFailover.reason = reason;
+  cantFailover.loggedAtMs = nowMs;
   host.log('notice', `Currently unable to failover: ${reason}`);
   if (counted === null) return;
   const votes = `Number of votes received so far: ${counted.voters.size}`;
-  host.log('notice', `Needed quorum: ${nodes.majority}. ${votes}`);
+  host.log('notice', `Needed quorum: ${nodes.quorum}. ${votes}`);
 }
 
-function mustReplace({ manualFailover, settings }: ClusterState, primary: ClusterNode): boolean {
+function needsFailover({ manualFailover, settings }: ClusterState, primary: ClusterNode): boolean {
   return manualFailover?.canStart === true || (primary.isFailed && !settings.replicaNoFailover);
 }
 
-/** Whether the link to the primary was there until about the time when it failed. */
+/** Whether the replication link was up recently enough for `cluster-replica-validity-factor`. */
 function hasFreshData({ host, manualFailover, settings }: ClusterState): boolean {
   if (manualFailover?.canStart) return true;
   const { nodeTimeoutMs, replicaValidityFactor, replicationPingPeriodMs } = settings;
@@ -94,7 +98,7 @@ function stepMs({ settings }: ClusterState): number {
   return Math.min(Math.floor(settings.nodeTimeoutMs / 30), MAX_STEP_MS);
 }
 
-function callElection(state: ClusterState): Election {
+function scheduleElection(state: ClusterState): Election {
   const { host, manualFailover, nowMs } = state;
   const election: Election = {
     isManual: manualFailover?.canStart === true,
@@ -136,7 +140,7 @@ function updateStart(state: ClusterState, election: Election): boolean {
   election.startsAtMs += steps * stepMs(state);
   election.rank = rank;
   election.primaryRank = primaryRank;
-  if (election.startsAtMs <= state.nowMs || !isBest(state, election)) return false;
+  if (election.startsAtMs <= state.nowMs || !isBestRanked(state, election)) return false;
   election.startsAtMs = state.nowMs;
   return true;
 }
@@ -155,19 +159,19 @@ function logNewRanks(state: ClusterState, election: Election): void {
 }
 
 /** How many replicas of the same primary should be preferred. */
-function rankOf({ host, self }: ClusterState): number {
+function rankOf({ host, myself }: ClusterState): number {
   const offset = host.replicationOffset();
-  const rivals = [...(self.primary?.replicas ?? [])].filter(
-    (other) => other !== self && !other.has(NodeFlag.failed | NodeFlag.neverFailsOver),
+  const rivals = [...(myself.primary?.replicas ?? [])].filter(
+    (other) => other !== myself && !other.has(NodeFlag.fail | NodeFlag.noFailover),
   );
   return rivals.filter(
     ({ id, replicationOffset }) =>
-      replicationOffset > offset || (replicationOffset === offset && id < self.id),
+      replicationOffset > offset || (replicationOffset === offset && id < myself.id),
   ).length;
 }
 
 /** How many other failed primaries are replaced first, so that their replicas do not take votes from each other. */
-function primaryRankOf({ nodes, nowMs, self, settings }: ClusterState): number {
+function primaryRankOf({ nodes, nowMs, myself, settings }: ClusterState): number {
   const { nodeTimeoutMs, replicaValidityFactor } = settings;
   const limitMs = nodeTimeoutMs * replicaValidityFactor || Number.POSITIVE_INFINITY;
   return nodes.voters.filter(
@@ -175,25 +179,25 @@ function primaryRankOf({ nodes, nowMs, self, settings }: ClusterState): number {
       isFailed &&
       replicas.size > 0 &&
       nowMs - contact.failedAtMs <= limitMs &&
-      shardId < self.shardId,
+      shardId < myself.shardId,
   ).length;
 }
 
-/** Whether all replicas know that the primary has failed, and this one has the most data: it need not wait. */
-function isBest({ host, self }: ClusterState, { primaryRank, rank }: Election): boolean {
+/** Whether all replicas have marked the primary as FAIL and this one has rank 0, so that it needs no delay. */
+function isBestRanked({ host, myself }: ClusterState, { primaryRank, rank }: Election): boolean {
   if (rank > 0 || primaryRank > 0 || host.replicationOffset() === 0) return false;
-  return [...(self.primary?.replicas ?? [])].every((one) => one.has(NodeFlag.seesPrimaryFailed));
+  return [...(myself.primary?.replicas ?? [])].every((one) => one.has(NodeFlag.myPrimaryFail));
 }
 
-function askForVotes(state: ClusterState, election: Election): void {
+function requestVotes(state: ClusterState, election: Election): void {
   state.currentEpoch++;
   election.epoch = state.currentEpoch;
   state.changed('synced');
-  const epochs = `epoch ${election.epoch}, node config epoch is ${state.self.epoch}`;
+  const epochs = `epoch ${election.epoch}, node config epoch is ${state.myself.epoch}`;
   state.host.log('notice', `Starting a failover election for ${epochs}`);
   // Others may not have heard yet that the primary has failed.
-  const forcesVote = state.manualFailover !== null || isBest(state, election);
-  state.broadcast({ type: 'voteRequest', sender: state.sender(forcesVote) });
+  const forceAck = state.manualFailover !== null || isBestRanked(state, election);
+  state.broadcast({ type: 'authRequest', sender: state.sender(forceAck) });
 }
 
 /** Gives up an election, so that the next one can begin at once. */
@@ -207,13 +211,13 @@ export function resetElection(state: ClusterState, cause: string, reason = ''): 
 
 /** A primary voted for this replica. */
 export function receiveVote({ election }: ClusterState, voter: ClusterNode, sender: Sender): void {
-  if (election === null || election.epoch === 0 || !voter.votes) return;
+  if (election === null || election.epoch === 0 || !voter.isVotingPrimary) return;
   if (sender.currentEpoch >= election.epoch) election.voters.add(voter.id);
 }
 
 function win(state: ClusterState, primary: ClusterNode, epoch: number): void {
   state.host.log('notice', "Failover election won: I'm the new primary.");
-  state.self.configEpoch = epoch;
+  state.myself.configEpoch = epoch;
   state.host.log('notice', `configEpoch set to ${epoch} after successful failover`);
   replacePrimary(state, primary);
 }
@@ -222,39 +226,39 @@ function win(state: ClusterState, primary: ClusterNode, epoch: number): void {
 export function replacePrimary(state: ClusterState, primary: ClusterNode): void {
   state.host.log(
     'notice',
-    `Setting myself to primary in shard ${state.self.shardId} after failover; my old primary is ${nameOf(primary)}`,
+    `Setting myself to primary in shard ${state.myself.shardId} after failover; my old primary is ${nameOf(primary)}`,
   );
-  state.slots.giveAll(primary, state.self);
+  state.slots.assignAll(primary, state.myself);
   becomePrimary(state);
-  settleStrayKeys(state);
+  verifySlotsWithData(state);
   broadcastPong(state);
 }
 
-/** Votes for a replica that wants to replace its primary, unless there is a reason not to. */
+/** Grants or denies a vote. Valkey: `clusterSendFailoverAuthIfNeeded`. */
 export function receiveVoteRequest(
   state: ClusterState,
   replica: ClusterNode,
   sender: Sender,
 ): void {
-  if (!state.self.votes) return;
+  if (!state.myself.isVotingPrimary) return;
   const [name, epoch] = [nameOf(replica), `for epoch ${sender.currentEpoch}`];
   const deny = (text: string) => state.host.log('warning', `Failover auth denied to ${text}`);
-  const untimely = reasonAgainstTime(state, sender);
+  const untimely = denialByEpoch(state, sender);
   if (untimely !== '') return deny(`${name}: ${untimely}`);
-  const unfit = reasonAgainstRole(replica, sender);
+  const unfit = denialByRole(replica, sender);
   if (unfit !== '') return deny(`${name} ${epoch}: ${unfit}`);
-  // A replica with old slots is told so: else it would never learn why it gets no votes.
-  const outdated = correctClaim(state, replica, sender.configEpoch, sender.slots);
+  // A replica with a stale slot configuration gets an UPDATE, or it would be denied for ever.
+  const outdated = sendUpdateIfStale(state, replica, sender.configEpoch, sender.slots);
   if (outdated !== '') return deny(`${name}: ${outdated}`);
   state.lastVoteEpoch = sender.currentEpoch;
   state.changed('synced');
   state.host.log('notice', `Failover auth granted to ${name} ${epoch}`);
-  state.send(replica, { type: 'vote', sender: state.sender() });
+  state.send(replica, { type: 'authAck', sender: state.sender() });
 }
 
-function reasonAgainstTime(state: ClusterState, sender: Sender): string {
+function denialByEpoch(state: ClusterState, sender: Sender): string {
   const { currentEpoch, lastVoteEpoch } = state;
-  if (state.isNew) return 'it is not safe to vote in this moment';
+  if (state.isInWritableDelay) return 'it is not safe to vote in this moment';
   if (sender.currentEpoch < currentEpoch) {
     return `reqEpoch (${sender.currentEpoch}) < curEpoch(${currentEpoch})`;
   }
@@ -262,9 +266,9 @@ function reasonAgainstTime(state: ClusterState, sender: Sender): string {
   return '';
 }
 
-function reasonAgainstRole(replica: ClusterNode, sender: Sender): string {
+function denialByRole(replica: ClusterNode, sender: Sender): string {
   if (replica.isPrimary) return 'it is a primary node';
   if (replica.primary === null) return "I don't know its primary";
-  if (!replica.primary.isFailed && !sender.forcesVote) return 'its primary is up';
+  if (!replica.primary.isFailed && !sender.forceAck) return 'its primary is up';
   return '';
 }

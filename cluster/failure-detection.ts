@@ -1,51 +1,55 @@
-/** Who does not answer, and who has failed because most primaries say so. */
+/** Failure detection: PFAIL after `cluster-node-timeout`, and FAIL when a quorum of primaries reports it. */
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag } from './packet.js';
 import type { ClusterState } from './state.js';
 
-/** A report is valid for so many node timeouts, and a primary that is back stays failed for as long. */
-const PATIENT_TIMEOUTS = 2;
+/** A failure report is valid for this many node timeouts. A primary with slots keeps FAIL for as long. */
+const FAIL_VALIDITY_TIMEOUTS = 2;
 
-/** Suspects a node that has neither answered nor sent anything for too long. */
-export function checkReachable(state: ClusterState, node: ClusterNode): void {
-  const { nowMs, self, settings } = state;
-  if (node.contact.pingSentAtMs === 0 || node.isOutOfReach) return;
-  if (nowMs - Math.max(node.contact.pingSentAtMs, node.contact.heardAtMs) <= settings.nodeTimeoutMs)
+/** Marks a node as PFAIL if it has sent nothing for `cluster-node-timeout` since a PING. */
+export function markPfailIfSilent(state: ClusterState, node: ClusterNode): void {
+  const { nowMs, myself, settings } = state;
+  if (node.contact.pingSentAtMs === 0 || node.isPfailOrFail) return;
+  if (
+    nowMs - Math.max(node.contact.pingSentAtMs, node.contact.dataReceivedAtMs) <=
+    settings.nodeTimeoutMs
+  )
     return;
-  node.mark(NodeFlag.suspected, true);
+  node.setFlag(NodeFlag.pfail, true);
   state.changed();
-  if (!self.votes) state.host.log('notice', `NODE ${nameOf(node)} possibly failing.`);
-  markFailedIfAgreed(state, node);
+  if (!myself.isVotingPrimary) state.host.log('notice', `NODE ${nameOf(node)} possibly failing.`);
+  markFailedIfQuorum(state, node);
 }
 
-/** Who has said lately that a node does not answer. Older reports are dropped. */
+/** The senders of a node's failure reports. Expired reports are dropped. */
 export function reportersOf(
   { nowMs, settings }: ClusterState,
-  { reports }: ClusterNode,
+  { failureReports }: ClusterNode,
 ): readonly ClusterNode[] {
-  for (const [reporter, atMs] of reports) {
-    if (nowMs - atMs > settings.nodeTimeoutMs * PATIENT_TIMEOUTS) reports.delete(reporter);
+  for (const [reporter, atMs] of failureReports) {
+    if (nowMs - atMs > settings.nodeTimeoutMs * FAIL_VALIDITY_TIMEOUTS)
+      failureReports.delete(reporter);
   }
-  return [...reports.keys()];
+  return [...failureReports.keys()];
 }
 
-/** A node has failed if this one cannot reach it either, and most primaries with slots agree. */
-export function markFailedIfAgreed(state: ClusterState, node: ClusterNode): void {
-  if (!node.has(NodeFlag.suspected)) return;
-  const { nodes, self } = state;
-  const reports = reportersOf(state, node).filter(({ votes }) => votes).length;
-  if (reports + (self.votes ? 1 : 0) < nodes.majority) return;
+/** Turns PFAIL into FAIL if a quorum agrees. Valkey: `markNodeAsFailingIfNeeded`. */
+export function markFailedIfQuorum(state: ClusterState, node: ClusterNode): void {
+  if (!node.has(NodeFlag.pfail)) return;
+  const { nodes, myself } = state;
+  const reports = reportersOf(state, node).filter(({ isVotingPrimary }) => isVotingPrimary).length;
+  if (reports + (myself.isVotingPrimary ? 1 : 0) < nodes.quorum) return;
   state.host.log('notice', `Marking node ${nameOf(node)} as failing (quorum reached).`);
-  announceFailed(state, node);
+  broadcastFail(state, node);
 }
 
 /** Marks a node as failed, and has all others do the same. */
-export function announceFailed(state: ClusterState, node: ClusterNode): void {
+export function broadcastFail(state: ClusterState, node: ClusterNode): void {
   markFailed(state, node);
   state.broadcast({ type: 'fail', sender: state.sender(), failedId: node.id });
 }
 
-/** Another node says that most agree on a failure. */
+/** A FAIL packet is believed without counting reports. */
 export function receiveFail(state: ClusterState, sender: ClusterNode, failedId: string): void {
   const failed = state.nodes.get(failedId);
   if (failed === undefined || failed.isMyself || failed.isFailed) return;
@@ -54,38 +58,38 @@ export function receiveFail(state: ClusterState, sender: ClusterNode, failedId: 
 }
 
 export function markFailed(state: ClusterState, node: ClusterNode): void {
-  node.mark(NodeFlag.suspected, false);
-  node.mark(NodeFlag.failed, true);
+  node.setFlag(NodeFlag.pfail, false);
+  node.setFlag(NodeFlag.fail, true);
   node.contact.failedAtMs = state.nowMs;
-  if (state.self.primary === node) state.self.mark(NodeFlag.seesPrimaryFailed, true);
+  if (state.myself.primary === node) state.myself.setFlag(NodeFlag.myPrimaryFail, true);
   state.changed();
 }
 
-/** A node has answered a ping. */
-export function answered(state: ClusterState, node: ClusterNode): void {
+/** Clears PFAIL, and FAIL if it may. Valkey: `clearNodeFailureIfNeeded`. */
+export function receivePong(state: ClusterState, node: ClusterNode): void {
   const { nowMs, settings } = state;
   node.contact.pongReceivedAtMs = nowMs;
   node.contact.pingSentAtMs = 0;
-  if (node.has(NodeFlag.suspected)) {
-    node.mark(NodeFlag.suspected, false);
+  if (node.has(NodeFlag.pfail)) {
+    node.setFlag(NodeFlag.pfail, false);
     state.changed();
   }
   if (!node.isFailed) return;
-  // A replica may be about to replace it: only if none does, it is welcome with its slots.
+  // A primary with slots keeps FAIL for two node timeouts, so that a failover can finish.
   const waitedMs = nowMs - node.contact.failedAtMs;
-  if (node.votes && waitedMs <= settings.nodeTimeoutMs * PATIENT_TIMEOUTS) return;
-  clearFailed(state, node, returnOf(node));
+  if (node.isVotingPrimary && waitedMs <= settings.nodeTimeoutMs * FAIL_VALIDITY_TIMEOUTS) return;
+  clearFailed(state, node, clearReason(node));
 }
 
-function returnOf({ isReplica, votes }: ClusterNode): string {
-  if (votes) return 'is reachable again and nobody is serving its slots after some time';
+function clearReason({ isReplica, isVotingPrimary }: ClusterNode): string {
+  if (isVotingPrimary) return 'is reachable again and nobody is serving its slots after some time';
   return `${isReplica ? 'replica' : 'primary without slots'} is reachable again`;
 }
 
 /** @param reason - For the log. */
 export function clearFailed(state: ClusterState, node: ClusterNode, reason: string): void {
-  node.mark(NodeFlag.failed, false);
-  if (state.self.primary === node) state.self.mark(NodeFlag.seesPrimaryFailed, false);
+  node.setFlag(NodeFlag.fail, false);
+  if (state.myself.primary === node) state.myself.setFlag(NodeFlag.myPrimaryFail, false);
   state.host.log('notice', `Clear FAIL state for node ${nameOf(node)}: ${reason}.`);
   state.changed();
 }

@@ -1,21 +1,20 @@
-/** What a ping or pong tells of other nodes, and what is learnt from it. */
-import { markFailedIfAgreed } from './failure-detection.js';
+/** The gossip section and the extensions of PING, PONG and MEET. */
+import { markFailedIfQuorum } from './failure-detection.js';
 import { changeAddress, removeNode } from './handshake.js';
 import { ClusterNode, type Link, NO_EXTENSIONS, nameOf } from './node.js';
-import { type Extensions, type Gossip, NodeFlag, OUT_OF_REACH, type Packet } from './packet.js';
+import { type Extensions, type Gossip, NodeFlag, type Packet, PFAIL_OR_FAIL } from './packet.js';
 import type { ClusterState } from './state.js';
 
 /** A ping tells of at least this many nodes, if there are as many. */
-const FEWEST_ENTRIES = 3;
-/** What others say of a node is believed only as far as this: the rest it tells itself. */
-const BELIEVED_FLAGS = NodeFlag.primary | NodeFlag.replica | NodeFlag.neverFailsOver;
+const MIN_GOSSIP_ENTRIES = 3;
+/** The flags of a new node that are taken from gossip. The others come from its own packets. */
+const GOSSIPED_FLAGS = NodeFlag.primary | NodeFlag.replica | NodeFlag.noFailover;
 
-/** Nodes that are not chosen by chance: suspected ones are told of in any case, the others never. */
-const UNCHOSEN_FLAGS =
-  NodeFlag.myself | NodeFlag.handshake | NodeFlag.withoutAddress | NodeFlag.suspected;
+/** Nodes that are not sampled for gossip: PFAIL nodes are always included, the others never. */
+const NOT_SAMPLED_FLAGS = NodeFlag.myself | NodeFlag.handshake | NodeFlag.noAddr | NodeFlag.pfail;
 
 /** The extensions that a node keeps of another one as they are. */
-const DESCRIBING = (Object.keys(NO_EXTENSIONS) as readonly (keyof Extensions)[]).filter(
+const STORED_EXTENSIONS = (Object.keys(NO_EXTENSIONS) as readonly (keyof Extensions)[]).filter(
   (name) => name !== 'shardId' && name !== 'forgotten',
 );
 
@@ -25,56 +24,56 @@ export type PingType = 'ping' | 'pong' | 'meet';
 export function sendPing(state: ClusterState, link: Link, type: PingType): void {
   const { node } = link;
   const receiver = node === null ? 'an unknown node' : `node ${nameOf(node)}`;
-  const direction = link.isIncoming ? 'inbound' : 'outbound';
+  const direction = link.isInbound ? 'inbound' : 'outbound';
   state.host.log('debug', `Sending ${type} packet to ${receiver} on ${direction} link`);
-  if (!link.isIncoming && node !== null) {
+  if (!link.isInbound && node !== null) {
     // The oldest ping without an answer counts, also over a new link.
     if (type !== 'pong' && node.contact.pingSentAtMs === 0) node.contact.pingSentAtMs = state.nowMs;
     if (type === 'meet') node.contact.meetSentAtMs = state.nowMs;
   }
-  const readsExtensions = link.readsExtensions || node?.has(NodeFlag.readsExtensions);
+  const supportsExtensions = link.supportsExtensions || node?.has(NodeFlag.extensionsSupported);
   state.host.send(link, {
     type,
     sender: state.sender(),
     gossip: gossipFor(state, node),
-    extensions: readsExtensions ? ownExtensions(state) : NO_EXTENSIONS,
+    extensions: supportsExtensions ? ownExtensions(state) : NO_EXTENSIONS,
   });
 }
 
-/** Tells all, or some, at once what has changed. */
+/** Announces a change of the configuration at once, to all nodes or to some. */
 export function broadcastPong(
   state: ClusterState,
-  isMeant: (node: ClusterNode) => boolean = () => true,
+  isTarget: (node: ClusterNode) => boolean = () => true,
 ): void {
   for (const node of state.nodes) {
-    if (node.isInHandshake || !node.contact.outgoing?.isOpen || !isMeant(node)) continue;
-    sendPing(state, node.contact.outgoing, 'pong');
+    if (node.isInHandshake || !node.contact.outbound?.isOpen || !isTarget(node)) continue;
+    sendPing(state, node.contact.outbound, 'pong');
   }
 }
 
 function ownExtensions(state: ClusterState): Extensions {
-  const { nodes, nowMs, self } = state;
+  const { nodes, nowMs, myself } = state;
   const forgotten: Extensions['forgotten'][number][] = [];
-  for (const [id, untilMs] of nodes.forgottenAt(nowMs)) {
+  for (const [id, untilMs] of nodes.blacklistAt(nowMs)) {
     forgotten.push({ id, seconds: Math.ceil((untilMs - nowMs) / 1000) });
   }
-  return { ...self.extensions, shardId: self.shardId, forgotten };
+  return { ...myself.extensions, shardId: myself.shardId, forgotten };
 }
 
-/** Some nodes from a random one on, and all that do not answer, so that most learn of them soon. */
+/** A random run of nodes, and all PFAIL nodes, so that failure reports reach a quorum soon. */
 function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly Gossip[] {
   const { host, nodes, settings } = state;
   const { list } = nodes;
   const share = Math.floor((list.length * settings.messageGossipPerc) / 100);
-  const wanted = Math.max(FEWEST_ENTRIES, share);
+  const wanted = Math.max(MIN_GOSSIP_ENTRIES, share);
   const first = host.randomInt(list.length);
   const entries: Gossip[] = [];
   for (let i = 0; i < list.length && entries.length < wanted; i++) {
     const node = list[(first + i) % list.length];
-    if (node === undefined || node === receiver || node.has(UNCHOSEN_FLAGS)) continue;
-    if (node.contact.outgoing !== null || node.slotCount > 0) entries.push(entryOf(state, node));
+    if (node === undefined || node === receiver || node.has(NOT_SAMPLED_FLAGS)) continue;
+    if (node.contact.outbound !== null || node.slotCount > 0) entries.push(entryOf(state, node));
   }
-  for (const node of state.survey.suspects)
+  for (const node of state.healthIndex.pfailNodes)
     if (node !== receiver) entries.push(entryOf(state, node));
   return entries;
 }
@@ -90,7 +89,7 @@ function entryOf(state: ClusterState, node: ClusterNode): Gossip {
   };
 }
 
-/** Learns from the entries of a node that has finished its handshake. */
+/** The sender must have finished its handshake. Valkey: `clusterProcessGossipSection`. */
 export function receiveGossip(
   state: ClusterState,
   sender: ClusterNode,
@@ -98,27 +97,32 @@ export function receiveGossip(
 ): void {
   for (const entry of entries) {
     const node = state.nodes.get(entry.id);
-    if (node === undefined) learnNode(state, entry);
-    else if (!node.isMyself) hearOf(state, sender, node, entry);
+    if (node === undefined) addGossipedNode(state, entry);
+    else if (!node.isMyself) processGossipEntry(state, sender, node, entry);
   }
 }
 
-function hearOf(state: ClusterState, sender: ClusterNode, node: ClusterNode, entry: Gossip): void {
-  const isOutOfReach = (entry.flags & OUT_OF_REACH) !== 0;
-  const wasReported = node.reports.size > 0;
-  if (!isOutOfReach) {
-    if (node.reports.delete(sender)) logReport(state, sender, node, 'is back online');
-    // Somebody reaches it under another address.
-    if (node.isOutOfReach && (entry.flags & NodeFlag.withoutAddress) === 0) {
+function processGossipEntry(
+  state: ClusterState,
+  sender: ClusterNode,
+  node: ClusterNode,
+  entry: Gossip,
+): void {
+  const isPfailOrFail = (entry.flags & PFAIL_OR_FAIL) !== 0;
+  const wasReported = node.failureReports.size > 0;
+  if (!isPfailOrFail) {
+    if (node.failureReports.delete(sender)) logReport(state, sender, node, 'is back online');
+    // The sender reaches a node that this one cannot, so its address may have changed.
+    if (node.isPfailOrFail && (entry.flags & NodeFlag.noAddr) === 0) {
       changeAddress(state, node, entry.ip, entry.ports);
     }
-  } else if (sender.votes && !node.isFailed) {
-    if (!node.reports.has(sender)) logReport(state, sender, node, 'as not reachable');
-    node.reports.set(sender, state.nowMs);
-    markFailedIfAgreed(state, node);
+  } else if (sender.isVotingPrimary && !node.isFailed) {
+    if (!node.failureReports.has(sender)) logReport(state, sender, node, 'as not reachable');
+    node.failureReports.set(sender, state.nowMs);
+    markFailedIfQuorum(state, node);
   }
-  // Whether anybody doubts a node is part of the survey.
-  if (wasReported !== node.reports.size > 0) state.changes++;
+  // `HealthIndex` depends on whether a node has failure reports.
+  if (wasReported !== node.failureReports.size > 0) state.changes++;
 }
 
 function logReport(
@@ -131,17 +135,17 @@ function logReport(
   state.host.log('verbose', `${names} ${message}.`);
 }
 
-/** Another node has this id for sure, so no handshake is needed. */
-function learnNode(state: ClusterState, entry: Gossip): void {
+/** The sender has completed a handshake with this node, so none is needed here. */
+function addGossipedNode(state: ClusterState, entry: Gossip): void {
   const { nodes, nowMs } = state;
-  const isReachable = (entry.flags & (NodeFlag.withoutAddress | NodeFlag.handshake)) === 0;
+  const isReachable = (entry.flags & (NodeFlag.noAddr | NodeFlag.handshake)) === 0;
   if (!isReachable || entry.ip === '') return;
-  if (nodes.forgottenAt(nowMs).has(entry.id)) return;
-  // Until it tells its shard it is alone in one.
+  if (nodes.blacklistAt(nowMs).has(entry.id)) return;
+  // Its shard ID is random until its first packet.
   const node = new ClusterNode(
     entry.id,
     state.host.randomId(),
-    entry.flags & BELIEVED_FLAGS,
+    entry.flags & GOSSIPED_FLAGS,
     nowMs,
   );
   node.ip = entry.ip;
@@ -156,19 +160,19 @@ export function receiveExtensions(
   sender: ClusterNode,
   { extensions }: Extract<Packet, { readonly type: PingType }>,
 ): void {
-  // All who send any send their shard.
+  // A packet with extensions always has the shard ID.
   if (extensions.shardId === '') return;
   const { forgotten, shardId } = extensions;
-  if (DESCRIBING.some((name) => sender.extensions[name] !== extensions[name])) {
+  if (STORED_EXTENSIONS.some((name) => sender.extensions[name] !== extensions[name])) {
     sender.extensions = { ...extensions, shardId: '', forgotten: [] };
     state.changed();
   }
-  learnShard(state, sender, shardId);
-  for (const { id, seconds } of forgotten) forgetAsTold(state, sender, id, seconds);
+  updateShardId(state, sender, shardId);
+  for (const { id, seconds } of forgotten) processForgottenNode(state, sender, id, seconds);
 }
 
 /** A replica is in the shard of its primary, whatever it says. */
-function learnShard(state: ClusterState, sender: ClusterNode, shardId: string): void {
+function updateShardId(state: ClusterState, sender: ClusterNode, shardId: string): void {
   if (sender.primary !== null) shardId = sender.primary.shardId;
   if (sender.shardId === shardId) return;
   sender.shardId = shardId;
@@ -176,12 +180,17 @@ function learnShard(state: ClusterState, sender: ClusterNode, shardId: string): 
   state.changed();
 }
 
-function forgetAsTold(state: ClusterState, sender: ClusterNode, id: string, seconds: number): void {
-  const { nodes, nowMs, self } = state;
-  if (id === self.id || id === self.primary?.id || id === sender.id || seconds <= 0) return;
+function processForgottenNode(
+  state: ClusterState,
+  sender: ClusterNode,
+  id: string,
+  seconds: number,
+): void {
+  const { nodes, nowMs, myself } = state;
+  if (id === myself.id || id === myself.primary?.id || id === sender.id || seconds <= 0) return;
   const node = nodes.get(id);
-  if (node === undefined || nodes.forgottenAt(nowMs).has(id)) return;
+  if (node === undefined || nodes.blacklistAt(nowMs).has(id)) return;
   state.host.log('notice', `Forgetting node ${id}, as ${nameOf(sender)} was told`);
-  nodes.forget(id, nowMs + seconds * 1000);
+  nodes.blacklist(id, nowMs + seconds * 1000);
   removeNode(state, node);
 }

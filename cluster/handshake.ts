@@ -1,30 +1,30 @@
-/** How nodes get to know each other, keep a link, and are forgotten. */
+/** Handshakes, outbound links, and the removal of nodes. */
 import { ClusterNode, Link, nameOf } from './node.js';
 import { NodeFlag, type NodePorts, type Sender } from './packet.js';
 import type { ClusterState } from './state.js';
 
-/** How often it is tried to connect to a node before it counts as out of reach, about. */
+/** About how many attempts to connect are made within `cluster-node-timeout`. */
 const TRIES_PER_TIMEOUT = 20;
 /** Roles, which a node tells in its first answer. */
 const ROLES = NodeFlag.primary | NodeFlag.replica;
 
 /**
- * Begins to make friends with whoever is at an address, e.g. for CLUSTER MEET.
+ * Starts a handshake with the node at an address.
  *
- * @param isAsked - Whether that one began: then it needs no MEET.
- * @returns The node, under an id that is replaced once it answers; undefined if there is such a handshake already.
+ * @param isInbound - Whether that node has sent MEET, so that it needs none.
+ * @returns The node, under a random ID until it replies; undefined if such a handshake is running.
  */
 export function startHandshake(
   state: ClusterState,
   ip: string,
   ports: NodePorts,
-  isAsked: boolean,
+  isInbound: boolean,
 ): ClusterNode | undefined {
   for (const { ip: other, isInHandshake, ports: known } of state.nodes) {
     if (isInHandshake && other === ip && known.bus === ports.bus) return undefined;
   }
   const { host, nowMs } = state;
-  const flags = NodeFlag.handshake | (isAsked ? 0 : NodeFlag.meet);
+  const flags = NodeFlag.handshake | (isInbound ? 0 : NodeFlag.meet);
   const node = new ClusterNode(host.randomId(), host.randomId(), flags, nowMs);
   node.ip = ip;
   node.ports = ports;
@@ -54,51 +54,53 @@ export function finishHandshake(
   if (node.has(NodeFlag.meet)) {
     state.host.log('notice', `Successfully completed handshake with ${nameOf(node)}`);
   }
-  node.mark(NodeFlag.handshake | NodeFlag.meet, false);
-  node.mark(sender.flags & ROLES, true);
+  node.setFlag(NodeFlag.handshake | NodeFlag.meet, false);
+  node.setFlag(sender.flags & ROLES, true);
   state.host.log('verbose', `Handshake with node ${node.id} completed`);
   state.changed();
   return node;
 }
 
-/** Opens the link to a node if it has none, closes one that is of no use, and ends handshakes that last too long. */
-export function keepLink(state: ClusterState, node: ClusterNode): void {
+/** Opens a missing outbound link, frees one that is silent for half the node timeout, and ends stale handshakes. */
+export function maintainLink(state: ClusterState, node: ClusterNode): void {
   const { nowMs, settings } = state;
-  if (node.isInHandshake && nowMs - node.contact.addedAtMs > state.handshakeMs) {
+  if (node.isInHandshake && nowMs - node.contact.addedAtMs > state.handshakeTimeoutMs) {
     state.host.log('warning', `Clusterbus handshake timeout ${node.ip}:${node.ports.bus}`);
     removeNode(state, node);
     return;
   }
-  const { outgoing } = node.contact;
-  if (outgoing !== null) {
+  const { outbound } = node.contact;
+  if (outbound !== null) {
     const limitMs = settings.nodeTimeoutMs / 2;
     const isUseless =
       node.contact.pingSentAtMs > 0 &&
-      nowMs - Math.max(node.contact.pingSentAtMs, node.contact.heardAtMs, outgoing.createdAtMs) >
+      nowMs -
+        Math.max(node.contact.pingSentAtMs, node.contact.dataReceivedAtMs, outbound.createdAtMs) >
         limitMs;
     if (!isUseless) return;
-    closeLink(state, outgoing);
+    closeLink(state, outbound);
   }
-  if (node.has(NodeFlag.withoutAddress) || settings.skipsReconnects) return;
-  const { triedAtMs } = node.contact;
-  if (triedAtMs > 0 && nowMs - triedAtMs < settings.nodeTimeoutMs / TRIES_PER_TIMEOUT) return;
-  node.contact.triedAtMs = nowMs;
+  if (node.has(NodeFlag.noAddr) || settings.skipsReconnects) return;
+  const { connectTriedAtMs } = node.contact;
+  if (connectTriedAtMs > 0 && nowMs - connectTriedAtMs < settings.nodeTimeoutMs / TRIES_PER_TIMEOUT)
+    return;
+  node.contact.connectTriedAtMs = nowMs;
   // A link that never opens counts as a ping without an answer.
   if (node.contact.pingSentAtMs === 0) node.contact.pingSentAtMs = nowMs;
-  node.contact.outgoing = new Link(node, nowMs);
-  state.host.open(node.contact.outgoing);
+  node.contact.outbound = new Link(node, nowMs);
+  state.host.open(node.contact.outbound);
 }
 
-/** Whether a node seems not to know this one, as it opens no link: then it must be met again. */
-export function mustMeetAgain(state: ClusterState, node: ClusterNode): boolean {
-  const { handshakeMs, nowMs } = state;
+/** Whether a node has had no inbound link for long. It may have dropped the handshake, and needs another MEET. */
+export function needsMeet(state: ClusterState, node: ClusterNode): boolean {
+  const { handshakeTimeoutMs, nowMs } = state;
   return (
-    node.contact.outgoing?.isOpen === true &&
-    node.contact.incoming === null &&
-    node.has(NodeFlag.readsLightModule) &&
+    node.contact.outbound?.isOpen === true &&
+    node.contact.inbound === null &&
+    node.has(NodeFlag.lightModuleSupported) &&
     !node.isInHandshake &&
-    nowMs - node.contact.incomingLostAtMs > handshakeMs &&
-    nowMs - node.contact.meetSentAtMs > handshakeMs
+    nowMs - node.contact.inboundLostAtMs > handshakeTimeoutMs &&
+    nowMs - node.contact.meetSentAtMs > handshakeTimeoutMs
   );
 }
 
@@ -112,20 +114,20 @@ export function closeLink(state: ClusterState, link: Link): void {
 export function dropLink(state: ClusterState, link: Link): void {
   const { node } = link;
   link.isOpen = false;
-  if (node?.contact.outgoing === link) node.contact.outgoing = null;
-  if (node?.contact.incoming === link) {
-    node.contact.incoming = null;
-    node.contact.incomingLostAtMs = state.nowMs;
+  if (node?.contact.outbound === link) node.contact.outbound = null;
+  if (node?.contact.inbound === link) {
+    node.contact.inbound = null;
+    node.contact.inboundLostAtMs = state.nowMs;
   }
 }
 
-/** The other end of an incoming link has said who it is. Of two links from one node, the older one is out of date. */
+/** Binds an inbound link to its sender, and closes the older one. */
 export function bindLink(state: ClusterState, link: Link, node: ClusterNode): void {
-  if (node.contact.incoming !== null) closeLink(state, node.contact.incoming);
-  node.contact.incoming = link;
+  if (node.contact.inbound !== null) closeLink(state, node.contact.inbound);
+  node.contact.inbound = link;
   link.node = node;
-  // It is there: no need to wait before the next try.
-  node.contact.triedAtMs = 0;
+  // The node is alive, so the next attempt to connect needs no delay.
+  node.contact.connectTriedAtMs = 0;
 }
 
 /** A node can be reached elsewhere: connects anew, and replicates from there. */
@@ -143,18 +145,18 @@ export function changeAddress(
   if (isSame || ip === '') return;
   node.ip = ip;
   node.ports = ports;
-  node.mark(NodeFlag.withoutAddress, false);
-  if (node.contact.outgoing !== null) closeLink(state, node.contact.outgoing);
+  node.setFlag(NodeFlag.noAddr, false);
+  if (node.contact.outbound !== null) closeLink(state, node.contact.outbound);
   state.host.log(
     'notice',
     `Address updated for node ${nameOf(node)}, now ${ip}:${ports.tcp || ports.tls}`,
   );
   state.changed();
-  if (state.self.primary === node) state.host.follow(node, false);
+  if (state.myself.primary === node) state.host.replicateFrom(node, false);
 }
 
 export function removeNode(state: ClusterState, node: ClusterNode): void {
-  for (const link of [node.contact.outgoing, node.contact.incoming])
+  for (const link of [node.contact.outbound, node.contact.inbound])
     if (link !== null) closeLink(state, link);
   state.slots.forget(node);
   state.nodes.remove(node);

@@ -3,10 +3,10 @@ import type { ClusterNode, Link } from './node.js';
 import type { Packet } from './packet.js';
 
 /**
- * What must have happened to a change before others may hear of it: nothing; it is in `nodes.conf`, and so survives a
- * crash of the server; or that file is also on disk, and survives a crash of the machine, which takes much longer.
+ * How durable a change must be before packets may reveal it: `written` to `nodes.conf` survives a crash of the process;
+ * `synced` also survives a crash of the machine, and takes much longer.
  */
-export type Safety = 'none' | 'written' | 'synced';
+export type Durability = 'none' | 'written' | 'synced';
 
 export interface ClusterHost {
   /** Begins to connect to the bus port of `link.node`. `connected` or `closed` tells how it ended. */
@@ -19,24 +19,28 @@ export interface ClusterHost {
   ownIp(link: Link): string;
 
   /**
-   * Writes `nodes.conf`, as all is when the current event has been handled.
+   * Saves `nodes.conf` after the current event.
    *
-   * @param safety - What packets sent from now on must wait for: a vote that is forgotten could be given twice.
+   * @param durability - What later packets wait for: a vote that a crash loses could be given twice.
    */
-  save(safety: Safety): void;
+  save(durability: Durability): void;
 
-  /** Replicates from this primary, or from its new address. @param needsFullSync - Its history is another one. */
-  follow(primary: ClusterNode, needsFullSync: boolean): void;
+  /**
+   * Replicates from a primary, or from its new address.
+   *
+   * @param needsFullSync - Whether it is in another shard, so that the local data is of no use.
+   */
+  replicateFrom(primary: ClusterNode, needsFullSync: boolean): void;
   /** Stops to replicate: this server is a primary now. */
   promote(): void;
-  /** How much of the primary's stream this server has, in bytes; 0 until the first sync with a new primary is done. */
+  /** The replication offset; 0 until the first sync with a new shard is done. */
   replicationOffset(): number;
   /** False while a script or MIGRATE is unfinished: it may still add to the replication stream, pause or not. */
   isStreamSettled(): boolean;
   /** For how long the primary has sent nothing; `Infinity` if it never has, 0 if this server is a primary. */
   primarySilentMs(): number;
 
-  /** Holds back the writes of clients for a manual failover. */
+  /** Pauses the writes of clients for a manual failover. */
   pauseWrites(forMs: number): void;
   resumeWrites(): void;
   /** The slots that have keys in any database, in their order. */

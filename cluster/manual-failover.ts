@@ -1,8 +1,8 @@
 /**
- * A failover that CLUSTER FAILOVER asks for while the primary lives.
+ * CLUSTER FAILOVER: a failover while the primary is up.
  *
- * The replica asks its primary to hold back writes. The primary does, and tells how long its stream is. Once the
- * replica has all of it, an election follows at once. So no write is lost.
+ * The replica sends MFSTART. The primary pauses writes and reports its replication offset. When the replica has reached
+ * it, an election follows at once. So no write is lost.
  */
 import { replacePrimary, resetElection } from './election.js';
 import { sendPing } from './gossip.js';
@@ -11,10 +11,10 @@ import type { Sender } from './packet.js';
 import { endManualFailover } from './roles.js';
 import type { ClusterState, ManualFailover } from './state.js';
 
-/** A primary holds back writes for so many times `cluster-manual-failover-timeout`, unless it hears of the end. */
+/** A primary pauses writes for at most this many times `cluster-manual-failover-timeout`. */
 const PAUSE_TIMEOUTS = 2;
 
-/** `takeover` asks nobody, `force` only the other primaries. */
+/** `force` skips the handshake with the primary, `takeover` also the election. */
 export type FailoverMode = 'usual' | 'force' | 'takeover';
 /** Why CLUSTER FAILOVER is refused. */
 export type FailoverRefusal = 'not-a-replica' | 'unknown-primary' | 'primary-is-down';
@@ -24,15 +24,15 @@ export function startManualFailover(
   state: ClusterState,
   mode: FailoverMode,
 ): FailoverRefusal | undefined {
-  const { nowMs, self, settings } = state;
-  const { primary } = self;
-  if (!self.isReplica) return 'not-a-replica';
+  const { nowMs, myself, settings } = state;
+  const { primary } = myself;
+  if (!myself.isReplica) return 'not-a-replica';
   if (primary === null) return 'unknown-primary';
-  const isLinked = primary.contact.outgoing?.isOpen === true && !primary.isFailed;
+  const isLinked = primary.contact.outbound?.isOpen === true && !primary.isFailed;
   if (mode === 'usual' && !isLinked) return 'primary-is-down';
   endManualFailover(state);
   if (mode === 'takeover') {
-    state.takeNewestEpoch();
+    state.bumpEpochIfBehind();
     replacePrimary(state, primary);
     return undefined;
   }
@@ -43,14 +43,14 @@ export function startManualFailover(
     canStart: false,
   };
   if (mode === 'force') allowElection(state, state.manualFailover);
-  else state.send(primary, { type: 'manualFailover', sender: state.sender() });
+  else state.send(primary, { type: 'mfStart', sender: state.sender() });
   return undefined;
 }
 
-/** A replica wants to replace this primary. */
+/** MFSTART. */
 export function receiveManualFailover(state: ClusterState, replica: ClusterNode): void {
-  const { nowMs, self, settings } = state;
-  if (!self.isPrimary || replica.primary !== self) return;
+  const { nowMs, myself, settings } = state;
+  if (!myself.isPrimary || replica.primary !== myself) return;
   endManualFailover(state);
   const { manualFailoverTimeoutMs: limitMs } = settings;
   state.manualFailover = {
@@ -61,16 +61,16 @@ export function receiveManualFailover(state: ClusterState, replica: ClusterNode)
   };
   state.host.pauseWrites(limitMs * PAUSE_TIMEOUTS);
   state.host.log('notice', `Manual failover requested by replica ${nameOf(replica)}.`);
-  if (replica.contact.outgoing?.isOpen) sendPing(state, replica.contact.outgoing, 'ping');
+  if (replica.contact.outbound?.isOpen) sendPing(state, replica.contact.outbound, 'ping');
 }
 
-/** The primary holds back writes: its offset is where the stream ends. */
-export function learnPausedOffset(
-  { host, manualFailover, self }: ClusterState,
+/** Takes the offset that the replica must reach from the first packet of the paused primary. */
+export function receivePausedOffset(
+  { host, manualFailover, myself }: ClusterState,
   node: ClusterNode,
   sender: Sender,
 ): void {
-  if (manualFailover === null || self.primary !== node || !sender.pausesWrites) return;
+  if (manualFailover === null || myself.primary !== node || !sender.isPaused) return;
   if (manualFailover.primaryOffset !== null) return;
   const { replicationOffset: offset } = sender;
   manualFailover.primaryOffset = offset;
@@ -103,8 +103,8 @@ function allowElection(state: ClusterState, manualFailover: ManualFailover): voi
   resetElection(state, 'a new manual failover');
 }
 
-/** Tells the replica that waits for it where the stream of this primary ends. */
-export function remindReplica(state: ClusterState): void {
-  const link = state.manualFailover?.replica?.contact.outgoing;
+/** Pings the replica of a manual failover, so that it gets the paused offset. */
+export function sendPausedOffset(state: ClusterState): void {
+  const link = state.manualFailover?.replica?.contact.outbound;
   if (link?.isOpen) sendPing(state, link, 'ping');
 }

@@ -1,10 +1,10 @@
-/** A cluster that is complete from the start: all its nodes know each other, the slots, and who follows whom. */
+/** A cluster that is complete from the start: all its nodes know each other, the slots, and their roles. */
 import { markSlots, noSlots } from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import { NO_EXTENSIONS } from './node.js';
 import { NodeFlag, type NodePorts } from './packet.js';
 import type { SavedNode, SavedState } from './saved-state.js';
-import { ABILITIES } from './state.js';
+import { CAPABILITIES } from './state.js';
 
 export interface NewNode {
   readonly id: string;
@@ -33,9 +33,15 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
     const { id, ip, ports, primaryId, shardId } = node;
     const isPrimary = primaryId === '';
     return {
-      ...{ id, ip, ports, primaryId, extensions: { ...NO_EXTENSIONS, shardId } },
-      flags: (isPrimary ? NodeFlag.primary : NodeFlag.replica) | ABILITIES,
-      ...{ pingSentAtMs: 0, pongReceivedAtMs: 0, isConnected: true },
+      id,
+      ip,
+      ports,
+      primaryId,
+      extensions: { ...NO_EXTENSIONS, shardId },
+      flags: (isPrimary ? NodeFlag.primary : NodeFlag.replica) | CAPABILITIES,
+      pingSentAtMs: 0,
+      pongReceivedAtMs: 0,
+      isConnected: true,
       configEpoch: hasSlots ? index + 1 : 0,
       slots: shareOf(isPrimary ? index : shares, shares),
     };

@@ -1,14 +1,14 @@
-/** All nodes that are known, who follows whom, and who was told to be forgotten. */
+/** The known nodes, their primaries and replicas, and the blacklist of CLUSTER FORGET. */
 import type { ClusterNode } from './node.js';
 import { NodeFlag } from './packet.js';
 
 export class NodeTable implements Iterable<ClusterNode> {
-  /** By id. */
+  /** By ID. */
   private readonly nodes = new Map<string, ClusterNode>();
-  /** The same nodes, for those who take some by chance. */
+  /** The same nodes, for random sampling. */
   readonly list: ClusterNode[] = [];
   /** Ids that gossip may not bring back, and until when. */
-  private readonly forgotten = new Map<string, number>();
+  private readonly blacklisted = new Map<string, number>();
 
   get size(): number {
     return this.nodes.size;
@@ -38,7 +38,7 @@ export class NodeTable implements Iterable<ClusterNode> {
     this.list.splice(this.list.indexOf(node), 1);
     this.setPrimary(node, null);
     for (const replica of [...node.replicas]) this.setPrimary(replica, null);
-    for (const other of this) other.reports.delete(node);
+    for (const other of this) other.failureReports.delete(node);
   }
 
   /** @param primary - Null for none: a new primary, or a replica whose primary is not known. */
@@ -46,67 +46,67 @@ export class NodeTable implements Iterable<ClusterNode> {
     const former = node.primary;
     if (former === primary) return;
     former?.replicas.delete(node);
-    if (former?.replicas.size === 0) former.mark(NodeFlag.wantsReplicas, false);
+    if (former?.replicas.size === 0) former.setFlag(NodeFlag.migrateTo, false);
     node.primary = primary;
     if (primary === null) return;
     const replicas = [...primary.replicas, node].sort((a, b) => (a.id < b.id ? -1 : 1));
     primary.replicas.clear();
     for (const replica of replicas) primary.replicas.add(replica);
-    primary.mark(NodeFlag.wantsReplicas, true);
+    primary.setFlag(NodeFlag.migrateTo, true);
   }
 
-  /** A primary has got its first slot. If others have replicas, it should have one too. */
-  beginsToServe(node: ClusterNode): void {
+  /** A primary with its first slot becomes a target of replica migration if any primary has replicas. */
+  gotFirstSlot(node: ClusterNode): void {
     const areReplicasUsed = this.list.some(
       ({ isReplica, replicas }) => !isReplica && replicas.size > 0,
     );
-    if (areReplicasUsed) node.mark(NodeFlag.wantsReplicas, true);
+    if (areReplicasUsed) node.setFlag(NodeFlag.migrateTo, true);
   }
 
   /** Keeps gossip from bringing back a node. */
-  forget(id: string, untilMs: number): void {
-    this.forgotten.set(id, untilMs);
+  blacklist(id: string, untilMs: number): void {
+    this.blacklisted.set(id, untilMs);
   }
 
-  forgetNobody(): void {
-    this.forgotten.clear();
+  clearBlacklist(): void {
+    this.blacklisted.clear();
   }
 
-  /** Ids that were told to be forgotten, and until when. */
-  forgottenAt(nowMs: number): ReadonlyMap<string, number> {
-    for (const [id, untilMs] of this.forgotten) if (untilMs <= nowMs) this.forgotten.delete(id);
-    return this.forgotten;
+  /** The blacklisted IDs, each with its expiry. */
+  blacklistAt(nowMs: number): ReadonlyMap<string, number> {
+    for (const [id, untilMs] of this.blacklisted) if (untilMs <= nowMs) this.blacklisted.delete(id);
+    return this.blacklisted;
   }
 
   /** The primaries that have slots: those who vote. */
   get voters(): readonly ClusterNode[] {
-    return this.list.filter(({ votes }) => votes);
+    return this.list.filter(({ isVotingPrimary }) => isVotingPrimary);
   }
 
-  /** How many votes decide. */
-  get majority(): number {
+  /** A majority of the primaries with slots. */
+  get quorum(): number {
     return Math.floor(this.voters.length / 2) + 1;
   }
 
   /** Whether something is true of a majority of the voters. */
   isMajority(isTrueOf: (voter: ClusterNode) => boolean): boolean {
     let count = 0;
-    for (const node of this.list) if (node.votes && isTrueOf(node)) count++;
-    return count >= this.majority;
+    for (const node of this.list) if (node.isVotingPrimary && isTrueOf(node)) count++;
+    return count >= this.quorum;
   }
 
   /** The replicas of a primary that answer. */
-  workingReplicas({ replicas }: ClusterNode): readonly ClusterNode[] {
-    return [...replicas].filter((replica) => !replica.isOutOfReach);
+  healthyReplicas({ replicas }: ClusterNode): readonly ClusterNode[] {
+    return [...replicas].filter((replica) => !replica.isPfailOrFail);
   }
 }
 
-/** An id has 40 bytes. */
+/** An ID has 40 bytes. */
 const ID_WORDS = 10;
 
 /** Ids of nodes, which are looked up as they stand in a packet: that needs no string. */
 export class IdSet {
-  /** A hash table with open addressing: the words of an id in each place. No word of an id is 0. */
+  /** A hash table with open addressing: the words of an ID in each place. No word of an ID is 0. */
   private readonly words: Int32Array;
   private readonly mask: number;
 
@@ -122,7 +122,7 @@ export class IdSet {
     }
   }
 
-  /** Whether the 40 bytes from `at` on are one of the ids. */
+  /** Whether the 40 bytes from `at` on are one of the IDs. */
   has(view: DataView, at: number): boolean {
     return this.words[this.placeOf(view, at)] !== 0;
   }

@@ -1,6 +1,6 @@
 /** One node of the cluster as this one sees it, and the connections of the bus between the two. */
 import { noSlots } from '../datatypes/keyspace/slot-set.js';
-import { type Extensions, NodeFlag, type NodePorts, OUT_OF_REACH } from './packet.js';
+import { type Extensions, NodeFlag, type NodePorts, PFAIL_OR_FAIL } from './packet.js';
 
 export const NO_EXTENSIONS: Extensions = {
   hostname: '',
@@ -16,57 +16,55 @@ export const NO_EXTENSIONS: Extensions = {
 
 const NO_PORTS: NodePorts = { tcp: 0, tls: 0, bus: 0 };
 
-/**
- * A connection of the bus. Two nodes have two of them: each opens one, sends its pings there, and gets the pongs there.
- */
+/** A link of the cluster bus. Each node of a pair opens an outbound one, on which it sends PING and receives PONG. */
 export class Link {
-  /** Whom it leads to; null for an incoming one until the other end says who it is. */
+  /** The peer; null for an inbound link until its first packet. */
   node: ClusterNode | null;
   /** Whether the other end opened it. */
-  readonly isIncoming: boolean;
+  readonly isInbound: boolean;
   readonly createdAtMs: number;
-  /** Whether packets can be sent: an outgoing one takes a while to open. */
+  /** Whether packets can be sent: an outbound one takes a while to open. */
   isOpen: boolean;
-  /** Whether a pong has come on it: the other end knows whose link it is. */
-  isAnswered = false;
+  /** Whether a PONG has come on it, which shows that the peer has bound the link to this node. */
+  hasReceivedPong = false;
   /** Whether the other end is known to read extensions. */
-  readsExtensions = false;
+  supportsExtensions = false;
 
   constructor(node: ClusterNode | null, nowMs: number) {
     this.node = node;
-    this.isIncoming = node === null;
-    this.isOpen = this.isIncoming;
+    this.isInbound = node === null;
+    this.isOpen = this.isInbound;
     this.createdAtMs = nowMs;
   }
 }
 
 /** The links to a node, and when each thing last happened between the two. */
 class Contact {
-  outgoing: Link | null = null;
-  incoming: Link | null = null;
+  outbound: Link | null = null;
+  inbound: Link | null = null;
   /** When it became known. */
   readonly addedAtMs: number;
-  /** When the first ping was sent that has no answer yet; 0: there is none. */
+  /** When the oldest unanswered PING was sent; 0: there is none. */
   pingSentAtMs = 0;
   /** When the last pong came; 0: never. */
   pongReceivedAtMs = 0;
   /** When the last packet of any type came; 0: never. */
-  heardAtMs = 0;
-  /** When it was last tried to connect, and to be met; 0: never. */
-  triedAtMs = 0;
+  dataReceivedAtMs = 0;
+  /** The last attempt to connect, and the last MEET; 0: never. */
+  connectTriedAtMs = 0;
   meetSentAtMs = 0;
-  /** When it last said that it is a primary. */
-  saidPrimaryAtMs = 0;
-  /** Since when there is no incoming link. */
-  incomingLostAtMs: number;
+  /** When its last packet came that claims the role of primary. */
+  claimedPrimaryAtMs = 0;
+  /** Since when there is no inbound link. */
+  inboundLostAtMs: number;
   /** When it was marked as failed. */
   failedAtMs = 0;
-  /** The highest epoch that it has heard of, as it says: a packet with a lower one is older than others. */
+  /** Its `currentEpoch`. A packet with a lower one is stale. */
   currentEpoch = 0;
 
   constructor(nowMs: number) {
     this.addedAtMs = nowMs;
-    this.incomingLostAtMs = nowMs;
+    this.inboundLostAtMs = nowMs;
   }
 }
 
@@ -80,7 +78,7 @@ export class ClusterNode {
   ip = '';
   ports = NO_PORTS;
   extensions = NO_EXTENSIONS;
-  /** The epoch in which it got its slots. Of a replica it means nothing: see `epoch`. */
+  /** Unused for a replica: see `epoch`. */
   configEpoch = 0;
   replicationOffset = 0;
   /** Null for a primary, and for a replica whose primary is not known. Only `NodeTable` changes it, and `replicas`. */
@@ -92,10 +90,10 @@ export class ClusterNode {
   slotCount = 0;
 
   readonly contact: Contact;
-  /** Since when it has no replica that works, although it should; 0: it has, or needs none. */
+  /** Since when it is an orphaned primary, for replica migration; 0: it is not. */
   orphanedAtMs = 0;
-  /** Who says that it does not answer, and when they last said so. */
-  readonly reports = new Map<ClusterNode, number>();
+  /** The nodes that report it as PFAIL or FAIL, each with the time of its last report. */
+  readonly failureReports = new Map<ClusterNode, number>();
 
   constructor(id: string, shardId: string, flags: number, nowMs: number) {
     this.id = id;
@@ -108,7 +106,7 @@ export class ClusterNode {
     return (this.flags & flag) !== 0;
   }
 
-  mark(flag: number, isSet: boolean): void {
+  setFlag(flag: number, isSet: boolean): void {
     this.flags = isSet ? this.flags | flag : this.flags & ~flag;
   }
 
@@ -121,12 +119,11 @@ export class ClusterNode {
   }
 
   get isFailed(): boolean {
-    return this.has(NodeFlag.failed);
+    return this.has(NodeFlag.fail);
   }
 
-  /** Whether it does not answer, in the eyes of this node or of most. */
-  get isOutOfReach(): boolean {
-    return this.has(OUT_OF_REACH);
+  get isPfailOrFail(): boolean {
+    return this.has(PFAIL_OR_FAIL);
   }
 
   get isInHandshake(): boolean {
@@ -137,12 +134,12 @@ export class ClusterNode {
     return this.has(NodeFlag.myself);
   }
 
-  /** Whether it has a vote in elections, and in what has failed. */
-  get votes(): boolean {
+  /** Only primaries with slots count for elections and failure reports. */
+  get isVotingPrimary(): boolean {
     return this.isPrimary && this.slotCount > 0;
   }
 
-  /** The epoch of the slots that it serves, or whose copy it has. */
+  /** Its config epoch, or for a replica that of its primary. */
   get epoch(): number {
     return (this.primary ?? this).configEpoch;
   }
@@ -155,7 +152,7 @@ export function nameOf({ extensions, id, ip, ports }: ClusterNode): string {
 }
 
 /** A node and its shard, for the log. */
-export function placeOf(node: ClusterNode): string {
+export function nameWithShard(node: ClusterNode): string {
   return `${nameOf(node)} in shard ${node.shardId}`;
 }
 

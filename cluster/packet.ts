@@ -8,43 +8,42 @@ export const PacketType = {
   ping: 0,
   pong: 1,
   meet: 2,
-  /** Most primaries agree that a node has failed. */
+  /** A quorum of primaries has found a node failing. */
   fail: 3,
   publish: 4,
-  voteRequest: 5,
-  vote: 6,
-  /** Tells a node that claims slots of a newer owner who has them. */
+  authRequest: 5,
+  authAck: 6,
+  /** Corrects a node that claims slots whose owner has a higher config epoch. */
   update: 7,
   /** A replica asks its primary to pause writes: a manual failover begins. */
-  manualFailover: 8,
+  mfStart: 8,
   module: 9,
   shardPublish: 10,
 } as const;
 
-/** What a node is, as bits. Those that others say of a node, in gossip, are their opinion. */
+/** Valkey's `CLUSTER_NODE_*`. In gossip they are the sender's view of another node. */
 export const NodeFlag = {
   primary: 1,
   replica: 2,
-  /** One node has had no answer from it for too long. */
-  suspected: 4,
-  failed: 8,
+  /** Possibly failing: no reply for `cluster-node-timeout`. It becomes `fail` by a quorum. */
+  pfail: 4,
+  fail: 8,
   myself: 16,
   handshake: 32,
-  withoutAddress: 64,
+  noAddr: 64,
   meet: 128,
-  /** Replicas may move to this primary when it has none. */
-  wantsReplicas: 256,
-  /** A replica that never asks for votes. */
-  neverFailsOver: 512,
-  readsExtensions: 1024,
-  readsLightPublish: 2048,
-  readsLightModule: 4096,
-  /** A replica that also sees its primary as failed. */
-  seesPrimaryFailed: 8192,
+  /** Replica migration may give this primary a replica when it has none. */
+  migrateTo: 256,
+  /** `cluster-replica-no-failover`. */
+  noFailover: 512,
+  extensionsSupported: 1024,
+  lightPublishSupported: 2048,
+  lightModuleSupported: 4096,
+  /** A replica that has marked its primary as FAIL. */
+  myPrimaryFail: 8192,
 } as const;
 
-/** The flags of a node that does not answer, in the eyes of one node or of most. */
-export const OUT_OF_REACH = NodeFlag.suspected | NodeFlag.failed;
+export const PFAIL_OR_FAIL = NodeFlag.pfail | NodeFlag.fail;
 
 /** The ports of a node. 0: not served. */
 export interface NodePorts {
@@ -64,7 +63,7 @@ export interface Extensions {
   readonly clientIpv6: string;
   readonly clientPort: number;
   readonly clientTlsPort: number;
-  /** Nodes that were told to be forgotten, and for how many seconds more. */
+  /** The blacklist of CLUSTER FORGET, with the seconds that remain. */
   readonly forgotten: readonly { readonly id: string; readonly seconds: number }[];
 }
 
@@ -75,15 +74,15 @@ export interface Gossip {
   readonly ports: NodePorts;
   /** Bits of `NodeFlag`. */
   readonly flags: number;
-  /** When it was last asked and last answered. Seconds since 1970; 0: never. */
+  /** Its last PING and PONG, in seconds since 1970; 0: never. */
   readonly pingSentAt: number;
   readonly pongReceivedAt: number;
 }
 
-/** What all packets but light ones say of their sender. */
+/** The header of a packet. Light packets have none. */
 export interface Sender {
   readonly id: string;
-  /** The id of its primary; empty for a primary. */
+  /** The ID of its primary; empty for a primary. */
   readonly primaryId: string;
   /** The address under which it wants to be known; empty for that of the connection. */
   readonly ip: string;
@@ -96,11 +95,11 @@ export interface Sender {
   readonly replicationOffset: number;
   /** Slot s is bit `s & 7` of byte `s >> 3`. A replica sends its primary's. 2048 bytes. */
   readonly slots: Uint8Array;
-  readonly seesClusterDown: boolean;
-  /** A primary that holds back writes for a manual failover. */
-  readonly pausesWrites: boolean;
-  /** Asks for a vote although the primary lives. */
-  readonly forcesVote: boolean;
+  readonly isClusterDown: boolean;
+  /** A primary that has paused writes for a manual failover. */
+  readonly isPaused: boolean;
+  /** Asks for a vote even if the primary is not marked as FAIL. */
+  readonly forceAck: boolean;
 }
 
 export type Packet =
@@ -118,7 +117,7 @@ export type Packet =
       readonly ownerEpoch: number;
       readonly ownerSlots: Uint8Array;
     }
-  | { readonly type: 'voteRequest' | 'vote' | 'manualFailover'; readonly sender: Sender }
+  | { readonly type: 'authRequest' | 'authAck' | 'mfStart'; readonly sender: Sender }
   | {
       readonly type: 'publish' | 'shardPublish';
       /** Null for a light packet: the link tells who sends it. */

@@ -1,22 +1,22 @@
 /**
- * Who is a primary, and who replicates from whom.
+ * Changes of role.
  *
- * A replica follows a primary, never a replica. News can be late: packets overtake each other between the two links of
- * a pair. So what is older than the epoch of the slots in question changes nothing.
+ * A replica replicates from a primary, never from a replica. Packets can overtake each other between the two links of a
+ * pair, so a role change with a config epoch below the known one is ignored.
  */
-import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
+import { type ClusterNode, isInSameShard, nameOf, nameWithShard } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
 import type { ClusterState } from './state.js';
 
 /** Takes note that another node is a primary. */
-export function seeAsPrimary(state: ClusterState, node: ClusterNode): void {
+export function setNodeAsPrimary(state: ClusterState, node: ClusterNode): void {
   if (node.isPrimary) return;
   logPromotion(state, node);
   // It had a primary with replicas, so it should have some too.
-  if (node.primary !== null) node.mark(NodeFlag.wantsReplicas, true);
+  if (node.primary !== null) node.setFlag(NodeFlag.migrateTo, true);
   state.nodes.setPrimary(node, null);
-  node.mark(NodeFlag.replica, false);
-  node.mark(NodeFlag.primary, true);
+  node.setFlag(NodeFlag.replica, false);
+  node.setFlag(NodeFlag.primary, true);
   state.changed();
 }
 
@@ -30,28 +30,28 @@ export function becomeReplica(
   primary: ClusterNode,
   closesSlots: boolean,
 ): void {
-  const { host, nodes, self, slots } = state;
-  const needsFullSync = !isInSameShard(self, primary);
+  const { host, nodes, myself, slots } = state;
+  const needsFullSync = !isInSameShard(myself, primary);
   stopFailovers(state);
-  self.mark(NodeFlag.primary | NodeFlag.wantsReplicas, false);
-  self.mark(NodeFlag.replica, true);
-  self.mark(NodeFlag.seesPrimaryFailed, primary.isFailed);
-  nodes.setPrimary(self, primary);
-  self.shardId = primary.shardId;
+  myself.setFlag(NodeFlag.primary | NodeFlag.migrateTo, false);
+  myself.setFlag(NodeFlag.replica, true);
+  myself.setFlag(NodeFlag.myPrimaryFail, primary.isFailed);
+  nodes.setPrimary(myself, primary);
+  myself.shardId = primary.shardId;
   if (closesSlots) slots.closeAll();
   state.host.log('notice', `I am a replica of node ${nameOf(primary)} now`);
   state.changed('synced');
-  host.follow(primary, needsFullSync);
+  host.replicateFrom(primary, needsFullSync);
 }
 
 /** Makes this replica a primary. What slots it has is up to the caller. */
 export function becomePrimary(state: ClusterState): void {
-  const { host, nodes, self } = state;
-  logPromotion(state, self);
+  const { host, nodes, myself } = state;
+  logPromotion(state, myself);
   stopFailovers(state);
-  nodes.setPrimary(self, null);
-  self.mark(NodeFlag.replica | NodeFlag.seesPrimaryFailed, false);
-  self.mark(NodeFlag.primary, true);
+  nodes.setPrimary(myself, null);
+  myself.setFlag(NodeFlag.replica | NodeFlag.myPrimaryFail, false);
+  myself.setFlag(NodeFlag.primary, true);
   state.changed('synced');
   host.promote();
 }
@@ -74,66 +74,73 @@ export function endManualFailover(state: ClusterState): void {
  * @param askedAtMs - When the ping was sent that this answers; 0: it answers none, so it may be old.
  * @returns Whether the packet is worth reading on.
  */
-export function learnRole(
+export function updateRole(
   state: ClusterState,
   node: ClusterNode,
   sender: Sender,
   askedAtMs: number,
 ): boolean {
   if (sender.primaryId === '') {
-    // Even if that is old news: which slots it gets is decided by epochs.
-    node.contact.saidPrimaryAtMs = state.nowMs;
-    seeAsPrimary(state, node);
+    // Even if the packet is stale: config epochs decide which slots it gets.
+    node.contact.claimedPrimaryAtMs = state.nowMs;
+    setNodeAsPrimary(state, node);
     return true;
   }
   const primary = state.nodes.get(sender.primaryId) ?? null;
-  // An answer is newer than all that had come before the question.
-  const isNew = askedAtMs > node.contact.saidPrimaryAtMs;
-  if (node.isPrimary && !isNew && isOlder(sender, node, primary)) {
+  // A PONG is newer than every packet that arrived before its PING was sent.
+  const isNew = askedAtMs > node.contact.claimedPrimaryAtMs;
+  if (node.isPrimary && !isNew && isStaleDemotion(sender, node, primary)) {
     const known = Math.max(node.epoch, primary?.epoch ?? 0);
     const epochs = `gossip config epoch: ${sender.configEpoch}, current config epoch: ${known}`;
-    state.host.log('notice', `Ignore stale message from ${placeOf(node)}; ${epochs}`);
+    state.host.log('notice', `Ignore stale message from ${nameWithShard(node)}; ${epochs}`);
     return false;
   }
   if (primary !== null) inferPrimary(state, primary, sender);
   if (node.isPrimary) demote(state, node, primary);
   if (primary === null || primary === node || node.primary === primary) return true;
-  state.host.log('notice', `Node ${nameOf(node)} is now a replica of node ${placeOf(primary)}`);
+  state.host.log(
+    'notice',
+    `Node ${nameOf(node)} is now a replica of node ${nameWithShard(primary)}`,
+  );
   state.nodes.setPrimary(node, primary);
   // While the shards are the old ones: they show whether this node has the same history as the new primary.
-  avoidChain(state);
+  fixSubReplica(state);
   node.shardId = primary.shardId;
   state.changed();
   return true;
 }
 
 /**
- * Whether a primary seems to have been a replica before, not after, it became a primary.
+ * Whether a packet in which a primary calls itself a replica dates from before its promotion.
  *
- * Within a shard each primary has a newer epoch than the one before. A primary that moves to another shard may have had
- * any epoch, but no slots any more.
+ * Within a shard, each primary has a higher config epoch than its predecessor. One that moves to another shard may have
+ * any epoch, but has no slots any more.
  */
-function isOlder({ configEpoch }: Sender, node: ClusterNode, primary: ClusterNode | null): boolean {
+function isStaleDemotion(
+  { configEpoch }: Sender,
+  node: ClusterNode,
+  primary: ClusterNode | null,
+): boolean {
   if (primary !== null && isInSameShard(node, primary)) {
     return Math.max(node.epoch, primary.epoch) > configEpoch;
   }
   return node.slotCount > 0 && node.epoch > configEpoch;
 }
 
-/** A replica may tell of a failover before its new primary does. What this node is itself, it knows best. */
+/** A replica may announce a failover before its new primary does. This node's own role is never inferred. */
 function inferPrimary(state: ClusterState, primary: ClusterNode, { configEpoch }: Sender): void {
   if (primary.isPrimary || primary.isMyself || configEpoch <= primary.epoch) return;
-  seeAsPrimary(state, primary);
+  setNodeAsPrimary(state, primary);
   primary.configEpoch = configEpoch;
 }
 
 /** A primary has become a replica. Within a shard, its slots are those of the new primary. */
 function demote(state: ClusterState, node: ClusterNode, primary: ClusterNode | null): void {
-  const heir = primary?.isPrimary && isInSameShard(node, primary) ? primary : null;
-  if (heir === null) leaveShard(state, node, primary);
-  else inherit(state, node, heir);
-  node.mark(NodeFlag.primary | NodeFlag.wantsReplicas, false);
-  node.mark(NodeFlag.replica, true);
+  const successor = primary?.isPrimary && isInSameShard(node, primary) ? primary : null;
+  if (successor === null) leaveShard(state, node, primary);
+  else handOverSlots(state, node, successor);
+  node.setFlag(NodeFlag.primary | NodeFlag.migrateTo, false);
+  node.setFlag(NodeFlag.replica, true);
   state.changed('synced');
 }
 
@@ -147,22 +154,22 @@ function leaveShard(
   const loss = `removed all ${node.slotCount} slot(s) it used to own`;
   log(`is no longer primary of shard ${node.shardId}; ${loss}`);
   if (primary !== null) log(`is now part of shard ${primary.shardId}`);
-  slots.giveAll(node, null);
+  slots.assignAll(node, null);
 }
 
 /** The new primary of a shard gets the slots of the old one, and those on their way to it or from it. */
-function inherit(state: ClusterState, node: ClusterNode, heir: ClusterNode): void {
+function handOverSlots(state: ClusterState, node: ClusterNode, successor: ClusterNode): void {
   const { slots } = state;
   const log = (message: string) => state.host.log('notice', message);
-  const name = nameOf(heir);
-  const place = `node ${placeOf(heir)}`;
+  const name = nameOf(successor);
+  const place = `node ${nameWithShard(successor)}`;
   if (node.slotCount > 0) {
     const loss = `node ${nameOf(node)} lost ${node.slotCount} slot(s)`;
-    const cause = `failed over to node ${name} with a config epoch of ${heir.configEpoch}`;
+    const cause = `failed over to node ${name} with a config epoch of ${successor.configEpoch}`;
     log(`A failover occurred in shard ${node.shardId}; ${loss} and ${cause}`);
   }
-  slots.giveAll(node, heir);
-  const { importing, migrating } = slots.redirect(node, heir);
+  slots.assignAll(node, successor);
+  const { importing, migrating } = slots.redirect(node, successor);
   const detail = (message: string) => state.host.log('verbose', `Failover occurred in ${message}`);
   for (const slot of importing) {
     detail(`migration source. Update importing source for slot ${slot} to ${place}.`);
@@ -176,12 +183,12 @@ function inherit(state: ClusterState, node: ClusterNode, heir: ClusterNode): voi
   if (migrating.length > 0) log(update('target. Update migrating target', migrating));
 }
 
-/** A primary that became a replica takes its own replicas along. */
-function avoidChain(state: ClusterState): void {
-  const { self } = state;
-  const above = self.primary?.primary ?? null;
-  if (above === null || above === self) return;
-  const places = `${above.id} from ${self.primary?.id}`;
+/** If this node's primary has become a replica, replicates from that one's primary instead. */
+function fixSubReplica(state: ClusterState): void {
+  const { myself } = state;
+  const above = myself.primary?.primary ?? null;
+  if (above === null || above === myself) return;
+  const places = `${above.id} from ${myself.primary?.id}`;
   state.host.log('notice', `I'm a sub-replica! Reconfiguring myself as a replica of ${places}`);
   becomeReplica(state, above, true);
 }

@@ -16,7 +16,7 @@ export interface RoutedRequest {
   readonly allowsReplicas: boolean;
   /** After ASKING, a slot that is on its way here counts as being here. */
   readonly isAsking: boolean;
-  /** Asked only for a slot on the move. */
+  /** Asked only for a migrating slot. */
   keys(): RequestKeys;
 }
 
@@ -41,38 +41,38 @@ const HERE: Route = { type: 'here' };
 const TRY_AGAIN: Route = { type: 'tryAgain' };
 
 /** Tells for each slot whether requests are served here with no further question: 1, or 0 for `routeOf` to be asked. */
-export function fillServedSlots({ isUp, self, slots }: ClusterState, served: Uint8Array): void {
+export function fillServedSlots({ isOk, myself, slots }: ClusterState, served: Uint8Array): void {
   served.fill(0);
-  if (!isUp) return;
-  for (const [first, last] of slotRanges(self.slots)) served.fill(1, first, last + 1);
+  if (!isOk) return;
+  for (const [first, last] of slotRanges(myself.slots)) served.fill(1, first, last + 1);
   for (const slot of [...slots.migrating.keys(), ...slots.importing.keys()]) served[slot] = 0;
 }
 
 export function routeOf(state: ClusterState, request: RoutedRequest): Route {
-  const { self, slots } = state;
+  const { myself, slots } = state;
   const { slot } = request;
   if (slot === null) return { type: 'crossSlot' };
   const owner = slots.ownerOf(slot);
   if (owner === null) return { type: 'slotNotServed' };
-  const ownPrimary = self.primary ?? self;
-  const mayKnowKeys = self.isPrimary || request.allowsReplicas;
+  const ownPrimary = myself.primary ?? myself;
+  const mayKnowKeys = myself.isPrimary || request.allowsReplicas;
   const target = owner === ownPrimary ? slots.migrating.get(slot) : undefined;
   const isMigrating = mayKnowKeys && target !== undefined;
   const isImporting = mayKnowKeys && !isMigrating && slots.importing.has(slot);
   const keys = isMigrating || isImporting ? request.keys() : null;
   if (keys?.areInSeveralDatabases) return TRY_AGAIN;
-  if (!state.isUp) {
+  if (!state.isOk) {
     const refusal = refusalWhenDown(state, request);
     if (refusal !== null) return refusal;
   }
-  if (keys !== null && request.isMigrate && self.isPrimary) return HERE;
+  if (keys !== null && request.isMigrate && myself.isPrimary) return HERE;
   const missing = request.isShardPubsub ? 0 : (keys?.missing ?? 0);
   if (target !== undefined && isMigrating && missing > 0) {
     return keys?.existing ? TRY_AGAIN : { type: 'ask', slot, node: target };
   }
   if (isImporting && request.isAsking) return keys?.areSeveral && missing > 0 ? TRY_AGAIN : HERE;
   const mayRead = (request.allowsReplicas || request.isShardPubsub) && !request.writes;
-  if (owner === self || (mayRead && owner === self.primary)) return HERE;
+  if (owner === myself || (mayRead && owner === myself.primary)) return HERE;
   return { type: 'moved', slot, node: owner };
 }
 

@@ -3,11 +3,10 @@
 import { slotRanges } from '../datatypes/keyspace/slot-set.js';
 import { ClusterNode, isInSameShard } from './node.js';
 import { type Extensions, NodeFlag, type NodePorts } from './packet.js';
-import { ABILITIES, type ClusterState } from './state.js';
+import { CAPABILITIES, type ClusterState } from './state.js';
 
-/** These are found out anew after a start. An old mark of a failure could replace a primary that lives. */
-const PASSING_FLAGS =
-  NodeFlag.meet | NodeFlag.suspected | NodeFlag.failed | NodeFlag.seesPrimaryFailed;
+/** Not restored from `nodes.conf`: a stale FAIL could cause the failover of a healthy primary. */
+const TRANSIENT_FLAGS = NodeFlag.meet | NodeFlag.pfail | NodeFlag.fail | NodeFlag.myPrimaryFail;
 
 export interface SavedNode {
   readonly id: string;
@@ -34,7 +33,7 @@ export interface SavedState {
   readonly lastVoteEpoch: number;
   /** True in a state that was made up for a node of a new cluster. No node saves this. */
   readonly hasNeverRun?: boolean;
-  /** Slots on the move, each with the id of the node that it goes to, or comes from. */
+  /** Migrating and importing slots, each with the ID of the node that it goes to, or comes from. */
   readonly migrating: ReadonlyMap<number, string>;
   readonly importing: ReadonlyMap<number, string>;
 }
@@ -65,30 +64,30 @@ export function savedNode(state: ClusterState, node: ClusterNode): SavedNode {
     pingSentAtMs: state.dateOf(node.contact.pingSentAtMs),
     pongReceivedAtMs: state.dateOf(node.contact.pongReceivedAtMs),
     configEpoch: node.epoch,
-    isConnected: node.isMyself || node.contact.outgoing?.isOpen === true,
+    isConnected: node.isMyself || node.contact.outbound?.isOpen === true,
     slots: state.slots.copyOf(node),
   };
 }
 
 /** Fills the state of a node that is about to start. */
 export function restoreState(state: ClusterState, saved: SavedState): void {
-  const { nodes, nowMs, self, slots } = state;
+  const { nodes, nowMs, myself, slots } = state;
   for (const { extensions, id, ip, ports, ...rest } of saved.nodes) {
-    const hasAddress = (rest.flags & NodeFlag.withoutAddress) === 0;
-    const flags = hasAddress ? rest.flags & ~PASSING_FLAGS : rest.flags;
+    const hasAddress = (rest.flags & NodeFlag.noAddr) === 0;
+    const flags = hasAddress ? rest.flags & ~TRANSIENT_FLAGS : rest.flags;
     const isMyself = (flags & NodeFlag.myself) !== 0;
-    const node = isMyself ? self : new ClusterNode(id, extensions.shardId, flags, nowMs);
+    const node = isMyself ? myself : new ClusterNode(id, extensions.shardId, flags, nowMs);
     if (isMyself) {
-      nodes.rename(self, id);
-      self.shardId = extensions.shardId;
+      nodes.rename(myself, id);
+      myself.shardId = extensions.shardId;
       // The file does not say what this version can do.
-      self.flags = flags | ABILITIES;
+      myself.flags = flags | CAPABILITIES;
     } else nodes.add(node);
     node.ip = ip;
     node.ports = ports;
     node.extensions = { ...extensions, shardId: '' };
     if (node.isPrimary) node.configEpoch = rest.configEpoch;
-    for (const [first, last] of slotRanges(rest.slots)) slots.giveRange(first, last, node);
+    for (const [first, last] of slotRanges(rest.slots)) slots.assignRange(first, last, node);
   }
   for (const { id, primaryId } of saved.nodes) {
     const [node, primary] = [nodes.get(id), nodes.get(primaryId)];

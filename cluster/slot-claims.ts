@@ -14,9 +14,9 @@ import {
   without,
 } from '../datatypes/keyspace/slot-set.js';
 import { broadcastPong } from './gossip.js';
-import { type ClusterNode, isInSameShard, nameOf, placeOf } from './node.js';
+import { type ClusterNode, isInSameShard, nameOf, nameWithShard } from './node.js';
 import type { Packet } from './packet.js';
-import { becomeReplica, seeAsPrimary } from './roles.js';
+import { becomeReplica, setNodeAsPrimary } from './roles.js';
 import type { ClusterState } from './state.js';
 
 /** A primary says which slots it has. */
@@ -34,12 +34,12 @@ interface MovedRange {
   last: number;
 }
 
-/** Gives a primary all slots that are its own by now, and acts upon what this node has lost. */
+/** Applies a primary's claim, and handles the slots that this node loses. Valkey: `clusterUpdateSlotsConfigWith`. */
 export function receiveClaim(state: ClusterState, claim: Claim): void {
-  const { self, slots } = state;
+  const { myself, slots } = state;
   const { claimant } = claim;
   if (claimant.isMyself) return;
-  const ownPrimary = self.primary ?? self;
+  const ownPrimary = myself.primary ?? myself;
   const lost = noSlots();
   const moved: MovedRange[] = [];
   let isAnyTaken = false;
@@ -48,37 +48,37 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
     const owner = slots.ownerOf(first);
     const isClaimed = hasSlot(claim.slots, first);
     if (owner === claimant) slots.confirm(first, last, isClaimed);
-    if (!isClaimed) followMove(state, claim, first);
-    else if (owner !== claimant && holds(state, claim, first)) {
+    if (!isClaimed) updateMigration(state, claim, first);
+    else if (owner !== claimant && winsSlot(state, claim, first)) {
       isAnyTaken = true;
       isTakenFromShard ||= owner === ownPrimary;
-      if (owner === self) markSlots(lost, first, last, true);
+      if (owner === myself) markSlots(lost, first, last, true);
       if (owner !== null && !isInSameShard(owner, claimant))
         addMoved(moved, { source: owner, first, last });
-      endMove(state, claimant, first);
-      slots.giveRange(first, last, claimant);
+      endMigration(state, claimant, first);
+      slots.assignRange(first, last, claimant);
     }
   }
   if (isAnyTaken) state.changed('written');
   logMoved(state, moved, claimant);
   const isNewPrimary = isTakenFromShard || isNewerEmptyPrimary(state, claim);
-  if (isNewPrimary && ownPrimary.slotCount === 0 && mayFollow(state, claimant)) {
-    const role = `a replica of node ${placeOf(claimant)}`;
+  if (isNewPrimary && ownPrimary.slotCount === 0 && mayReplicateFrom(state, claimant)) {
+    const role = `a replica of node ${nameWithShard(claimant)}`;
     state.host.log('notice', `Configuration change detected. Reconfiguring myself as ${role}`);
-    becomeReplica(state, claimant, !isInSameShard(self, claimant));
+    becomeReplica(state, claimant, !isInSameShard(myself, claimant));
     broadcastPong(state);
-  } else if (isTakenFromShard && ownPrimary === self) {
-    if (self.slotCount === 0) logEmptied(state, claimant);
+  } else if (isTakenFromShard && ownPrimary === myself) {
+    if (myself.slotCount === 0) logEmptied(state, claimant);
     state.host.deleteKeys(slotsIn(lost));
   }
 }
 
 /** Whether a claim holds for a slot that its node does not have yet. */
-function holds(state: ClusterState, { claimant, epoch }: Claim, slot: number): boolean {
+function winsSlot(state: ClusterState, { claimant, epoch }: Claim, slot: number): boolean {
   const { slots } = state;
   const owner = slots.ownerOf(slot);
   if (owner === null) return true;
-  if (owner.isMyself && hasArrivedFrom(state, slot, claimant)) return false;
+  if (owner.isMyself && wasImportedFrom(state, slot, claimant)) return false;
   return slots.isFree(slot) || owner.configEpoch < epoch || slots.granted.get(slot) === claimant;
 }
 
@@ -90,7 +90,7 @@ function addMoved(ranges: MovedRange[], next: MovedRange): void {
 
 function logMoved({ host }: ClusterState, ranges: readonly MovedRange[], to: ClusterNode): void {
   for (const { first, last, source } of ranges) {
-    const way = `from node ${placeOf(source)} to node ${placeOf(to)}`;
+    const way = `from node ${nameWithShard(source)} to node ${nameWithShard(to)}`;
     host.log('notice', `Slot range [${first}, ${last}] is migrated ${way}.`);
   }
 }
@@ -99,84 +99,91 @@ function logMoved({ host }: ClusterState, ranges: readonly MovedRange[], to: Clu
 export function logEmptied({ host }: ClusterState, owner: ClusterNode): void {
   host.log(
     'notice',
-    `My last slot was migrated to node ${placeOf(owner)}. I am now an empty primary.`,
+    `My last slot was migrated to node ${nameWithShard(owner)}. I am now an empty primary.`,
   );
 }
 
 /**
- * Whether a slot was moved here by hand from this node, or from a primary that it has replaced.
+ * Whether a slot was migrated here from the claimant's shard.
  *
- * Such a move counts, whatever the epochs. This node took the newest epoch that it knew, but the former owner may have
- * had a newer one. And what it says now may be old: it can have given up the slot already. If this node believed it
- * then, each of the two would take the other one for the owner.
+ * Such a migration wins whatever the epochs. This node bumped its epoch, but the source may have had a higher one, and
+ * its claim may be stale. Believing it would leave each of the two taking the other for the owner.
  */
-function hasArrivedFrom(state: ClusterState, slot: number, claimant: ClusterNode): boolean {
-  const source = state.slots.arrived.get(slot);
+function wasImportedFrom(state: ClusterState, slot: number, claimant: ClusterNode): boolean {
+  const source = state.slots.imported.get(slot);
   // The former owner may have joined this shard since. Then a claim from here means that this node is replaced.
-  if (source === undefined || isInSameShard(claimant, state.self)) return false;
+  if (source === undefined || isInSameShard(claimant, state.myself)) return false;
   return isInSameShard(source, claimant);
 }
 
 /**
- * The epoch of a former owner of slots that were moved here is known: now this node gets a newer one. So old packets
- * that are still on their way change nothing.
+ * Bumps the config epoch above that of the source of imported slots, so that its stale packets cannot win them back.
  *
- * @param isFirstHand - Whether it says itself which slots it has. Then it will not claim the others any more.
+ * @param isFirstHand - Whether the claim comes from the source itself, which will not claim its missing slots again.
  */
-export function secureArrivals(
+export function secureImportedSlots(
   state: ClusterState,
   { claimant: formerOwner, epoch, slots: claimed }: Claim,
   isFirstHand: boolean,
 ): void {
-  const { self, slots } = state;
+  const { myself, slots } = state;
   let isNewer = false;
-  for (const slot of slots.arrived.keys()) {
-    if (!hasArrivedFrom(state, slot, formerOwner)) continue;
-    isNewer ||= epoch > self.configEpoch;
-    if (isFirstHand && !hasSlot(claimed, slot)) slots.arrived.delete(slot);
+  for (const slot of slots.imported.keys()) {
+    if (!wasImportedFrom(state, slot, formerOwner)) continue;
+    isNewer ||= epoch > myself.configEpoch;
+    if (isFirstHand && !hasSlot(claimed, slot)) slots.imported.delete(slot);
   }
   if (!isNewer) return;
-  state.takeNewEpoch();
+  state.bumpEpoch();
   broadcastPong(state);
 }
 
-function mayFollow({ self, settings }: ClusterState, claimant: ClusterNode): boolean {
-  return settings.allowReplicaMigration || isInSameShard(self, claimant);
+function mayReplicateFrom({ myself, settings }: ClusterState, claimant: ClusterNode): boolean {
+  return settings.allowReplicaMigration || isInSameShard(myself, claimant);
 }
 
 /** Of two primaries without slots in one shard, the older one follows the newer one. */
-function isNewerEmptyPrimary({ self }: ClusterState, { claimant, epoch, slots }: Claim): boolean {
-  if (self.slotCount > 0 || self.primary === claimant || !isInSameShard(self, claimant))
+function isNewerEmptyPrimary({ myself }: ClusterState, { claimant, epoch, slots }: Claim): boolean {
+  if (myself.slotCount > 0 || myself.primary === claimant || !isInSameShard(myself, claimant))
     return false;
-  return self.epoch < epoch && slotRanges(slots).length === 0;
+  return myself.epoch < epoch && slotRanges(slots).length === 0;
 }
 
 /** A slot has a new owner. A move of it goes on if that one has only replaced a primary, else it is over. */
-function endMove(state: ClusterState, owner: ClusterNode, slot: number): void {
-  const { host, self, slots } = state;
+function endMigration(state: ClusterState, owner: ClusterNode, slot: number): void {
+  const { host, myself, slots } = state;
   const target = slots.migrating.get(slot);
-  if (target !== undefined && !isInSameShard(owner, self)) {
-    host.log('notice', `Slot ${slot} is no longer being migrated to node ${placeOf(target)}.`);
+  if (target !== undefined && !isInSameShard(owner, myself)) {
+    host.log(
+      'notice',
+      `Slot ${slot} is no longer being migrated to node ${nameWithShard(target)}.`,
+    );
     slots.migrating.delete(slot);
   }
   const source = slots.importing.get(slot);
   if (source === undefined || source === owner) return;
   if (isInSameShard(source, owner)) {
     slots.importing.set(slot, owner);
-    const place = `node ${placeOf(owner)}`;
+    const place = `node ${nameWithShard(owner)}`;
     host.log(
       'verbose',
       `Failover occurred in migration source. Update importing source for slot ${slot} to ${place}.`,
     );
   } else {
-    host.log('notice', `Slot ${slot} is no longer being imported from node ${placeOf(source)}.`);
+    host.log(
+      'notice',
+      `Slot ${slot} is no longer being imported from node ${nameWithShard(source)}.`,
+    );
     slots.importing.delete(slot);
   }
 }
 
-/** A primary does not claim a slot that may be on its way to it, or from it to this node. */
-function followMove(state: ClusterState, { claimant, epoch }: Claim, slot: number): void {
-  const { self, slots } = state;
+/**
+ * Updates the migration of a slot that a primary does not claim: its target has failed over, or its source has given
+ * the slot up.
+ */
+function updateMigration(state: ClusterState, { claimant, epoch }: Claim, slot: number): void {
+  const { myself, slots } = state;
   const target = slots.migrating.get(slot);
   if (
     target !== undefined &&
@@ -185,29 +192,31 @@ function followMove(state: ClusterState, { claimant, epoch }: Claim, slot: numbe
     (target.isReplica || target.configEpoch < epoch)
   ) {
     slots.migrating.set(slot, claimant);
-    const place = `node ${placeOf(claimant)}`;
+    const place = `node ${nameWithShard(claimant)}`;
     state.host.log(
       'verbose',
       `Failover occurred in migration target. Slot ${slot} is now being migrated to ${place}.`,
     );
     state.changed('written');
   }
-  if (!self.isPrimary || slots.importing.get(slot) !== claimant) return;
+  if (!myself.isPrimary || slots.importing.get(slot) !== claimant) return;
   // The source has given it up, and nobody else has told this node that it is the owner.
   state.host.log(
     'notice',
-    `Slot ${slot} is no longer being imported from node ${placeOf(claimant)}; Clear my importing source for the slot.`,
+    `Slot ${slot} is no longer being imported from node ${nameWithShard(claimant)}; Clear my importing source for the slot.`,
   );
   slots.importing.delete(slot);
-  if (slots.ownerOf(slot) !== self) {
-    slots.give(slot, self);
-    state.takeNewestEpoch();
+  if (slots.ownerOf(slot) !== myself) {
+    slots.assign(slot, myself);
+    state.bumpEpochIfBehind();
   }
   state.changed('written');
 }
 
-/** Tells a node that claims slots of newer owners who these are. @returns One of these slots in words; empty: none. */
-export function correctClaim(
+/**
+ * Sends an UPDATE for each owner that has a higher epoch than the claim. @returns One such slot, for the log, or ''.
+ */
+export function sendUpdateIfStale(
   state: ClusterState,
   to: ClusterNode,
   epoch: number,
@@ -250,62 +259,61 @@ export function receiveUpdate(
   if (owner === undefined || owner.isMyself || owner.configEpoch >= epoch) return;
   state.host.log(
     'notice',
-    `Processing UPDATE message received from ${placeOf(sender)} about node ${placeOf(owner)}. ` +
+    `Processing UPDATE message received from ${nameWithShard(sender)} about node ${nameWithShard(owner)}. ` +
       `old configEpoch ${owner.configEpoch}, new configEpoch ${epoch}`,
   );
-  seeAsPrimary(state, owner);
+  setNodeAsPrimary(state, owner);
   owner.configEpoch = epoch;
   state.changed('synced');
   const claim = { claimant: owner, epoch, slots };
   receiveClaim(state, claim);
-  secureArrivals(state, claim, false);
+  secureImportedSlots(state, claim, false);
 }
 
 /**
- * No two primaries may keep the same epoch: the one with the smaller id takes a new one.
+ * No two primaries may keep the same epoch: the one with the smaller ID takes a new one.
  *
  * If both claim the same slots, a new epoch would win them. So a node that has less of the data follows instead.
  */
-export function resolveCollision(
+export function resolveEpochCollision(
   state: ClusterState,
   other: ClusterNode,
   claimed: Uint8Array,
 ): void {
-  const { host, self, slots } = state;
-  if (!self.isPrimary || !other.isPrimary || other.configEpoch !== self.configEpoch) return;
-  if (self.id > other.id) return;
-  const own = slots.slotsOf(self);
+  const { host, myself, slots } = state;
+  if (!myself.isPrimary || !other.isPrimary || other.configEpoch !== myself.configEpoch) return;
+  if (myself.id > other.id) return;
+  const own = slots.slotsOf(myself);
   const isReplaced =
-    own.length > 0 && isInSameShard(self, other) && own.every((slot) => hasSlot(claimed, slot));
+    own.length > 0 && isInSameShard(myself, other) && own.every((slot) => hasSlot(claimed, slot));
   if (isReplaced && host.replicationOffset() < other.replicationOffset) {
-    slots.giveAll(self, other);
+    slots.assignAll(myself, other);
     becomeReplica(state, other, false);
     broadcastPong(state);
     return;
   }
-  state.takeNewEpoch();
+  state.bumpEpoch();
   host.log(
     'notice',
-    `configEpoch collision with node ${nameOf(other)}. configEpoch set to ${self.configEpoch}`,
+    `configEpoch collision with node ${nameOf(other)}. configEpoch set to ${myself.configEpoch}`,
   );
   broadcastPong(state);
 }
 
 /**
- * A primary that starts, or replaces another one, may have keys in slots that are not its own: its data may be older
- * than what it knows of the cluster, or be that of another shard.
- *
- * It takes such a slot if nobody has it, and else deletes the keys. Those on their way here stay.
+ * After a start or a promotion, a primary may have keys in slots that it does not own: its data may be older than
+ * `nodes.conf`, or from another shard. It takes such a slot if it is unassigned, keeps the keys if it is importing, and
+ * otherwise deletes them. Valkey: `verifyClusterConfigWithData`.
  */
-export function settleStrayKeys(state: ClusterState): void {
-  const { host, self, slots } = state;
+export function verifySlotsWithData(state: ClusterState): void {
+  const { host, myself, slots } = state;
   const foreign: number[] = [];
   for (const slot of host.slotsWithKeys()) {
     const owner = slots.ownerOf(slot);
-    if (owner === self || slots.importing.has(slot)) continue;
+    if (owner === myself || slots.importing.has(slot)) continue;
     if (owner === null) {
       host.log('notice', `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
-      slots.give(slot, self);
+      slots.assign(slot, myself);
       state.changed('synced');
     } else {
       host.log(

@@ -1,5 +1,5 @@
 /**
- * Who owns each slot, and which slots are on the move.
+ * Who owns each slot, and which slots are being migrated.
  *
  * A failover changes thousands of slots, in code that V8 has not compiled yet, while writes wait. So the work is done for
  * whole ranges at once.
@@ -28,8 +28,8 @@ export class SlotMap {
   /** Slots of this node that move to another one, and slots of others that move here. */
   readonly migrating = new Map<number, ClusterNode>();
   readonly importing = new Map<number, ClusterNode>();
-  /** Slots that were moved here, each with its former owner, until that one says that it has no longer. */
-  readonly arrived = new Map<number, ClusterNode>();
+  /** Slots that were migrated here, each with its source, until the source stops claiming them. */
+  readonly imported = new Map<number, ClusterNode>();
   /** Slots of this node that CLUSTER MIGRATESLOTS moves, and the node that may take them now, whatever its epoch. */
   readonly granted = new Map<number, ClusterNode>();
   private readonly gotFirstSlot: (node: ClusterNode) => void;
@@ -42,24 +42,24 @@ export class SlotMap {
     return this.owners[slot] ?? null;
   }
 
-  give(slot: number, owner: ClusterNode | null): void {
-    this.giveRun(slot, slot, owner);
+  assign(slot: number, owner: ClusterNode | null): void {
+    this.assignRun(slot, slot, owner);
   }
 
-  giveRange(first: number, last: number, owner: ClusterNode | null): void {
+  assignRange(first: number, last: number, owner: ClusterNode | null): void {
     for (let from = first; from <= last; ) {
       const end = this.endOfOwner(from, last + 1);
-      this.giveRun(from, end - 1, owner);
+      this.assignRun(from, end - 1, owner);
       from = end;
     }
   }
 
   /** Gives away slots that all have the same owner, or none. */
-  private giveRun(first: number, last: number, owner: ClusterNode | null): void {
+  private assignRun(first: number, last: number, owner: ClusterNode | null): void {
     const former = this.ownerOf(first);
     deleteRange(this.unclaimed, first, last);
     if (former === owner) return;
-    deleteRange(this.arrived, first, last);
+    deleteRange(this.imported, first, last);
     deleteRange(this.granted, first, last);
     const isFirst = owner?.slotCount === 0;
     if (former !== null) mark(former, first, last, false);
@@ -77,8 +77,8 @@ export class SlotMap {
     return copy;
   }
 
-  giveAll(from: ClusterNode, to: ClusterNode | null): void {
-    for (const [first, last] of slotRanges(from.slots)) this.giveRange(first, last, to);
+  assignAll(from: ClusterNode, to: ClusterNode | null): void {
+    for (const [first, last] of slotRanges(from.slots)) this.assignRange(first, last, to);
   }
 
   slotsOf(node: ClusterNode): readonly number[] {
@@ -102,7 +102,7 @@ export class SlotMap {
 
   /**
    * The slots for which a node's claim can change something, as ranges in their order. What is known of the first slot
-   * of a range holds for all: a slot that is on the move, or that its owner has stopped to claim, is a range by itself.
+   * of a range holds for all: an open slot, or one that its owner has stopped claiming, is a range by itself.
    */
   rangesToSettle(node: ClusterNode, claimed: Uint8Array): SlotRange[] {
     const open = inOnlyOne(claimed, node.slots);
@@ -110,7 +110,7 @@ export class SlotMap {
     for (const slots of [
       this.migrating,
       this.importing,
-      this.arrived,
+      this.imported,
       this.granted,
       this.unclaimed,
     ]) {
@@ -139,7 +139,7 @@ export class SlotMap {
     return endOfRun(owner?.slots ?? this.owned, slot, owner !== null, stop);
   }
 
-  /** Whether anybody may have this slot, whatever the epoch. */
+  /** Whether a claim wins this slot whatever its epoch. */
   isFree(slot: number): boolean {
     return this.ownerOf(slot) === null || this.unclaimed.has(slot);
   }
@@ -163,9 +163,9 @@ export class SlotMap {
 
   /** No slot belongs to this node any more, or moves from or to it. */
   forget(node: ClusterNode): void {
-    this.giveAll(node, null);
+    this.assignAll(node, null);
     this.copies.delete(node);
-    for (const moves of [this.migrating, this.importing, this.arrived, this.granted]) {
+    for (const moves of [this.migrating, this.importing, this.imported, this.granted]) {
       for (const [slot, other] of moves) if (other === node) moves.delete(slot);
     }
   }

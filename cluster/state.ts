@@ -1,26 +1,26 @@
-/** What all rules of a node share: its settings, the nodes, the slots, the epochs, and what it says of itself. */
-import type { ClusterHost, Safety } from './host.js';
+/** The state of the cluster as this node sees it. Valkey: `clusterState`. */
+import type { ClusterHost, Durability } from './host.js';
 import { ClusterNode } from './node.js';
 import { IdSet, NodeTable } from './node-table.js';
 import { NodeFlag, type Packet, type Sender } from './packet.js';
 import { SlotMap } from './slot-map.js';
 
 /** What every node of this version can do, as bits of `NodeFlag`. */
-export const ABILITIES =
-  NodeFlag.readsExtensions | NodeFlag.readsLightPublish | NodeFlag.readsLightModule;
+export const CAPABILITIES =
+  NodeFlag.extensionsSupported | NodeFlag.lightPublishSupported | NodeFlag.lightModuleSupported;
 
-const SHORTEST_HANDSHAKE_MS = 1000;
-/** So long a primary that has just started neither serves nor votes. */
-export const STARTING_MS = 2000;
+const MIN_HANDSHAKE_TIMEOUT_MS = 1000;
+/** After a start, a primary neither serves nor votes for this long, in case a replica was promoted meanwhile. */
+export const WRITABLE_DELAY_MS = 2000;
 
 /** The parameters `cluster-*`, in their order in the documentation. Times in ms. */
 export interface ClusterSettings {
   nodeTimeoutMs: number;
   /** 0: half of `nodeTimeoutMs`. */
   pingIntervalMs: number;
-  /** How many times `nodeTimeoutMs` a replica may have been without its primary to replace it; 0: any time. */
+  /** A replica whose link has been down for more than this many node timeouts does not fail over; 0: no limit. */
   replicaValidityFactor: number;
-  /** How many replicas a primary keeps at least when others need one. */
+  /** Replica migration leaves a primary at least this many replicas. */
   migrationBarrier: number;
   allowReplicaMigration: boolean;
   replicaNoFailover: boolean;
@@ -58,7 +58,7 @@ export const DEFAULT_SETTINGS: ClusterSettings = {
   replicationPingPeriodMs: 10_000,
 };
 
-/** The election that this replica has called, or is about to call. */
+/** The failover election of this replica, scheduled or running. */
 export interface Election {
   /** Whether CLUSTER FAILOVER has called it. */
   readonly isManual: boolean;
@@ -66,9 +66,9 @@ export interface Election {
   startsAtMs: number;
   /** 0 until it has asked. */
   epoch: number;
-  /** The ids of those who voted for it. */
+  /** The IDs of those who voted for it. */
   readonly voters: Set<string>;
-  /** How many replicas of the same primary are better, and how many failed primaries come first. */
+  /** Its rank among its primary's replicas, and its primary's rank among the failed ones. 0 goes first. */
   rank: number;
   primaryRank: number;
 }
@@ -76,33 +76,32 @@ export interface Election {
 /** A failover that CLUSTER FAILOVER asked for, as its primary or its replica sees it. */
 export interface ManualFailover {
   readonly endsAtMs: number;
-  /** The replica that asked this primary to hold back writes; null on the replica itself. */
+  /** The replica that asked this primary to pause writes; null on the replica itself. */
   readonly replica: ClusterNode | null;
-  /** Where the primary's stream ends; null until the primary has said so. */
+  /** The primary's replication offset after it paused writes; null until it is known. */
   primaryOffset: number | null;
   /** Whether the replica has all data, so that it may ask for votes. */
   canStart: boolean;
 }
 
-/** What each packet needs to know of all nodes. It seldom changes. */
-export class Survey {
+/** Which nodes are PFAIL and which are healthy. Cached, because every packet needs it and it seldom changes. */
+export class HealthIndex {
   /** The `changes` of the state when it was made. */
   readonly changes: number;
-  /** The nodes that do not answer, and have not failed yet. */
-  readonly suspects: readonly ClusterNode[];
+  readonly pfailNodes: readonly ClusterNode[];
   private readonly nodes: readonly ClusterNode[];
   private ids: IdSet | null = null;
 
   constructor(nodes: readonly ClusterNode[], changes: number) {
     this.changes = changes;
     this.nodes = nodes;
-    this.suspects = nodes.filter((node) => node.has(NodeFlag.suspected));
+    this.pfailNodes = nodes.filter((node) => node.has(NodeFlag.pfail));
   }
 
-  /** The nodes whose health nobody doubts. Gossip that says the same of one of them is no news. */
-  get undoubted(): IdSet {
-    const isUndoubted = (node: ClusterNode) => !node.isOutOfReach && node.reports.size === 0;
-    this.ids ??= new IdSet(this.nodes.filter(isUndoubted).map(({ id }) => id));
+  /** The nodes without PFAIL, FAIL or failure reports. Gossip that calls one of them healthy can be skipped. */
+  get healthyIds(): IdSet {
+    const isHealthy = (node: ClusterNode) => !node.isPfailOrFail && node.failureReports.size === 0;
+    this.ids ??= new IdSet(this.nodes.filter(isHealthy).map(({ id }) => id));
     return this.ids;
   }
 }
@@ -111,46 +110,46 @@ export class ClusterState {
   readonly host: ClusterHost;
   readonly settings: ClusterSettings = { ...DEFAULT_SETTINGS };
   readonly nodes = new NodeTable();
-  readonly slots = new SlotMap((node) => this.nodes.beginsToServe(node));
-  readonly self: ClusterNode;
-  /** The highest epoch that was heard of, and the last one in which this node has voted. */
+  readonly slots = new SlotMap((node) => this.nodes.gotFirstSlot(node));
+  readonly myself: ClusterNode;
+  /** The cluster's current epoch, and the last one in which this node has voted. */
   currentEpoch = 0;
   lastVoteEpoch = 0;
-  /** Whether it serves clients. */
-  isUp = false;
-  /** Why it does not, as the log says; empty while it serves, or has just started. */
+  /** `cluster_state:ok`. */
+  isOk = false;
+  /** Why the state is `fail`, for the log; empty while it is `ok`, or during the writable delay. */
   downReason = '';
   /** When a majority was last out of reach; 0: never. */
   minorityAtMs = 0;
   startedAtMs = 0;
   election: Election | null = null;
   manualFailover: ManualFailover | null = null;
-  /** Why this replica does not replace its primary yet, and when the log last said so; empty: there is no reason to. */
-  failoverObstacle = { reason: '', loggedAtMs: 0 };
+  /** Why this replica cannot fail over yet, and when that was last logged. */
+  cantFailover = { reason: '', loggedAtMs: 0 };
   /** Grows whenever requests may have to go elsewhere: an owner, an open slot, a failed node, the state. */
   changes = 0;
   /** The time of the event that is being handled: one that only grows, for durations, and the date. */
   nowMs = 0;
   dateMs = 0;
-  private lastSurvey: Survey | null = null;
+  private lastHealthIndex: HealthIndex | null = null;
 
   constructor(host: ClusterHost) {
     this.host = host;
-    const flags = NodeFlag.myself | NodeFlag.primary | ABILITIES;
-    this.self = new ClusterNode(host.randomId(), host.randomId(), flags, 0);
-    this.nodes.add(this.self);
+    const flags = NodeFlag.myself | NodeFlag.primary | CAPABILITIES;
+    this.myself = new ClusterNode(host.randomId(), host.randomId(), flags, 0);
+    this.nodes.add(this.myself);
   }
 
-  /** Whether this is a primary that has just started. It may have been replaced meanwhile. */
-  get isNew(): boolean {
-    return this.self.isPrimary && this.nowMs - this.startedAtMs < STARTING_MS;
+  /** See `WRITABLE_DELAY_MS`. */
+  get isInWritableDelay(): boolean {
+    return this.myself.isPrimary && this.nowMs - this.startedAtMs < WRITABLE_DELAY_MS;
   }
 
-  get survey(): Survey {
-    if (this.lastSurvey?.changes !== this.changes) {
-      this.lastSurvey = new Survey(this.nodes.list, this.changes);
+  get healthIndex(): HealthIndex {
+    if (this.lastHealthIndex?.changes !== this.changes) {
+      this.lastHealthIndex = new HealthIndex(this.nodes.list, this.changes);
     }
-    return this.lastSurvey;
+    return this.lastHealthIndex;
   }
 
   /** The date of a time that was measured as `nowMs`, in ms since 1970; 0 stays 0: never. */
@@ -158,60 +157,59 @@ export class ClusterState {
     return atMs === 0 ? 0 : Math.floor(this.dateMs - this.nowMs + atMs);
   }
 
-  /** After this time a handshake has failed. */
-  get handshakeMs(): number {
-    return Math.max(this.settings.nodeTimeoutMs, SHORTEST_HANDSHAKE_MS);
+  get handshakeTimeoutMs(): number {
+    return Math.max(this.settings.nodeTimeoutMs, MIN_HANDSHAKE_TIMEOUT_MS);
   }
 
-  /** Something changed that must survive a restart. @param safety - What must come before anybody hears of it. */
-  changed(safety: Safety = 'none'): void {
+  /** Marks `nodes.conf` to be saved. @param durability - What packets must wait for. */
+  changed(durability: Durability = 'none'): void {
     this.changes++;
-    this.host.save(safety);
+    this.host.save(durability);
   }
 
-  /** Takes an epoch that nobody has had, without asking others. */
-  takeNewEpoch(): void {
-    this.currentEpoch = this.newestEpoch + 1;
-    this.self.configEpoch = this.currentEpoch;
+  /** Takes a new config epoch without an election. Valkey: `clusterBumpConfigEpochWithoutConsensus`. */
+  bumpEpoch(): void {
+    this.currentEpoch = this.maxEpoch + 1;
+    this.myself.configEpoch = this.currentEpoch;
     this.changed('synced');
     this.host.log('notice', `New configEpoch set to ${this.currentEpoch}`);
   }
 
-  /** CLUSTER BUMPEPOCH: sees to it that no epoch is newer than the own one. @returns Whether it is a new one. */
-  takeNewestEpoch(): boolean {
-    const { configEpoch } = this.self;
-    if (configEpoch > 0 && configEpoch === this.newestEpoch) return false;
-    this.takeNewEpoch();
+  /** Bumps the config epoch unless it is the highest already. @returns Whether it was bumped. */
+  bumpEpochIfBehind(): boolean {
+    const { configEpoch } = this.myself;
+    if (configEpoch > 0 && configEpoch === this.maxEpoch) return false;
+    this.bumpEpoch();
     return true;
   }
 
-  private get newestEpoch(): number {
+  private get maxEpoch(): number {
     return Math.max(this.currentEpoch, ...[...this.nodes].map(({ configEpoch }) => configEpoch));
   }
 
   /** What packets say of this node. */
-  sender(forcesVote = false): Sender {
-    const { self } = this;
-    const owner = self.primary ?? self;
+  sender(forceAck = false): Sender {
+    const { myself } = this;
+    const owner = myself.primary ?? myself;
     return {
-      id: self.id,
-      primaryId: self.isReplica ? (self.primary?.id ?? '') : '',
+      id: myself.id,
+      primaryId: myself.isReplica ? (myself.primary?.id ?? '') : '',
       ip: this.settings.announceIp,
-      ports: self.ports,
-      flags: self.flags,
+      ports: myself.ports,
+      flags: myself.flags,
       currentEpoch: this.currentEpoch,
       configEpoch: owner.configEpoch,
       replicationOffset: this.host.replicationOffset(),
       slots: this.slots.copyOf(owner),
-      seesClusterDown: !this.isUp,
-      pausesWrites: self.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
-      forcesVote,
+      isClusterDown: !this.isOk,
+      isPaused: myself.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
+      forceAck,
     };
   }
 
   /** Sends a packet to a node if there is a link to it. */
   send(to: ClusterNode, packet: Packet): void {
-    if (to.contact.outgoing?.isOpen) this.host.send(to.contact.outgoing, packet);
+    if (to.contact.outbound?.isOpen) this.host.send(to.contact.outbound, packet);
   }
 
   /** Sends a packet to all nodes that there is a link to. */

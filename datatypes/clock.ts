@@ -34,8 +34,7 @@ export interface Clock {
   /** Runs `task` repeatedly. `periodMs()` is called before each run and returns the time until it. */
   every(periodMs: () => number, task: () => void): Timer;
   /**
-   * Whether a key set with `PX 10` has expired after 10 ms. By default it has expired after 11 ms, as in the real
-   * server.
+   * Whether a key set with `PX 10` has expired after 10 ms. By default it has expired after 11 ms, as in Valkey.
    */
   readonly expiresOnTime?: boolean;
   /** Whether time only advances when a test says so, and never while a command runs. */

@@ -307,7 +307,7 @@ const ESCAPES = new Map(
 const DOUBLE_QUOTE = 34;
 const SINGLE_QUOTE = 39;
 const BACKSLASH = 92;
-/** The real server drops this byte from words unless it is escaped as `\xff`. */
+/** Valkey drops this byte from words unless it is escaped as `\xff`. */
 const DROPPED_BYTE = 255;
 
 const hexDigit = (byte: number | undefined) => Number.parseInt(String.fromCharCode(byte ?? 0), 16);
@@ -317,7 +317,7 @@ const hexDigit = (byte: number | undefined) => Number.parseInt(String.fromCharCo
  * parts: `"..."` with escapes such as `\n` and `\xHH`, and `'...'` with `\'`. `a"b c"` is one word. Null when a quote
  * is not closed.
  *
- * @param readable - Offset up to which escapes are recognised. The real server does not recognise one that ends
+ * @param readable - Offset up to which escapes are recognised. Valkey does not recognise one that ends
  *   with the line's last byte.
  */
 export function splitWords(line: Uint8Array, readable = line.length): number[][] | null {

@@ -172,7 +172,6 @@ const CIRCLES: readonly { readonly files: readonly string[]; readonly reason: st
       'datatypes/keyspace/keyspace.ts',
       'datatypes/keyspace/observer.ts',
       'datatypes/keyspace/snapshot-guard.ts',
-      'datatypes/keyspace/tables.ts',
     ],
     reason: 'A keyspace has its databases, and a database reports to its keyspace',
   },

@@ -130,7 +130,7 @@ function plainText(bytes: Buffer, at: number, end: number): string {
 }
 
 /**
- * Writes extensions as the real server does: in its order, and without empty values.
+ * Writes extensions as Valkey does: in its order, and without empty values.
  *
  * @returns One buffer for each.
  */

@@ -3,9 +3,9 @@
  *
  * One line for each node: `id ip:port@bus,hostname,name=value… flags primary ping pong epoch link slots…`, then `vars
  * currentEpoch N lastVoteEpoch N`. The reply has the same lines without values. Redis 7.0 has no values in the file
- * either, and older servers no bus port. The variable `hasNeverRun` is our own; the real server skips it.
+ * either, and older servers no bus port. The variable `hasNeverRun` is our own; Valkey skips it.
  *
- * @see `clusterLoadConfig` and `clusterGenNodeDescription` in the real server's `cluster_legacy.c`
+ * @see `clusterLoadConfig` and `clusterGenNodeDescription` in Valkey's `cluster_legacy.c`
  */
 import { isIPv4, isIPv6 } from 'node:net';
 import { endOfRun, markSlots, noSlots, slotRanges } from '../../datatypes/keyspace/slot-set.js';
@@ -16,28 +16,28 @@ import type { SavedNode, SavedState } from '../saved-state.js';
 import { isNodeIdText, isPlainText } from './texts.js';
 
 /** The bus port of a node whose line has none, less its port for clients. */
-const BUS_PORT_DISTANCE = 10_000;
+const BUS_PORT_OFFSET = 10_000;
 
 /** The words for flags, in the order in which they are written. */
 const FLAG_WORDS: readonly (readonly [word: string, flag: number])[] = [
   ['myself', NodeFlag.myself],
   ['master', NodeFlag.primary],
   ['slave', NodeFlag.replica],
-  ['fail?', NodeFlag.suspected],
-  ['fail', NodeFlag.failed],
+  ['fail?', NodeFlag.pfail],
+  ['fail', NodeFlag.fail],
   ['handshake', NodeFlag.handshake],
-  ['noaddr', NodeFlag.withoutAddress],
-  ['nofailover', NodeFlag.neverFailsOver],
+  ['noaddr', NodeFlag.noAddr],
+  ['nofailover', NodeFlag.noFailover],
 ];
 const FLAGS: ReadonlyMap<string, number> = new Map([
   ...FLAG_WORDS,
   ['primary', NodeFlag.primary],
   ['replica', NodeFlag.replica],
-  ['noaddr', NodeFlag.withoutAddress | NodeFlag.failed],
+  ['noaddr', NodeFlag.noAddr | NodeFlag.fail],
   ['noflags', 0],
 ]);
 
-/** Slots on the move. */
+/** Migrating and importing slots. */
 type OpenSlots = Pick<SavedState, 'migrating' | 'importing'>;
 
 /** The text of nodes.conf. Nodes that are still being met are left out. */
@@ -170,7 +170,7 @@ class Found implements SavedState {
     });
   }
 
-  /** Reads ranges, and slots on the move as `[slot->-id]` and `[slot-<-id]`. */
+  /** Reads ranges, and migrating slots as `[slot->-id]` and `[slot-<-id]`. */
   private readSlots(words: readonly string[]): Uint8Array {
     const slots = noSlots();
     for (const word of words) {
@@ -240,7 +240,7 @@ function readAddress(
     ports: {
       tcp: portOf('tcp-port', isTls ? 0 : first),
       tls: portOf('tls-port', isTls ? first : 0),
-      bus: bus === undefined ? portNumber(`${first + BUS_PORT_DISTANCE}`) : portNumber(bus),
+      bus: bus === undefined ? portNumber(`${first + BUS_PORT_OFFSET}`) : portNumber(bus),
     },
     extensions: {
       hostname,

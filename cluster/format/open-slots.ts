@@ -1,12 +1,12 @@
 /**
- * Slots on the move, as a new replica gets them with the data: `7>id,` moves to that node, `9<id,` comes from it.
+ * Open slots, as a new replica gets them with the data: `7>id,` migrates to that node, `9<id,` is imported from it.
  *
  * They stand in the field `cluster-slot-states` of the RDB file. Later changes come as CLUSTER SETSLOT.
  */
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import type { ClusterState } from '../state.js';
 
-/** Empty when no slot is on the move. */
+/** Empty when no slot is being migrated. */
 export function openSlotsText({ slots }: ClusterState): string {
   return [
     ...[...slots.importing].map(([slot, { id }]) => `${slot}<${id},`),

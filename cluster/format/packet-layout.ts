@@ -4,7 +4,7 @@
  * A packet has a full or a light header, and data that depends on its type. The two headers have the first 14 bytes in
  * common: magic, length, version, a field of their own, and the type.
  *
- * @see `clusterMsg` and `clusterMsgLight` in the real server's `cluster_legacy.h`
+ * @see `clusterMsg` and `clusterMsgLight` in Valkey's `cluster_legacy.h`
  */
 import { PacketType } from '../packet.js';
 
@@ -53,7 +53,7 @@ export const Header = {
   bits: 2253,
 } as const;
 
-export const HeaderBit = { pausesWrites: 1, forcesVote: 2, readsExtensions: 4 } as const;
+export const HeaderBit = { paused: 1, forceAck: 2, extData: 4 } as const;
 
 export const GOSSIP_BYTES = 104;
 /** An entry of gossip, which begins with the node's id. */

@@ -11,8 +11,8 @@ import {
   type Gossip,
   NodeFlag,
   type NodePorts,
-  OUT_OF_REACH,
   type Packet,
+  PFAIL_OR_FAIL,
   type Sender,
 } from '../packet.js';
 import { readExtensions } from './extensions.js';
@@ -52,11 +52,11 @@ export class PacketReader {
   /**
    * Reads a whole packet. Slots, channel and message are views of its bytes.
    *
-   * @param undoubted - Nodes that are known to be well. Gossip that says just that of one of them is left out: among a
+   * @param healthyIds - Nodes that are known to be well. Gossip that says just that of one of them is left out: among a
    *   thousand nodes, reading it would be most of the work of the bus.
    * @returns Null when it is invalid or of a type that is not used; see `refusal`.
    */
-  read(bytes: Buffer, undoubted?: IdSet): Packet | null {
+  read(bytes: Buffer, healthyIds?: IdSet): Packet | null {
     this.refusal = '';
     this.hasInvalidId = false;
     if (bytes.length < LIGHT_HEADER_BYTES) return this.refuse('it is too short');
@@ -66,7 +66,7 @@ export class PacketReader {
     const type = bytes.readUInt16BE(Header.type);
     if (type >= LIGHT) return this.readLight(bytes, type - LIGHT);
     if (bytes.length < HEADER_BYTES) return this.refuse('it is too short');
-    return this.readFull(bytes, type, undoubted);
+    return this.readFull(bytes, type, healthyIds);
   }
 
   private refuse(reason: string): null {
@@ -88,7 +88,7 @@ export class PacketReader {
     return this.readPublish(bytes, name, null, LIGHT_HEADER_BYTES);
   }
 
-  private readFull(bytes: Buffer, type: number, undoubted?: IdSet): Packet | null {
+  private readFull(bytes: Buffer, type: number, healthyIds?: IdSet): Packet | null {
     const name = TYPE_NAMES[type];
     // What newer servers may send, and messages between modules.
     if (name === undefined || name === 'module') return null;
@@ -98,7 +98,7 @@ export class PacketReader {
       case 'ping':
       case 'pong':
       case 'meet':
-        return this.readPing(bytes, name, sender, undoubted);
+        return this.readPing(bytes, name, sender, healthyIds);
       case 'publish':
       case 'shardPublish':
         return this.readPublish(bytes, name, sender, HEADER_BYTES);
@@ -127,7 +127,7 @@ export class PacketReader {
     }
     const bits = bytes[Header.bits] ?? 0;
     // Valkey 8.1 says only by this bit that it reads extensions.
-    const extra = bits & HeaderBit.readsExtensions ? NodeFlag.readsExtensions : 0;
+    const extra = bits & HeaderBit.extData ? NodeFlag.extensionsSupported : 0;
     return {
       id: toLatin1(bytes, Header.senderId, Header.senderId + ID_BYTES),
       primaryId: isPrimary ? '' : toLatin1(bytes, Header.primaryId, Header.primaryId + ID_BYTES),
@@ -138,9 +138,9 @@ export class PacketReader {
       configEpoch,
       replicationOffset,
       slots: bytes.subarray(Header.slots, Header.slots + SLOT_BYTES),
-      seesClusterDown: bytes[Header.state] !== 0,
-      pausesWrites: (bits & HeaderBit.pausesWrites) !== 0,
-      forcesVote: (bits & HeaderBit.forcesVote) !== 0,
+      isClusterDown: bytes[Header.state] !== 0,
+      isPaused: (bits & HeaderBit.paused) !== 0,
+      forceAck: (bits & HeaderBit.forceAck) !== 0,
     };
   }
 
@@ -156,13 +156,13 @@ export class PacketReader {
     bytes: Buffer,
     type: 'ping' | 'pong' | 'meet',
     sender: Sender,
-    undoubted?: IdSet,
+    healthyIds?: IdSet,
   ): Packet | null {
     const count = bytes.readUInt16BE(Header.gossipCount);
     const gossipEnd = HEADER_BYTES + count * GOSSIP_BYTES;
     if (gossipEnd > bytes.length) return this.refuse('more gossip than its length allows');
     // The count means something only together with the bit.
-    const hasExtensions = ((bytes[Header.bits] ?? 0) & HeaderBit.readsExtensions) !== 0;
+    const hasExtensions = ((bytes[Header.bits] ?? 0) & HeaderBit.extData) !== 0;
     const extensionCount = hasExtensions ? bytes.readUInt16BE(Header.extensionCount) : 0;
     const extensions = readExtensions(bytes, gossipEnd, extensionCount);
     if (extensions === 'invalid id') return this.refuseId('invalid id in an extension');
@@ -170,8 +170,8 @@ export class PacketReader {
     const gossip: Gossip[] = [];
     const view = new DataView(bytes.buffer, bytes.byteOffset, gossipEnd);
     for (let at = HEADER_BYTES; at < gossipEnd; at += GOSSIP_BYTES) {
-      const isWell = (view.getUint16(at + GossipField.flags) & OUT_OF_REACH) === 0;
-      if (isWell && undoubted?.has(view, at)) continue;
+      const isWell = (view.getUint16(at + GossipField.flags) & PFAIL_OR_FAIL) === 0;
+      if (isWell && healthyIds?.has(view, at)) continue;
       const entry = this.readGossip(bytes, at);
       if (!entry) return null;
       gossip.push(entry);

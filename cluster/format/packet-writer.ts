@@ -86,10 +86,9 @@ export class PacketWriter {
       Header.busPort,
     );
     bytes.writeUInt16BE(sender.flags, Header.flags);
-    bytes[Header.state] = sender.seesClusterDown ? 1 : 0;
+    bytes[Header.state] = sender.isClusterDown ? 1 : 0;
     bytes[Header.bits] =
-      (sender.pausesWrites ? HeaderBit.pausesWrites : 0) |
-      (sender.forcesVote ? HeaderBit.forcesVote : 0);
+      (sender.isPaused ? HeaderBit.paused : 0) | (sender.forceAck ? HeaderBit.forceAck : 0);
     return bytes;
   }
 
@@ -126,8 +125,8 @@ export class PacketWriter {
       at += GOSSIP_BYTES;
     }
     // Said in every ping, so that the receiver may send extensions to a node that it does not know yet.
-    if (sender.flags & NodeFlag.readsExtensions) {
-      bytes[Header.bits] = (bytes[Header.bits] ?? 0) | HeaderBit.readsExtensions;
+    if (sender.flags & NodeFlag.extensionsSupported) {
+      bytes[Header.bits] = (bytes[Header.bits] ?? 0) | HeaderBit.extData;
     }
     bytes.writeUInt16BE(written.length, Header.extensionCount);
     bytes.set(extensionBytes, extensionsAt);

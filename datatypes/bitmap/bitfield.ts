@@ -78,7 +78,7 @@ function readOffset(call: Call, i: number, bits: number): number {
 function exactOffset(bytes: Uint8Array, start: number, end: number, unit: number): number {
   const number = parseBigInt64(bytes, start, end);
   if (number === null) return Number.NaN;
-  // Like the real server, whose int64 product may overflow.
+  // Like Valkey, whose int64 product may overflow.
   return Number(BigInt.asIntN(64, number * BigInt(unit)));
 }
 

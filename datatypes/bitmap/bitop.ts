@@ -5,7 +5,7 @@ import { key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command } from '../command/command.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { BitMachine, type BitOperation, PIECE_BYTES } from '../store/bit-machine.js';
+import { type BitOperation, BitopsWasm, PIECE_BYTES } from '../store/bitops-wasm.js';
 import { Encoding, NEVER, Type, ValueView } from '../store/entry.js';
 import { asString } from '../string/value.js';
 
@@ -42,19 +42,19 @@ function combine(
   sources: readonly ValueView[],
   into: ValueView,
 ): void {
-  const machine = call.keyspace.singleton(BitMachine);
+  const wasm = call.keyspace.singleton(BitopsWasm);
   const [first, ...others] = sources as [ValueView, ...ValueView[]];
   for (let done = 0; done < into.length; done += PIECE_BYTES) {
     const length = Math.min(PIECE_BYTES, into.length - done);
     const endOf = ({ start, end }: ValueView) => Math.min(start + done + length, end);
-    machine.begin(first.bytes, first.start + done, endOf(first), length);
-    if (operation === 'not') machine.invert(length);
+    wasm.begin(first.bytes, first.start + done, endOf(first), length);
+    if (operation === 'not') wasm.invert(length);
     else {
       for (const other of others) {
-        machine.combine(operation, other.bytes, other.start + done, endOf(other), length);
+        wasm.combine(operation, other.bytes, other.start + done, endOf(other), length);
       }
     }
-    machine.finish(into.bytes, into.start + done, length);
+    wasm.finish(into.bytes, into.start + done, length);
   }
 }
 

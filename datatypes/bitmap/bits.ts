@@ -1,15 +1,15 @@
 /**
  * Counts and finds bits of a bitmap. Bit 0 of a byte is its highest one.
  *
- * Short ranges are examined byte by byte, long ones by the `BitMachine`, which is faster but costs more to call.
+ * Short ranges are examined byte by byte, long ones by the `BitopsWasm`, which is faster but costs more to call.
  * Source of the bit count: Warren, "Hacker's Delight", 5-1.
  */
-import type { BitMachine } from '../store/bit-machine.js';
+import type { BitopsWasm } from '../store/bitops-wasm.js';
 
 const HALVES = 0x55;
 const PAIRS = 0x33;
 const NIBBLES = 0x0f;
-/** Up to this many bytes, a loop is faster than a call of the machine. */
+/** Up to this many bytes, a loop is faster than a call into WebAssembly. */
 const SHORT_BYTES = 64;
 
 /** The number of set bits in a byte. */
@@ -19,8 +19,8 @@ function onesOf(byte: number): number {
   return (nibbles + (nibbles >>> 4)) & NIBBLES;
 }
 
-function countOnes(machine: BitMachine, bytes: Uint8Array, start: number, end: number): number {
-  if (end - start > SHORT_BYTES) return machine.countOnes(bytes, start, end);
+function countOnes(wasm: BitopsWasm, bytes: Uint8Array, start: number, end: number): number {
+  if (end - start > SHORT_BYTES) return wasm.countOnes(bytes, start, end);
   let count = 0;
   for (let at = start; at < end; at++) count += onesOf(bytes[at] as number);
   return count;
@@ -28,7 +28,7 @@ function countOnes(machine: BitMachine, bytes: Uint8Array, start: number, end: n
 
 /** Counts the set bits from bit `first` to bit `last`, both included, of a value that starts at `bytes[start]`. */
 export function countBits(
-  machine: BitMachine,
+  wasm: BitopsWasm,
   bytes: Uint8Array,
   start: number,
   first: number,
@@ -38,7 +38,7 @@ export function countBits(
   const lastByte = start + Math.floor(last / 8);
   const before = (bytes[firstByte] as number) & ~(0xff >>> (first % 8));
   const after = (bytes[lastByte] as number) & (0xff >>> ((last % 8) + 1));
-  return countOnes(machine, bytes, firstByte, lastByte + 1) - onesOf(before) - onesOf(after);
+  return countOnes(wasm, bytes, firstByte, lastByte + 1) - onesOf(before) - onesOf(after);
 }
 
 /**
@@ -46,7 +46,7 @@ export function countBits(
  * at `bytes[start]`; -1 when there is none.
  */
 export function findBit(
-  machine: BitMachine,
+  wasm: BitopsWasm,
   bytes: Uint8Array,
   start: number,
   first: number,
@@ -58,7 +58,7 @@ export function findBit(
   let at = start + Math.floor(first / 8);
   let byte = ((bytes[at] as number) ^ flip) & (0xff >>> (first % 8));
   if (byte === 0 && at < lastByte) {
-    at = firstOther(machine, bytes, at + 1, lastByte, flip);
+    at = firstOther(wasm, bytes, at + 1, lastByte, flip);
     byte = (bytes[at] as number) ^ flip;
   }
   if (at === lastByte) byte &= 0xff00 >>> ((last % 8) + 1);
@@ -67,7 +67,7 @@ export function findBit(
 
 /** The index of the first byte in `bytes[start, end)` that is not `uniform`, which is 0 or 255; `end` if none is. */
 function firstOther(
-  machine: BitMachine,
+  wasm: BitopsWasm,
   bytes: Uint8Array,
   start: number,
   end: number,
@@ -75,5 +75,5 @@ function firstOther(
 ): number {
   const near = Math.min(end, start + SHORT_BYTES);
   for (let at = start; at < near; at++) if (bytes[at] !== uniform) return at;
-  return machine.findFirstNot(bytes, near, end, uniform);
+  return wasm.findFirstNot(bytes, near, end, uniform);
 }

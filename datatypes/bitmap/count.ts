@@ -6,7 +6,7 @@ import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { isReversed, readPosition } from '../command/options.js';
 import { NONE } from '../store/arena.js';
-import { BitMachine } from '../store/bit-machine.js';
+import { BitopsWasm } from '../store/bitops-wasm.js';
 import { asString } from '../string/value.js';
 import { countBits, findBit } from './bits.js';
 
@@ -39,7 +39,7 @@ const RANGE_ARGS = block(
 );
 
 /**
- * Reads `[start [end [BYTE|BIT]]]` from argument `from` on. Like the real server, it checks the unit before the end.
+ * Reads `[start [end [BYTE|BIT]]]` from argument `from` on. Like Valkey, it checks the unit before the end.
  *
  * @throws {Refusal} SYNTAX_ERROR, NOT_AN_INTEGER
  */
@@ -94,8 +94,8 @@ export const bitcount = command(
     const first = firstBit(range, value.length);
     const last = lastBit(range, value.length);
     if (first > last) return call.reply.integer(0);
-    const machine = call.keyspace.singleton(BitMachine);
-    call.reply.integer(countBits(machine, value.bytes, value.start, first, last));
+    const wasm = call.keyspace.singleton(BitopsWasm);
+    call.reply.integer(countBits(wasm, value.bytes, value.start, first, last));
   },
 );
 
@@ -122,8 +122,8 @@ export const bitpos = command(
     const first = firstBit(range, value.length);
     const last = lastBit(range, value.length);
     if (first > last) return call.reply.integer(-1);
-    const machine = call.keyspace.singleton(BitMachine);
-    const found = findBit(machine, value.bytes, value.start, first, last, bit);
+    const wasm = call.keyspace.singleton(BitopsWasm);
+    const found = findBit(wasm, value.bytes, value.start, first, last, bit);
     // Without an end in the request, the string counts as followed by zeros.
     const beyond = found === -1 && bit === 0 && !range.hasLast;
     call.reply.integer(beyond ? last + 1 : found);

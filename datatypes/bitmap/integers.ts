@@ -111,7 +111,7 @@ export function sumOf(
 /**
  * The value that BITFIELD SET stores, after handling overflow.
  *
- * As in the real server, a negative value for an unsigned type counts as too large, not too small. So does a value for
+ * As in Valkey, a negative value for an unsigned type counts as too large, not too small. So does a value for
  * a signed type whose distance from the type's largest integer exceeds an int64.
  *
  * @param value - An int64.

@@ -56,7 +56,7 @@ export abstract class RequestArguments {
   /**
    * Whether argument `i` is `word`, ignoring case. `word` must be in lower case.
    *
-   * A zero byte ends the argument, as in the real server: `valkey-cli` sends one with CLUSTER MIGRATESLOTS.
+   * A zero byte ends the argument, as in Valkey: `valkey-cli` sends one with CLUSTER MIGRATESLOTS.
    */
   is(i: number, word: string): boolean {
     const start = this.start(i);

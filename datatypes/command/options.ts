@@ -200,7 +200,7 @@ export function readInt32(
   return value;
 }
 
-/** Timeouts are int64 in the real server. */
+/** Timeouts are int64 in Valkey. */
 const TIMEOUT_LIMIT_MS = 2 ** 63;
 
 /**
@@ -236,7 +236,7 @@ export function readMilliseconds(call: Call, i: number): number {
   return timeoutMs;
 }
 
-/** The real server has no such limit, and replies until it runs out of memory. */
+/** Valkey has no such limit, and replies until it runs out of memory. */
 const MAX_RANDOM_COUNT = 2 ** 30;
 
 /** Checks how many random elements, with repetitions, a client asks for. @throws {Refusal} OUT_OF_RANGE */

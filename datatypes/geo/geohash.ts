@@ -6,7 +6,7 @@
  * range of scores, and positions near each other mostly have scores near each other. Latitudes end at 85.05° as in web
  * maps, which makes geohashes about square.
  *
- * As in the real server, longitude 180 is one column after the last, and has a score above 2^52.
+ * As in Valkey, longitude 180 is one column after the last, and has a score above 2^52.
  * Sources: Morton, "A Computer Oriented Geodetic Data Base" (IBM, 1966); geohash.org.
  */
 

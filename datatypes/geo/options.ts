@@ -127,7 +127,7 @@ export interface RadiusForm {
 }
 
 /**
- * Reads the arguments of GEORADIUS and its variants. `set` is null when the key is missing. Like the real server,
+ * Reads the arguments of GEORADIUS and its variants. `set` is null when the key is missing. Like Valkey,
  * GEORADIUSBYMEMBER then does not validate member and radius.
  */
 export function readRadiusSearch(

@@ -38,7 +38,7 @@ function reachesBeyond(middle: Geohash, shape: Bounds): boolean {
   );
 }
 
-/** The middle and its neighbours, as columns and rows from the middle, in the order of the real server. */
+/** The middle and its neighbours, as columns and rows from the middle, in the order of Valkey. */
 const DIRECTIONS: readonly (readonly [number, number])[] = [
   [0, 0],
   [0, 1],

@@ -24,7 +24,7 @@ export interface Shape {
 
 /**
  * The bounds of a shape of this size. Its width is converted to degrees at its edge nearer to a pole, where it spans
- * the most. If that edge is beyond the pole, the result is negative, as in the real server, and the search takes larger
+ * the most. If that edge is beyond the pole, the result is negative, as in Valkey, and the search takes larger
  * geohashes.
  */
 function boundsAround({ longitude, latitude }: Position, halfWidthM: number, halfHeightM: number) {

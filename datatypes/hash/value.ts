@@ -271,7 +271,7 @@ export class HashValue {
 
   /**
    * Gets ready for the fields and values from argument `from` on. Creates the hash if the key in argument `i` is
-   * missing, and gives up the encoding `listpack` if they exceed its limits. Like the real server's HSET, which checks
+   * missing, and gives up the encoding `listpack` if they exceed its limits. Like Valkey's HSET, which checks
    * all of them before it sets the first.
    */
   prepare(call: Call, i: number, from: number): void {

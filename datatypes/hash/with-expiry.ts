@@ -37,7 +37,7 @@ function readRequest(call: Call, name: string, allowed: number, step: number): E
   const count = readFieldCount(call, fieldsAt, step);
   const hash = step === 1 ? readHash(call, 1) : writeHash(call, 1);
   if (hash.ref !== NONE) call.db.beforeChange(hash.ref);
-  // When NX or XX already fails, the real server does not validate the expire time.
+  // When NX or XX already fails, Valkey does not validate the expire time.
   const isValidated = expiryAt > 0 && allowsKey(given, hash);
   const expireTime = isValidated ? readExpireAt(call, expiryAt, given, name, 0n) : NEVER;
   return { given, expireTime, first: fieldsAt + 2, count, hash };

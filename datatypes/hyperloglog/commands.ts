@@ -55,12 +55,12 @@ function propagateUpTo(call: Call, end: number): void {
   call.effects.propagateAs(Array.from({ length: end }, (_, i) => call.bytes(i)));
 }
 
-/** Merges the HyperLogLog of the key in argument `i` into the machine's registers. Returns whether it is dense. */
+/** Merges the HyperLogLog of the key in argument `i` into the scratch registers. Returns whether it is dense. */
 function merge(call: Call, i: number): boolean {
   const ref = asHyperLogLog(call, call.read(i));
   if (ref === NONE) return false;
   const value = new HyperLogLog(call, ref);
-  value.mergeIntoMachine();
+  value.mergeIntoWasm();
   return value.isDense;
 }
 
@@ -124,7 +124,7 @@ export const pfmerge = command(
     const { value } = forWrite(call);
     if (dense) {
       if (!value.isDense) value.makeDense();
-      value.copyFromMachine();
+      value.copyFromWasm();
     } else {
       for (let i = 0; i < registers.length; i++) {
         const count = registers[i] as number;

@@ -16,7 +16,7 @@ import { DENSE_BYTES, denseRegister, Histogram, raiseDense, writeDense } from '.
 import { isLongZeros, runBytes, runLength, runValue } from './sparse.js';
 import { asHyperLogLog, HyperLogLog } from './value.js';
 
-/** `PFDEBUG SIMD ON|OFF`: replies as the real server does, but there is nothing to switch. */
+/** `PFDEBUG SIMD ON|OFF`: replies as Valkey does, but there is nothing to switch. */
 function replySimd(call: Call): void {
   if (call.is(2, 'on')) call.reply.simple('enabled');
   else if (call.is(2, 'off')) call.reply.simple('disabled');

@@ -1,6 +1,6 @@
 /**
  * The 16,384 registers of a HyperLogLog in the dense form, six bits each, and the estimate of the number of elements.
- * The `BitMachine` works on all registers at once.
+ * The `BitopsWasm` works on all registers at once.
  *
  * The estimate needs only a histogram of the registers' values. It is the improved raw estimator, which needs no
  * correction for few or many elements.
@@ -71,7 +71,7 @@ export class Histogram {
     sum += REGISTERS * sigma(of(0) / REGISTERS);
     const estimate = Math.round((ALPHA * REGISTERS * REGISTERS) / sum);
     if (estimate <= Number.MAX_SAFE_INTEGER) return estimate;
-    // Only a forged value gets here. Like the real server on x86, which converts a too large double to INT64_MIN.
+    // Only a forged value gets here. Like Valkey on x86, which converts a too large double to INT64_MIN.
     return estimate < 2 ** 63 ? BigInt(estimate) : INT64_MIN;
   }
 }

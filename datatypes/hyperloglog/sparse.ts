@@ -6,7 +6,7 @@
  *   1vvvvvnn            n + 1 registers of v + 1: at most four, of at most 32
  *
  * Raising a register replaces its run by up to three runs. Neighbouring runs of the same value are then joined, but
- * only near the change. The bytes must be the same as the real server's, so `joinRuns` joins exactly the runs it would
+ * only near the change. The bytes must be the same as Valkey's, so `joinRuns` joins exactly the runs it would
  * join.
  */
 import { REGISTERS } from './element-hash.js';

@@ -12,7 +12,7 @@ import { INVALID_HYPERLOGLOG, NOT_A_HYPERLOGLOG } from '../../protocol/refusals/
 import { widenString } from '../bitmap/value.js';
 import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { BitMachine } from '../store/bit-machine.js';
+import { BitopsWasm } from '../store/bitops-wasm.js';
 import { ValueView } from '../store/entry.js';
 import { asString } from '../string/value.js';
 import { REGISTERS } from './element-hash.js';
@@ -107,8 +107,8 @@ export class HyperLogLog {
     return this.call.keyspace.arena.views[this.view.block >>> 16] as DataView;
   }
 
-  private get machine(): BitMachine {
-    return this.call.keyspace.singleton(BitMachine);
+  private get wasm(): BitopsWasm {
+    return this.call.keyspace.singleton(BitopsWasm);
   }
 
   private refreshView(): void {
@@ -185,17 +185,17 @@ export class HyperLogLog {
     });
   }
 
-  /** Copies the machine's registers to this value, which must be dense. */
-  copyFromMachine(): void {
+  /** Copies the scratch registers to this value, which must be dense. */
+  copyFromWasm(): void {
     const { bytes, end } = this.view;
-    this.machine.writeDense(bytes, this.registersStart, end);
+    this.wasm.writeDense(bytes, this.registersStart, end);
   }
 
-  /** Raises the machine's registers to at least the values of these. @throws {Refusal} INVALID_HYPERLOGLOG */
-  mergeIntoMachine(): void {
+  /** Raises the scratch registers to at least the values of these. @throws {Refusal} INVALID_HYPERLOGLOG */
+  mergeIntoWasm(): void {
     const { bytes, end } = this.view;
-    if (this.isDense) this.machine.raiseToDense(bytes, this.registersStart, end);
-    else this.raiseToRuns(this.machine.registers);
+    if (this.isDense) this.wasm.raiseToDense(bytes, this.registersStart, end);
+    else this.raiseToRuns(this.wasm.registers);
   }
 
   /** Raises `registers` to at least the values of the sparse ones. */
@@ -228,9 +228,9 @@ export class HyperLogLog {
     const { bytes, end } = this.view;
     histogram.clear();
     if (this.isDense) {
-      this.machine.clearRegisters();
-      this.machine.raiseToDense(bytes, this.registersStart, end);
-      this.machine.countRegisters(histogram.counts);
+      this.wasm.clearRegisters();
+      this.wasm.raiseToDense(bytes, this.registersStart, end);
+      this.wasm.countRegisters(histogram.counts);
     } else {
       const whole = forEachRun(bytes, this.registersStart, end, (_, length, value) =>
         histogram.add(value, length),
@@ -250,15 +250,15 @@ export class HyperLogLog {
   }
 }
 
-/** Clears the machine's registers, a byte each, to merge HyperLogLogs into. They are valid during one command. */
+/** Clears the scratch registers, a byte each, to merge HyperLogLogs into. They are valid during one command. */
 export function newRegisters(call: Call): Uint8Array {
-  return call.keyspace.singleton(BitMachine).clearRegisters();
+  return call.keyspace.singleton(BitopsWasm).clearRegisters();
 }
 
-/** The estimate for the machine's registers. */
+/** The estimate for the scratch registers. */
 export function estimateRegisters(call: Call): number | bigint {
   const { histogram } = call.keyspace.singleton(Scratch);
   histogram.clear();
-  call.keyspace.singleton(BitMachine).countRegisters(histogram.counts);
+  call.keyspace.singleton(BitopsWasm).countRegisters(histogram.counts);
   return histogram.estimate();
 }

@@ -2,7 +2,13 @@
 import type { Clock } from '../clock.js';
 import type { Random } from '../random.js';
 import type { Arena, Ref } from '../store/arena.js';
-import { isCollection } from '../store/collection.js';
+import {
+  type Collection,
+  type CollectionClass,
+  Collections,
+  isCollection,
+} from '../store/collection.js';
+import { Entries } from '../store/entries.js';
 import { TYPE_NAMES, type Type } from '../store/entry.js';
 import { type HashFunction, KnownHash } from '../store/hash-function.js';
 import { keySlot } from '../store/slots/slots.js';
@@ -12,7 +18,6 @@ import { OnExpiry } from './expired-keys.js';
 import { HiddenSlots } from './hidden-slots.js';
 import { type FreeStep, LazyFree, type Schedule } from './lazy-free.js';
 import { AccessClock } from './lru-lfu.js';
-import { KeyspaceMemory } from './memory.js';
 import { type KeyspaceObserver, NO_OBSERVER } from './observer.js';
 import { isLazy, RemovalReason } from './removal-reason.js';
 import { DEFAULT_SETTINGS, type KeyspaceSettings } from './settings.js';
@@ -42,7 +47,10 @@ export interface KeyspaceParts {
   readonly schedule?: Schedule;
 }
 
-export class Keyspace extends KeyspaceMemory {
+export class Keyspace {
+  readonly arena: Arena;
+  readonly entries: Entries;
+  readonly collections: Collections;
   readonly hash: HashFunction;
   readonly clock: Clock;
   readonly random: Random;
@@ -87,7 +95,10 @@ export class Keyspace extends KeyspaceMemory {
   };
 
   constructor(parts: KeyspaceParts) {
-    super(parts.arena);
+    const { arena } = parts;
+    this.arena = arena;
+    this.entries = new Entries(arena);
+    this.collections = new Collections(this);
     this.hash = parts.hash;
     this.clock = parts.clock;
     this.random = parts.random;
@@ -98,6 +109,39 @@ export class Keyspace extends KeyspaceMemory {
     this.schedule = parts.schedule ?? ((delayMs, task) => parts.clock.after(delayMs, task));
     this.lazyFree = new LazyFree(parts.clock, this.schedule, (ref) => this.releaseEntry(ref));
     this.activeExpiry = new ActiveExpiry(this, parts.activeExpireEffort ?? (() => 1));
+  }
+
+  /** Returns a new object that shows the collection of an entry. `kind` is the class for the entry's type. */
+  collection<T extends Collection>(ref: Ref, kind: CollectionClass<T>): T {
+    return new kind(this).open(this.entries.value(ref));
+  }
+
+  /** As `collection`, but with one object for all calls. It is valid until the next call, so do not keep it. */
+  peek<T extends Collection>(ref: Ref, kind: CollectionClass<T>): T {
+    const collection = this.collections.peek(this.entries.type(ref), this.entries.value(ref));
+    if (!(collection instanceof kind)) throw new TypeError(`The value is no ${kind.name}`);
+    return collection;
+  }
+
+  /**
+   * Memory of an entry and its value in bytes, without the tables that refer to it. For a large value it is estimated
+   * from so many of its elements, or exact when `samples` is 0.
+   */
+  entryBytes(ref: Ref, samples: number): number {
+    const { arena, entries } = this;
+    const own = arena.capacity(ref);
+    if (!entries.hasExternalValue(ref)) return own;
+    const value = entries.value(ref);
+    if (isCollection(entries.encoding(ref))) {
+      const collection = this.collections.peek(entries.type(ref), value);
+      return own + arena.capacity(value) + collection.bytes(samples);
+    }
+    return own + arena.capacity(value);
+  }
+
+  /** Increments the reference count of the value of `ref`, for a second entry with the same value. */
+  retainValue(ref: Ref): void {
+    this.arena.retain(this.entries.value(ref));
   }
 
   /** Ends all background work. Memory that was still to be freed is freed now. */

@@ -4,7 +4,7 @@
  * Under an LRU policy it is the time of the last use in seconds, modulo 2^24 (194 days). Under an LFU policy it is the
  * time in minutes, modulo 2^16, followed by an 8-bit counter. The counter is logarithmic: the higher it is, the less
  * likely a use is to increment it. It is decremented for each `decayMinutes` without use. After a change of policy old
- * words are misread until the key is used again, as in the real server.
+ * words are misread until the key is used again, as in Valkey.
  * Source: Morris, "Counting Large Numbers of Events in Small Registers" (1978).
  */
 import type { Clock } from '../clock.js';

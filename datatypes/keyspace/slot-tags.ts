@@ -1,7 +1,7 @@
 /**
  * Short hash tags: `{06S}` is in slot 0, `{Qi}` in slot 1.
  *
- * The real server has the same ones in its cursors of CLUSTERSCAN: the shortest texts of letters and digits; of several,
+ * Valkey has the same ones in its cursors of CLUSTERSCAN: the shortest texts of letters and digits; of several,
  * the first one with digits before lower case before upper case. No slot needs more than three letters.
  *
  * A CRC is linear: the slot of `abc` is that of `a00`, XOR that of `0b0`, XOR that of `c`, where 0 is a zero byte. So

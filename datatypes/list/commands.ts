@@ -124,7 +124,7 @@ export const lindex = command(
     summary: 'Returns the element of a list at an index.',
   },
   (call) => {
-    // Like the real server, which does not validate the index when the key is missing.
+    // Like Valkey, which does not validate the index when the key is missing.
     const ref = call.readAs(1, Type.list);
     if (ref === NONE) return call.reply.nil();
     const index = readPosition(call, 2);
@@ -184,7 +184,7 @@ export const lset = command(
     const ref = call.writeAs(1, Type.list);
     if (ref === NONE) throw NO_SUCH_KEY;
     const index = readSetIndex(call);
-    // Like the real server, which converts the encoding before it checks the index.
+    // Like Valkey, which converts the encoding before it checks the index.
     lists.grow(ref, call.length(3), 1);
     const { buffer, db } = call;
     const next = lists.replace(db, ref, index, buffer, call.start(3), call.end(3));

@@ -75,7 +75,7 @@ export const linsert = command(
     const ref = call.writeAs(1, Type.list);
     if (ref === NONE) return call.reply.integer(0);
     const lists = listsOf(call.keyspace);
-    // Like the real server, which converts the encoding before it looks for the element.
+    // Like Valkey, which converts the encoding before it looks for the element.
     lists.grow(ref, call.length(4), 1);
     if (!moveToElement(call, ref, 3)) return call.reply.integer(-1);
     const next = lists.insertAt(call.db, ref, after, call.buffer, call.start(4), call.end(4));

@@ -197,7 +197,7 @@ function moveMember(call: Call): boolean {
   const { buffer, keyspace } = call;
   const from = call.write(1);
   const to = call.write(2);
-  // Like the real server, which does not check the destination's type when the source is missing.
+  // Like Valkey, which does not check the destination's type when the source is missing.
   if (from === NONE) return false;
   if (!isSet(call, from) || (to !== NONE && !isSet(call, to))) throw WRONG_TYPE;
   const values = keyspace.singleton(SetValues);

@@ -70,7 +70,7 @@ function popOne(call: Call): void {
 
 function popAll(call: Call, set: SetValue): void {
   const { size } = set;
-  // The real server runs SUNION for this case, which counts as a keyspace hit.
+  // Valkey runs SUNION for this case, which counts as a keyspace hit.
   call.keyspace.stats.hits++;
   call.reply.set(size);
   replyMembers(call.reply, set);

@@ -2,7 +2,7 @@
  * A set as commands see it, whatever its encoding.
  *
  * A set of integers is an intset, another small set a listpack, a large one a table of members. The rules for
- * converting are the real server's, as DUMP and OBJECT ENCODING show the encoding. A set never becomes more compact
+ * converting are Valkey's, as DUMP and OBJECT ENCODING show the encoding. A set never becomes more compact
  * again, except for results of STORE commands and the rest that SPOP leaves.
  *
  * `open` points a `SetValue` at the set of an entry. After changes, `writeBack` updates the entry, as the value may

@@ -47,8 +47,12 @@ const ARGUMENTS: readonly ArgumentSpec[] = [
   pattern('by-pattern', { token: 'BY', displayText: 'pattern', keySpec: 1, optional: true }),
   block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
   pattern('get-pattern', {
-    ...{ token: 'GET', displayText: 'pattern', keySpec: 1, optional: true },
-    ...{ multiple: true, multipleToken: true },
+    token: 'GET',
+    displayText: 'pattern',
+    keySpec: 1,
+    optional: true,
+    multiple: true,
+    multipleToken: true,
   }),
   oneOf('order', [word('ASC'), word('DESC')], { optional: true }),
   word('ALPHA', { optional: true, name: 'sorting' }),
@@ -289,7 +293,7 @@ function zeroIn(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /**
- * Sorts by strings. Missing ones come first. As in the real server, a string ends at its first zero byte unless the
+ * Sorts by strings. Missing ones come first. As in Valkey, a string ends at its first zero byte unless the
  * result is stored.
  */
 function firstByStrings(

@@ -79,7 +79,7 @@ const scoredMembers: SortSource = {
   },
 };
 
-/** The sorted set of an entry, converted to a large one, as the real server does. It stays so. */
+/** The sorted set of an entry, converted to a large one, as Valkey does. It stays so. */
 function openAsLarge(keyspace: Keyspace, ref: Ref): SortedSet {
   const set = openSortedSet(keyspace, ref);
   return set instanceof PackedSortedSet ? enlarge(keyspace, ref, set) : set;

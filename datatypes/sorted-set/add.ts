@@ -85,7 +85,7 @@ export function addMembers(call: Call, request: ZaddRequest): ZaddOutcome {
   for (let i = firstAt; i < call.argc; i += stride) request.readScore(call, i);
   const outcome: ZaddOutcome = { added: 0, updated: 0, score: NaN };
   const { keyspace } = call;
-  // Like the real server, which chooses the encoding by all pairs, even those that change nothing.
+  // Like Valkey, which chooses the encoding by all pairs, even those that change nothing.
   const pairs = (call.argc - firstAt) / stride;
   const longest = longestMember(call, request);
   let ref = call.writeAs(1, Type.zset);

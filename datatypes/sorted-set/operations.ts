@@ -51,7 +51,7 @@ function readInputs(call: Call, at: number, name: string): Input[] {
   return Array.from({ length: keys }, (_, i) => readInput(call, at + 1 + i, i + 1));
 }
 
-/** Reads keys and options from argument `at` on. Like the real server, it checks the keys' types before the options. */
+/** Reads keys and options from argument `at` on. Like Valkey, it checks the keys' types before the options. */
 function readCombination(call: Call, at: number, name: string, operation: Operation): Combination {
   const inputs = readInputs(call, at, name);
   const weights: number[] = [];
@@ -76,7 +76,7 @@ function readAggregate(call: Call, i: number): Aggregate {
   throw SYNTAX_ERROR;
 }
 
-/** The smallest input comes first, as in the real server: a sum of doubles depends on their order. */
+/** The smallest input comes first, as in Valkey: a sum of doubles depends on their order. */
 function bySize({ inputs }: Combination): WeightedInput[] {
   return [...inputs].sort((one, other) => one.input.size - other.input.size);
 }

@@ -74,7 +74,7 @@ function replyDistinct(call: Call, set: SortedSet, count: number, withScores: bo
   const { reply } = call;
   const { size } = set;
   if (count >= size) {
-    // The real server returns all members of a large set from the highest score down.
+    // Valkey returns all members of a large set from the highest score down.
     const backwards = set instanceof LargeSortedSet;
     return replySpan(reply, set, { from: 0, count: size }, backwards, withScores);
   }

@@ -119,7 +119,7 @@ export function spanOf(set: SortedSet, range: MemberRange, backwards: boolean): 
     !range.isBelow(bytes, start, end, score);
   const notAbove: MemberTest = (bytes, start, end, score) =>
     !range.isAbove(bytes, start, end, score);
-  // Decides only when scores differ, where ranges by member are undefined. The real server has the same check.
+  // Decides only when scores differ, where ranges by member are undefined. Valkey has the same check.
   if (!endFits(set, notBelow, true) || !endFits(set, notAbove, false)) return NOTHING;
   if (backwards) {
     const from = set.countWhileBack(0, range.isAbove);

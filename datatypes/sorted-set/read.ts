@@ -190,7 +190,7 @@ export const zscan = command(
     const options = readScanOptions(call, 3, 'zset');
     const header = reply.defer();
     let count = 0;
-    // The real server formats the scores of large and small sets differently.
+    // Valkey formats the scores of large and small sets differently.
     const format = set instanceof LargeSortedSet ? formatSeventeen : formatDouble;
     const visit: MemberVisitor = (bytes, start, end, score) => {
       if (!matchesPattern(call, options, bytes, start, end)) return;

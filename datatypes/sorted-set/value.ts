@@ -2,7 +2,7 @@
  * Sorted sets as commands see them: members with scores, ordered by score, then member. Ranks count from 0. A score is
  * never NaN.
  *
- * A small set is a listpack, a large one a Dict and a tree. As in the real server, a set that exceeds the limits
+ * A small set is a listpack, a large one a Dict and a tree. As in Valkey, a set that exceeds the limits
  * becomes large and stays so; only a command that stores a whole result chooses the encoding anew.
  */
 import type { Call } from '../command/call.js';

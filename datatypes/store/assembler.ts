@@ -16,7 +16,7 @@ export type Code = readonly (number | Code)[];
 export const Local = { int32: 0x7f, int64: 0x7e, vector: 0x7b } as const;
 export type Local = (typeof Local)[keyof typeof Local];
 
-export interface MachineFunction {
+export interface WasmFunction {
   readonly name: string;
   /** The number of its parameters, which are 32-bit integers: locals from 0 on. */
   readonly parameters: number;
@@ -24,7 +24,7 @@ export interface MachineFunction {
   readonly locals: readonly Local[];
   /** Whether it returns the 32-bit integer that is on the stack at its end. */
   readonly returns: boolean;
-  /** Makes its instructions. That takes a while, so it waits until a machine is needed. */
+  /** Makes its instructions. That takes a while, so it waits until an instance is needed. */
   body(): Code;
 }
 
@@ -165,12 +165,12 @@ const named = (name: string) => [unsigned(name.length), ...Buffer.from(name)];
 const listed = (items: readonly Code[]): Code => [unsigned(items.length), items];
 const section = (id: number, items: readonly Code[]): Code => [id, sized(listed(items))];
 
-function typeOf({ parameters, returns }: MachineFunction): Code {
+function typeOf({ parameters, returns }: WasmFunction): Code {
   const int32s = (count: number) => listed(new Array(count).fill([Local.int32]));
   return [FUNCTION_TYPE, int32s(parameters), int32s(returns ? 1 : 0)];
 }
 
-function codeOf({ locals, body }: MachineFunction): Code {
+function codeOf({ locals, body }: WasmFunction): Code {
   const declared = listed(locals.map((local) => [1, local]));
   return sized([declared, body(), END]);
 }
@@ -202,14 +202,14 @@ export function hasWebAssembly(): boolean {
  * Makes a module. Returns its functions by name, and `memory`: their memory, with `pages` pages of 64 KiB. Returns null
  * if this process cannot run WebAssembly: every caller has the same loops in JavaScript.
  */
-export function assemble<T>(functions: readonly MachineFunction[], pages: number): T | null {
+export function assemble<T>(functions: readonly WasmFunction[], pages: number): T | null {
   return unlessRefused(() => {
     const module = new WebAssembly.Module(encode(functions, pages));
     return new WebAssembly.Instance(module).exports as T;
   });
 }
 
-function encode(functions: readonly MachineFunction[], pages: number): Uint8Array {
+function encode(functions: readonly WasmFunction[], pages: number): Uint8Array {
   const exported = functions.map(({ name }, i) => [named(name), Exported.function, i]);
   const bytes = bytesOf([
     [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],

@@ -1,23 +1,24 @@
-/** Makes entries, and reads and changes their values. entry.ts has the layout. */
+/** Makes entries, and reads and changes their properties and values. entry.ts has the layout. */
 import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from '../../protocol/bytes/byte-views.js';
-import { BLOCK_HEADER_BYTES, NONE, type Ref } from './arena.js';
+import { type Arena, BLOCK_HEADER_BYTES, NONE, type Ref } from './arena.js';
 import { isCollection } from './collection.js';
 import {
   Encoding,
-  EntryProperties,
   type EntryShape,
   EXPIRES,
   EXTERNAL,
+  FIELDS_EXPIRE,
   KEY_BYTE,
   NEVER,
+  STAMP,
   STAMP_SHIFT,
+  TWO_32,
   TYPE,
   Type,
   type ValueView,
   writeMs,
 } from './entry.js';
 import { EMPTY_PACKED_BYTES, MAX_PACKED_ENTRY, type PackedContents } from './packed-contents.js';
-
 import { blockBytesFor } from './size-classes.js';
 
 /** A block is not reused for a new value if it would waste more than the value's length and this. */
@@ -35,11 +36,123 @@ function roomInEntry(keyLength: number, hasExpiry: boolean): number {
   return MAX_PACKED_ENTRY - valueOffset(keyLength, hasExpiry);
 }
 
-export class Entries extends EntryProperties {
+export class Entries {
+  readonly arena: Arena;
   private readonly views = new ByteViews();
   private readonly keyViews = new ByteViews();
   /** The stamp of new entries, shifted to its bits of word 1. */
   private stampBits = 0;
+
+  constructor(arena: Arena) {
+    this.arena = arena;
+  }
+
+  stamp(ref: Ref): number {
+    return (this.kind(ref) & STAMP) >>> STAMP_SHIFT;
+  }
+
+  setStamp(ref: Ref, stamp: number): void {
+    const words = this.arena.words[ref >>> 16]!;
+    const word = ((ref & 0xffff) << 2) + 1;
+    words[word] = (words[word]! & ~STAMP) | (stamp << STAMP_SHIFT);
+  }
+
+  type(ref: Ref): Type {
+    return (this.kind(ref) & 0xf) as Type;
+  }
+
+  encoding(ref: Ref): Encoding {
+    return ((this.kind(ref) >>> 4) & 0xf) as Encoding;
+  }
+
+  setEncoding(ref: Ref, encoding: Encoding): void {
+    const words = this.arena.words[ref >>> 16]!;
+    const word = ((ref & 0xffff) << 2) + 1;
+    words[word] = (words[word]! & ~0xf0) | (encoding << 4);
+  }
+
+  /** The 24 bits of word 2. */
+  access(ref: Ref): number {
+    return this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2]! & 0xff_ffff;
+  }
+
+  setAccess(ref: Ref, access: number): void {
+    this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = access;
+  }
+
+  keyLength(ref: Ref): number {
+    return this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 3]!;
+  }
+
+  /** Offset of the key in its page, `arena.bytes[ref >>> 16]`. */
+  keyStart(ref: Ref): number {
+    return ((ref & 0xffff) << 4) + KEY_BYTE;
+  }
+
+  /** The key, not copied: valid until the entry is released. */
+  key(ref: Ref): Uint8Array {
+    const start = this.keyStart(ref);
+    return this.arena.bytes[ref >>> 16]!.subarray(start, start + this.keyLength(ref));
+  }
+
+  /** ms since 1970, or NEVER. Rounded beyond 2^53: see `exactExpireAtMs`. */
+  expireAtMs(ref: Ref): number {
+    const words = this.arena.words[ref >>> 16]!;
+    const word = (ref & 0xffff) << 2;
+    if ((words[word + 1]! & EXPIRES) === 0) return NEVER;
+    const at = word + ((KEY_BYTE + words[word + 3]! + 3) >>> 2);
+    return words[at + 1]! * TWO_32 + (words[at]! >>> 0);
+  }
+
+  /** Changes the expire time of an entry that has one. */
+  setExpireAtMs(ref: Ref, expireAtMs: number): void {
+    const words = this.arena.words[ref >>> 16]!;
+    const word = (ref & 0xffff) << 2;
+    writeMs(words, word + ((KEY_BYTE + words[word + 3]! + 3) >>> 2), expireAtMs);
+  }
+
+  /** The expire time of an entry that has one, exact beyond 2^53 too. */
+  exactExpireAtMs(ref: Ref): bigint {
+    const words = this.arena.words[ref >>> 16]!;
+    const at = this.expiryWord(ref);
+    return (BigInt(words[at + 1]!) << 32n) | BigInt(words[at]! >>> 0);
+  }
+
+  /** As `setExpireAtMs`, for times beyond 2^53. */
+  setExactExpireAtMs(ref: Ref, expireAtMs: bigint): void {
+    const words = this.arena.words[ref >>> 16]!;
+    const at = this.expiryWord(ref);
+    words[at] = Number(BigInt.asIntN(32, expireAtMs));
+    words[at + 1] = Number(expireAtMs >> 32n);
+  }
+
+  hasExpiry(ref: Ref): boolean {
+    return (this.kind(ref) & EXPIRES) !== 0;
+  }
+
+  /** Whether the value is a hash with fields that expire. */
+  hasVolatileFields(ref: Ref): boolean {
+    return (this.kind(ref) & FIELDS_EXPIRE) !== 0;
+  }
+
+  setHasVolatileFields(ref: Ref, isSet: boolean): void {
+    const words = this.arena.words[ref >>> 16]!;
+    const word = ((ref & 0xffff) << 2) + 1;
+    words[word] = (words[word]! & ~FIELDS_EXPIRE) | (isSet ? FIELDS_EXPIRE : 0);
+  }
+
+  hasExternalValue(ref: Ref): boolean {
+    return (this.kind(ref) & EXTERNAL) !== 0;
+  }
+
+  private expiryWord(ref: Ref): number {
+    const word = (ref & 0xffff) << 2;
+    return word + ((KEY_BYTE + this.arena.words[ref >>> 16]![word + 3]! + 3) >>> 2);
+  }
+
+  private kind(ref: Ref): number {
+    return this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 1]!;
+  }
 
   /**
    * Makes an entry for the key `bytes[start, end)`, and a string of `valueLength` bytes. Those are undefined: the

@@ -1,5 +1,5 @@
 /**
- * The number of nodes in the radix tree that the real server would keep for the same stream: XINFO shows it.
+ * The number of nodes in the radix tree that Valkey would keep for the same stream: XINFO shows it.
  *
  * The tree's keys are IDs of 16 bytes. A tree node either holds a run of bytes without a branch, or is a branch; each
  * key ends in a leaf. So the nodes can be counted from the depths at which neighbouring keys differ.

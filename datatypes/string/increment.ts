@@ -173,7 +173,7 @@ export const incrbyfloat = command(
     const { bytes, start, end } = value;
     const digits = addLongDoubleTexts(bytes, start, end, buffer, call.start(2), call.end(2));
     if (digits === null) throw whyNoSum(call, bytes, start, end);
-    // Never encoded as `int`, not even a whole number: the real server stores the text.
+    // Never encoded as `int`, not even a whole number: Valkey stores the text.
     replaceText(call, ref, digits, false);
     call.changed(1, EventClass.string, 'incrbyfloat');
     call.reply.text(digits);

@@ -18,7 +18,7 @@ import { readPosition } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type, ValueView } from '../store/entry.js';
 
-/** Size of an entry in the real server's table, whose memory is limited. */
+/** Size of an entry in Valkey's table, whose memory is limited. */
 const ENTRY_BYTES = 4;
 
 interface LcsOptions {
@@ -183,7 +183,7 @@ export const lcs = command(
     summary: 'Finds the longest subsequence that the strings of two keys have in common.',
   },
   (call) => {
-    // Like the real server, which reports a wrong type before a wrong option.
+    // Like Valkey, which reports a wrong type before a wrong option.
     const first = call.read(1);
     const second = call.read(2);
     const a = stringBytes(call, first);

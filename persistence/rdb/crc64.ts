@@ -5,11 +5,11 @@
  * at once ("slicing by 8"): table k holds the CRC of a byte followed by k zero bytes. Long ranges are computed in
  * WebAssembly, which has 64-bit integers.
  */
-import { Crc64Machine } from './crc64-machine.js';
+import { Crc64Wasm } from './crc64-wasm.js';
 
 /** From this length on, WebAssembly is faster, including the copy into its memory. */
 const LONG_BYTES = 512;
-/** A range of this length is worth the time that it takes to make the machine. */
+/** A range of this length is worth the time that it takes to instantiate the WebAssembly module. */
 const VERY_LONG_BYTES = 64 * 1024;
 
 /** 0xad93d23594c935a9 with its bits in reverse order. */
@@ -52,7 +52,7 @@ const { low: LOW, high: HIGH } = makeTables();
 export class Crc64 {
   private low = 0;
   private high = 0;
-  private machine: Crc64Machine | null = null;
+  private wasm: Crc64Wasm | null = null;
 
   /** Resets to the CRC of no bytes. */
   reset(): this {
@@ -63,7 +63,7 @@ export class Crc64 {
 
   /** Adds a range of bytes. */
   update(bytes: Uint8Array, start = 0, end = bytes.length): this {
-    const leastBytes = this.machine === null ? VERY_LONG_BYTES : LONG_BYTES;
+    const leastBytes = this.wasm === null ? VERY_LONG_BYTES : LONG_BYTES;
     let i = end - start < leastBytes ? start : this.updateLong(bytes, start, end);
     let l = this.low;
     let h = this.high;
@@ -93,14 +93,14 @@ export class Crc64 {
 
   /** Adds a long range except for a few bytes at its end, or nothing without WebAssembly. Returns the offset of the rest. */
   private updateLong(bytes: Uint8Array, start: number, end: number): number {
-    this.machine ??= Crc64Machine.make(LOW, HIGH);
-    const { machine } = this;
-    if (machine === null) return start;
-    machine.sum[0] = this.low;
-    machine.sum[1] = this.high;
-    const next = machine.update(bytes, start, end);
-    this.low = machine.sum[0] | 0;
-    this.high = machine.sum[1] | 0;
+    this.wasm ??= Crc64Wasm.make(LOW, HIGH);
+    const { wasm } = this;
+    if (wasm === null) return start;
+    wasm.sum[0] = this.low;
+    wasm.sum[1] = this.high;
+    const next = wasm.update(bytes, start, end);
+    this.low = wasm.sum[0] | 0;
+    this.high = wasm.sum[1] | 0;
     return next;
   }
 

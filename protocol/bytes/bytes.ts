@@ -150,7 +150,7 @@ const CARET = 0x5e;
 const DASH = 0x2d;
 const BACKSLASH = 0x5c;
 
-/** Like the real server, matching gives up after this many nested stars. */
+/** Like Valkey, matching gives up after this many nested stars. */
 const NESTED_STARS_MAX = 1000;
 
 /**
@@ -159,7 +159,7 @@ const NESTED_STARS_MAX = 1000;
  * Only the last star is ever retried: if the rest of the pattern matches nowhere after it, a longer match of an
  * earlier star cannot help. So the cost is at most pattern length × text length, for `*a*a*b` too.
  *
- * As in the real server, an empty text matches only an empty pattern, a class that is not closed ends with the
+ * As in Valkey, an empty text matches only an empty pattern, a class that is not closed ends with the
  * pattern, a reversed range such as `[z-a]` counts as `[a-z]`, `[]` matches nothing and `[^]` every byte.
  */
 export function globMatch(
@@ -262,7 +262,7 @@ function matchClass(
   return p < end ? p + 1 : end;
 }
 
-/** A text up to its first zero byte, which is all of it that the real server keeps in a C string. */
+/** A text up to its first zero byte, which is all of it that Valkey keeps in a C string. */
 export function untilZero(text: string): string {
   const end = text.indexOf('\0');
   return end === -1 ? text : text.slice(0, end);

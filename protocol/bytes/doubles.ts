@@ -141,7 +141,7 @@ const EXACT_INTEGER_MAX = 2 ** 62;
 export const MAX_DOUBLE = 32;
 
 /**
- * Prints a double as the real server does in both protocol versions: 0.1, -0, inf, 2.5e-9, 1e+19.
+ * Prints a double as Valkey does in both protocol versions: 0.1, -0, inf, 2.5e-9, 1e+19.
  *
  * @returns The offset after its last byte.
  */
@@ -200,7 +200,7 @@ function writeScientific(value: number, into: Uint8Array, at: number): number {
 /**
  * Adds a point or an exponent to the digits `bytes[start, end)`, and returns the new end. There is no exponent when the
  * last digit is at 10^-6 to 10^7, or when the point comes after at most 4 digits or before at most 2 zeros. These are
- * the bounds of fpconv, which the real server uses.
+ * the bounds of fpconv, which Valkey uses.
  *
  * @param point - After how many digits it comes.
  */

@@ -1,13 +1,13 @@
 /**
- * Finds the same decimal digits of a double as the real server.
+ * Finds the same decimal digits of a double as Valkey.
  *
- * The real server uses Grisu2, whose 64-bit arithmetic narrows the interval of numbers that round to the value a
+ * Valkey uses Grisu2, whose 64-bit arithmetic narrows the interval of numbers that round to the value a
  * little. Of 1000 values, about 999 get the shortest digits, as JavaScript prints them, and one gets a digit more.
  * Replies must agree to the byte, so the same arithmetic is done here: the interval's ends are rounded as in the
  * paper, and the rest is integer arithmetic on the result.
  *
  * Source: Florian Loitsch, "Printing Floating-Point Numbers Quickly and Accurately with Integers" (2010), for the
- * method, the range of exponents and the rule for the power of ten. The real server keeps every eighth power from
+ * method, the range of exponents and the rule for the power of ten. Valkey keeps every eighth power from
  * 10^-348, as fpconv does, and that decides digits, so it is the same here. The way digits are cut and rounded is our
  * own.
  */
@@ -153,7 +153,7 @@ export function exactDigits(value: number): Digits {
 
   const middle = BigInt(fraction * 2 ** added);
   const halfBit = BigInt(2 ** (added - 1));
-  // The next double below a power of two is half as far away. The real server assumes so even for 2^-1022.
+  // The next double below a power of two is half as far away. Valkey assumes so even for 2^-1022.
   const below = fraction === 2 ** (FRACTION_BITS - 1) ? halfBit / 2n : halfBit;
   const interval = {
     // Rounding may have moved the ends by one, so both are moved inwards.

@@ -1,4 +1,4 @@
-/** Counts that are int64 in the real server: numbers while those are exact, otherwise bigints. */
+/** Counts that are int64 in Valkey: numbers while those are exact, otherwise bigints. */
 
 export type Count = number | bigint;
 

@@ -158,8 +158,8 @@ const SHORT = /^-?\d+(?:\.(\d+))?$/;
 /**
  * Adds short decimals as integers. Null when the result may differ from the exact way.
  *
- * Integers of 15 digits are exact either way. Decimals below 2^5 are each read with an error of at most 2^-60 by the
- * real server, and their sum adds 2^-59: 2^-58 together, less than 0.5e-17. So 17 decimals show the sum of the texts.
+ * Integers of 15 digits are exact either way. Decimals below 2^5 are each read with an error of at most 2^-60 by Valkey,
+ * and their sum adds 2^-59: 2^-58 together, less than 0.5e-17. So 17 decimals show the sum of the texts.
  */
 function addShort(a: string, b: string): string | null {
   if (a.length > SHORT_SIZE_MAX || b.length > SHORT_SIZE_MAX) return null;

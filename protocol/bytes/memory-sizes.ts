@@ -13,7 +13,7 @@ const UNITS = new Map([
 ]);
 
 /**
- * Parses a memory size: up to 127 digits and a unit in any case. As in the real server, no digits mean 0, and the
+ * Parses a memory size: up to 127 digits and a unit in any case. As in Valkey, no digits mean 0, and the
  * result wraps around at 64 bits.
  *
  * @returns Bytes, or null when the text is not a size.

@@ -28,7 +28,7 @@ export const NUMKEYS_NOT_POSITIVE = refusal('ERR', 'numkeys should be greater th
 export const COUNT_NOT_POSITIVE = refusal('ERR', 'count should be greater than 0');
 export const DB_OUT_OF_RANGE = refusal('ERR', 'DB index is out of range');
 
-/** The real server exits in this case. */
+/** Valkey exits in this case. */
 export const NO_MEMORY = refusal('OOM', 'command not allowed as the system has no memory left.');
 
 export const OUT_OF_MEMORY = refusal('OOM', "command not allowed when used memory > 'maxmemory'.");

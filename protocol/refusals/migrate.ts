@@ -5,7 +5,7 @@ export const KEYS_AND_KEY = refusal(
   'ERR',
   'When using MIGRATE KEYS option, the key argument must be set to the empty string',
 );
-/** The connection could not be opened. The text is that of the real server, "client" included. */
+/** The connection could not be opened. The text is that of Valkey, "client" included. */
 export const TARGET_UNREACHABLE = refusal('IOERR', 'error or timeout connecting to the client');
 
 /** The connection failed while keys were sent. */
@@ -18,7 +18,7 @@ export const TARGET_LOST = {
 export const refusedByTarget = (error: string) =>
   refusal('ERR', `Target instance replied with error: ${error}`);
 
-/** The real server has no such reply: it would wait for the other server. */
+/** Valkey has no such reply: it would wait for the other server. */
 export const CANNOT_WAIT = refusal(
   'ERR',
   'MIGRATE is not possible in a script that is being debugged, or in an append-only file',

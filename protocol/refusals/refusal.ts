@@ -2,7 +2,7 @@
  * What an error reply is. The other files of this folder have all error replies by name, a file per subject.
  *
  * A refusal is thrown, or passed to `ReplyWriter.error`. It is a plain object made once, so it costs no stack trace.
- * The texts are those of the real server to the letter: clients match on the first word, some on the whole text.
+ * The texts are those of Valkey to the letter: clients match on the first word, some on the whole text.
  */
 import { untilZero } from '../bytes/bytes.js';
 
@@ -42,7 +42,7 @@ export function scriptError(line: string): Refusal {
 /** Errors show at most this many characters of an argument. */
 const MAX_QUOTED = 1024 * 1024;
 
-/** An argument as errors show it: only up to a zero byte, as the real server keeps it in a C string. */
+/** An argument as errors show it: only up to a zero byte, as Valkey keeps it in a C string. */
 export function quoted(given: string): string {
   return untilZero(given.length > MAX_QUOTED ? given.slice(0, MAX_QUOTED) : given);
 }

@@ -60,7 +60,7 @@ export const NO_SUCH_MODULE = refusal(
   'Error unloading module: no such module with that name',
 );
 
-/** The real server has no such reply: it can unload Lua. */
+/** Valkey has no such reply: it can unload Lua. */
 export const LUA_NOT_UNLOADABLE = refusal(
   'ERR',
   'Error unloading module: it is a part of this server',

@@ -15,12 +15,12 @@
 import { bestReplica } from './candidate.js';
 import type { Primary, Replica, Stage } from './instances.js';
 import { changeAddress } from './membership.js';
-import { endPause, follow, handOver } from './orders.js';
+import { endPause, sendFailoverTo, sendReplicaof } from './server-commands.js';
 import type { SentinelState } from './state.js';
-import { askPeers, electedLeader, MAX_DELAY_MS } from './votes.js';
+import { askPeers, electedLeader, MAX_DESYNC_MS } from './votes.js';
 
 /** The command FAILOVER needs at least this much time. */
-const SHORTEST_HAND_OVER_MS = 1000;
+const MIN_FAILOVER_COMMAND_MS = 1000;
 
 /** Begins a failover in a new epoch. */
 export function startFailover(state: SentinelState, primary: Primary): void {
@@ -30,13 +30,13 @@ export function startFailover(state: SentinelState, primary: Primary): void {
   failover.enter('wait_start', state.nowMs);
   state.announce('+new-epoch', primary, String(state.epoch));
   state.event('warning', '+try-failover', primary);
-  failover.startedAtMs = state.nowMs + state.host.randomInt(MAX_DELAY_MS);
+  failover.startedAtMs = state.nowMs + state.host.randomInt(MAX_DESYNC_MS);
 }
 
-/** Begins a failover if enough Sentinels say that the primary is down, and the last attempt is long ago. */
+/** Starts a failover on ODOWN, unless the last attempt began less than twice `failover-timeout` ago. */
 export function startFailoverIfDue(state: SentinelState, primary: Primary): void {
-  const { failover, isDownForAll, settings } = primary;
-  if (!isDownForAll || failover.isRunning) return;
+  const { failover, isOdown, settings } = primary;
+  if (!isOdown || failover.isRunning) return;
   const earliestMs = failover.startedAtMs + settings.failoverTimeoutMs * 2;
   if (state.nowMs >= earliestMs) {
     startFailover(state, primary);
@@ -112,7 +112,7 @@ function select(state: SentinelState, primary: Primary): void {
 function sendPromotion(state: SentinelState, primary: Primary): void {
   const { promoted } = primary.failover;
   if (promoted?.link.isConnected) {
-    follow(state, promoted, null);
+    sendReplicaof(state, promoted, null);
     waitForPromotion(state, primary, promoted);
   } else if (isOverdue(state, primary)) {
     abort(state, primary, '-failover-abort-slave-timeout');
@@ -122,10 +122,10 @@ function sendPromotion(state: SentinelState, primary: Primary): void {
 function sendFailover(state: SentinelState, primary: Primary): void {
   const { failover, link, settings } = primary;
   const leftMs = settings.failoverTimeoutMs - (state.nowMs - failover.stageSinceMs);
-  if (leftMs < SHORTEST_HAND_OVER_MS) {
+  if (leftMs < MIN_FAILOVER_COMMAND_MS) {
     abort(state, primary, '-failover-abort-master-timeout');
   } else if (link.isConnected && failover.promoted !== null) {
-    handOver(state, primary, failover.promoted.address, leftMs);
+    sendFailoverTo(state, primary, failover.promoted.address, leftMs);
     waitForPromotion(state, primary, failover.promoted);
   }
 }
@@ -173,12 +173,12 @@ function reconfigureReplicas(state: SentinelState, primary: Primary): void {
   const { promoted } = failover;
   if (promoted === null) return;
   const others = [...replicas.values()].filter((replica) => replica !== promoted);
-  for (const replica of others) giveUpIfLate(state, replica);
+  for (const replica of others) checkReconfTimeout(state, replica);
   let running = others.filter(isReconfiguring).length;
   for (const replica of others) {
     if (running >= settings.parallelSyncs) break;
     if (replica.reconfiguration !== 'none' || !replica.link.isConnected) continue;
-    sendReplica(state, replica, promoted, '+slave-reconf-sent');
+    reconfigureReplica(state, replica, promoted, '+slave-reconf-sent');
     running++;
   }
   endIfDone(state, primary, promoted, others);
@@ -188,20 +188,23 @@ function isReconfiguring({ reconfiguration }: Replica): boolean {
   return reconfiguration === 'sent' || reconfiguration === 'inprog';
 }
 
-function sendReplica(
+function reconfigureReplica(
   state: SentinelState,
   replica: Replica,
   promoted: Replica,
   event: string,
 ): void {
-  follow(state, replica, promoted.address);
+  sendReplicaof(state, replica, promoted.address);
   replica.reconfiguration = 'sent';
   replica.reconfiguredAtMs = state.nowMs;
   state.event('notice', event, replica);
 }
 
-/** A replica that does not obey must not hold up the others. It is told again after the failover. */
-function giveUpIfLate(state: SentinelState, replica: Replica): void {
+/**
+ * A replica that ignores REPLICAOF must not occupy one of `parallel-syncs`. It is reconfigured again after the
+ * failover.
+ */
+function checkReconfTimeout(state: SentinelState, replica: Replica): void {
   const limitMs = state.periods['slave-reconf-timeout'];
   if (replica.reconfiguration !== 'sent' || state.nowMs - replica.reconfiguredAtMs <= limitMs) {
     return;
@@ -218,9 +221,9 @@ function endIfDone(
 ): void {
   const isLate = isOverdue(state, primary);
   // It may come back. If not, it is the primary that the next failover replaces.
-  if (promoted.isDown && !isLate) return;
+  if (promoted.isSdown && !isLate) return;
   const isDone = others.every(
-    ({ isDown, reconfiguration }) => isDown || reconfiguration === 'done',
+    ({ isSdown, reconfiguration }) => isSdown || reconfiguration === 'done',
   );
   if (isLate) state.event('warning', '+failover-end-for-timeout', primary);
   if (!isLate && !isDone) return;
@@ -230,7 +233,7 @@ function endIfDone(
   for (const replica of others) {
     const isTold = replica.reconfiguration === 'done' || replica.reconfiguration === 'sent';
     if (isTold || !replica.link.isConnected) continue;
-    sendReplica(state, replica, promoted, '+slave-reconf-sent-be');
+    reconfigureReplica(state, replica, promoted, '+slave-reconf-sent-be');
   }
 }
 

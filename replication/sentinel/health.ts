@@ -1,13 +1,18 @@
-/** Whether an instance is down: in the eyes of this Sentinel, and of enough of them. */
+/** SDOWN and ODOWN, and connections that have gone silent. */
 
 import { type AnyInstance, Peer, Primary, primaryOf } from './instances.js';
 import type { Channel } from './link.js';
 import type { SentinelState } from './state.js';
 import { isStale } from './votes.js';
 
-/** A connection for hellos that is silent for so many `publish-period` is dead: a Sentinel hears its own hellos too. */
+/**
+ * A Pub/Sub connection that is silent for this many `publish-period` is dead, as a Sentinel receives its own hellos
+ * too.
+ */
 const SILENT_PERIODS = 3;
-/** A primary that calls itself a replica gets this many periods of INFO to change its mind. */
+/**
+ * A primary that reports the role of replica is SDOWN after `down-after-milliseconds` and this many periods of INFO.
+ */
 const ROLE_PERIODS = 2;
 
 /** Closes connections that seem open but bring nothing any more. */
@@ -23,25 +28,25 @@ export function closeDeadConnections(state: SentinelState, instance: AnyInstance
     link.closed(channel);
   };
   const limitMs = primaryOf(instance).settings.downAfterMs / 2;
-  const isUnanswered = link.unansweredSinceMs > 0 && nowMs - link.unansweredSinceMs > limitMs;
-  if (isOld('commands') && isUnanswered && nowMs - link.answeredAtMs > limitMs) close('commands');
-  const silentMs = nowMs - link.heardAtMs;
-  if (isOld('hellos') && silentMs > periods['publish-period'] * SILENT_PERIODS) close('hellos');
+  const isUnanswered = link.pingPendingSinceMs > 0 && nowMs - link.pingPendingSinceMs > limitMs;
+  if (isOld('commands') && isUnanswered && nowMs - link.lastPongAtMs > limitMs) close('commands');
+  const silentMs = nowMs - link.pubsubActiveAtMs;
+  if (isOld('pubsub') && silentMs > periods['publish-period'] * SILENT_PERIODS) close('pubsub');
 }
 
-/** Works out `isDown`, and reports a change. */
-export function checkDown(state: SentinelState, instance: AnyInstance): void {
+/** Valkey: `sentinelCheckSubjectivelyDown`. */
+export function checkSdown(state: SentinelState, instance: AnyInstance): void {
   const isDown = isSilent(state, instance) || isUnfitPrimary(state, instance);
-  if (isDown === instance.isDown) return;
-  instance.isDown = isDown;
-  if (isDown) instance.downSinceMs = state.nowMs;
+  if (isDown === instance.isSdown) return;
+  instance.isSdown = isDown;
+  if (isDown) instance.sdownSinceMs = state.nowMs;
   else if (!(instance instanceof Peer)) instance.hasKilledScript = false;
   state.event('warning', isDown ? '+sdown' : '-sdown', instance);
 }
 
 function isSilent({ nowMs }: SentinelState, instance: AnyInstance): boolean {
-  const { aliveAtMs, isConnected, unansweredSinceMs } = instance.link;
-  const sinceMs = unansweredSinceMs || (isConnected ? nowMs : aliveAtMs);
+  const { lastOkReplyAtMs, isConnected, pingPendingSinceMs } = instance.link;
+  const sinceMs = pingPendingSinceMs || (isConnected ? nowMs : lastOkReplyAtMs);
   return nowMs - sinceMs > primaryOf(instance).settings.downAfterMs;
 }
 
@@ -49,20 +54,21 @@ function isSilent({ nowMs }: SentinelState, instance: AnyInstance): boolean {
 function isUnfitPrimary({ nowMs, periods }: SentinelState, instance: AnyInstance): boolean {
   if (!(instance instanceof Primary)) return false;
   const { rebootedAtMs, role, roleSinceMs, settings } = instance;
-  const patienceMs = settings.downAfterMs + periods['info-period'] * ROLE_PERIODS;
-  if (role === 'slave' && nowMs - roleSinceMs > patienceMs) return true;
+  const graceMs = settings.downAfterMs + periods['info-period'] * ROLE_PERIODS;
+  if (role === 'slave' && nowMs - roleSinceMs > graceMs) return true;
   return rebootedAtMs > 0 && nowMs - rebootedAtMs > settings.rebootDownAfterMs;
 }
 
-/** Works out `isDownForAll`, and reports a change. */
-export function checkDownForAll(state: SentinelState, primary: Primary): void {
-  const { isDown, peers, settings } = primary;
-  const witnesses =
-    1 + [...peers.values()].filter((peer) => peer.saysDown && !isStale(state, peer)).length;
-  const isDownForAll = isDown && witnesses >= settings.quorum;
-  if (isDownForAll === primary.isDownForAll) return;
-  primary.isDownForAll = isDownForAll;
-  if (!isDownForAll) return state.event('warning', '-odown', primary);
-  state.event('warning', '+odown', primary, ` #quorum ${witnesses}/${settings.quorum}`);
-  primary.downForAllSinceMs = state.nowMs;
+/** Valkey: `sentinelCheckObjectivelyDown`. */
+export function checkOdown(state: SentinelState, primary: Primary): void {
+  const { isSdown, peers, settings } = primary;
+  const reports =
+    1 +
+    [...peers.values()].filter((peer) => peer.reportsPrimaryDown && !isStale(state, peer)).length;
+  const isOdown = isSdown && reports >= settings.quorum;
+  if (isOdown === primary.isOdown) return;
+  primary.isOdown = isOdown;
+  if (!isOdown) return state.event('warning', '-odown', primary);
+  state.event('warning', '+odown', primary, ` #quorum ${reports}/${settings.quorum}`);
+  primary.odownSinceMs = state.nowMs;
 }

@@ -26,15 +26,15 @@ export function sendHello(state: SentinelState, instance: AnyInstance): void {
     ...[ip, settings.announcePort || host.port, id, epoch, primary.name],
     ...[state.nameOf(currentAddress), currentAddress.port, primary.configEpoch],
   ];
-  state.ask(instance, ['PUBLISH', HELLO_CHANNEL, fields.join(',')], (reply) => {
-    if (typeof reply === 'number') instance.publishedAtMs = state.nowMs;
+  state.sendCommand(instance, ['PUBLISH', HELLO_CHANNEL, fields.join(',')], (reply) => {
+    if (typeof reply === 'number') instance.helloSentAtMs = state.nowMs;
   });
 }
 
 /** Has hellos sent at once, since the address of the primary is new. */
-export function hurryHellos(primary: Primary): void {
+export function forceHellos(primary: Primary): void {
   for (const instance of [primary, ...primary.replicas.values(), ...primary.peers.values()]) {
-    instance.publishedAtMs = 0;
+    instance.helloSentAtMs = 0;
   }
 }
 
@@ -47,14 +47,15 @@ export function receiveHello(state: SentinelState, hello: string): void {
   if (id === state.id || !ID.test(id)) return;
   const address = state.addressOf(ip, Number(port));
   const peer =
-    address && (knownPeer(state, primary, address, id) ?? meet(state, primary, address, id));
-  state.seeEpoch(Number(epoch), primary);
+    address &&
+    (knownPeer(state, primary, address, id) ?? addOrMovePeer(state, primary, address, id));
+  state.updateEpoch(Number(epoch), primary);
   if (!peer) return;
   peer.helloAtMs = state.nowMs;
   const target = state.addressOf(host, Number(hostPort));
   // A name that is not looked up yet: the next hello will find it.
   if (!target || target.ip === '') return;
-  learnAddress(state, peer, target, Number(configEpoch));
+  updatePrimaryAddress(state, peer, target, Number(configEpoch));
 }
 
 function knownPeer(
@@ -68,7 +69,7 @@ function knownPeer(
 }
 
 /** Adds a Sentinel that is new, or has another address than before. */
-function meet(
+function addOrMovePeer(
   state: SentinelState,
   primary: Primary,
   address: Address,
@@ -86,7 +87,7 @@ function meet(
   return peer;
 }
 
-/** Where one Sentinel is, no other one can be: it is gone, for all primaries. */
+/** A Sentinel with another ID at the same address has been replaced. Removes it from all primaries. */
 function forgetAtSameAddress(
   state: SentinelState,
   primary: Primary,
@@ -108,7 +109,7 @@ function moveOthers(state: SentinelState, peer: Peer): void {
   state.event('notice', '+sentinel-address-update', peer, count);
 }
 
-function learnAddress(
+function updatePrimaryAddress(
   state: SentinelState,
   peer: Peer,
   target: Address,

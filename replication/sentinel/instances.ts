@@ -2,7 +2,7 @@
 import type { Address } from './host.js';
 import type { Link } from './link.js';
 
-/** As clients and events call them. */
+/** The names in replies and events. */
 export type Kind = 'master' | 'slave' | 'sentinel';
 export type Role = 'master' | 'slave';
 
@@ -16,11 +16,11 @@ export class Instance {
   link: Link;
   /** The `run_id` of a server, the ID of a Sentinel; empty while it is unknown. */
   runId = '';
-  /** Whether it is down in the eyes of this Sentinel, and since when; the time stays when it is up again. */
-  isDown = false;
-  downSinceMs = 0;
+  /** SDOWN: subjectively down, and since when. The time stays when it is up again. */
+  isSdown = false;
+  sdownSinceMs = 0;
   /** When a hello about its primary was last published there. */
-  publishedAtMs: number;
+  helloSentAtMs: number;
   /** Whether it is no longer watched: replies that are still on their way mean nothing. */
   isRemoved = false;
 
@@ -29,15 +29,15 @@ export class Instance {
     this.name = name;
     this.address = address;
     this.link = link;
-    this.publishedAtMs = nowMs;
+    this.helloSentAtMs = nowMs;
   }
 }
 
 /** The field `master_failover_state` in INFO: old servers do not have it. */
-export type OwnFailover = 'unsupported' | 'none' | 'running';
+export type ServerFailoverState = 'unsupported' | 'none' | 'running';
 
 /** A server, which reports its state by INFO. */
-export class WatchedServer extends Instance {
+export class MonitoredServer extends Instance {
   /** The last reply to INFO, and when it came; 0 for never. */
   info: string | null = null;
   infoAtMs = 0;
@@ -46,8 +46,8 @@ export class WatchedServer extends Instance {
   /** For how long it has had no link to its primary, as it says. */
   linkDownMs = 0;
   /** Whether it runs the command FAILOVER. */
-  ownFailover: OwnFailover = 'unsupported';
-  ownFailoverSinceMs: number;
+  failoverState: ServerFailoverState = 'unsupported';
+  failoverStateSinceMs: number;
   /** Whether it was sent SCRIPT KILL since it is down. */
   hasKilledScript = false;
 
@@ -55,41 +55,41 @@ export class WatchedServer extends Instance {
     super(kind, name, address, link, nowMs);
     this.role = kind;
     this.roleSinceMs = nowMs;
-    this.ownFailoverSinceMs = nowMs;
+    this.failoverStateSinceMs = nowMs;
   }
 }
 
 /** How far a replica is on its way to a new primary. */
 export type Reconfiguration = 'none' | 'sent' | 'inprog' | 'done';
 
-export class Replica extends WatchedServer {
+export class Replica extends MonitoredServer {
   readonly primary: Primary;
   priority = DEFAULT_PRIORITY;
   offset = 0;
   /** Whether clients are told of it. */
   isAnnounced = true;
-  /** The primary that it follows, as it says; empty while it is unknown. */
-  followedHost = '';
-  followedPort = 0;
+  /** `master_host` and `master_port` of its INFO; empty while unknown. */
+  primaryHost = '';
+  primaryPort = 0;
   isLinkUp = false;
-  /** Since when it follows that primary. */
-  followsSinceMs: number;
+  /** When that address last changed. */
+  primaryChangedAtMs: number;
   reconfiguration: Reconfiguration = 'none';
-  /** When it was told to follow the new primary. */
+  /** When it was sent REPLICAOF in a failover. */
   reconfiguredAtMs = 0;
 
   constructor(primary: Primary, name: string, address: Address, link: Link, nowMs: number) {
     super('slave', name, address, link, nowMs);
     this.primary = primary;
-    this.followsSinceMs = nowMs;
+    this.primaryChangedAtMs = nowMs;
   }
 }
 
 /** Another Sentinel. Its name is its ID. */
 export class Peer extends Instance {
   readonly primary: Primary;
-  /** Whether it says that the primary is down, and when it last answered that question. */
-  saysDown = false;
+  /** Its last reply to IS-MASTER-DOWN-BY-ADDR, and when it came. */
+  reportsPrimaryDown = false;
   repliedAtMs: number;
   /** Whom it voted for, and in which epoch; empty for nobody. */
   leader = '';
@@ -139,7 +139,7 @@ export class Failover {
     return this.stage !== 'none';
   }
 
-  /** Whether the promoted replica is known to be a primary: there is no way back. */
+  /** Whether the promoted replica has reported the role of primary. The failover can no longer be aborted. */
   get isDecided(): boolean {
     return this.stage === 'reconf_slaves' || this.stage === 'update_config';
   }
@@ -172,7 +172,7 @@ export interface PrimarySettings {
   clientReconfigScript: string;
 }
 
-export class Primary extends WatchedServer {
+export class Primary extends MonitoredServer {
   readonly settings: PrimarySettings;
   /** The names under which its servers know commands, by the usual names in lower case. */
   readonly renamedCommands = new Map<string, string>();
@@ -180,9 +180,9 @@ export class Primary extends WatchedServer {
   readonly peers = new Map<string, Peer>();
   /** The epoch in which its address was decided. */
   configEpoch = 0;
-  /** Whether enough Sentinels say that it is down. */
-  isDownForAll = false;
-  downForAllSinceMs = 0;
+  /** ODOWN: `quorum` Sentinels report it as SDOWN. */
+  isOdown = false;
+  odownSinceMs = 0;
   /** When it came back with another run ID and without answering PING since; 0 for never. */
   rebootedAtMs = 0;
   /** Whom this Sentinel voted for, and in which epoch; empty for nobody. */

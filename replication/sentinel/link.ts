@@ -6,61 +6,61 @@
  */
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 
-/** The two connections to a server. To another Sentinel there is only the first. */
-export type Channel = 'commands' | 'hellos';
+/** The two connections to a server. Another Sentinel needs no `pubsub` one. */
+export type Channel = 'commands' | 'pubsub';
 
 export type Answer = (reply: ReplyValue) => void;
 
 export class Link {
   /** How many instances use it. */
-  users = 1;
+  refCount = 1;
   /** When each connection was opened; 0 for one that is closed. */
-  readonly openedAtMs: Record<Channel, number> = { commands: 0, hellos: 0 };
-  /** Who waits for the next replies, in the order of the requests. */
-  readonly waiting: Answer[] = [];
+  readonly openedAtMs: Record<Channel, number> = { commands: 0, pubsub: 0 };
+  /** The callbacks of the commands that have no reply yet, in order. */
+  readonly pendingCommands: Answer[] = [];
 
   /** When it last gave a good reply to PING. */
-  aliveAtMs: number;
+  lastOkReplyAtMs: number;
   /** When it last gave any reply to PING. */
-  answeredAtMs: number;
+  lastPongAtMs: number;
   /** When the first PING was sent that has no good reply yet; 0 if there is none. */
-  unansweredSinceMs: number;
+  pingPendingSinceMs: number;
   /** When the last PING was sent. */
   pingedAtMs = 0;
   /** When it was last tried to connect. */
-  triedAtMs = 0;
-  /** When the connection for hellos last brought anything. */
-  heardAtMs = 0;
-  /** How many replies come there before that to SUBSCRIBE. */
-  greetings = 0;
+  connectTriedAtMs = 0;
+  /** When the Pub/Sub connection last received anything. */
+  pubsubActiveAtMs = 0;
+  /** How many replies (AUTH, CLIENT SETNAME) precede that of SUBSCRIBE there. */
+  setupReplies = 0;
 
-  private readonly hasHellos: boolean;
+  private readonly hasPubsub: boolean;
 
-  /** @param hasHellos - Whether there is a second connection for hellos. */
-  constructor(hasHellos: boolean, nowMs: number) {
-    this.hasHellos = hasHellos;
+  /** @param hasPubsub - Whether there is a second Pub/Sub connection. */
+  constructor(hasPubsub: boolean, nowMs: number) {
+    this.hasPubsub = hasPubsub;
     // A link that never opens counts as a PING without an answer.
-    this.aliveAtMs = nowMs;
-    this.answeredAtMs = nowMs;
-    this.unansweredSinceMs = nowMs;
+    this.lastOkReplyAtMs = nowMs;
+    this.lastPongAtMs = nowMs;
+    this.pingPendingSinceMs = nowMs;
   }
 
   /** Whether all its connections are open, or being opened. */
   get isConnected(): boolean {
-    const { commands, hellos } = this.openedAtMs;
-    return commands > 0 && (hellos > 0 || !this.hasHellos);
+    const { commands, pubsub } = this.openedAtMs;
+    return commands > 0 && (pubsub > 0 || !this.hasPubsub);
   }
 
   /** Begins anew, as for an instance that was never asked. */
-  forget(nowMs: number): void {
-    this.aliveAtMs = nowMs;
-    this.answeredAtMs = nowMs;
-    this.unansweredSinceMs = nowMs;
+  reset(nowMs: number): void {
+    this.lastOkReplyAtMs = nowMs;
+    this.lastPongAtMs = nowMs;
+    this.pingPendingSinceMs = nowMs;
     this.pingedAtMs = 0;
   }
 
   closed(channel: Channel): void {
     this.openedAtMs[channel] = 0;
-    if (channel === 'commands') this.waiting.length = 0;
+    if (channel === 'commands') this.pendingCommands.length = 0;
   }
 }

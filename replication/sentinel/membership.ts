@@ -75,7 +75,7 @@ export function addPeer(
   if (primary.peers.has(id)) return undefined;
   const { nowMs } = state;
   const shared = state.peersWithId(id)[0]?.link;
-  if (shared !== undefined) shared.users++;
+  if (shared !== undefined) shared.refCount++;
   const peer = new Peer(primary, id, address, shared ?? new Link(false, nowMs), nowMs);
   primary.peers.set(id, peer);
   return peer;
@@ -95,12 +95,17 @@ export function resetPrimary(state: SentinelState, primary: Primary, keepsPeers:
   removeAll(state, primary.replicas);
   if (!keepsPeers) removeAll(state, primary.peers);
   disconnect(state, primary);
-  primary.link.forget(nowMs);
+  primary.link.reset(nowMs);
   primary.failover = new Failover();
-  Object.assign(primary, {
-    ...{ isDown: false, isDownForAll: false, rebootedAtMs: 0, hasKilledScript: false },
-    ...{ leader: '', runId: '', role: 'master', roleSinceMs: nowMs, infoAtMs: 0 },
-  });
+  primary.isSdown = false;
+  primary.isOdown = false;
+  primary.rebootedAtMs = 0;
+  primary.hasKilledScript = false;
+  primary.leader = '';
+  primary.runId = '';
+  primary.role = 'master';
+  primary.roleSinceMs = nowMs;
+  primary.infoAtMs = 0;
 }
 
 /** The primary is now at another address. The old one stays as a replica, so that it is told to follow the new one. */
@@ -109,8 +114,8 @@ export function changeAddress(state: SentinelState, primary: Primary, address: A
   if (!isSameAddress(primary.address, address)) replicas.push(primary.address);
   resetPrimary(state, primary, true);
   primary.address = address;
-  primary.downSinceMs = 0;
-  primary.downForAllSinceMs = 0;
+  primary.sdownSinceMs = 0;
+  primary.odownSinceMs = 0;
   for (const other of replicas) {
     const replica = isSameAddress(other, address) ? undefined : addReplica(state, primary, other);
     if (replica !== undefined) state.event('notice', '+slave', replica);
@@ -120,7 +125,7 @@ export function changeAddress(state: SentinelState, primary: Primary, address: A
 
 /** Closes the connections to an instance. It is connected again soon. */
 export function disconnect({ host }: SentinelState, { link }: AnyInstance): void {
-  for (const channel of ['commands', 'hellos'] as const) {
+  for (const channel of ['commands', 'pubsub'] as const) {
     if (link.openedAtMs[channel] === 0) continue;
     host.close(link, channel);
     link.closed(channel);
@@ -134,6 +139,6 @@ function removeAll(state: SentinelState, instances: Map<string, Replica | Peer>)
 
 function remove(state: SentinelState, instance: AnyInstance): void {
   instance.isRemoved = true;
-  instance.link.users--;
-  if (instance.link.users === 0) disconnect(state, instance);
+  instance.link.refCount--;
+  if (instance.link.refCount === 0) disconnect(state, instance);
 }

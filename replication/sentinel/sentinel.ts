@@ -1,34 +1,31 @@
 /**
- * A Sentinel: watches primaries and their replicas, and makes a replica the new primary when the old one is down.
+ * A Sentinel: monitors primaries and their replicas, and promotes a replica when a primary is down. Valkey:
+ * `sentinel.c`.
  *
- * This is its brain, without sockets, clock or files. It is told what happened and when, and asks its host to act:
+ * This is the logic, without sockets, clock or files. It is told what happened and when, and asks its host to act:
+ * `sentinel.at(nowMs).receiveReply(link, 'PONG')`.
  *
- * ```ts
- * sentinel.at(nowMs).tick();
- * sentinel.at(nowMs).answered(link, 'PONG');
- * ```
- *
- * Several Sentinels, ours and real ones, watch the same primaries. What one alone sees may be wrong; so some must agree
- * that a primary is down, and most must agree on who replaces it.
+ * Several Sentinels, of this server or of Valkey, monitor the same primaries. One alone only reaches SDOWN. ODOWN needs
+ * `quorum` of them, and a failover needs a leader that a majority has elected.
  */
 import { ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { bestReplica } from './candidate.js';
-import { connect, keepInTouch } from './contact.js';
 import { continueFailover, startFailover, startFailoverIfDue } from './failover.js';
-import { checkDown, checkDownForAll, closeDeadConnections } from './health.js';
+import { checkOdown, checkSdown, closeDeadConnections } from './health.js';
 import { receiveHello } from './hellos.js';
 import type { SentinelHost } from './host.js';
 import { type AnyInstance, Primary } from './instances.js';
 import type { Channel, Link } from './link.js';
 import { addPrimary, disconnect, removePrimary, resetPrimary } from './membership.js';
+import { connect, sendPeriodicCommands } from './polling.js';
 import { SentinelState } from './state.js';
 import { askPeers, type Vote, vote } from './votes.js';
 
 /** Why SENTINEL FAILOVER is refused. */
 export type FailoverRefusal = 'unsupported' | 'running' | 'no-good-replica';
 
-/** What this Sentinel says of a primary, and its last vote. */
-export interface Judgement extends Vote {
+/** The reply to IS-MASTER-DOWN-BY-ADDR. */
+export interface DownReply extends Vote {
   readonly isDown: boolean;
 }
 
@@ -72,30 +69,30 @@ export class Sentinel {
    * started together would all ask for votes together, and none would be elected.
    */
   tick(): void {
-    this.checkClock();
+    this.checkTilt();
     for (const primary of [...this.state.primaries.values()]) {
-      this.lookAfter(primary);
-      for (const replica of [...primary.replicas.values()]) this.lookAfter(replica);
-      for (const peer of [...primary.peers.values()]) this.lookAfter(peer);
+      this.handleInstance(primary);
+      for (const replica of [...primary.replicas.values()]) this.handleInstance(replica);
+      for (const peer of [...primary.peers.values()]) this.handleInstance(peer);
     }
   }
 
-  private lookAfter(instance: AnyInstance): void {
+  private handleInstance(instance: AnyInstance): void {
     const { state } = this;
     connect(state, instance);
-    keepInTouch(state, instance);
+    sendPeriodicCommands(state, instance);
     if (state.isTilted) return;
     closeDeadConnections(state, instance);
-    checkDown(state, instance);
+    checkSdown(state, instance);
     if (!(instance instanceof Primary)) return;
-    checkDownForAll(state, instance);
+    checkOdown(state, instance);
     startFailoverIfDue(state, instance);
     continueFailover(state, instance);
     askPeers(state, instance, false);
   }
 
-  /** When the process stood still, or the date was changed, all seem to be silent: then it only watches for a while. */
-  private checkClock(): void {
+  /** After a stall or a change of the date, every instance would look silent. In TILT mode a Sentinel only monitors. */
+  private checkTilt(): void {
     const { state } = this;
     const { nowMs, periods } = state;
     const passedMs = nowMs - this.tickedAtMs;
@@ -111,26 +108,26 @@ export class Sentinel {
   }
 
   /** The next reply came on the connection for commands. */
-  answered(link: Link, reply: ReplyValue): void {
-    link.waiting.shift()?.(reply);
+  receiveReply(link: Link, reply: ReplyValue): void {
+    link.pendingCommands.shift()?.(reply);
   }
 
-  /** A reply or a message came on the connection for hellos. */
-  heard(link: Link, value: ReplyValue): void {
-    link.heardAtMs = this.state.nowMs;
+  /** A reply or a message came on the Pub/Sub connection. */
+  receivePubsub(link: Link, value: ReplyValue): void {
+    link.pubsubActiveAtMs = this.state.nowMs;
     const [kind, , hello] = Array.isArray(value) ? value : [];
     if (kind === 'message' && typeof hello === 'string') receiveHello(this.state, hello);
-    if (link.greetings > 0) {
-      link.greetings--;
+    if (link.setupReplies > 0) {
+      link.setupReplies--;
     } else if (value instanceof ReplyError) {
       // Without a subscription, e.g. since the password is wrong, the connection is of no use.
-      this.state.host.close(link, 'hellos');
-      link.closed('hellos');
+      this.state.host.close(link, 'pubsub');
+      link.closed('pubsub');
     }
   }
 
   /** Another Sentinel sent a hello. */
-  greeted(hello: string): void {
+  receiveHello(hello: string): void {
     receiveHello(this.state, hello);
   }
 
@@ -165,12 +162,12 @@ export class Sentinel {
   failOver(primary: Primary, isCoordinated: boolean): FailoverRefusal | undefined {
     const { state } = this;
     const { failover } = primary;
-    if (isCoordinated && primary.ownFailover === 'unsupported') return 'unsupported';
+    if (isCoordinated && primary.failoverState === 'unsupported') return 'unsupported';
     if (failover.isRunning) return 'running';
     if (bestReplica(state, primary) === undefined) return 'no-good-replica';
     state.host.log('notice', `Executing user requested FAILOVER of '${primary.name}'`);
-    primary.isDown = true;
-    primary.downSinceMs = state.nowMs;
+    primary.isSdown = true;
+    primary.sdownSinceMs = state.nowMs;
     startFailover(state, primary);
     failover.isCoordinated = isCoordinated;
     failover.isForced = !isCoordinated;
@@ -183,19 +180,19 @@ export class Sentinel {
    *
    * @param candidate - Whom it wants this one to vote for; `*` for no vote.
    */
-  judge(host: string, port: number, epoch: number, candidate: string): Judgement {
+  isPrimaryDownByAddr(host: string, port: number, epoch: number, candidate: string): DownReply {
     const { state } = this;
     const isThere = ({ address }: Primary) => state.isAt(address, host, port);
     const primary = [...state.primaries.values()].find(isThere);
     if (primary === undefined) return { isDown: false, leader: '', epoch: 0 };
-    const isDown = primary.isDown && !state.isTilted;
+    const isDown = primary.isSdown && !state.isTilted;
     if (candidate === '*') return { isDown, leader: '', epoch: 0 };
     return { isDown, ...vote(state, primary, epoch, candidate) };
   }
 
   /** SENTINEL CKQUORUM. */
   quorumOf({ peers, settings }: Primary): Quorum {
-    const usable = 1 + [...peers.values()].filter(({ isDown }) => !isDown).length;
+    const usable = 1 + [...peers.values()].filter(({ isSdown }) => !isSdown).length;
     const majority = Math.floor((peers.size + 1) / 2) + 1;
     return { usable, hasQuorum: usable >= settings.quorum, hasMajority: usable >= majority };
   }

@@ -64,7 +64,7 @@ export class SentinelState {
   epoch = 0;
   /** The time of the event that is being handled, in ms since 1970. */
   nowMs = 0;
-  /** Since when the clock is not to be trusted; 0 while it is. */
+  /** Since when it is in TILT mode; 0 if it is not. */
   tiltSinceMs = 0;
 
   constructor(host: SentinelHost) {
@@ -93,8 +93,8 @@ export class SentinelState {
     return other !== undefined && isSameAddress(address, other);
   }
 
-  /** Moves on to an epoch that somebody else has begun. */
-  seeEpoch(epoch: number, primary: Primary): void {
+  /** Adopts a higher epoch of another Sentinel. */
+  updateEpoch(epoch: number, primary: Primary): void {
     if (!(epoch > this.epoch && Number.isSafeInteger(epoch))) return;
     this.epoch = epoch;
     this.host.save();
@@ -107,10 +107,10 @@ export class SentinelState {
   }
 
   /** Sends a request. It is lost when the connection breaks. */
-  ask(instance: AnyInstance, words: readonly string[], answer: Answer = () => {}): void {
+  sendCommand(instance: AnyInstance, words: readonly string[], answer: Answer = () => {}): void {
     const { link } = instance;
     if (link.openedAtMs.commands === 0) return;
-    link.waiting.push((reply) => {
+    link.pendingCommands.push((reply) => {
       if (!instance.isRemoved) answer(reply);
     });
     this.send(instance, 'commands', words);

@@ -10,9 +10,9 @@ import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { Peer, Primary } from './instances.js';
 import type { SentinelState } from './state.js';
 
-/** A Sentinel that voted for another one waits this much longer, at most, before its own next attempt. In ms. */
-export const MAX_DELAY_MS = 1000;
-/** What others said counts for so many periods. */
+/** The largest random delay of a failover attempt, so that Sentinels do not split the vote again. ms. */
+export const MAX_DESYNC_MS = 1000;
+/** A peer's reply is valid for this many `ask-period`. */
 const VALID_PERIODS = 5;
 
 export interface Vote {
@@ -29,14 +29,14 @@ export function vote(
   candidate: string,
 ): Vote {
   const { host, id, nowMs } = state;
-  state.seeEpoch(epoch, primary);
+  state.updateEpoch(epoch, primary);
   if (primary.leaderEpoch < epoch && state.epoch === epoch) {
     primary.leader = candidate;
     primary.leaderEpoch = epoch;
     host.save();
     state.announce('+vote-for-leader', primary, `${candidate} ${epoch}`);
     // The other one gets time for its failover.
-    if (candidate !== id) primary.failover.startedAtMs = nowMs + host.randomInt(MAX_DELAY_MS);
+    if (candidate !== id) primary.failover.startedAtMs = nowMs + host.randomInt(MAX_DESYNC_MS);
   }
   return { leader: primary.leader, epoch: primary.leaderEpoch };
 }
@@ -73,16 +73,16 @@ export function askPeers(state: SentinelState, primary: Primary, isAtOnce: boole
   const { nowMs, periods } = state;
   const { failover } = primary;
   // In a coordinated failover the primary is up, and the votes are still needed.
-  if (!primary.isDown && failover.stage !== 'wait_start') {
+  if (!primary.isSdown && failover.stage !== 'wait_start') {
     // Reports of an earlier outage must not count toward the quorum of the next one.
-    for (const peer of primary.peers.values()) peer.saysDown = false;
+    for (const peer of primary.peers.values()) peer.reportsPrimaryDown = false;
     return;
   }
   const period = periods['ask-period'];
   for (const peer of primary.peers.values()) {
     const silentMs = nowMs - peer.repliedAtMs;
     if (isStale(state, peer)) {
-      peer.saysDown = false;
+      peer.reportsPrimaryDown = false;
       peer.leader = '';
     }
     if (peer.link.isConnected && (isAtOnce || silentMs >= period)) askPeer(state, primary, peer);
@@ -92,22 +92,22 @@ export function askPeers(state: SentinelState, primary: Primary, isAtOnce: boole
 function askPeer(state: SentinelState, primary: Primary, peer: Peer): void {
   const { address, failover } = primary;
   const [epoch, candidate] = failover.isRunning ? [failover.epoch, state.id] : [state.epoch, '*'];
-  state.ask(
+  state.sendCommand(
     peer,
     [
       ...['SENTINEL', 'is-master-down-by-addr', state.nameOf(address), String(address.port)],
       ...[String(epoch), candidate],
     ],
-    (reply) => hearPeer(state, peer, reply),
+    (reply) => receiveDownReply(state, peer, reply),
   );
 }
 
-function hearPeer({ host, nowMs }: SentinelState, peer: Peer, reply: ReplyValue): void {
+function receiveDownReply({ host, nowMs }: SentinelState, peer: Peer, reply: ReplyValue): void {
   if (!Array.isArray(reply) || reply.length !== 3) return;
   const [isDown, leader, epoch] = reply;
   if (typeof leader !== 'string' || typeof epoch !== 'number') return;
   peer.repliedAtMs = nowMs;
-  peer.saysDown = isDown === 1;
+  peer.reportsPrimaryDown = isDown === 1;
   if (leader === '*') return;
   if (peer.leaderEpoch !== epoch) host.log('notice', `${peer.name} voted for ${leader} ${epoch}`);
   peer.leader = leader;

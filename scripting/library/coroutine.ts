@@ -162,7 +162,11 @@ export function openCoroutine(machine: Machine): void {
   const library = new Table();
   register(library, {
     create: (thread) => thread.answer(create(thread, checkLuaFunction(thread))),
-    ...{ resume, running, status, wrap, yield: yieldNow },
+    resume,
+    running,
+    status,
+    wrap,
+    yield: yieldNow,
   });
   machine.globals.set('coroutine', library);
 }

@@ -117,12 +117,17 @@ export function openMath(machine: Machine, random: ScriptRandom): void {
   }
   const remainder = binary((x, y) => x % y);
   register(library, {
-    ...{ atan2: binary(atan2), fmod: remainder, mod: remainder, pow: binary(power) },
+    atan2: binary(atan2),
+    fmod: remainder,
+    mod: remainder,
+    pow: binary(power),
     deg: unary((x) => x / (Math.PI / 180)),
     rad: unary((x) => x * (Math.PI / 180)),
     max: extreme((x, best) => x > best),
     min: extreme((x, best) => x < best),
-    ...{ frexp, ldexp, modf },
+    frexp,
+    ldexp,
+    modf,
     ...randomFunctions(random),
   });
   library.set('pi', Math.PI);

@@ -32,7 +32,16 @@ const NATIVE_ALIGNMENT = 8;
 
 /** Sizes of options without a number, in bytes. */
 const SIZES: Readonly<Record<string, number>> = {
-  ...{ b: 1, B: 1, h: 2, H: 2, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1 },
+  b: 1,
+  B: 1,
+  h: 2,
+  H: 2,
+  l: 8,
+  L: 8,
+  T: 8,
+  f: 4,
+  d: 8,
+  x: 1,
 };
 
 /** Reads a format option by option, and keeps the byte order and alignment. */

@@ -82,7 +82,24 @@ function callIterator(
 
 /** The functions, by the names that they have in translations. */
 export const RUNTIME = {
-  ...{ call, callIterator, replacesCall, returnOne, runEntered, startCall },
-  ...{ getField, getIndex, getLength, join, mayBeEqual, setField, setIndex },
-  ...{ concatenate, copyVarargs, makeClosure, modulo, newTable, power, setList },
+  call,
+  callIterator,
+  replacesCall,
+  returnOne,
+  runEntered,
+  startCall,
+  getField,
+  getIndex,
+  getLength,
+  join,
+  mayBeEqual,
+  setField,
+  setIndex,
+  concatenate,
+  copyVarargs,
+  makeClosure,
+  modulo,
+  newTable,
+  power,
+  setList,
 } as const;

@@ -15,8 +15,8 @@ import type { Address } from '../context/network.js';
 import { LinkSocket } from './link.js';
 import { Traffic } from './traffic.js';
 
-/** More than a ping with all that it can carry. Only nodes that are known may send longer packets. */
-const STRANGER_BYTES = 8 * 1024 * 1024;
+/** More than the largest PING. Only known nodes may send longer packets. */
+const MAX_UNKNOWN_SENDER_BYTES = 8 * 1024 * 1024;
 /** The full header, with the lengths of a channel and a message. */
 const PUBLISH_START_BYTES = 2264;
 const BACKLOG = 511;
@@ -25,7 +25,7 @@ const ANY_TYPE = -2;
 
 /** A connection, as the cluster knows it. */
 export interface BusLink {
-  /** Whom it leads to; null for an incoming one until the other end says who it is. */
+  /** Whom it leads to; null for an inbound one until the other end says who it is. */
   readonly node: { readonly ip: string; readonly ports: NodePorts } | null;
 }
 
@@ -40,7 +40,7 @@ export interface BusUser<Link extends BusLink> {
   /** @param packet - The bytes in it are valid only during the call. */
   received(link: Link, packet: Packet): void;
   /** See `PacketReader.read`. */
-  undoubted?(): IdSet;
+  healthyIds?(): IdSet;
 }
 
 export class Bus<Link extends BusLink> {
@@ -60,7 +60,7 @@ export class Bus<Link extends BusLink> {
   private readonly readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
   private readonly listeners: net.Server[] = [];
   private readonly sockets = new Map<Link, LinkSocket>();
-  /** Incoming connections whose TLS handshake is under way. */
+  /** Inbound connections whose TLS handshake is under way. */
   private readonly handshakes = new Set<net.Socket>();
   /** The message last sent, and its bytes: it goes to many nodes. */
   private last: { readonly packet: Packet; readonly bytes: Buffer } | null = null;
@@ -87,7 +87,7 @@ export class Bus<Link extends BusLink> {
 
   private accept(socket: net.Socket): void {
     if (!this.context.config.values.tlsCluster) {
-      this.welcome(socket);
+      this.startInbound(socket);
       return;
     }
     this.handshakes.add(socket);
@@ -95,7 +95,7 @@ export class Bus<Link extends BusLink> {
       needsCertificate: true,
       done: (secure) => {
         this.handshakes.delete(socket);
-        this.welcome(secure);
+        this.startInbound(secure);
       },
       failed: (reason) => {
         this.handshakes.delete(socket);
@@ -104,7 +104,7 @@ export class Bus<Link extends BusLink> {
     });
   }
 
-  private welcome(socket: net.Socket): void {
+  private startInbound(socket: net.Socket): void {
     const { remoteAddress, remotePort } = socket;
     this.context.log.verbose(
       `Accepting cluster node connection from ${remoteAddress}:${remotePort}`,
@@ -133,7 +133,7 @@ export class Bus<Link extends BusLink> {
     const owner = {
       run: (work: () => void) => this.context.background.run(work),
       mostBytes: () =>
-        link.node === null ? STRANGER_BYTES : PUBLISH_START_BYTES + 2 * protoMaxBulkLen,
+        link.node === null ? MAX_UNKNOWN_SENDER_BYTES : PUBLISH_START_BYTES + 2 * protoMaxBulkLen,
       received: (bytes: Buffer) => this.receive(link, bytes),
       lost: (reason: string) => {
         this.context.log.debug(`A connection of the cluster bus is closed: ${reason}`);
@@ -149,7 +149,7 @@ export class Bus<Link extends BusLink> {
   private receive(link: Link, bytes: Buffer): void {
     this.received.count(bytes);
     if (this.ignoredType !== -1 && this.ignores(link, bytes)) return;
-    const packet = this.reader.read(bytes, this.user.undoubted?.());
+    const packet = this.reader.read(bytes, this.user.healthyIds?.());
     if (packet !== null) this.user.received(link, packet);
     else if (this.reader.refusal !== '') {
       const from = this.peerIp(link);
@@ -217,7 +217,7 @@ export class Bus<Link extends BusLink> {
   }
 
   /** Closes the connections whose queue takes up more than `cluster-link-sendbuf-limit`. To be called at each tick. */
-  closeLagging(): void {
+  enforceSendBufferLimit(): void {
     const limit = this.context.config.values.clusterLinkSendbufLimit;
     if (limit === 0) return;
     for (const [link, { queueBytes }] of this.sockets) {

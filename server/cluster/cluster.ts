@@ -24,16 +24,16 @@ const TICK_MS = 100;
 type ClientPorts = Omit<NodePorts, 'bus'>;
 
 export interface ClusterEffects extends HostEffects {
-  /** This primary is about to end: asks a replica that has all data to take its place. */
-  appointSuccessor(isEligible: (nodeId: string) => boolean): void;
+  /** SHUTDOWN FAILOVER: sends CLUSTER FAILOVER FORCE to a replica that has caught up. */
+  failOverOnShutdown(isEligible: (nodeId: string) => boolean): void;
   areWritesPaused(): boolean;
-  /** The primary of this replica does not answer on the bus: ends a full sync that has stood still for as long. */
+  /** The primary is PFAIL or FAIL: aborts a full sync that has stalled for `cluster-node-timeout`. */
   endStalledSync(): void;
 }
 
 type HostEffects = Pick<
   ClusterHost,
-  | 'follow'
+  | 'replicateFrom'
   | 'promote'
   | 'replicationOffset'
   | 'primarySilentMs'
@@ -69,10 +69,10 @@ export class ServerCluster {
       accepted: () => this.now.accepted(),
       connected: (link) => this.now.connected(link),
       closed: (link) => this.now.closed(link),
-      undoubted: () => this.logic.state.survey.undoubted,
+      healthyIds: () => this.logic.state.healthIndex.healthyIds,
       received: (link, packet) => {
         this.now.received(link, packet);
-        if (this.hasNews) context.background.run(() => this.reportChanges());
+        if (this.hasChanges) context.background.run(() => this.reportChanges());
       },
     });
     this.cleaner = new SlotCleaner(context, () => effects.areWritesPaused());
@@ -83,7 +83,7 @@ export class ServerCluster {
   private hostWith(effects: ClusterEffects): ClusterHost {
     const { bus, context } = this;
     return {
-      follow: (primary, needsFullSync) => effects.follow(primary, needsFullSync),
+      replicateFrom: (primary, needsFullSync) => effects.replicateFrom(primary, needsFullSync),
       promote: () => effects.promote(),
       replicationOffset: () => effects.replicationOffset(),
       isStreamSettled: () => !context.effects.isMidTransaction,
@@ -102,10 +102,12 @@ export class ServerCluster {
       },
       peerIp: (link) => bus.peerIp(link),
       ownIp: (link) => bus.ownIp(link),
-      save: (safety) => {
-        const { self, slots } = this.logic.state;
-        this.cleaner.hurry((slot) => slots.ownerOf(slot) === self || slots.importing.has(slot));
-        this.file.save(safety);
+      save: (durability) => {
+        const { myself, slots } = this.logic.state;
+        this.cleaner.cleanNow(
+          (slot) => slots.ownerOf(slot) === myself || slots.importing.has(slot),
+        );
+        this.file.save(durability);
       },
       log: (level, message) => context.log[level](message),
       randomInt: (limit) => context.random.int(limit),
@@ -115,23 +117,23 @@ export class ServerCluster {
 
   /** What is known now, for those who only read, and need no time. */
   get state(): ClusterState {
-    this.takeOverSettings();
+    this.applySettings();
     return this.logic.state;
   }
 
   /** The logic, with the time of now: commands ask and change it. */
   get now(): Cluster {
     const { clock } = this.context;
-    this.takeOverSettings();
+    this.applySettings();
     // The date is that of this moment too: times that are reported as dates would shift with the time since the last
     // `refresh`.
     return this.logic.at(this.time.nowMs, clock.nowMicros() / 1000);
   }
 
-  /** Whether this primary holds back writes until a replica has all data and takes over. */
+  /** Whether this primary has paused writes for a manual failover. */
   get isHandingOver(): boolean {
-    const { manualFailover, self } = this.logic.state;
-    return self.isPrimary && manualFailover !== null;
+    const { manualFailover, myself } = this.logic.state;
+    return myself.isPrimary && manualFailover !== null;
   }
 
   /**
@@ -142,18 +144,18 @@ export class ServerCluster {
   load(): void {
     const { context, file, logic } = this;
     const saved = file.load();
-    const { self } = logic.state;
+    const { myself } = logic.state;
     if (saved === null) {
-      context.log.notice(`No cluster configuration found, I'm ${self.id}`);
+      context.log.notice(`No cluster configuration found, I'm ${myself.id}`);
       file.save('synced');
       return;
     }
     restoreState(logic.state, saved);
-    context.log.notice(`Node configuration loaded, I'm ${self.id}`);
+    context.log.notice(`Node configuration loaded, I'm ${myself.id}`);
     this.isIrreplaceable = saved.hasNeverRun === true || saved.nodes.length === 1;
     // From now on it has run, also if it crashes before it hears from anybody.
     if (saved.hasNeverRun) file.save('synced');
-    const { primary } = self;
+    const { primary } = myself;
     if (primary !== null) {
       context.config.override(
         'replicaof',
@@ -174,12 +176,12 @@ export class ServerCluster {
     // Keys may have been deleted.
     context.effects.endBackgroundUnit();
     const tick = () => {
-      this.bus.closeLagging();
+      this.bus.enforceSendBufferLimit();
       this.now.tick();
-      const { primary } = this.logic.state.self;
-      if (primary?.isOutOfReach) this.effects.endStalledSync();
+      const { primary } = this.logic.state.myself;
+      if (primary?.isPfailOrFail) this.effects.endStalledSync();
       // PSYNC FAILOVER has promoted this server. Its role in a cluster is not changed that way.
-      if (primary?.ip && !context.isReplica) this.effects.follow(primary, false);
+      if (primary?.ip && !context.isReplica) this.effects.replicateFrom(primary, false);
       this.reportChanges();
     };
     context.cron.every('the cluster', tick, TICK_MS, true);
@@ -189,20 +191,20 @@ export class ServerCluster {
     return this.clientPorts !== null;
   }
 
-  private get hasNews(): boolean {
+  private get hasChanges(): boolean {
     return this.logic.state.changes !== this.reportedChanges;
   }
 
   private reportChanges(): void {
-    if (!this.hasNews) return;
+    if (!this.hasChanges) return;
     this.reportedChanges = this.logic.state.changes;
     this.context.lifecycle.clusterChanged();
   }
 
-  /** SHUTDOWN SAFE: a primary with slots goes on, unless it is forced to end. */
+  /** SHUTDOWN SAFE refuses to stop a voting primary, unless FORCE is given too. */
   mayShutDown(options: ShutdownOptions): boolean {
-    const { self } = this.state;
-    if (!options.has('safe') || !self.isPrimary || self.slotCount === 0) return true;
+    const { myself } = this.state;
+    if (!options.has('safe') || !myself.isPrimary || myself.slotCount === 0) return true;
     const isForced = options.has('force');
     this.context.log.warning(
       `This is a voting primary. Shutting down may cause the cluster to go down. ${isForced ? 'Exit anyway.' : "Can't exit."}`,
@@ -211,32 +213,33 @@ export class ServerCluster {
   }
 
   beforeShutdown(options: ShutdownOptions): Promise<boolean> {
-    const { nodes, self } = this.state;
-    if (options.has('failover') && self.isPrimary) {
-      this.effects.appointSuccessor((id) => nodes.get(id)?.has(NodeFlag.neverFailsOver) === false);
+    const { nodes, myself } = this.state;
+    if (options.has('failover') && myself.isPrimary) {
+      this.effects.failOverOnShutdown((id) => nodes.get(id)?.has(NodeFlag.noFailover) === false);
     }
     this.context.log.notice('Saving the cluster configuration file before exiting.');
     this.file.saveAgain();
     return new Promise((resolve) => this.file.whenSafe(() => resolve(true)));
   }
 
-  /** Takes over settings that changed. Others hear of them with the next ping. */
-  private takeOverSettings(): void {
+  /** Applies changed settings. Other nodes learn of them with the next PING. */
+  private applySettings(): void {
     const { config } = this.context;
     if (this.clientPorts === null || this.settingsRevision === config.revision) return;
     this.settingsRevision = config.revision;
     const { values } = config;
     const { state } = this.logic;
-    const { self, settings } = state;
-    const describe = () => JSON.stringify([self.ip, self.ports, self.extensions, self.flags]);
+    const { myself, settings } = state;
+    const describe = () =>
+      JSON.stringify([myself.ip, myself.ports, myself.extensions, myself.flags]);
     const before = describe();
     // Without an announced address, the next node that connects tells its own.
-    if (settings.announceIp !== values.clusterAnnounceIp) self.ip = values.clusterAnnounceIp;
+    if (settings.announceIp !== values.clusterAnnounceIp) myself.ip = values.clusterAnnounceIp;
     Object.assign(settings, settingsOf(values));
     const clientPorts = this.clientPorts();
-    self.ports = ownPorts(values, clientPorts);
-    self.extensions = ownExtensions(values);
-    self.mark(NodeFlag.neverFailsOver, settings.replicaNoFailover);
+    myself.ports = ownPorts(values, clientPorts);
+    myself.extensions = ownExtensions(values);
+    myself.setFlag(NodeFlag.noFailover, settings.replicaNoFailover);
     if (describe() !== before) state.changed();
   }
 }

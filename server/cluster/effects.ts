@@ -25,7 +25,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
   /** Whether the data is that of the current primary, or of its shard. */
   let hasShardData = true;
   return {
-    follow(primary, needsFullSync) {
+    replicateFrom(primary, needsFullSync) {
       if (needsFullSync) hasShardData = false;
       primaryLink.follow({
         host: primary.ip,
@@ -56,7 +56,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');
       following.fail(nowMs);
     },
-    appointSuccessor: (isEligible) => appointSuccessor(parts, isEligible),
+    failOverOnShutdown: (isEligible) => failOverOnShutdown(parts, isEligible),
     areWritesPaused: () => pause.scope !== null || context.effects.isSuspended,
     pauseWrites: (forMs) => pause.begin('failover', 'write', forMs),
     resumeWrites: () => pause.end('failover'),
@@ -67,14 +67,14 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
   };
 }
 
-const FIRST_THAT_CAN_SUCCEED = 0x09_00_00;
+const MIN_AUTO_FAILOVER_VERSION = 0x09_00_00;
 
-function appointSuccessor(
+function failOverOnShutdown(
   { context: { log }, replication, shutdownWait }: EffectsParts,
   isEligible: (nodeId: string) => boolean,
 ): void {
   const { all } = replication.replicas;
-  if (all.some(({ terms }) => terms.version < FIRST_THAT_CAN_SUCCEED)) {
+  if (all.some(({ terms }) => terms.version < MIN_AUTO_FAILOVER_VERSION)) {
     log.notice('Unable to perform auto failover on shutdown since there are legacy replicas.');
     return;
   }

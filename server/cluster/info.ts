@@ -7,34 +7,34 @@ import type { Traffic } from './traffic.js';
 
 /** The names of packet types in CLUSTER INFO, where they are not those of `PacketType`. */
 const PACKET_NAMES: Readonly<Record<string, string>> = {
-  voteRequest: 'auth-req',
-  vote: 'auth-ack',
-  manualFailover: 'mfstart',
+  authRequest: 'auth-req',
+  authAck: 'auth-ack',
+  mfStart: 'mfstart',
   shardPublish: 'publishshard',
 };
 
 /** The lines of CLUSTER INFO, which INFO has too. */
 export function clusterInfo({ bus, now }: ServerCluster): string {
-  const { currentEpoch, isUp, nodes, self } = now.state;
+  const { currentEpoch, isOk, nodes, myself } = now.state;
   const count = (flag: number, onlyVoters = false) =>
-    nodes.list.filter((node) => node.has(flag) && (!onlyVoters || node.votes)).length;
+    nodes.list.filter((node) => node.has(flag) && (!onlyVoters || node.isVotingPrimary)).length;
   const slots = (holds: (node: ClusterNode) => boolean) =>
     nodes.list.filter(holds).reduce((sum, { slotCount }) => sum + slotCount, 0);
-  const { failed, suspected } = NodeFlag;
+  const { fail, pfail } = NodeFlag;
   const fields = {
-    state: isUp ? 'ok' : 'fail',
+    state: isOk ? 'ok' : 'fail',
     slots_assigned: slots(() => true),
-    slots_ok: slots(({ isOutOfReach }) => !isOutOfReach),
-    slots_pfail: slots((node) => node.has(suspected)),
+    slots_ok: slots(({ isPfailOrFail }) => !isPfailOrFail),
+    slots_pfail: slots((node) => node.has(pfail)),
     slots_fail: slots((node) => node.isFailed),
-    nodes_pfail: count(suspected),
-    nodes_fail: count(failed),
-    voting_nodes_pfail: count(suspected, true),
-    voting_nodes_fail: count(failed, true),
+    nodes_pfail: count(pfail),
+    nodes_fail: count(fail),
+    voting_nodes_pfail: count(pfail, true),
+    voting_nodes_fail: count(fail, true),
     known_nodes: nodes.size,
     size: nodes.voters.length,
     current_epoch: currentEpoch,
-    my_epoch: self.epoch,
+    my_epoch: myself.epoch,
     ...packetFields(bus.sent, 'sent'),
     ...packetFields(bus.received, 'received'),
     stats_bytes_sent: bus.sent.bytes,

@@ -27,7 +27,7 @@ export interface LinkOwner {
 
 export class LinkSocket {
   socket: net.Socket;
-  /** What the queue of packets takes up, as the real server counts it: with all that the system has not taken yet. */
+  /** What the queue of packets takes up, as Valkey counts it: with all that the system has not taken yet. */
   queueBytes = EMPTY_QUEUE_BYTES;
 
   private readonly owner: LinkOwner;

@@ -3,7 +3,7 @@ import type net from 'node:net';
 import type { Clock, Timer } from '../../datatypes/clock.js';
 import { LineInput } from '../replication/line-input.js';
 
-/** So much is written at once. The time limit holds for each such part, as in the real server. */
+/** So much is written at once. The time limit holds for each such part, as in Valkey. */
 const PART_BYTES = 64 * 1024;
 
 /** What came back for some requests. */

@@ -7,7 +7,7 @@ import { MigrateLink } from './migrate-link.js';
 const MAX_LINKS = 64;
 const KEPT_MS = 10_000;
 const CHECK_MS = 1000;
-/** The real server notices these errors only when it writes, and its reply says so. */
+/** Valkey notices these errors only when it writes, and its reply says so. */
 const REFUSALS: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'EHOSTUNREACH']);
 
 export class MigrateLinks {

@@ -6,7 +6,7 @@
  */
 import { dirname } from 'node:path';
 import { readNodesConf, writeNodesConf } from '../../cluster/format/nodes-conf.js';
-import type { Safety } from '../../cluster/host.js';
+import type { Durability } from '../../cluster/host.js';
 import type { SavedState } from '../../cluster/saved-state.js';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
 import { removeQuietly, writeWhole } from '../../persistence/disk.js';
@@ -86,7 +86,7 @@ export class NodesFile {
    *
    * @param safety - What work that is given to `whenSafe` from now on waits for.
    */
-  save(safety: Safety): void {
+  save(safety: Durability): void {
     this.hasChanges = true;
     this.saveSoon(safety);
   }
@@ -101,7 +101,7 @@ export class NodesFile {
     this.saveSoon('synced');
   }
 
-  private saveSoon(safety: Safety): void {
+  private saveSoon(safety: Durability): void {
     if (safety !== 'none') this.awaited = this.begun + 1;
     if (safety === 'synced') this.synced = this.begun + 1;
     this.isWanted = true;

@@ -3,8 +3,8 @@ import type { Extensions, NodePorts } from '../../cluster/packet.js';
 import type { ClusterSettings } from '../../cluster/state.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 
-/** The bus port, if no other is set, less the port for clients. */
-export const BUS_PORT_DISTANCE = 10_000;
+/** Without `cluster-port`, the bus port is the client port plus this. */
+export const BUS_PORT_OFFSET = 10_000;
 
 export function settingsOf(values: ConfigValues): ClusterSettings {
   return {
@@ -28,7 +28,7 @@ export function settingsOf(values: ConfigValues): ClusterSettings {
 /** The port of the bus, for listening. */
 export function busPort(values: ConfigValues, clientPorts: Omit<NodePorts, 'bus'>): number {
   const port = values.tlsCluster ? clientPorts.tls : clientPorts.tcp;
-  return values.clusterPort || port + BUS_PORT_DISTANCE;
+  return values.clusterPort || port + BUS_PORT_OFFSET;
 }
 
 /** The ports at which others reach this server. */

@@ -47,8 +47,8 @@ export interface RoutingOptions extends Pick<ClientOptions, 'isAsking' | 'readon
   readonly isQueued?: boolean;
 }
 
-/** How often it is looked whether blocked clients and subscribers still wait at the right node. */
-const LOOK_AFTER_WAITING_MS = 100;
+/** How often blocked clients and shard subscribers are checked for slots that have moved. */
+const REDIRECT_BLOCKED_PERIOD_MS = 100;
 
 const REFUSALS = {
   crossSlot: CROSS_SLOT,
@@ -72,25 +72,25 @@ export class Redirects {
     this.context = context;
     this.parts = parts;
     const sendAway = () => this.sendAway();
-    context.cron.every('waiting clients of a cluster', sendAway, LOOK_AFTER_WAITING_MS);
+    context.cron.every('waiting clients of a cluster', sendAway, REDIRECT_BLOCKED_PERIOD_MS);
   }
 
   /** Tells blocked clients and shard subscribers whose slot this node has lost. */
   sendAway(): void {
-    const { changes, self, slots } = this.look();
+    const { changes, myself, slots } = this.refreshState();
     if (changes === this.sentAwayChanges) return;
     this.sentAwayChanges = changes;
     this.parts.blockedClients.sendAway((blocked) => this.refuseToWait(blocked));
     this.parts.pubsub.endShardSubscriptions((channel) => {
       const owner = slots.ownerOf(keySlot(channel, 0, channel.length));
-      return owner === null || !isInSameShard(owner, self);
+      return owner === null || !isInSameShard(owner, myself);
     });
   }
 
   /** Why a client must send its request elsewhere, or later; null when it is served here. */
   refuse(client: Client, entry: CommandEntry, request: Request, isWrite: boolean): Refusal | null {
     if (client.mustObey || !(entry.isExec || mayHaveKeys(entry.command))) return null;
-    this.look();
+    this.refreshState();
     if (this.isServedHere(entry, request)) return null;
     const { db, options, transaction } = client;
     const queued = transaction?.isOpen ? transaction : null;
@@ -106,11 +106,11 @@ export class Redirects {
     return found === null ? null : this.refusalFor(client, found.route);
   }
 
-  /** Why a blocked client waits here in vain; null when its keys may still come. */
+  /** The redirect for a blocked client whose slot has moved; null if it may go on waiting. */
   refuseToWait({ client, entry, request }: BlockedRequest): Refusal | null {
     // Even if reads are allowed: only a write could end the wait.
-    if (!this.look().isUp) return CLUSTER_DOWN;
-    // Keys of a slot on the move may come to either side.
+    if (!this.refreshState().isOk) return CLUSTER_DOWN;
+    // Keys of a migrating slot may come to either side.
     const options = { isAsking: true, readonlyMode: client.options.readonlyMode };
     const found = this.find(options, [{ entry, request }], client.db, entry.isWrite);
     const isElsewhere = found?.route.type === 'moved' || found?.route.type === 'slotNotServed';
@@ -127,8 +127,8 @@ export class Redirects {
    * if they must not.
    */
   beginTurn(client: Client): boolean {
-    const { isUp } = this.look();
-    return client.mustObey || (isUp && !client.options.isAsking);
+    const { isOk } = this.refreshState();
+    return client.mustObey || (isOk && !client.options.isAsking);
   }
 
   /**
@@ -156,7 +156,7 @@ export class Redirects {
     const { slot } = keys;
     if (slot === undefined) return null;
     const has = (name: string) => requests.some(({ entry }) => entry.fullName === name);
-    const route = routeOf(this.look(), {
+    const route = routeOf(this.refreshState(), {
       slot,
       writes,
       isShardPubsub: requests.some(({ entry }) => entry.usesChannels),
@@ -171,8 +171,8 @@ export class Redirects {
     return { slot, route };
   }
 
-  /** The cluster's state by now, which `served` follows. */
-  private look(): ClusterState {
+  /** Returns the cluster's state, after updating `served` from it. */
+  private refreshState(): ClusterState {
     const { state } = this.parts.cluster;
     if (state.changes !== this.servedChanges) {
       this.servedChanges = state.changes;

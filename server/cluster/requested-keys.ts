@@ -44,7 +44,7 @@ export class RequestedKeys implements RequestKeys {
     for (const { index } of findKeys(command, args) ?? []) {
       this.keys.push({ bytes: request.argument(index), database });
     }
-    // The real server takes MOVE as a request for two databases even if it names the same one twice.
+    // Valkey takes MOVE as a request for two databases even if it names the same one twice.
     const named =
       command.databases === undefined || command.databases === 'all' ? [] : command.databases(args);
     if (fullName === 'move' || named.some((index) => this.databaseIn(index) !== database)) {

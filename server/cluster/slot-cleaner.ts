@@ -10,9 +10,9 @@ import type { ServerContext } from '../context/context.js';
 
 const SLICE_MS = 1;
 const PAUSE_CHECK_MS = 10;
-const KEYS_PER_LOOK = 50;
+const KEYS_PER_STEP = 50;
 /** Limits a slice where the clock stands still, in tests. */
-const MAX_LOOKS = 100;
+const MAX_STEPS = 100;
 
 interface Job {
   /** Those that are left. */
@@ -52,7 +52,7 @@ export class SlotCleaner {
   }
 
   /** Deletes at once what is left in slots that are needed again. */
-  hurry(isNeeded: (slot: number) => boolean): void {
+  cleanNow(isNeeded: (slot: number) => boolean): void {
     for (const { slots } of this.jobs) {
       for (const slot of slots) {
         if (!isNeeded(slot)) continue;
@@ -69,7 +69,7 @@ export class SlotCleaner {
       return;
     }
     const untilMs = clock.elapsedMs() + SLICE_MS;
-    for (let looks = 0; looks < MAX_LOOKS && clock.elapsedMs() < untilMs; looks++) {
+    for (let steps = 0; steps < MAX_STEPS && clock.elapsedMs() < untilMs; steps++) {
       const [job] = this.jobs;
       if (job === undefined) return;
       const [slot] = job.slots;
@@ -99,7 +99,7 @@ export class SlotCleaner {
         effects.propagateBefore(database, [command, key]);
         effects.changedByServer(database, key);
       };
-      deleteKeysInSlot(database, slot, RemovalReason.replaced, report, KEYS_PER_LOOK);
+      deleteKeysInSlot(database, slot, RemovalReason.replaced, report, KEYS_PER_STEP);
       return countKeysInSlot(database, slot) === 0;
     });
   }

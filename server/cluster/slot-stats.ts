@@ -77,7 +77,7 @@ export class SlotStats implements PropagationSink {
   }
 
   valueOf(metric: SlotMetric, slot: number): number {
-    this.followOwners();
+    this.resetMovedSlots();
     return this.values[metric][slot] ?? 0;
   }
 
@@ -88,7 +88,7 @@ export class SlotStats implements PropagationSink {
 
   /** A command has ended, which took `usec` microseconds and wrote `replyBytes`. */
   record(call: ClientCall, entry: CommandEntry, usec: number, replyBytes: number): void {
-    this.followOwners();
+    this.resetMovedSlots();
     const { client, isFromScript, originalRequest } = call;
     const slot = this.slotOf(entry, originalRequest);
     if (this.context.effects.isMidTransaction) {
@@ -130,7 +130,7 @@ export class SlotStats implements PropagationSink {
   }
 
   /** A slot with a new owner begins at 0. */
-  private followOwners(): void {
+  private resetMovedSlots(): void {
     const { changes, slots } = this.parts.cluster.state;
     if (changes === this.seenChanges) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++) {

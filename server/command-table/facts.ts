@@ -7,7 +7,7 @@ import type {
   KeySpec,
 } from '../../protocol/spec.js';
 
-/** Flags in the order of the real server's COMMAND. */
+/** Flags in the order of Valkey's COMMAND. */
 const FLAGS: readonly CommandFlag[] = [
   'write',
   'readonly',
@@ -47,7 +47,7 @@ const KEY_FLAGS: readonly KeyFlag[] = [
   'variable_flags',
 ];
 
-/** The ACL categories of a server without modules, in the order of the real server's COMMAND. */
+/** The ACL categories of a server without modules, in the order of Valkey's COMMAND. */
 export const ACL_CATEGORIES = [
   'keyspace',
   'read',

@@ -97,7 +97,7 @@ function readOptions(call: ServerCall): Options {
     if (i + count >= call.argc) throw SYNTAX_ERROR;
     if (count > 0) {
       const given = argumentsFrom(call, i + 1).slice(0, count);
-      // As in the real server, a later AUTH replaces only the password.
+      // As in Valkey, a later AUTH replaces only the password.
       const kept = count === 1 ? options.credentials.slice(0, -1) : [];
       options.credentials = [...kept, ...given.map((at) => Uint8Array.from(call.bytes(at)))];
       i += count;

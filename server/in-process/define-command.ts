@@ -103,10 +103,21 @@ const AN_ARITY: Requirement = {
   type: 'number',
 };
 const DEFINITION: Requirements<CommandDefinition> = {
-  ...{ name: A_NAME, group: A_STRING, since: A_STRING, arity: AN_ARITY, flags: AN_ARRAY },
-  ...{ acl: AN_ARRAY, tips: AN_ARRAY, keys: AN_ARRAY, args: AN_ARRAY },
-  ...{ complexity: A_STRING, summary: A_STRING, deprecatedSince: A_STRING, replacedBy: A_STRING },
-  ...{ internal: TRUE_OR_FALSE, history: AN_ARRAY },
+  name: A_NAME,
+  group: A_STRING,
+  since: A_STRING,
+  arity: AN_ARITY,
+  flags: AN_ARRAY,
+  acl: AN_ARRAY,
+  tips: AN_ARRAY,
+  keys: AN_ARRAY,
+  args: AN_ARRAY,
+  complexity: A_STRING,
+  summary: A_STRING,
+  deprecatedSince: A_STRING,
+  replacedBy: A_STRING,
+  internal: TRUE_OR_FALSE,
+  history: AN_ARRAY,
 };
 
 /** Completes a definition. By default a command takes any number of arguments and has no flags. */

@@ -35,8 +35,8 @@ ${lines.join('')}`;
 };
 
 function describe(state: SentinelState, primary: Primary): string {
-  const { address, isDown, isDownForAll, name, peers, replicas } = primary;
-  const status = isDownForAll ? 'odown' : isDown ? 'sdown' : 'ok';
+  const { address, isSdown, isOdown, name, peers, replicas } = primary;
+  const status = isOdown ? 'odown' : isSdown ? 'sdown' : 'ok';
   return (
     `name=${name},status=${status},address=${state.nameOf(address)}:${address.port},` +
     `slaves=${replicas.size},sentinels=${peers.size + 1}`

@@ -2,7 +2,7 @@
  * The command log: slow calls, large requests and large replies, for COMMANDLOG and SLOWLOG.
  *
  * Most calls are below all thresholds and cost three comparisons. Only the arguments of logged calls are copied; long
- * ones are shortened like in the real server.
+ * ones are shortened like in Valkey.
  */
 
 import Denque from 'denque';
@@ -54,7 +54,7 @@ class EntryList {
     this.arena = arena;
   }
 
-  /** Adds an entry and drops the oldest ones beyond `most`. If `most` is 0, nothing changes, as in the real server. */
+  /** Adds an entry and drops the oldest ones beyond `most`. If `most` is 0, nothing changes, as in Valkey. */
   add(call: LoggedCall, amount: number, most: number): void {
     if (most === 0) return;
     const args = shortened(call.request, call.redacted);

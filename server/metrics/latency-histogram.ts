@@ -2,7 +2,7 @@
  * The durations of one command's calls, for LATENCY HISTOGRAM and INFO latencystats.
  *
  * Most calls take a few microseconds. Those below 64 µs are counted in an array, so recording one is an increment.
- * Longer ones go to an HDR histogram. Both are merged when they are read. As in the real server, the histogram works in
+ * Longer ones go to an HDR histogram. Both are merged when they are read. As in Valkey, the histogram works in
  * nanoseconds with a precision of two digits. Durations are measured in whole microseconds, so 5 µs is recorded as
  * 5,500 ns.
  * Source: HdrHistogram, Gil Tene.

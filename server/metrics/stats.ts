@@ -28,7 +28,7 @@ export class Stats {
   longestTurnUsec = 0;
   mostCommandsInTurn = 0;
   cronUsec = 0;
-  /** Snapshots in the background. The real server forks a child process for each. */
+  /** Snapshots in the background. Valkey forks a child process for each. */
   snapshots = 0;
   errorReplies = 0;
   /** Exceptions that nobody foresaw. */

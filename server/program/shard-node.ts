@@ -76,21 +76,21 @@ function carryOut(request: NodeRequest, { context }: Server, { now }: ServerClus
 
 function statusOf(server: Server, { now }: ServerCluster): NodeStatus {
   const { context, primaryLink } = server;
-  const { isUp, nodes, self } = now.state;
+  const { isOk, nodes, myself } = now.state;
   const { downSinceMs, state } = primaryLink.following;
-  const reachable = nodes.list.filter(({ isOutOfReach }) => !isOutOfReach);
+  const reachable = nodes.list.filter(({ isPfailOrFail }) => !isPfailOrFail);
   return {
-    isReplica: self.isReplica,
+    isReplica: myself.isReplica,
     isLoading: context.dataset.isLoading || context.dataset.isAsyncLoading,
     wasLinked: state === 'connected' || downSinceMs >= 0,
     position: primaryLink.place,
-    primaryId: self.primary?.id ?? null,
+    primaryId: myself.primary?.id ?? null,
     isLinked: state === 'connected',
     isSyncing: state === 'sync',
     isStopping: context.shutdown.inProgress,
-    isClusterUp: isUp,
+    isClusterUp: isOk,
     servedSlots: reachable.reduce((sum, { slotCount }) => sum + slotCount, 0),
-    ownSlots: self.slotCount,
+    ownSlots: myself.slotCount,
     knownIds: nodes.list.filter(({ isInHandshake }) => !isInHandshake).map(({ id }) => id),
     admitsReplicas: admitsReplicas(server),
   };

@@ -41,7 +41,7 @@ export interface PrimaryLinkParts {
   readonly loading: Pick<Loading, 'place'>;
   /** The rest is made later than this. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
-  readonly cluster: { readonly state: { readonly self: { readonly id: string } } } | null;
+  readonly cluster: { readonly state: { readonly myself: { readonly id: string } } } | null;
   readonly listener: {
     portFor(isSecure: boolean): number;
     readonly connections: {
@@ -209,7 +209,7 @@ export class PrimaryLink implements FollowingHost {
       port: replicaAnnouncePort || this.parts.listener.portFor(this.settings.tlsReplication),
       address: replicaAnnounceIp,
       version: VERSION,
-      nodeId: this.parts.cluster?.state.self.id ?? '',
+      nodeId: this.parts.cluster?.state.myself.id ?? '',
     };
   }
 

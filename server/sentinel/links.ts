@@ -18,7 +18,7 @@ export class Links {
   private readonly listener: LinkListener;
   private readonly sockets: Record<Channel, Map<Link, net.Socket>> = {
     commands: new Map(),
-    hellos: new Map(),
+    pubsub: new Map(),
   };
 
   constructor(context: ServerContext, listener: LinkListener) {

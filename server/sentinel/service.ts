@@ -1,4 +1,4 @@
-/** A Sentinel in a running server: carries out what its brain decides, and tells it the time. */
+/** A Sentinel in a running server: gives its logic the time and the connections, and carries out what it decides. */
 import { accessSync, constants } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Timer } from '../../datatypes/clock.js';
@@ -15,10 +15,10 @@ import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import { Links } from './links.js';
-import { Names } from './names.js';
+import { Resolver } from './resolver.js';
 import { Scripts } from './scripts.js';
 
-/** Ticks a second: at least so many, and a random number of less than so many more. */
+/** Each tick has a random frequency from this up to twice as much. */
 const LOWEST_HZ = 10;
 const ID_DIGITS = 40;
 /** The exit code of SENTINEL SIMULATE-FAILURE. */
@@ -30,31 +30,31 @@ export interface SentinelParts {
 }
 
 export class SentinelService implements SentinelHost {
-  readonly names: Names;
+  readonly resolver: Resolver;
   readonly scripts: Scripts;
   private readonly context: ServerContext;
   private readonly parts: SentinelParts;
-  private readonly brain: Sentinel;
+  private readonly logic: Sentinel;
   private readonly links: Links;
   private timer: Timer | null = null;
 
   constructor(context: ServerContext, parts: SentinelParts) {
     this.context = context;
     this.parts = parts;
-    this.brain = new Sentinel(this);
-    this.names = new Names(context.clock);
+    this.logic = new Sentinel(this);
+    this.resolver = new Resolver(context.clock);
     this.links = new Links(context, {
       received: (link, channel, value) => this.received(link, channel, value),
       closed: (link, channel) => this.sentinel.closed(link, channel),
     });
-    this.scripts = new Scripts(context, this.brain.state.periods, {
+    this.scripts = new Scripts(context, this.logic.state.periods, {
       event: (level, type, message) => this.publish(level, type, message),
     });
   }
 
-  /** The brain, which knows what time it is. */
+  /** The logic, set to the current time. */
   get sentinel(): Sentinel {
-    return this.brain.at(this.context.clock.now());
+    return this.logic.at(this.context.clock.now());
   }
 
   /**
@@ -96,8 +96,8 @@ export class SentinelService implements SentinelHost {
   }
 
   private received(link: Link, channel: Channel, value: ReplyValue): void {
-    if (channel === 'commands') this.sentinel.answered(link, value);
-    else this.sentinel.heard(link, value);
+    if (channel === 'commands') this.sentinel.receiveReply(link, value);
+    else this.sentinel.receivePubsub(link, value);
   }
 
   open(link: Link, channel: Channel, address: Address): void {
@@ -127,8 +127,8 @@ export class SentinelService implements SentinelHost {
 
   resolve(host: string): string | undefined {
     if (isIP(host) > 0) return host;
-    const mayBeName = this.brain.state.settings.resolveHostnames && /^[\w.-]+$/.test(host);
-    return mayBeName ? this.names.ipOf(host) : undefined;
+    const mayBeName = this.logic.state.settings.resolveHostnames && /^[\w.-]+$/.test(host);
+    return mayBeName ? this.resolver.ipOf(host) : undefined;
   }
 
   save(): boolean {
@@ -139,7 +139,7 @@ export class SentinelService implements SentinelHost {
     try {
       rewriteConfigFile(config.file, config, {
         users: file.isSet ? [] : users.all.map((user) => `${user.name} ${user}`),
-        sentinel: configurationLines(this.brain.state),
+        sentinel: configurationLines(this.logic.state),
       });
     } catch (error) {
       const reason = systemErrorText(error);

@@ -342,9 +342,9 @@ export class SlotExport implements SnapshotJob {
   /** Owners of slots may have changed. */
   ownersChanged(): void {
     const { job, parts } = this;
-    const { self, slots } = parts.cluster.state;
+    const { myself, slots } = parts.cluster.state;
     const owner = onlyOwner([...job.ranges].map((slot) => slots.ownerOf(slot)));
-    if (owner === self) return;
+    if (owner === myself) return;
     if (owner !== null && owner.id === job.nodes?.target) this.end('success', '');
     else this.fail('Slots are no longer owned by myself');
   }

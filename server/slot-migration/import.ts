@@ -150,19 +150,19 @@ export class SlotImport implements SlotSource {
   /** Owners of slots, or the role of this node, may have changed. */
   ownersChanged(): void {
     const { job } = this;
-    const { self, slots } = this.parts.cluster.state;
+    const { myself, slots } = this.parts.cluster.state;
     if (!job.isInProgress) return;
-    if (self.isReplica) return this.followPrimary();
+    if (myself.isReplica) return this.followPrimary();
     // Nobody knows the source any more: the move was under way before this node became a primary, or started.
     if (job.nodes === null) {
-      const isNew = this.parts.cluster.state.isNew;
+      const isNew = this.parts.cluster.state.isInWritableDelay;
       return this.fail(isNew ? 'Process restarted' : 'A failover occurred during slot import');
     }
     const owners = new Set([...job.ranges].map((slot) => slots.ownerOf(slot)));
     const [owner] = owners;
     if (owners.size === 1 && owner?.id === job.nodes.source) return;
     this.fail(
-      owners.size === 1 && owner === self
+      owners.size === 1 && owner === myself
         ? 'Slots were unexpectedly assigned to myself during import'
         : 'Slots are no longer owned by source node',
     );

@@ -125,7 +125,7 @@ export class SlotMigrations {
     askedBy: string,
   ): void {
     const { context, debug, parts } = this;
-    const source = parts.cluster.state.self.id;
+    const source = parts.cluster.state.myself.id;
     const jobs = moves.map(({ ranges, target }) => {
       const nodes = { source, target: target.id };
       const name = context.secrets.hex(40);
@@ -172,7 +172,7 @@ export class SlotMigrations {
   ): void {
     const { context, debug, parts } = this;
     const { cleaner, state } = parts.cluster;
-    const nodes = source && { source: source.id, target: state.self.id };
+    const nodes = source && { source: source.id, target: state.myself.id };
     const first = client === null ? 'occurring-on-primary' : 'waiting-for-ack';
     const otherName = source?.extensions.nodename ?? '';
     const job = new SlotJob(
@@ -182,13 +182,13 @@ export class SlotMigrations {
     );
     context.log.notice(`New slot import job created: ${job}.`);
     this.jobs = [job, ...this.jobs];
-    cleaner.hurry((slot) => ranges.has(slot));
+    cleaner.cleanNow((slot) => ranges.has(slot));
     context.keyspace.hiddenSlots?.hide(ranges);
     const ended = () => this.importEnded(job);
     const deleteKeys = (_: SlotJob, done: () => void) => {
-      const { self, slots } = state;
+      const { myself, slots } = state;
       cleaner.clean(
-        [...ranges].filter((slot) => slots.ownerOf(slot) !== self),
+        [...ranges].filter((slot) => slots.ownerOf(slot) !== myself),
         done,
       );
     };

@@ -23,13 +23,14 @@ interface Move {
 
 /** Moves a slot to a primary, if both nodes agree who has it. */
 export function moveAtomically(world: World, target: ModelNode, slot: number): void {
-  const { self, slots } = target.state;
+  const { myself, slots } = target.state;
   const owner = slots.ownerOf(slot);
   const source = world.nodes.find(({ ip }) => ip === owner?.ip);
   if (source === undefined || source === target || !source.isUp || source.process.isAsleep) return;
   const own = source.state;
-  const targetThere = own.nodes.get(self.id);
-  if (!self.isPrimary || own.slots.ownerOf(slot) !== own.self || !targetThere?.isPrimary) return;
+  const targetThere = own.nodes.get(myself.id);
+  if (!myself.isPrimary || own.slots.ownerOf(slot) !== own.myself || !targetThere?.isPrimary)
+    return;
   if (!world.bus.areLinked(source.ip, target.ip)) return;
   world.note(`slot ${slot} moves from ${source.ip} to ${target.ip}`);
   const move = { source, target, slot };
@@ -45,19 +46,19 @@ export function moveAtomically(world: World, target: ModelNode, slot: number): v
 /** The import fails if the source is not the owner any more, or this node no primary. */
 function take(world: World, { source, target, slot }: Move): void {
   if (!target.isUp || target.process.isAsleep || !world.bus.reaches(source.ip, target.ip)) return;
-  const { self, slots } = target.state;
-  if (!self.isPrimary || slots.ownerOf(slot)?.ip !== source.ip) return;
+  const { myself, slots } = target.state;
+  if (!myself.isPrimary || slots.ownerOf(slot)?.ip !== source.ip) return;
   world.takesEpochsAlone = true;
   target.process.do((cluster) => cluster.change((state) => takeSlots(state, [slot])));
-  world.note(`${target.ip} takes slot ${slot} with epoch ${self.configEpoch}`);
-  world.taken.set(slot, { id: self.id, epoch: self.configEpoch });
+  world.note(`${target.ip} takes slot ${slot} with epoch ${myself.configEpoch}`);
+  world.taken.set(slot, { id: myself.id, epoch: myself.configEpoch });
 }
 
 function waitForNews(world: World, { source, target, slot }: Move): void {
   const { process } = source;
   const isMine = () => {
-    const { self, slots } = source.state;
-    return source.process === process && source.isUp && slots.ownerOf(slot) === self;
+    const { myself, slots } = source.state;
+    return source.process === process && source.isUp && slots.ownerOf(slot) === myself;
   };
   world.time.after(PAUSE_MS - NEWS_MS, () => {
     if (isMine()) process.do((cluster) => cluster.change(broadcastPong));
@@ -65,9 +66,9 @@ function waitForNews(world: World, { source, target, slot }: Move): void {
   world.time.after(PAUSE_MS, () => {
     if (!isMine()) return;
     process.do((cluster) => cluster.change((state) => grantSlots(state, [slot], null)));
-    const { self, slots } = target.state;
-    const isServedThere = target.isUp && target.state.isUp && slots.ownerOf(slot) === self;
-    if (isServedThere && source.state.isUp && !process.isAsleep && !target.process.isAsleep) {
+    const { myself, slots } = target.state;
+    const isServedThere = target.isUp && target.state.isOk && slots.ownerOf(slot) === myself;
+    if (isServedThere && source.state.isOk && !process.isAsleep && !target.process.isAsleep) {
       world.fault(`slot ${slot} is served by ${source.ip} and ${target.ip}`);
     }
   });

@@ -30,7 +30,7 @@ function change<Result>(node: ModelNode, work: (state: ClusterState) => Result):
 }
 
 function known(node: ModelNode, other: ModelNode): ClusterNode {
-  const found = node.state.nodes.get(other.state.self.id);
+  const found = node.state.nodes.get(other.state.myself.id);
   if (found === undefined) throw new Error(`${node.ip} does not know ${other.ip}`);
   return found;
 }
@@ -46,7 +46,7 @@ t.test('strangers that meet one node get to know all, and take epochs of their o
       assignSlots(
         state,
         slots.filter((slot) => slot % 3 === i).map((slot) => [slot, slot]),
-        state.self,
+        state.myself,
       ),
     );
   }
@@ -83,7 +83,7 @@ t.test('a node that one was told to forget is forgotten by all', async (t) => {
   const [first, second, , replica] = world.nodes;
   if (!first || !second || !replica) throw new Error('Nodes are missing');
   t.equal(
-    change(first, (state) => forgetNode(state, state.self)),
+    change(first, (state) => forgetNode(state, state.myself)),
     'myself',
   );
   t.equal(
@@ -167,7 +167,7 @@ t.test('a new replica gets to know the slots on the move', async (t) => {
     slots.importing.set(9000, known(source, target));
   });
   const text = openSlotsText(source.state);
-  const { id } = target.state.self;
+  const { id } = target.state.myself;
   t.equal(text, `9000<${id},7>${id},`, 'as the real server writes it');
   change(replica, (state) => readOpenSlots(state, `${text}16384>${id},1>unknown,nonsense`));
   t.same([...replica.state.slots.migrating], [[7, known(replica, target)]]);
@@ -183,8 +183,8 @@ t.test('a slot has an owner after a move that the nodes could not talk about', a
   for (const node of world.nodes) world.cut(source, node, true);
   // Packets with this epoch wait in the connections. The target hears of it only after the move.
   change(source, (state) => {
-    state.takeNewEpoch();
-    state.takeNewEpoch();
+    state.bumpEpoch();
+    state.bumpEpoch();
   });
   world.time.advance(1500);
   world.moveSlot(target, 0, 10);
@@ -204,10 +204,10 @@ t.test('a report that a node does not answer is taken back by later gossip', asy
   world.bus.cut(second.ip, third.ip);
   world.bus.cut(third.ip, second.ip);
   world.time.advance(3 * TIMEOUT_MS);
-  t.same([...known(first, third).reports.keys()], [known(first, second)]);
+  t.same([...known(first, third).failureReports.keys()], [known(first, second)]);
   world.bus.heal();
   world.time.advance(2 * TIMEOUT_MS);
-  t.equal(known(first, third).reports.size, 0);
+  t.equal(known(first, third).failureReports.size, 0);
 });
 
 t.test('a node that another one has lost is met again', async (t) => {
@@ -233,12 +233,12 @@ t.test('of two primaries with the same slots and epoch, the one with more data w
     if (!primary || !replica) throw new Error('Nodes are missing');
     primary.offset = 1000 + 1_000_000 * (1 - ahead);
     replica.offset = 1000 + 1_000_000 * ahead;
-    change(primary, (state) => state.takeNewEpoch());
+    change(primary, (state) => state.bumpEpoch());
     world.failOver(replica, 'takeover');
-    t.equal(primary.state.self.configEpoch, replica.state.self.configEpoch);
+    t.equal(primary.state.myself.configEpoch, replica.state.myself.configEpoch);
     world.time.advance(5000);
-    t.equal(replica.state.self.isPrimary, ahead === 1);
-    t.equal(primary.state.self.isPrimary, ahead === 0);
+    t.equal(replica.state.myself.isPrimary, ahead === 1);
+    t.equal(primary.state.myself.isPrimary, ahead === 0);
     t.same(world.disagreements, []);
   }
 });
@@ -254,8 +254,8 @@ t.test('a replica that seemed to have failed is not replaced once it is the prim
   }
   world.failOver(winner, 'force');
   world.time.advance(5000);
-  t.ok(winner.state.self.isPrimary);
-  t.equal(winner.state.currentEpoch, winner.state.self.configEpoch, 'there was one election');
+  t.ok(winner.state.myself.isPrimary);
+  t.equal(winner.state.currentEpoch, winner.state.myself.configEpoch, 'there was one election');
   t.same(world.disagreements, []);
 });
 
@@ -268,8 +268,8 @@ t.test('a shard that loses its last slot follows the new owner, if it may', asyn
     if (!first || !last || !replica) throw new Error('Nodes are missing');
     for (const { state } of world.nodes) state.settings.allowReplicaMigration = mayFollow;
     change(first, (state) => {
-      state.slots.giveAll(known(first, last), state.self);
-      state.takeNewEpoch();
+      state.slots.assignAll(known(first, last), state.myself);
+      state.bumpEpoch();
     });
     world.time.advance(5000);
     t.equal(last.follows, mayFollow ? first.ip : '');
@@ -285,21 +285,18 @@ t.test('packets that contradict all others break nothing', async (t) => {
   world.time.advance(3000);
   const [node] = world.nodes;
   if (!node) throw new Error('There are no nodes');
-  const ids = [...world.nodes.map(({ state }) => state.self.id), 'f'.repeat(40), ''];
-  const links = [...node.state.nodes].flatMap(({ contact }) => [
-    contact.incoming,
-    contact.outgoing,
-  ]);
+  const ids = [...world.nodes.map(({ state }) => state.myself.id), 'f'.repeat(40), ''];
+  const links = [...node.state.nodes].flatMap(({ contact }) => [contact.inbound, contact.outbound]);
   for (let i = 0; i < 3000; i++) {
     const link = oneOf(random, links);
     const packet = strangePacket(random, ids, link?.node?.id ?? oneOf(random, ids));
     if (link !== null) node.process.received(link, packet);
     if (i % 50 === 0) world.time.advance(100);
   }
-  const { self, slots } = node.state;
-  t.not(self.isPrimary, self.isReplica);
-  t.equal(self.slotCount, slots.slotsOf(self).length);
-  t.not(self.primary, self);
+  const { myself, slots } = node.state;
+  t.not(myself.isPrimary, myself.isReplica);
+  t.equal(myself.slotCount, slots.slotsOf(myself).length);
+  t.not(myself.primary, myself);
   for (const other of node.state.nodes) t.equal(other.slotCount, slots.slotsOf(other).length);
 });
 
@@ -320,9 +317,9 @@ function strangePacket(random: Random, ids: readonly string[], id: string): Pack
     configEpoch: random.int(50),
     replicationOffset: random.int(1000),
     slots: slots(),
-    seesClusterDown: random.int(2) === 0,
-    pausesWrites: random.int(2) === 0,
-    forcesVote: random.int(2) === 0,
+    isClusterDown: random.int(2) === 0,
+    isPaused: random.int(2) === 0,
+    forceAck: random.int(2) === 0,
   };
   const gossip = Array.from({ length: random.int(3) }, () => ({
     id: oneOf(random, ids) || random.hex(40),
@@ -339,9 +336,9 @@ function strangePacket(random: Random, ids: readonly string[], id: string): Pack
     { type: 'pong', sender, gossip, extensions },
     { type: 'meet', sender, gossip, extensions },
     { type: 'fail', sender, failedId: oneOf(random, ids) },
-    { type: 'voteRequest', sender },
-    { type: 'vote', sender },
-    { type: 'manualFailover', sender },
+    { type: 'authRequest', sender },
+    { type: 'authAck', sender },
+    { type: 'mfStart', sender },
     {
       type: 'update',
       sender,
@@ -383,9 +380,9 @@ t.test('one BUMPEPOCH overtakes a dead node with an equal or higher epoch', asyn
   change(first, bumpEpoch);
   change(first, (state) => markFailed(state, dead));
   for (const lead of [0, 1000]) {
-    dead.configEpoch = first.state.self.configEpoch + lead;
+    dead.configEpoch = first.state.myself.configEpoch + lead;
     t.ok(change(first, bumpEpoch));
-    t.equal(first.state.self.configEpoch, dead.configEpoch + 1);
+    t.equal(first.state.myself.configEpoch, dead.configEpoch + 1);
     t.notOk(change(first, bumpEpoch));
   }
 });
@@ -394,9 +391,9 @@ t.test('a replica stops reporting a failed primary when it gets another one', as
   const world = new World(1, { primaries: 3, replicas: 3 });
   world.time.advance(3000);
   const [, other, , replica] = world.nodes;
-  const { self } = replica.state;
-  change(replica, (state) => markFailed(state, self.primary));
-  t.ok(self.has(NodeFlag.seesPrimaryFailed));
+  const { myself } = replica.state;
+  change(replica, (state) => markFailed(state, myself.primary));
+  t.ok(myself.has(NodeFlag.myPrimaryFail));
   change(replica, (state) => replicate(state, known(replica, other)));
-  t.notOk(self.has(NodeFlag.seesPrimaryFailed));
+  t.notOk(myself.has(NodeFlag.myPrimaryFail));
 });

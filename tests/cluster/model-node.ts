@@ -1,8 +1,8 @@
-/** A node of the simulation: the real brain, with a bus, a disk, replication and a date of the model. */
+/** A node of the simulation: the real logic, with a bus, a disk, replication and a date of the model. */
 import { Cluster } from '../../cluster/cluster.js';
-import type { ClusterHost, Safety } from '../../cluster/host.js';
+import type { ClusterHost, Durability } from '../../cluster/host.js';
 import type { ClusterNode, Link } from '../../cluster/node.js';
-import { type Gossip, OUT_OF_REACH, type Packet } from '../../cluster/packet.js';
+import { type Gossip, type Packet, PFAIL_OR_FAIL } from '../../cluster/packet.js';
 import { restoreState, type SavedState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterSettings } from '../../cluster/state.js';
 import { type Bus, type BusProcess, Connection } from './model-bus.js';
@@ -69,7 +69,7 @@ export class ModelProcess implements BusProcess, ClusterHost {
     return this.waiting !== null;
   }
 
-  /** Tells the brain of an event, and writes the file if it wants that. */
+  /** Tells the logic of an event, and writes the file if it wants that. */
   do(event: (cluster: Cluster) => void): void {
     const { time } = this.bus;
     if (this.waiting !== null) {
@@ -128,13 +128,13 @@ export class ModelProcess implements BusProcess, ClusterHost {
   /** Leaves out the gossip that the reader of packets would leave out. */
   private newsIn(packet: Packet): Packet {
     if (!('gossip' in packet)) return packet;
-    const { undoubted } = this.cluster.state.survey;
+    const { healthyIds } = this.cluster.state.healthIndex;
     const isNews = ({ flags, id }: Gossip) =>
-      (flags & OUT_OF_REACH) !== 0 || !undoubted.has(this.bus.bytesOf(id), 0);
+      (flags & PFAIL_OR_FAIL) !== 0 || !healthyIds.has(this.bus.bytesOf(id), 0);
     return { ...packet, gossip: packet.gossip.filter(isNews) };
   }
 
-  /** Something happens to a connection, unless the brain has closed it by the time that it can listen. */
+  /** Something happens to a connection, unless the logic has closed it by the time that it can listen. */
   private hear(link: Link, event: (cluster: Cluster) => void): void {
     this.do((cluster) => {
       if (this.connections.has(link)) event(cluster);
@@ -172,12 +172,12 @@ export class ModelProcess implements BusProcess, ClusterHost {
     return this.ip;
   }
 
-  save(safety: Safety): void {
+  save(safety: Durability): void {
     this.mustSave = true;
     if (safety !== 'none') this.urgentSaves = this.saves + 1;
   }
 
-  follow(primary: ClusterNode, needsFullSync: boolean): void {
+  replicateFrom(primary: ClusterNode, needsFullSync: boolean): void {
     this.node.follow(primary.ip, needsFullSync);
   }
 
@@ -291,7 +291,7 @@ export class ModelNode {
     if (!this.isUp || this.process.isAsleep) {
       // Nothing happens.
     } else if (this.follows === '') {
-      if (this.state.isUp && !this.process.isPaused) this.offset += bus.random.int(100);
+      if (this.state.isOk && !this.process.isPaused) this.offset += bus.random.int(100);
     } else if (source instanceof ModelProcess && source.isUp && bus.areLinked(this.ip, source.ip)) {
       const offset = source.replicationOffset();
       if (this.isSynced && offset < this.offset) this.lostBytes += this.offset - offset;

@@ -80,10 +80,7 @@ t.test('Lines of older and of newer servers are understood', async (t) => {
   t.equal(read('::1:7000@8000,,tcp-port=7001').ip, '::1');
   t.equal(read(`h:1@2,name,shard-id=${SHARD}`).extensions.shardId, SHARD);
   t.equal(read('h:1@2', 'myself,REPLICA').flags, NodeFlag.myself | NodeFlag.replica);
-  t.equal(
-    read(':0@0', 'myself,noaddr').flags,
-    NodeFlag.myself | NodeFlag.withoutAddress | NodeFlag.failed,
-  );
+  t.equal(read(':0@0', 'myself,noaddr').flags, NodeFlag.myself | NodeFlag.noAddr | NodeFlag.fail);
 });
 
 t.test('Nodes that are still being met are not written', async (t) => {

@@ -31,7 +31,7 @@ t.test('Every recorded packet is read, and tells the truth about its sender', as
     if (!packet.sender) continue;
     t.equal(packet.sender.id, from.id);
     t.same(packet.sender.ports, { tcp: from.port, tls: 0, bus: from.busPort });
-    const readsExtensions = (packet.sender.flags & NodeFlag.readsExtensions) !== 0;
+    const readsExtensions = (packet.sender.flags & NodeFlag.extensionsSupported) !== 0;
     if (packet.type === 'ping') t.equal(readsExtensions, from.version !== 'Redis 7.0');
   }
 });
@@ -95,8 +95,8 @@ t.test('Failures, owners and messages are read as they were', async (t) => {
     const packet = readRecorded(recorded);
     if (packet.type === 'fail') t.equal(packet.failedId, nodes.e);
     // b had been asked to take over, f's primary had failed.
-    if (packet.type === 'voteRequest') {
-      t.equal(packet.sender.forcesVote, recorded.from.name === 'b');
+    if (packet.type === 'authRequest') {
+      t.equal(packet.sender.forceAck, recorded.from.name === 'b');
     }
     if (packet.type === 'update') {
       t.equal(packet.ownerId, nodes.f);
@@ -124,14 +124,17 @@ t.test('A message of Pub/Sub without a sender has the light header', async (t) =
   t.same(reader.read(writer.write(light)), light);
 });
 
-t.test('Gossip that an undoubted node is well is left out', async (t) => {
+t.test('Gossip that a healthy node is healthy is left out', async (t) => {
   const ping = readRecorded(recordedOf('a', 0)[0] as RecordedPacket);
   if (ping.type !== 'ping') throw new Error(ping.type);
   const random = seeded(t);
   const gossip = Array.from({ length: 300 }, () => ({
-    ...{ id: random.hex(40), ip: '10.0.0.1', ports: ping.sender.ports },
-    flags: oneOf(random, [NodeFlag.primary, NodeFlag.suspected, NodeFlag.failed]),
-    ...{ pingSentAt: 1, pongReceivedAt: 2 },
+    id: random.hex(40),
+    ip: '10.0.0.1',
+    ports: ping.sender.ports,
+    flags: oneOf(random, [NodeFlag.primary, NodeFlag.pfail, NodeFlag.fail]),
+    pingSentAt: 1,
+    pongReceivedAt: 2,
   }));
   const known = gossip.filter(() => random.int(2) === 0);
   const news = gossip.filter((one) => !known.includes(one) || one.flags !== NodeFlag.primary);
@@ -143,7 +146,7 @@ t.test('Gossip that an undoubted node is well is left out', async (t) => {
 t.test('With TLS the first port is the TLS port', async (t) => {
   const settings = { tlsCluster: true };
   const packet = readRecorded(recordedOf('b', 5)[0] as RecordedPacket);
-  if (packet.type !== 'voteRequest') throw new Error(packet.type);
+  if (packet.type !== 'authRequest') throw new Error(packet.type);
   const ports = { tcp: 7000, tls: 7001, bus: 17_000 };
   const bytes = new PacketWriter(settings).write({
     ...packet,

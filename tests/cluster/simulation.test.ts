@@ -24,8 +24,8 @@ t.test('a primary that stops is replaced by its replica', async (t) => {
   if (primary === undefined || replica === undefined) throw new Error('Nodes are missing');
   world.toggle(primary);
   world.time.advance(2 * TIMEOUT_MS);
-  t.ok(replica.state.self.isPrimary);
-  t.ok(replica.state.isUp);
+  t.ok(replica.state.myself.isPrimary);
+  t.ok(replica.state.isOk);
   world.toggle(primary);
   world.time.advance(2 * TIMEOUT_MS);
   t.same(world.disagreements, []);
@@ -61,9 +61,9 @@ t.test('a manual failover loses nothing', async (t) => {
   const [primary, , , replica] = world.nodes;
   if (primary === undefined || replica === undefined) throw new Error('Nodes are missing');
   world.failOver(replica, 'usual');
-  t.notOk(replica.state.self.isPrimary);
+  t.notOk(replica.state.myself.isPrimary);
   world.time.advance(1000);
-  t.ok(replica.state.self.isPrimary);
+  t.ok(replica.state.myself.isPrimary);
   t.equal(primary.follows, replica.ip);
   t.notOk(primary.process.isPaused);
   world.time.advance(5000);
@@ -78,7 +78,7 @@ t.test('a slot that is moved with its keys has a new owner for all nodes', async
   if (source === undefined || target === undefined) return t.fail();
   for (let slot = 0; slot < 20; slot++) moveAtomically(world, target, slot);
   world.time.advance(15_000);
-  const moved = target.state.self.slotCount - SLOT_COUNT / 3;
+  const moved = target.state.myself.slotCount - SLOT_COUNT / 3;
   t.ok(moved > 5 && moved < 20, 'some grants come too late');
   t.same([...world.faults, ...world.disagreements], []);
 });
@@ -91,10 +91,10 @@ t.test(
     const [first, second, third] = world.nodes;
     if (!first || !second || !third) return t.fail();
     // The third shard has only its first slot left.
-    const [last] = third.state.slots.slotsOf(third.state.self);
+    const [last] = third.state.slots.slotsOf(third.state.myself);
     if (last === undefined) return t.fail();
     for (const { process, state } of world.nodes) {
-      const heir = state.nodes.get(second.state.self.id) ?? null;
+      const heir = state.nodes.get(second.state.myself.id) ?? null;
       process.do((cluster) =>
         cluster.change(() => assignSlots(state, [[last + 1, last + SLOT_COUNT / 4 - 1]], heir)),
       );
@@ -104,7 +104,7 @@ t.test(
     t.equal(third.follows, first.ip);
     first.process.sleep(5 * TIMEOUT_MS);
     world.time.advance(9 * TIMEOUT_MS);
-    t.ok(first.state.self.isReplica, 'one of its replicas has taken over');
+    t.ok(first.state.myself.isReplica, 'one of its replicas has taken over');
     t.same([...world.faults, ...world.disagreements], []);
   },
 );
@@ -116,8 +116,8 @@ t.test('a spare replica moves to a primary that has lost its own', async (t) => 
   if (replica === undefined || second === undefined) throw new Error('Nodes are missing');
   world.toggle(replica);
   world.time.advance(15_000);
-  t.equal(second.state.self.replicas.size, 2, 'the one that is down, and a new one');
-  t.equal(first?.state.self.replicas.size, 1);
+  t.equal(second.state.myself.replicas.size, 2, 'the one that is down, and a new one');
+  t.equal(first?.state.myself.replicas.size, 1);
   t.same([...world.faults], []);
 });
 

@@ -1,5 +1,5 @@
 /** Some nodes that form a cluster, what may happen to them, and what must hold meanwhile. */
-import { finishMove, replicate } from '../../cluster/administration.js';
+import { replicate, setSlotNode } from '../../cluster/administration.js';
 import type { FailoverMode } from '../../cluster/manual-failover.js';
 import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
@@ -150,7 +150,7 @@ export class World {
   private checkPacket(packet: Packet, toIp: string): void {
     const { sender } = packet;
     if (sender === null) return;
-    if (packet.type === 'vote') {
+    if (packet.type === 'authAck') {
       const vote = `${sender.id} in ${sender.currentEpoch}`;
       if ((this.votes.get(vote) ?? toIp) !== toIp) this.fault(`second vote of ${vote}`);
       this.votes.set(vote, toIp);
@@ -171,15 +171,16 @@ export class World {
   /** A replica follows no replica that it knows to be one. What it believes of others may be wrong for a while. */
   private checkNode(node: ModelNode): void {
     const { ip, state } = node;
-    const { self } = state;
+    const { myself } = state;
     // It may have a majority for a moment only.
     this.checkMinority(node);
-    if (self.isReplica && self.slotCount > 0) this.fault(`replica ${ip} has slots`);
-    const followed = self.primary?.primary && this.nodes.find(({ ip }) => ip === self.primary?.ip);
-    if (followed?.isUp && followed.state.self.isReplica) {
+    if (myself.isReplica && myself.slotCount > 0) this.fault(`replica ${ip} has slots`);
+    const followed =
+      myself.primary?.primary && this.nodes.find(({ ip }) => ip === myself.primary?.ip);
+    if (followed?.isUp && followed.state.myself.isReplica) {
       this.fault(`${ip} follows a replica`);
     }
-    if (self.isPrimary === self.isReplica) this.fault(`${ip} has no role`);
+    if (myself.isPrimary === myself.isReplica) this.fault(`${ip} has no role`);
   }
 
   /** Looks every 100 ms whether primaries without a majority refuse writes. */
@@ -194,10 +195,11 @@ export class World {
       (ip === node.ip || this.bus.areLinked(node.ip, ip)) &&
       this.bus.processes.get(ip)?.isUp === true;
     let lead = 0;
-    if (state.self.votes) {
-      for (const one of state.nodes.list) if (one.votes) lead += isReachable(one) ? 1 : -1;
+    if (state.myself.isVotingPrimary) {
+      for (const one of state.nodes.list)
+        if (one.isVotingPrimary) lead += isReachable(one) ? 1 : -1;
     }
-    if (!state.self.votes || lead > 0) {
+    if (!state.myself.isVotingPrimary || lead > 0) {
       this.minorities.delete(node);
       return;
     }
@@ -212,7 +214,7 @@ export class World {
       ? { ...before, reachable }
       : { process, voters, reachable, sinceMs: this.time.nowMs };
     this.minorities.set(node, minority);
-    if (!node.isUp || process.isAsleep || !state.isUp) return;
+    if (!node.isUp || process.isAsleep || !state.isOk) return;
     // One that starts without a majority must not serve at all.
     const limitMs = minority.process === process ? MAX_MINORITY_MS : 0;
     if (this.time.nowMs - minority.sinceMs > limitMs) this.fault(`${node.ip} serves in a minority`);
@@ -259,18 +261,18 @@ export class World {
 
   /** Has a replica follow another primary. */
   replicate(node: ModelNode, other: ModelNode): void {
-    const primary = node.state.nodes.get(other.state.self.id);
-    if (!node.state.self.isReplica || !primary?.isPrimary || node.process.isAsleep) return;
+    const primary = node.state.nodes.get(other.state.myself.id);
+    if (!node.state.myself.isReplica || !primary?.isPrimary || node.process.isAsleep) return;
     this.note(`${node.ip} is to follow ${other.ip}`);
     node.process.do((cluster) => cluster.change((state) => replicate(state, primary)));
   }
 
   /** Moves a slot as `valkey-cli` does, with some time between the steps. */
   moveSlot(target: ModelNode, slot: number, takesMs: number): void {
-    const { self, slots } = target.state;
+    const { myself, slots } = target.state;
     const owner = slots.ownerOf(slot);
     const source = this.nodes.find(({ ip }) => ip === owner?.ip);
-    if (!self.isPrimary || source === undefined || source === target || !source.isUp) return;
+    if (!myself.isPrimary || source === undefined || source === target || !source.isUp) return;
     this.note(`move slot ${slot} from ${source.ip} to ${target.ip}`);
     this.takesEpochsAlone = true;
     const mark = (node: ModelNode, moves: 'importing' | 'migrating', id: string) =>
@@ -280,30 +282,30 @@ export class World {
           if (other !== undefined) state.slots[moves].set(slot, other);
         }),
       );
-    mark(target, 'importing', source.state.self.id);
-    mark(source, 'migrating', self.id);
+    mark(target, 'importing', source.state.myself.id);
+    mark(source, 'migrating', myself.id);
     this.time.after(takesMs, () => this.finishMove(source, target, slot));
   }
 
   /** The replicas of the new owner must know first. So its successor does not lose the slot. */
   private finishMove(source: ModelNode, target: ModelNode, slot: number): void {
-    const { self, slots } = target.state;
-    if (!target.isUp || !self.isPrimary || !slots.importing.has(slot)) return;
+    const { myself, slots } = target.state;
+    if (!target.isUp || !myself.isPrimary || !slots.importing.has(slot)) return;
     const replicas = this.nodes.filter(({ follows }) => follows === target.ip);
     if (!replicas.every((each) => each.isUp && this.bus.areLinked(target.ip, each.ip))) return;
     // Whoever is asleep does not reply, and the administrator goes no further.
     if ([...replicas, target].some(({ process }) => process.isAsleep)) return;
     for (const node of [...replicas, target, source]) {
-      const owner = node.state.nodes.get(self.id);
-      if (!node.isUp || owner === undefined || (node === source && !node.state.self.isPrimary)) {
+      const owner = node.state.nodes.get(myself.id);
+      if (!node.isUp || owner === undefined || (node === source && !node.state.myself.isPrimary)) {
         continue;
       }
       node.process.do((cluster) =>
         cluster.change((state) => {
-          if (owner.isPrimary) finishMove(state, slot, owner, false);
+          if (owner.isPrimary) setSlotNode(state, slot, owner, false);
         }),
       );
-      this.moves.set(slot, self.configEpoch);
+      this.moves.set(slot, myself.configEpoch);
     }
   }
 
@@ -333,9 +335,10 @@ export class World {
     const [first] = this.nodes;
     if (first === undefined) return [];
     return this.nodes.flatMap((node) => {
-      const { isUp, self } = node.state;
-      const problems = isUp ? [] : [`${node.ip} is down`];
-      if ((self.primary?.ip ?? '') !== node.follows) problems.push(`${node.ip} does not replicate`);
+      const { isOk, myself } = node.state;
+      const problems = isOk ? [] : [`${node.ip} is down`];
+      if ((myself.primary?.ip ?? '') !== node.follows)
+        problems.push(`${node.ip} does not replicate`);
       for (const other of first.state.nodes) {
         const same = node.state.nodes.get(other.id);
         const isEqual =
@@ -343,7 +346,7 @@ export class World {
           isSameSet(same.slots, other.slots) &&
           same.primary?.id === other.primary?.id &&
           same.epoch === other.epoch &&
-          !same.isOutOfReach;
+          !same.isPfailOrFail;
         if (!isEqual) problems.push(`${node.ip} sees ${other.ip} otherwise than ${first.ip}`);
       }
       return [...problems, ...this.epochProblems(node)];
@@ -351,7 +354,9 @@ export class World {
   }
 
   private epochProblems({ ip, state }: ModelNode): readonly string[] {
-    const epochs = [...state.nodes].filter(({ votes }) => votes).map((node) => node.configEpoch);
+    const epochs = [...state.nodes]
+      .filter(({ isVotingPrimary }) => isVotingPrimary)
+      .map((node) => node.configEpoch);
     const undone = [...this.moves].filter(
       ([slot, epoch]) => (state.slots.ownerOf(slot)?.configEpoch ?? 0) < epoch,
     );

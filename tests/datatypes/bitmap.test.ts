@@ -10,7 +10,7 @@ import {
 } from '../../datatypes/bitmap/integers.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { Random } from '../../datatypes/random.js';
-import { BitMachine, type BitOperation, PIECE_BYTES } from '../../datatypes/store/bit-machine.js';
+import { type BitOperation, BitopsWasm, PIECE_BYTES } from '../../datatypes/store/bitops-wasm.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 
@@ -33,37 +33,37 @@ function bitText(bytes: Uint8Array, start: number, length: number): string {
 
 const ones = (text: string): number => text.replaceAll('0', '').length;
 
-t.test('BitMachine counts the set bits of any range of bytes', (t) => {
+t.test('BitopsWasm counts the set bits of any range of bytes', (t) => {
   const random = seeded(t);
-  const machine = new BitMachine();
+  const wasm = new BitopsWasm();
   const wrong: string[] = [];
   for (let i = 0; i < 1000; i++) {
     const length = random.int(i % 50 === 0 ? 3 * PIECE_BYTES : 60);
     const { start, bytes, text } = randomBytes(random, length);
-    const count = machine.countOnes(bytes, start, start + length);
+    const count = wasm.countOnes(bytes, start, start + length);
     if (count !== ones(text)) wrong.push(`${length} bytes from ${start} on: ${count}`);
   }
   t.same(wrong, []);
-  t.equal(machine.countOnes(new Uint8Array(100_000).fill(255), 1, 99_999), 799_984);
+  t.equal(wasm.countOnes(new Uint8Array(100_000).fill(255), 1, 99_999), 799_984);
   t.end();
 });
 
-t.test('BitMachine finds the first byte of a range that is not uniform', (t) => {
-  const machine = new BitMachine();
+t.test('BitopsWasm finds the first byte of a range that is not uniform', (t) => {
+  const wasm = new BitopsWasm();
   const bytes = new Uint8Array(3 * PIECE_BYTES).fill(255);
   const last = 2 * PIECE_BYTES + 7;
   bytes[last] = 254;
-  t.equal(machine.findFirstNot(bytes, 5, bytes.length, 255), last);
-  t.equal(machine.findFirstNot(bytes, 5, last, 255), last);
-  t.equal(machine.findFirstNot(bytes, 5, last - 3, 255), last - 3);
-  t.equal(machine.findFirstNot(bytes, last, bytes.length, 255), last);
-  t.equal(machine.findFirstNot(bytes, 5, bytes.length, 0), 5);
+  t.equal(wasm.findFirstNot(bytes, 5, bytes.length, 255), last);
+  t.equal(wasm.findFirstNot(bytes, 5, last, 255), last);
+  t.equal(wasm.findFirstNot(bytes, 5, last - 3, 255), last - 3);
+  t.equal(wasm.findFirstNot(bytes, last, bytes.length, 255), last);
+  t.equal(wasm.findFirstNot(bytes, 5, bytes.length, 0), 5);
   t.end();
 });
 
 t.test('countBits and findBit agree with a text of bits in any range', (t) => {
   const random = seeded(t);
-  const machine = new BitMachine();
+  const wasm = new BitopsWasm();
   const wrong: string[] = [];
   for (let i = 0; i < 3000; i++) {
     const length = 1 + random.int(i % 10 === 0 ? 3000 : 100);
@@ -72,9 +72,9 @@ t.test('countBits and findBit agree with a text of bits in any range', (t) => {
     const last = first + random.int(length * 8 - first);
     const range = text.slice(first, last + 1);
     const found = [
-      countBits(machine, bytes, start, first, last),
-      findBit(machine, bytes, start, first, last, 0),
-      findBit(machine, bytes, start, first, last, 1),
+      countBits(wasm, bytes, start, first, last),
+      findBit(wasm, bytes, start, first, last, 0),
+      findBit(wasm, bytes, start, first, last, 1),
     ];
     const at = (bit: string) => (range.includes(bit) ? first + range.indexOf(bit) : -1);
     const expected = [ones(range), at('0'), at('1')];
@@ -90,9 +90,9 @@ const COMBINED = {
   xor: (one: number, other: number) => one ^ other,
 };
 
-t.test('BitMachine combines strings byte by byte, missing bytes being zero', (t) => {
+t.test('BitopsWasm combines strings byte by byte, missing bytes being zero', (t) => {
   const random = seeded(t);
-  const machine = new BitMachine();
+  const wasm = new BitopsWasm();
   const wrong: string[] = [];
   const bytes = () => Uint8Array.from({ length: random.int(80) }, () => random.int(256));
   for (let i = 0; i < 2000; i++) {
@@ -100,9 +100,9 @@ t.test('BitMachine combines strings byte by byte, missing bytes being zero', (t)
     const operation = (['and', 'or', 'xor'] as const)[i % 3] as BitOperation;
     const length = Math.max(one.length, other.length);
     const into = new Uint8Array(length + 2).fill(0xaa);
-    machine.begin(one, 0, one.length, length);
-    machine.combine(operation, other, 0, other.length, length);
-    machine.finish(into, 1, length);
+    wasm.begin(one, 0, one.length, length);
+    wasm.combine(operation, other, 0, other.length, length);
+    wasm.finish(into, 1, length);
     const expected = into.map((_, at) =>
       at === 0 || at > length ? 0xaa : COMBINED[operation](one[at - 1] ?? 0, other[at - 1] ?? 0),
     );
@@ -112,12 +112,12 @@ t.test('BitMachine combines strings byte by byte, missing bytes being zero', (t)
   t.end();
 });
 
-t.test('BitMachine inverts the bits it holds', (t) => {
-  const machine = new BitMachine();
+t.test('BitopsWasm inverts the bits it holds', (t) => {
+  const wasm = new BitopsWasm();
   const into = new Uint8Array(20);
-  machine.begin(Uint8Array.of(0, 255, 0x0f), 0, 3, 18);
-  machine.invert(18);
-  machine.finish(into, 0, 18);
+  wasm.begin(Uint8Array.of(0, 255, 0x0f), 0, 3, 18);
+  wasm.invert(18);
+  wasm.finish(into, 0, 18);
   t.same([...into], [255, 0, 0xf0, ...new Array(15).fill(255), 0, 0]);
   t.end();
 });

@@ -3,7 +3,7 @@ import { hashElement } from '../../datatypes/hyperloglog/element-hash.js';
 import { DENSE_BYTES, denseRegister, writeDense } from '../../datatypes/hyperloglog/registers.js';
 import { joinRuns } from '../../datatypes/hyperloglog/sparse.js';
 import type { Random } from '../../datatypes/random.js';
-import { BitMachine } from '../../datatypes/store/bit-machine.js';
+import { BitopsWasm } from '../../datatypes/store/bitops-wasm.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 
@@ -61,27 +61,27 @@ t.test('Dense registers hold six bits each and do not overlap', (t) => {
   t.end();
 });
 
-t.test('BitMachine merges, writes and counts dense registers', (t) => {
+t.test('BitopsWasm merges, writes and counts dense registers', (t) => {
   const random = seeded(t);
-  const machine = new BitMachine();
+  const wasm = new BitopsWasm();
   const plain = Uint8Array.from({ length: 16384 }, () => random.int(64));
   const lower = plain.map((count) => random.int(count + 1));
   const bytes = new Uint8Array(DENSE_BYTES + 2).fill(0xaa);
   const written = new Uint8Array(DENSE_BYTES + 2).fill(0xaa);
   for (const [i, count] of plain.entries()) writeDense(bytes, 1, i, count);
-  machine.clearRegisters().set(lower);
-  machine.raiseToDense(bytes, 1, DENSE_BYTES + 1);
-  t.equal(Buffer.compare(machine.registers, plain), 0);
-  machine.writeDense(written, 1, DENSE_BYTES + 1);
+  wasm.clearRegisters().set(lower);
+  wasm.raiseToDense(bytes, 1, DENSE_BYTES + 1);
+  t.equal(Buffer.compare(wasm.registers, plain), 0);
+  wasm.writeDense(written, 1, DENSE_BYTES + 1);
   t.equal(Buffer.compare(written, bytes), 0);
-  machine.registers.set(lower.map((count) => 63 - count));
-  machine.raiseToDense(bytes, 1, DENSE_BYTES + 1);
+  wasm.registers.set(lower.map((count) => 63 - count));
+  wasm.raiseToDense(bytes, 1, DENSE_BYTES + 1);
   const greater = plain.map((count, i) => Math.max(count, 63 - (lower[i] as number)));
-  t.equal(Buffer.compare(machine.registers, greater), 0);
+  t.equal(Buffer.compare(wasm.registers, greater), 0);
   const expected = new Int32Array(64);
   for (const count of greater) expected[count] = (expected[count] as number) + 1;
   const counts = new Int32Array(64);
-  machine.countRegisters(counts);
+  wasm.countRegisters(counts);
   t.same(counts, expected);
   t.end();
 });

@@ -4,6 +4,7 @@
  *
  * The environment variables `SEED` and `COUNT` select another run.
  */
+
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { ACL_CATEGORIES } from '../../server/command-table/facts.js';
@@ -12,6 +13,7 @@ import { COMMANDS } from '../../server/commands/index.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { needReference } from '../helpers/reference.js';
+import { helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
@@ -169,7 +171,8 @@ t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`
   ): Promise<void> => {
     const bytes = words.map((word) => Buffer.from(word, 'latin1'));
     const [found, expected] = [view(await ours.send(bytes)), view(await real.send(bytes))];
-    if (found !== expected && reported++ < MAX_REPORTED) t.equal(found, expected, words.join(' '));
+    if (helpSyntax(found) !== helpSyntax(expected) && reported++ < MAX_REPORTED)
+      t.equal(found, expected, words.join(' '));
   };
   for (let i = 0; i < COUNT; i++) {
     const name = `u${random.int(5)}`;

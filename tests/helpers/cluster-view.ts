@@ -23,7 +23,7 @@ export function enterCluster(server: Server): ClusterView {
     peerIp: () => '',
     ownIp: () => '',
     save() {},
-    follow() {},
+    replicateFrom() {},
     promote() {},
     replicationOffset: () => 0,
     isStreamSettled: () => true,
@@ -42,9 +42,9 @@ export function enterCluster(server: Server): ClusterView {
   other.ports = { tcp: 7002, tls: 8002, bus: 17_002 };
   state.nodes.add(other);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    state.slots.give(slot, slot < SLOT_COUNT / 2 ? state.self : other);
+    state.slots.assign(slot, slot < SLOT_COUNT / 2 ? state.myself : other);
   }
-  state.isUp = true;
+  state.isOk = true;
   // Only now, or the server would make a node of its own.
   server.context.config.override('cluster-enabled', 'yes');
   server.redirects = new Redirects(server.context, {

@@ -23,14 +23,14 @@ export function startDatalessNode(
   const { context } = startContext(t, { 'cluster-port': `${bus.port}`, ...settings }, parts);
   const delivered: string[] = [];
   const cluster = new ServerCluster(context, {
-    follow: () => {},
+    replicateFrom: () => {},
     promote: () => {},
     replicationOffset: () => 0,
     isStreamSettled: () => true,
     primarySilentMs: () => 0,
     pauseWrites: () => {},
     resumeWrites: () => {},
-    appointSuccessor: () => {},
+    failOverOnShutdown: () => {},
     areWritesPaused: () => false,
     endStalledSync: () => {},
     deliver: ({ message }) => void delivered.push(Buffer.from(message).toString()),

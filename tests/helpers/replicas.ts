@@ -8,7 +8,8 @@ import { type StartedServer, startServer } from './server.js';
 type Config = Record<string, string | number>;
 
 const CONFIG: Config = {
-  ...{ 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': 0 },
+  'enable-debug-command': 'yes',
+  'repl-diskless-sync-delay': 0,
   'repl-diskless-load': 'flush-before-load',
 };
 

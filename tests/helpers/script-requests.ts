@@ -52,5 +52,8 @@ export const SCRIPT_WEIGHTS: Readonly<Record<string, number>> = {
   // The reply differs if it arrives together with other requests.
   'script|debug': 0,
   // The order of libraries and functions is random. Other tests compare one library at a time.
-  ...{ 'function|list': 0, 'function|dump': 0, 'script|flush': 0.3, 'function|flush': 0.3 },
+  'function|list': 0,
+  'function|dump': 0,
+  'script|flush': 0.3,
+  'function|flush': 0.3,
 };

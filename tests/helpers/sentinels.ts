@@ -66,7 +66,11 @@ export async function startSentinel(
   const wire = await connect(port);
   t.teardown(() => wire.close());
   return {
-    ...{ port, process: child, directory, wire, stop },
+    port,
+    process: child,
+    directory,
+    wire,
+    stop,
     call: async (...words) => decode(await wire.send(words)),
     log: () => output,
     get file() {

@@ -26,17 +26,28 @@ const idle = mixed(oneOf('0', '0', '0', '100000000', '1000000000000'), integer);
 
 export const STREAM_POOLS: Readonly<Record<string, Pool>> = {
   ...Object.fromEntries(NAMES.map((name) => [`${name}.key`, stream])),
-  ...{ stream, few, entry, 'new-id': newId, ID: id, 'xgroup|create.id': id, 'xgroup|setid.id': id },
+  stream,
+  few,
+  entry,
+  'new-id': newId,
+  ID: id,
+  'xgroup|create.id': id,
+  'xgroup|setid.id': id,
   ...Object.fromEntries(
     NAMES.flatMap((name) => ['start', 'end'].map((at) => [`${name}.${at}`, id])),
   ),
-  ...{
-    group: oneOf('g', 'g', 'h', 'none', ''),
-    consumer: oneOf('a', 'b', 'c', '', '\u00ff\u0000'),
-  },
-  ...{ threshold: mixed(few, few, entry, id), 'last-id': id, 'max-deleted-id': id, lastid: id },
-  ...{ 'entries-added': mixed(between(0, 300), integer), entriesread: mixed(few, integer) },
-  ...{ 'min-idle-time': idle, ms: idle, field: oneOf('f', 'f', 'g', '1', '-1', '') },
+
+  group: oneOf('g', 'g', 'h', 'none', ''),
+  consumer: oneOf('a', 'b', 'c', '', '\u00ff\u0000'),
+  threshold: mixed(few, few, entry, id),
+  'last-id': id,
+  'max-deleted-id': id,
+  lastid: id,
+  'entries-added': mixed(between(0, 300), integer),
+  entriesread: mixed(few, integer),
+  'min-idle-time': idle,
+  ms: idle,
+  field: oneOf('f', 'f', 'g', '1', '-1', ''),
 };
 
 /** Requests that the descriptions of arguments rarely produce, or that could block, with their frequencies. */
@@ -62,5 +73,10 @@ export const STREAM_TEMPLATES: readonly (readonly [number, string])[] = [
 
 /** Frequencies of commands. Those with 0 come from templates instead. */
 export const STREAM_WEIGHTS: Readonly<Record<string, number>> = {
-  ...{ xadd: 0, xread: 0, xreadgroup: 0, 'xgroup|destroy': 1, 'xgroup|delconsumer': 2, xsetid: 1 },
+  xadd: 0,
+  xread: 0,
+  xreadgroup: 0,
+  'xgroup|destroy': 1,
+  'xgroup|delconsumer': 2,
+  xsetid: 1,
 };

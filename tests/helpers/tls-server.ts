@@ -47,8 +47,11 @@ export async function startTlsServer(
   const client = authority.issue('client');
   const logged: string[] = [];
   const { server, port, tlsPort } = await listening(logged, {
-    ...{ bind: '127.0.0.1', save: '', 'tls-ca-cert-file': authority.cert },
-    ...{ 'tls-cert-file': own.cert, 'tls-key-file': own.key },
+    bind: '127.0.0.1',
+    save: '',
+    'tls-ca-cert-file': authority.cert,
+    'tls-cert-file': own.cert,
+    'tls-key-file': own.key,
     ...settings,
   });
   const connections: WireConnection[] = [];
@@ -60,7 +63,12 @@ export async function startTlsServer(
   const plain = await connect(port);
   connections.push(plain);
   return {
-    ...{ server, authority, port, tlsPort, logged, plain },
+    server,
+    authority,
+    port,
+    tlsPort,
+    logged,
+    plain,
     logs: (text) => untilLogged(logged, text),
     connect: async (options) => {
       const one = await connectSecure(tlsPort, { ...identityOf(authority, client), ...options });

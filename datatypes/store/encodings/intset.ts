@@ -10,7 +10,7 @@
  *
  * `has`, `add` and `remove` work on the integer that `parse` has read last. It is kept in two halves of 32 bits, which
  * are exact without a BigInt. Cost: lookups O(log n), changes O(bytes behind them).
- * Source: DUMP payloads of the real server.
+ * Source: DUMP payloads of Valkey.
  */
 import { fewBytes } from '../../../protocol/bytes/byte-views.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';

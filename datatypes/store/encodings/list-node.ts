@@ -14,7 +14,7 @@ import { LzfCompressor, lzfDecompress } from './lzf.js';
 /** The most bytes of a node whose limit is a number of elements. */
 const SAFE_BYTES = 8192;
 const CLASS_BYTES = [4096, 8192, 16_384, 32_768, 65_536] as const;
-/** Bytes that the real server adds to an element's length when it estimates the size. */
+/** Bytes that Valkey adds to an element's length when it estimates the size. */
 const ELEMENT_OVERHEAD = 8;
 /** Smaller nodes are not compressed, in bytes. */
 const COMPRESS_FROM = 48;

@@ -7,7 +7,7 @@
  *   1 byte    255
  *
  * A string that is an int64 in canonical form is stored as an integer, and reads back as the same digits.
- * Source: the listpack specification, S. Sanfilippo (2017); DUMP payloads of the real server.
+ * Source: the listpack specification, S. Sanfilippo (2017); DUMP payloads of Valkey.
  */
 
 export const HEADER_BYTES = 6;

@@ -8,10 +8,10 @@
  * A hash table has the last position of each group of 3 bytes. Where the same bytes are found there, a reference is
  * written, and before it the bytes since the last reference as literals.
  *
- * Source: liblzf's description of the format. The output must be that of the real server, which uses liblzf. So this
+ * Source: liblzf's description of the format. The output must be that of Valkey, which uses liblzf. So this
  * follows liblzf in its choices: the hash, no reference to the first byte, the positions put into the table after a
- * match, the length of matches near the end (`longest` in `lzf-machine.ts`), and when it gives up for lack of room.
- * Tests compare all this with DUMP payloads of the real server.
+ * match, the length of matches near the end (`longest` in `lzf-wasm.ts`), and when it gives up for lack of room.
+ * Tests compare all this with DUMP payloads of Valkey.
  */
 
 import { copyBytes, withView } from '../../../protocol/bytes/byte-views.js';
@@ -20,7 +20,7 @@ import {
   DISTANCE_MAX,
   LITERALS_MAX,
   MATCH_MIN,
-  makeLzfMachine,
+  makeLzfWasm,
   OUTPUT,
   PLACE_END,
   STATE,
@@ -28,7 +28,7 @@ import {
   THIRD_BITS,
   WINDOW,
   WINDOW_BYTES,
-} from '../lzf-machine.js';
+} from './lzf-wasm.js';
 
 /** The size of the shortest run of literals, and the number of literals for which there must be room at the end. */
 const RUN_SIZE_MIN = 2;
@@ -43,10 +43,10 @@ function literalsSize(count: number): number {
 
 /** A compressor with its hash table. It should be reused, as the table is large. */
 export class LzfCompressor {
-  private readonly machine = makeLzfMachine();
-  private readonly memory = withView(new Uint8Array(this.machine.memory.buffer));
-  private readonly table = new Int32Array(this.machine.memory.buffer, 0, TABLE_BYTES / 4);
-  private readonly state = new Int32Array(this.machine.memory.buffer, STATE, 2);
+  private readonly wasm = makeLzfWasm();
+  private readonly memory = withView(new Uint8Array(this.wasm.memory.buffer));
+  private readonly table = new Int32Array(this.wasm.memory.buffer, 0, TABLE_BYTES / 4);
+  private readonly state = new Int32Array(this.wasm.memory.buffer, STATE, 2);
   /** The position of the next input's first byte. 0 is no position. */
   private nextPlace = 1;
 
@@ -65,7 +65,7 @@ export class LzfCompressor {
     at: number,
     limit: number,
   ): number {
-    const { machine, memory, state } = this;
+    const { wasm, memory, state } = this;
     if (this.nextPlace + end - start >= PLACE_END) this.forgetPositions();
     let firstPlace = this.nextPlace;
     let size = 0;
@@ -85,7 +85,7 @@ export class LzfCompressor {
       const last = filled + left;
       const limitAt = Math.max(0, OUTPUT + limit - size);
       const shift = firstPlace - first;
-      let out = machine.find(next, stop, unwritten, OUTPUT, limitAt, last, shift, first);
+      let out = wasm.find(next, stop, unwritten, OUTPUT, limitAt, last, shift, first);
       if (out === 0) return 0;
       next = state[0]!;
       unwritten = state[1]!;
@@ -95,7 +95,7 @@ export class LzfCompressor {
       }
       // Before the end only whole runs are written, as the last run may go on in the next window.
       const runs = left === 0 ? filled : next - ((next - unwritten) % LITERALS_MAX);
-      out = machine.literals(unwritten, runs, out);
+      out = wasm.literals(unwritten, runs, out);
       if (out > limitAt) return 0;
       copyBytes(memory, OUTPUT, out, output, at + size);
       size += out - OUTPUT;

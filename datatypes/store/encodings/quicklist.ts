@@ -1,7 +1,7 @@
 /**
  * Quicklist: a long list as a sequence of nodes, each a listpack of some kilobytes or one huge element.
  *
- * DUMP shows which elements are in which node, so this follows the real server: which neighbour takes an element for
+ * DUMP shows which elements are in which node, so this follows Valkey: which neighbour takes an element for
  * which its node has no room, where a node is split, and which neighbours are joined afterwards. Popping and deleting
  * join nothing. A list keeps the limits that were configured when it was made.
  *
@@ -16,7 +16,7 @@ import { Collection, type CollectionMemory } from '../collection.js';
 import { byteLimit, exceedsLimit, isHuge, ListNode, ListNodes, takesOneMore } from './list-node.js';
 import { NodeSequence, SEQUENCE_STATE_WORDS } from './node-sequence.js';
 
-// The real server clips the configured limits to these.
+// Valkey clips the configured limits to these.
 const MAX_COUNT_LIMIT = 0x7fff;
 const SMALLEST_LIMIT = -5;
 const MAX_DEPTH = 0xffff;

@@ -9,7 +9,7 @@ import { parseLenientUint64, writeInteger } from '../../../protocol/bytes/number
 const TWO_32 = 2 ** 32;
 /** A number whose high half is below this is a safe integer. */
 const SAFE_HIGH = 2 ** 21;
-/** The real server refuses longer texts. */
+/** Valkey refuses longer texts. */
 const MAX_TEXT = 127;
 /** The words that an ID takes in the arena. */
 export const ID_WORDS = 4;
@@ -147,7 +147,7 @@ export class StreamId {
     if (end - start > MAX_TEXT) return false;
     let dash = -1;
     let stop = start;
-    // The real server reads a C string, which a zero byte ends.
+    // Valkey reads a C string, which a zero byte ends.
     for (; stop < end && bytes[stop] !== 0; stop++) {
       if (bytes[stop] === DASH && dash < 0) dash = stop;
     }

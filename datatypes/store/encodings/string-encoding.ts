@@ -1,15 +1,15 @@
-/** The encoding that OBJECT ENCODING reports for a string. It follows the real server, not the layout used here. */
+/** The encoding that OBJECT ENCODING reports for a string. It follows Valkey, not the layout used here. */
 import { parseBigInt64, parseSafeInteger } from '../../../protocol/bytes/numbers.js';
 import { Encoding } from '../entry.js';
 
 /** The longest decimal int64, sign included. */
 const MAX_INTEGER = 20;
-/** The real server embeds a value in its key's object if both together take at most this many bytes. */
+/** Valkey embeds a value in its key's object if both together take at most this many bytes. */
 const MAX_EMBEDDED_BYTES = 128;
 const OBJECT_BYTES = 8;
 const EXPIRY_BYTES = 8;
 
-/** The size of the real server's string header (SDS): 1 byte for keys up to 31 bytes, 3 up to 255, else 5. */
+/** The size of Valkey's string header (SDS): 1 byte for keys up to 31 bytes, 3 up to 255, else 5. */
 function keyHeaderBytes(keyLength: number): number {
   if (keyLength < 32) return 1;
   return keyLength < 256 ? 3 : 5;

@@ -18,8 +18,14 @@ const USUAL_PRECISION = 14;
 const SPECIAL = /[^ !#-.0-[\]-~\x80-\xff]/;
 const ALL_SPECIAL = new RegExp(SPECIAL.source, 'g');
 const SHORT: Readonly<Record<string, string>> = {
-  ...{ '"': '\\"', '\\': '\\\\', '/': '\\/' },
-  ...{ '\b': '\\b', '\f': '\\f', '\n': '\\n', '\r': '\\r', '\t': '\\t' },
+  '"': '\\"',
+  '\\': '\\\\',
+  '/': '\\/',
+  '\b': '\\b',
+  '\f': '\\f',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
 };
 
 function escaped(character: string): string {

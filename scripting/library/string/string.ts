@@ -116,7 +116,16 @@ export function openString(machine: Machine): void {
   const { find, gmatch, gsub, match } = patternFunctions();
   const searching = { find, gfind: gmatch, gmatch, gsub, match };
   register(library, {
-    ...{ byte, char, dump, format, len, lower, rep, reverse, sub, upper },
+    byte,
+    char,
+    dump,
+    format,
+    len,
+    lower,
+    rep,
+    reverse,
+    sub,
+    upper,
     ...searching,
   });
   machine.globals.set('string', library);

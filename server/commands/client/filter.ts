@@ -123,7 +123,7 @@ export function readClientFilter(call: ServerCall, from: number, skipSelf: boole
   for (let i = from; i < call.argc; ) {
     const option = call.word(i);
     const takesIds = option === 'id' || option === 'not-id';
-    // ID needs no number after other options, as in the real server.
+    // ID needs no number after other options, as in Valkey.
     if (i + 1 >= call.argc && !(takesIds && i > from)) throw SYNTAX_ERROR;
     if (takesIds) i = readIds(call, i + 1, filter, option, idsByOption);
     else {

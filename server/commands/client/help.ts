@@ -1,4 +1,4 @@
-/** The lines of CLIENT HELP, the same as the real server's. */
+/** The lines of CLIENT HELP, the same as Valkey's. */
 export const CLIENT_HELP: readonly string[] = [
   'CACHING (YES|NO)',
   "    With OPTIN or OPTOUT tracking: choose whether the next command's keys are tracked.",

@@ -35,7 +35,7 @@ export const clientPause = command(
   },
 );
 
-/** Reads which requests to hold back. Arguments after argument 3 are ignored, as in the real server. */
+/** Reads which requests to hold back. Arguments after argument 3 are ignored, as in Valkey. */
 function readScope(call: ServerCall): PauseScope {
   if (call.argc === 3 || call.is(3, 'all')) return 'all';
   if (call.is(3, 'write')) return 'write';
@@ -83,7 +83,7 @@ export const clientUnblock = command(
     summary: 'Unblocks a client that waits, for example in BLPOP.',
   },
   (call: ServerCall) => {
-    // The real server ignores the reason if more arguments follow it.
+    // Valkey ignores the reason if more arguments follow it.
     if (call.argc === 4 && !call.is(3, 'timeout') && !call.is(3, 'error')) {
       throw BAD_UNBLOCK_REASON;
     }

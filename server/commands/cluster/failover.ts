@@ -28,7 +28,7 @@ const failOver: NodeCommand = (call, cluster) => {
   for (let i = 2; i < call.argc; i++) {
     // A primary that ends asks one of its replicas to take its place. All get the request.
     if (client.isPrimary && call.is(i, 'replicaid') && i + 1 < call.argc) {
-      if (call.text(++i) !== now.state.self.id) return reply.ok();
+      if (call.text(++i) !== now.state.myself.id) return reply.ok();
       continue;
     }
     const named = MODES.get(call.word(i));

@@ -44,7 +44,7 @@ export function hasKeys({ keyspace }: ServerCall): boolean {
   return keyspace.databases.some((database) => countVisibleKeys(database) > 0);
 }
 
-/** The node whose id is argument `i`. @throws {Refusal} `otherwise`, when there is none. */
+/** The node whose ID is argument `i`. @throws {Refusal} `otherwise`, when there is none. */
 export function nodeAt(
   call: ServerCall,
   i: number,

@@ -14,9 +14,9 @@ const countReports: NodeCommand = (call, { now }) => {
 
 const info: NodeCommand = ({ reply }, cluster) => reply.verbatim('txt', clusterInfo(cluster));
 
-const myId: NodeCommand = ({ reply }, { now }) => reply.text(now.state.self.id);
+const myId: NodeCommand = ({ reply }, { now }) => reply.text(now.state.myself.id);
 
-const myShardId: NodeCommand = ({ reply }, { now }) => reply.text(now.state.self.shardId);
+const myShardId: NodeCommand = ({ reply }, { now }) => reply.text(now.state.myself.shardId);
 
 const nodes: NodeCommand = (call, { now }) => {
   const { state } = now;

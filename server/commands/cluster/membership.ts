@@ -6,7 +6,7 @@ import {
   type ReplicateRefusal,
   replicate as replicateFrom,
   reset,
-  setFirstEpoch,
+  setInitialEpoch,
   stopReplicating,
   bumpEpoch as takeNewestEpoch,
 } from '../../../cluster/administration.js';
@@ -32,7 +32,7 @@ import {
 import { SYNTAX_ERROR, wrongSubcommandArity } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
-import { BUS_PORT_DISTANCE } from '../../cluster/own-settings.js';
+import { BUS_PORT_OFFSET } from '../../cluster/own-settings.js';
 import type { ServerCall } from '../../server.js';
 import {
   ADMINISTRATION,
@@ -59,7 +59,7 @@ const REPLICATE_REFUSALS: Readonly<Record<ReplicateRefusal, Refusal>> = {
 const bumpEpoch: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   const isNew = now.change(takeNewestEpoch);
-  const text = `${isNew ? 'BUMPED' : 'STILL'} ${now.state.self.configEpoch}`;
+  const text = `${isNew ? 'BUMPED' : 'STILL'} ${now.state.myself.configEpoch}`;
   replyWhenSaved(call, cluster, (reply) => reply.simple(text));
 };
 
@@ -68,7 +68,7 @@ const forget: NodeCommand = (call, cluster) => {
   const { nodes, nowMs } = now.state;
   const id = call.text(2);
   // Others that were told the same have passed it on.
-  if (nodes.get(id) === undefined && nodes.forgottenAt(nowMs).has(id)) return call.reply.ok();
+  if (nodes.get(id) === undefined && nodes.blacklistAt(nowMs).has(id)) return call.reply.ok();
   const node = nodeAt(call, 2, now.state);
   const refused = now.change((state) => forgetNode(state, node));
   if (refused !== undefined) throw FORGET_REFUSALS[refused];
@@ -81,7 +81,7 @@ const meet: NodeCommand = (call, { now }) => {
   const ip = call.text(2);
   const port = call.int(3, invalidBasePort(call.text(3)));
   if (port <= 0 || port > MAX_PORT) throw PORT_OUT_OF_RANGE;
-  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_DISTANCE;
+  const bus = call.argc > 4 ? call.int(4, invalidBusPort(call.text(4))) : port + BUS_PORT_OFFSET;
   if (bus <= 0 || bus > MAX_PORT) throw BUS_PORT_OUT_OF_RANGE;
   if (isIP(ip) === 0 || ip.includes('%')) throw invalidAddress(ip, call.text(3));
   const usesTls = call.server.context.config.values.tlsCluster;
@@ -103,13 +103,13 @@ const replicate: NodeCommand = (call, cluster) => {
     if (!call.is(2, 'no') || !call.is(3, 'one')) {
       throw wrongSubcommandArity(call.text(1), 'CLUSTER');
     }
-    if (now.state.self.isReplica) leaveShard(call, cluster);
+    if (now.state.myself.isReplica) leaveShard(call, cluster);
     return replyWhenSaved(call, cluster);
   }
   const primary = nodeAt(call, 2, now.state);
-  const { self } = now.state;
-  const mayFollow = primary !== self && !primary.isReplica;
-  if (mayFollow && self.isPrimary && hasKeys(call)) throw REPLICATE_WITH_DATA;
+  const { myself } = now.state;
+  const mayFollow = primary !== myself && !primary.isReplica;
+  if (mayFollow && myself.isPrimary && hasKeys(call)) throw REPLICATE_WITH_DATA;
   const refused = now.change((state) => replicateFrom(state, primary));
   if (refused !== undefined) throw REPLICATE_REFUSALS[refused];
   replyWhenSaved(call, cluster);
@@ -127,7 +127,7 @@ const resetNode: NodeCommand = (call, cluster) => {
   if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   const isHard = call.argc === 3 && call.is(2, 'hard');
   if (call.argc === 3 && !isHard && !call.is(2, 'soft')) throw SYNTAX_ERROR;
-  const { isReplica } = now.state.self;
+  const { isReplica } = now.state.myself;
   if (!isReplica && hasKeys(call)) throw RESET_WITH_KEYS;
   call.server.context.log.notice(`Cluster reset (user ${askedBy(call)}).`);
   now.change((state) => reset(state, isHard));
@@ -153,11 +153,11 @@ const saveConfig: NodeCommand = (call, cluster) => {
 const setConfigEpoch: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   const epoch = call.int(2);
-  const { nodes, self } = now.state;
+  const { nodes, myself } = now.state;
   if (epoch < 0) throw invalidEpoch(epoch);
   if (nodes.size > 1) throw EPOCH_AMONG_OTHERS;
-  if (self.configEpoch !== 0) throw HAS_EPOCH;
-  now.change((state) => setFirstEpoch(state, epoch));
+  if (myself.configEpoch !== 0) throw HAS_EPOCH;
+  now.change((state) => setInitialEpoch(state, epoch));
   replyWhenSaved(call, cluster);
 };
 

@@ -143,14 +143,14 @@ function shardFields({ client, server }: ServerCall, state: ClusterState, node: 
 /** Writes the reply of CLUSTER LINKS. */
 export function replyLinks(call: ServerCall, { bus, now }: ServerCluster): void {
   const { state } = now;
-  const links = state.nodes.list.flatMap(({ contact: { incoming, outgoing } }) =>
-    [outgoing, incoming].filter((link): link is Link => link !== null),
+  const links = state.nodes.list.flatMap(({ contact: { inbound, outbound } }) =>
+    [outbound, inbound].filter((link): link is Link => link !== null),
   );
   call.reply.array(links.length);
   for (const link of links) {
     const size = bus.queueBytes(link);
     replyFields(call, {
-      direction: link.isIncoming ? 'from' : 'to',
+      direction: link.isInbound ? 'from' : 'to',
       node: link.node?.id ?? '',
       'create-time': state.dateOf(link.createdAtMs),
       events: size > EMPTY_QUEUE_BYTES ? 'rw' : 'r',

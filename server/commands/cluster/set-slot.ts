@@ -1,5 +1,5 @@
 /** CLUSTER SETSLOT: marks slots that are being moved by hand, and gives them to their new owners. */
-import { closeSlot, finishMove, openSlot } from '../../../cluster/administration.js';
+import { closeSlot, openSlot, setSlotNode } from '../../../cluster/administration.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
 import { readMilliseconds } from '../../../datatypes/command/options.js';
@@ -45,7 +45,7 @@ interface Order {
 
 export const setSlot: NodeCommand = (call, cluster) => {
   const { client, keyspace, server } = call;
-  if (cluster.state.self.isReplica && !client.isPrimary) throw SETSLOT_ON_REPLICA;
+  if (cluster.state.myself.isReplica && !client.isPrimary) throw SETSLOT_ON_REPLICA;
   if (server.slotMigrations?.isImportingAny) throw SLOTS_ARE_IMPORTED;
   if (server.slotMigrations?.isExportingAny) throw SLOTS_ARE_EXPORTED;
   const nodeId = call.argc > 4 ? call.text(4) : null;
@@ -74,8 +74,8 @@ function checked(
   if (nodeId === null) throw INVALID_SETSLOT;
   const owner = state.slots.ownerOf(slot);
   if (action === 'migrating' || action === 'importing') {
-    const isOwn = owner === state.self;
-    if (action === 'migrating' && !isOwn && state.self.isPrimary) throw slotIsNotOwn(slot);
+    const isOwn = owner === state.myself;
+    if (action === 'migrating' && !isOwn && state.myself.isPrimary) throw slotIsNotOwn(slot);
     if (action === 'importing' && isOwn) throw slotIsOwn(slot);
     const other = primaryNamed(nodeId, state, unknownTarget);
     if (other.isMyself) throw TARGET_IS_MYSELF;
@@ -84,8 +84,8 @@ function checked(
   if (action !== 'node') throw INVALID_SETSLOT;
   const next = primaryNamed(nodeId, state, unknownNode);
   const hasKeys = keyspace.databases.some((database) => countKeysInSlot(database, slot) > 0);
-  if (hasKeys && !next.isMyself && owner === state.self) throw slotHasKeys(slot);
-  return () => now.change(() => finishMove(state, slot, next, hasKeys));
+  if (hasKeys && !next.isMyself && owner === state.myself) throw slotHasKeys(slot);
+  return () => now.change(() => setSlotNode(state, slot, next, hasKeys));
 }
 
 function primaryNamed(

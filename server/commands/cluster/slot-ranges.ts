@@ -47,5 +47,5 @@ export function readSlotRanges(call: ServerCall, from: number, state: ClusterSta
     ranges.push([first, last]);
   }
   if (ranges.length === 0) throw NO_SLOT_RANGES;
-  return { ranges: new SlotRanges(ranges), owner: owner ?? state.self, next };
+  return { ranges: new SlotRanges(ranges), owner: owner ?? state.myself, next };
 }

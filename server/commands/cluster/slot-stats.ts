@@ -25,8 +25,8 @@ interface Order {
 }
 
 export const slotStats: NodeCommand = (call, { now }) => {
-  const { self } = now.state;
-  const { slots } = self.primary ?? self;
+  const { myself } = now.state;
+  const { slots } = myself.primary ?? myself;
   const isRange = call.argc === 5 && call.is(2, 'slotsrange');
   if (!isRange && !call.is(2, 'orderby')) throw wrongSubcommandArity(call.text(1), 'CLUSTER');
   const [first, last] = isRange ? [readSlot(call, 3), readSlot(call, 4)] : [0, SLOT_COUNT - 1];

@@ -66,7 +66,7 @@ function assign(
     if (unfit <= last) throw isAdding ? slotIsBusy(unfit) : slotIsUnassigned(unfit);
     markSlots(seen, first, last, true);
   }
-  now.change((state) => assignSlots(state, slotRanges(seen), isAdding ? state.self : null));
+  now.change((state) => assignSlots(state, slotRanges(seen), isAdding ? state.myself : null));
   replyWhenSaved(call, cluster);
 }
 
@@ -79,7 +79,7 @@ const deleteSlotRanges: NodeCommand = (call, cluster) =>
 
 const forgetSlots: NodeCommand = (call, cluster) => {
   if (hasKeys(call)) throw FLUSHSLOTS_WITH_KEYS;
-  cluster.now.change((state) => assignSlots(state, slotRanges(state.self.slots), null));
+  cluster.now.change((state) => assignSlots(state, slotRanges(state.myself.slots), null));
   replyWhenSaved(call, cluster);
 };
 

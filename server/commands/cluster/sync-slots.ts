@@ -24,8 +24,8 @@ import { type NamedSlots, readSlotRanges } from './slot-ranges.js';
 const FROM_TARGET: ReadonlySet<string> = new Set(['request-pause', 'request-failover']);
 
 /** @throws {Refusal} When no slots can begin to move from or to this node. */
-export function checkMayMigrate({ self, slots }: ClusterState): void {
-  if (self.isReplica) throw MIGRATION_ON_REPLICA;
+export function checkMayMigrate({ myself, slots }: ClusterState): void {
+  if (myself.isReplica) throw MIGRATION_ON_REPLICA;
   if (slots.importing.size > 0) throw SLOTS_ARE_IMPORTED_BY_HAND;
   if (slots.migrating.size > 0) throw SLOTS_ARE_MIGRATED_BY_HAND;
 }

@@ -50,8 +50,8 @@ export function closeLinks(call: ServerCall): void {
   const node = cluster.state.nodes.get(id);
   if (node === undefined) throw unknownNode(id);
   if (node.isMyself) throw LINK_TO_MYSELF;
-  const { incoming, outgoing } = node.contact;
-  const links = { from: [incoming], to: [outgoing], all: [outgoing, incoming] };
+  const { inbound, outbound } = node.contact;
+  const links = { from: [inbound], to: [outbound], all: [outbound, inbound] };
   if (direction !== 'from' && direction !== 'to' && direction !== 'all') {
     throw unknownDirection(call.text(3));
   }

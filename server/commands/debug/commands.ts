@@ -306,7 +306,7 @@ function sleep(call: ServerCall): void {
   call.reply.ok();
 }
 
-/** The real server shortens the names of these keys, too. */
+/** Valkey shortens the names of these keys, too. */
 const MAX_POPULATED_KEY_BYTES = 127;
 
 function populate(call: ServerCall): void {

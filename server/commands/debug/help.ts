@@ -1,4 +1,4 @@
-/** The lines of DEBUG HELP, the same as the real server's. */
+/** The lines of DEBUG HELP, the same as Valkey's. */
 export const DEBUG_HELP: readonly string[] = [
   'AOF-FLUSH-SLEEP <microsec>',
   '    Wait this long before each write to the AOF.',

@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/refusals/server.js';
 import type { ServerCall } from '../../server.js';
 
-/** The real server's limit: slightly less than 4 GiB. */
+/** Valkey's limit: slightly less than 4 GiB. */
 const MAX_THRESHOLD_BYTES = 2 ** 32 - 2 ** 20;
 
 /** The entry of the key in argument 2, or NONE if its encoding is another. @throws {Refusal} NO_SUCH_KEY. */
@@ -21,7 +21,7 @@ function entryWith(call: ServerCall, encoding: Encoding): Ref {
   return call.keyspace.entries.encoding(ref) === encoding ? ref : NONE;
 }
 
-/** Writes to the log what the real server writes to its standard output. */
+/** Writes to the log what Valkey writes to its standard output. */
 export function debugListpack(call: ServerCall): void {
   const ref = entryWith(call, Encoding.listpack);
   if (ref === NONE) throw NOT_A_LISTPACK;

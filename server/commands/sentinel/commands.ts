@@ -79,8 +79,11 @@ function renamed(
     command({ ...ADMIN, ...facts, name: `sentinel|${now}`, since }, run),
     command(
       {
-        ...{ ...ADMIN, ...facts, name: `sentinel|${before}` },
-        ...{ deprecatedSince: since, replacedBy: `\`SENTINEL ${now.toUpperCase()}\`` },
+        ...ADMIN,
+        ...facts,
+        name: `sentinel|${before}`,
+        deprecatedSince: since,
+        replacedBy: `\`SENTINEL ${now.toUpperCase()}\``,
       },
       run,
     ),
@@ -157,11 +160,11 @@ const judge = renamed(
   (call) => {
     const { sentinel } = serviceOf(call);
     const [port, epoch] = [call.int(3), call.int(4)];
-    const judgement = sentinel.judge(call.text(2), port, epoch, call.text(5));
+    const answer = sentinel.isPrimaryDownByAddr(call.text(2), port, epoch, call.text(5));
     call.reply.array(3);
-    call.reply.integer(Number(judgement.isDown));
-    replyText(call.reply, judgement.leader || '*');
-    call.reply.integer(judgement.epoch);
+    call.reply.integer(Number(answer.isDown));
+    replyText(call.reply, answer.leader || '*');
+    call.reply.integer(answer.epoch);
   },
 );
 

@@ -39,8 +39,8 @@ export function replyInstances(
 
 function common(state: SentinelState, instance: AnyInstance): Fields {
   const { nowMs } = state;
-  const { address, isDown, link, name, runId } = instance;
-  const { aliveAtMs, answeredAtMs, unansweredSinceMs, users, waiting } = link;
+  const { address, isSdown, link, name, runId } = instance;
+  const { lastOkReplyAtMs, lastPongAtMs, pingPendingSinceMs, refCount, pendingCommands } = link;
   const stage: Fields =
     instance instanceof Primary && instance.failover.isRunning
       ? [['failover-state', instance.failover.stage]]
@@ -51,25 +51,25 @@ function common(state: SentinelState, instance: AnyInstance): Fields {
     ['port', address.port],
     ['runid', runId],
     ['flags', flagsOf(instance).join(',')],
-    ['link-pending-commands', waiting.length],
-    ['link-refcount', users],
+    ['link-pending-commands', pendingCommands.length],
+    ['link-refcount', refCount],
     ...stage,
-    ['last-ping-sent', unansweredSinceMs === 0 ? 0 : nowMs - unansweredSinceMs],
-    ['last-ok-ping-reply', nowMs - aliveAtMs],
-    ['last-ping-reply', nowMs - answeredAtMs],
-    ...(isDown ? ([['s-down-time', nowMs - instance.downSinceMs]] as const) : []),
+    ['last-ping-sent', pingPendingSinceMs === 0 ? 0 : nowMs - pingPendingSinceMs],
+    ['last-ok-ping-reply', nowMs - lastOkReplyAtMs],
+    ['last-ping-reply', nowMs - lastPongAtMs],
+    ...(isSdown ? ([['s-down-time', nowMs - instance.sdownSinceMs]] as const) : []),
   ];
 }
 
 function flagsOf(instance: AnyInstance): readonly string[] {
-  const { isDown, kind, link } = instance;
+  const { isSdown, kind, link } = instance;
   const flags: Record<string, boolean> = {
-    s_down: isDown,
-    o_down: instance instanceof Primary && instance.isDownForAll,
+    s_down: isSdown,
+    o_down: instance instanceof Primary && instance.isOdown,
     [kind]: true,
     disconnected: !link.isConnected,
   };
-  if (instance instanceof Peer) flags.master_down = instance.saysDown;
+  if (instance instanceof Peer) flags.master_down = instance.reportsPrimaryDown;
   if (instance instanceof Primary) {
     const { failover } = instance;
     flags.failover_in_progress = failover.isRunning;
@@ -97,9 +97,9 @@ function particular(state: SentinelState, instance: AnyInstance): Fields {
   }
   const { infoAtMs, role, roleSinceMs } = instance;
   const { downAfterMs } = (instance instanceof Primary ? instance : instance.primary).settings;
-  const isDownForAll = instance instanceof Primary && instance.isDownForAll;
+  const isOdown = instance instanceof Primary && instance.isOdown;
   return [
-    ...(isDownForAll ? ([['o-down-time', nowMs - instance.downForAllSinceMs]] as const) : []),
+    ...(isOdown ? ([['o-down-time', nowMs - instance.odownSinceMs]] as const) : []),
     ['down-after-milliseconds', downAfterMs],
     ['info-refresh', infoAtMs === 0 ? 0 : nowMs - infoAtMs],
     ['role-reported', role],
@@ -129,8 +129,8 @@ function ofReplica(replica: Replica): Fields {
   return [
     ['master-link-down-time', replica.linkDownMs],
     ['master-link-status', replica.isLinkUp ? 'ok' : 'err'],
-    ['master-host', replica.followedHost || '?'],
-    ['master-port', replica.followedPort],
+    ['master-host', replica.primaryHost || '?'],
+    ['master-port', replica.primaryPort],
     ['slave-priority', replica.priority],
     ['slave-repl-offset', replica.offset],
     ['replica-announced', Number(replica.isAnnounced)],

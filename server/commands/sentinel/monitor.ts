@@ -49,7 +49,7 @@ export const monitor = command(
       saveAndReply(call);
     };
     if (isIP(host) > 0 || ip !== '') begin();
-    else afterLookup(call, service.names.learn(host), begin);
+    else afterLookup(call, service.resolver.resolve(host), begin);
   },
 );
 

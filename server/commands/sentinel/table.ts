@@ -20,7 +20,7 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
 /** Sentinels send each other hellos like to servers, by PUBLISH. */
 function publish(call: ServerCall): void {
   if (call.text(1) !== HELLO_CHANNEL) throw ONLY_HELLOS;
-  serviceOf(call).sentinel.greeted(call.text(2));
+  serviceOf(call).sentinel.receiveHello(call.text(2));
   call.reply.integer(1);
 }
 

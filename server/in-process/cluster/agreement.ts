@@ -16,7 +16,7 @@ export function clusterOf({ engine: { cluster } }: ValkeyServer): ServerCluster 
 }
 
 export function idOf(node: ValkeyServer): string {
-  return clusterOf(node).state.self.id;
+  return clusterOf(node).state.myself.id;
 }
 
 /** How long to wait for a cluster. A manual clock is moved. */
@@ -34,7 +34,7 @@ export async function settle(action: string, nodes: readonly ValkeyServer[]): Pr
   if (first === undefined) return;
   const syncs = new Map(nodes.map((node) => [node, watchSync(node)]));
   const lagOf = (node: ValkeyServer) => {
-    const lag = clusterOf(node).state.self.isReplica ? syncs.get(node)?.() : null;
+    const lag = clusterOf(node).state.myself.isReplica ? syncs.get(node)?.() : null;
     return lag ? `the replica at port ${node.port} is not in sync: ${lag}` : [];
   };
   const obstacle = () => {
@@ -58,14 +58,14 @@ export function disagreement(nodes: readonly ValkeyServer[]): string | null {
   const [first] = nodes;
   const firstView = first === undefined ? '' : viewOf(first);
   for (const node of nodes) {
-    const { isUp, nodes: known, self } = clusterOf(node).state;
+    const { isOk, nodes: known, myself } = clusterOf(node).state;
     const name = `the node at port ${node.port}`;
-    if (!isUp) return `${name} does not serve requests`;
+    if (!isOk) return `${name} does not serve requests`;
     for (const other of known) {
-      const isWrong = ids.has(other.id) ? other.isOutOfReach : !other.isFailed;
+      const isWrong = ids.has(other.id) ? other.isPfailOrFail : !other.isFailed;
       if (isWrong) return `${name} does not know the state of the one at port ${other.ports.tcp}`;
     }
-    if (self.isReplica && node.engine.primaryLink.following.state !== 'connected') {
+    if (myself.isReplica && node.engine.primaryLink.following.state !== 'connected') {
       const { last } = node.warnings;
       return `${name} has no link to its primary${last && ` (${last})`}`;
     }

@@ -35,10 +35,10 @@ export async function beginCluster(nodes: readonly ClusterMember[], shards: numb
 }
 
 function newNode(node: ClusterMember, primary = node): NewNode {
-  const { id, shardId } = primary.cluster.state.self;
+  const { id, shardId } = primary.cluster.state.myself;
   const bus = node.engine.context.config.values.clusterPort;
   return {
-    id: node.cluster.state.self.id,
+    id: node.cluster.state.myself.id,
     shardId,
     ip: LOOPBACK_ADDRESS,
     ports: { tcp: node.port, tls: node.tlsPort, bus },
@@ -50,7 +50,7 @@ function missingLink(nodes: readonly ClusterMember[]): string | null {
   for (const { cluster, isClosed, port } of nodes) {
     if (isClosed) throw new Error(`Cannot start a cluster: the node at port ${port} is closed`);
     for (const { contact, isMyself, ports } of cluster.state.nodes) {
-      if (isMyself || (contact.outgoing?.isAnswered && contact.incoming !== null)) continue;
+      if (isMyself || (contact.outbound?.hasReceivedPong && contact.inbound !== null)) continue;
       return `the node at port ${port} has no link to the one at port ${ports.tcp}`;
     }
   }

@@ -25,7 +25,7 @@ export async function moveSlots(
   slots: ReadonlySet<number>,
   to: ValkeyServer,
 ): Promise<void> {
-  if (to.isClosed || !clusterOf(to).state.self.isPrimary) {
+  if (to.isClosed || !clusterOf(to).state.myself.isPrimary) {
     throw new Error(`Cannot move slots: the target is ${to.isClosed ? 'closed' : 'a replica'}`);
   }
   const moves = [...slots]

@@ -34,8 +34,8 @@ export class Router {
   /** The node that has heard most of the others: after a failover, one that knows of it. */
   get informed(): ValkeyServer {
     const rank = (node: ValkeyServer) => {
-      const { currentEpoch, isUp } = clusterOf(node).state;
-      return isUp ? currentEpoch + 1 : 0;
+      const { currentEpoch, isOk } = clusterOf(node).state;
+      return isOk ? currentEpoch + 1 : 0;
     };
     const [first, ...others] = this.open;
     if (first === undefined) throw new Error('Cannot use the cluster: all its nodes are closed');

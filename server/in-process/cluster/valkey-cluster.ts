@@ -177,7 +177,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
     check('find replicas', 'the primary', this.aNode, primary);
     const id = idOf(primary);
     return this.nodes.filter(
-      (node) => !node.isClosed && clusterOf(node).state.self.primary?.id === id,
+      (node) => !node.isClosed && clusterOf(node).state.myself.primary?.id === id,
     );
   }
 
@@ -191,13 +191,13 @@ export class ValkeyCluster<C extends Clock = Clock> {
    */
   async failover(node: ValkeyServer): Promise<ValkeyServer<C>> {
     check('fail over', 'the node', this.aNode, node);
-    const isReplica = clusterOf(node).state.self.isReplica;
+    const isReplica = clusterOf(node).state.myself.isReplica;
     const [replica] = isReplica ? [node as ValkeyServer<C>] : this.replicasOf(node);
     if (replica === undefined) throw new Error('Cannot fail over: the primary has no replica');
     await replica.call('CLUSTER', 'FAILOVER');
     const obstacle = () => {
-      const { manualFailover, self } = clusterOf(replica).state;
-      if (self.isPrimary) return null;
+      const { manualFailover, myself } = clusterOf(replica).state;
+      if (myself.isPrimary) return null;
       if (manualFailover !== null && !replica.isClosed) return 'the replica has not taken over';
       throw new Error(
         'Cannot fail over: the replica had no answer from its primary, or no majority',

@@ -91,8 +91,12 @@ class SocketLink {
     const address = ipOf(host);
     const family = isIPv6(address) ? 'IPv6' : 'IPv4';
     this.override({
-      ...{ remoteAddress: address, remotePort: port, remoteFamily: family },
-      ...{ localAddress: address, localPort: 0, localFamily: family },
+      remoteAddress: address,
+      remotePort: port,
+      remoteFamily: family,
+      localAddress: address,
+      localPort: 0,
+      localFamily: family,
       address: () => ({ address, family, port: 0 }),
       pending: false,
     });

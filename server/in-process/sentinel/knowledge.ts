@@ -1,6 +1,6 @@
 /** Compares what a Sentinel of a test knows with the servers that are really in its network. */
 import { HELLO_CHANNEL } from '../../../replication/sentinel/hellos.js';
-import type { Primary, WatchedServer } from '../../../replication/sentinel/instances.js';
+import type { MonitoredServer, Primary } from '../../../replication/sentinel/instances.js';
 import { DEFAULT_USER } from '../../acl/user.js';
 import { isOwnHost } from '../network/member.js';
 import { primaryOf, watchSync } from '../replica.js';
@@ -33,7 +33,7 @@ function unknownAround(sentinel: ValkeyServer, primary: Primary): string[] {
     if (isLinked && primaryOf(other) === server.engine) {
       const replica = known.get(other);
       if (replica !== undefined && hasAnswered(other, replica, primary)) continue;
-      if (replica === undefined && primary.link.waiting.length === 0) primary.infoAtMs = 0;
+      if (replica === undefined && primary.link.pendingCommands.length === 0) primary.infoAtMs = 0;
       found.push(`a replica of ${name} has not answered INFO`);
     } else if (other !== sentinel && reaches(other, server)) {
       const theirs = other.engine.sentinel?.sentinel.state;
@@ -41,8 +41,8 @@ function unknownAround(sentinel: ValkeyServer, primary: Primary): string[] {
       if (theirs === undefined || same === undefined || serverOf(other, same) !== server) continue;
       const link = primary.peers.get(theirs.id)?.link;
       if (link?.isConnected) continue;
-      if (link !== undefined) link.triedAtMs = 0;
-      same.publishedAtMs = 0;
+      if (link !== undefined) link.connectTriedAtMs = 0;
+      same.helloSentAtMs = 0;
       other.engine.context.background.run(() => other.engine.sentinel?.sentinel.tick());
       found.push(`another Sentinel of ${name} has not been heard on ${HELLO_CHANNEL}`);
     }
@@ -51,10 +51,10 @@ function unknownAround(sentinel: ValkeyServer, primary: Primary): string[] {
 }
 
 /** Whether the Sentinel has a reply to INFO from the server. Clients of this process can then reach that, too. */
-function hasAnswered(server: ValkeyServer, watched: WatchedServer, { name, settings }: Primary) {
+function hasAnswered(server: ValkeyServer, watched: MonitoredServer, { name, settings }: Primary) {
   if (watched.info === null || !watched.link.isConnected) {
     // Else it connects only once in a second.
-    watched.link.triedAtMs = 0;
+    watched.link.connectTriedAtMs = 0;
     const user = server.engine.acl.users.get(settings.authUser || DEFAULT_USER);
     const fallback = server.engine.acl.users.default;
     if (user?.accepts(settings.authPass) || fallback.accepts('')) return false;
@@ -80,7 +80,7 @@ function obstacleOf(sentinel: ValkeyServer, primary: Primary): string | null {
   if (failover.isRunning) return `the failover of ${name} is at the step ${failover.stage}`;
   const server = serverOf(sentinel, primary);
   const replicas = [...primary.replicas.values()].flatMap((one) => serverOf(sentinel, one) ?? []);
-  if (server === undefined || primary.isDown) {
+  if (server === undefined || primary.isSdown) {
     if (server === undefined && replicas.length === 0) {
       throw new Error(`Cannot wait for the Sentinel: ${name} is down, and has no replica`);
     }
@@ -101,7 +101,7 @@ function obstacleOf(sentinel: ValkeyServer, primary: Primary): string | null {
 }
 
 /** The server of an instance; undefined if it is closed, or the test keeps the Sentinel from it. */
-function serverOf(sentinel: ValkeyServer, { address }: WatchedServer): ValkeyServer | undefined {
+function serverOf(sentinel: ValkeyServer, { address }: MonitoredServer): ValkeyServer | undefined {
   const engine = sentinel.network.serverAt({ host: address.ip, port: address.port });
   return sentinel.neighbours.find((one) => one.engine === engine && reaches(sentinel, one));
 }

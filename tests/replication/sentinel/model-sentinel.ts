@@ -1,4 +1,4 @@
-/** A Sentinel of the simulation: the real brain, with a network, a file and a clock of the model. */
+/** A Sentinel of the simulation: the real logic, with a network, a file and a clock of the model. */
 import type { ReplyValue } from '../../../protocol/reply-decoder.js';
 import {
   configurationLines,
@@ -22,7 +22,7 @@ export class ModelSentinel implements Place, SentinelHost {
   readonly port = 26379;
   readonly password = '';
   isUp = true;
-  brain: Sentinel;
+  logic: Sentinel;
   file: readonly Directive[];
   readonly events: PublishedEvent[] = [];
   onEvent: (type: string) => void = () => {};
@@ -38,25 +38,25 @@ export class ModelSentinel implements Place, SentinelHost {
     this.ip = ip;
     this.file = file;
     network.places.set(ip, this);
-    this.brain = this.start();
+    this.logic = this.start();
   }
 
   /** Starts with what is in the file, and nothing else. */
   start(): Sentinel {
-    const brain = new Sentinel(this);
-    brain.at(this.network.time.nowMs);
+    const logic = new Sentinel(this);
+    logic.at(this.network.time.nowMs);
     const sorted = [...this.file].sort((a, b) => readingOrder(a) - readingOrder(b));
     for (const directive of sorted) {
-      const error = readDirective(brain.state, directive);
+      const error = readDirective(logic.state, directive);
       if (error !== undefined) throw new Error(`${directive.join(' ')}: ${error}`);
     }
-    this.brain = brain;
+    this.logic = logic;
     this.isUp = true;
     this.starts++;
     this.connections.clear();
-    brain.start();
+    logic.start();
     this.tickLater(this.starts);
-    return brain;
+    return logic;
   }
 
   private tickLater(start: number): void {
@@ -76,20 +76,20 @@ export class ModelSentinel implements Place, SentinelHost {
   }
 
   private get now(): Sentinel {
-    return this.brain.at(this.network.time.nowMs);
+    return this.logic.at(this.network.time.nowMs);
   }
 
   answer(words: readonly string[]): ReplyValue {
     const [name, subcommand, ...rest] = words;
     if (name === 'PING') return 'PONG';
     if (name === 'PUBLISH') {
-      this.now.greeted(rest[0] ?? '');
+      this.now.receiveHello(rest[0] ?? '');
       return 1;
     }
     if (name !== 'SENTINEL' || subcommand !== 'is-master-down-by-addr') return 'OK';
     const [host = '', port, epoch, candidate = ''] = rest;
-    const judgement = this.now.judge(host, Number(port), Number(epoch), candidate);
-    return [judgement.isDown ? 1 : 0, judgement.leader || '*', judgement.epoch];
+    const answer = this.now.isPrimaryDownByAddr(host, Number(port), Number(epoch), candidate);
+    return [answer.isDown ? 1 : 0, answer.leader || '*', answer.epoch];
   }
 
   left(): void {}
@@ -97,8 +97,8 @@ export class ModelSentinel implements Place, SentinelHost {
   open(link: Link, channel: Channel, { ip }: Address): void {
     const connection = this.network.connect(this, ip, {
       received: (value) => {
-        if (channel === 'commands') this.now.answered(link, value);
-        else this.now.heard(link, value);
+        if (channel === 'commands') this.now.receiveReply(link, value);
+        else this.now.receivePubsub(link, value);
       },
       broke: () => this.now.closed(link, channel),
     });
@@ -127,7 +127,7 @@ export class ModelSentinel implements Place, SentinelHost {
   }
 
   save(): boolean {
-    const { state } = this.brain;
+    const { state } = this.logic;
     this.file = configurationLines(state).map(({ option, values }) => [option, ...values]);
     return true;
   }

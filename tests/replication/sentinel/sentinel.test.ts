@@ -4,7 +4,7 @@ import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { bestReplica } from '../../../replication/sentinel/candidate.js';
 import { type Directive, readDirective } from '../../../replication/sentinel/configuration.js';
-import { checkDownForAll } from '../../../replication/sentinel/health.js';
+import { checkOdown } from '../../../replication/sentinel/health.js';
 import { addReplica } from '../../../replication/sentinel/membership.js';
 import { askPeers } from '../../../replication/sentinel/votes.js';
 import { Network, Timeline } from './model-network.js';
@@ -21,10 +21,10 @@ function start(...more: readonly Directive[]) {
     ['monitor', 'mymaster', '10.0.0.1', '6379', '2'],
   ];
   const sentinel = new ModelSentinel(network, '10.0.0.100', [...file, ...more]);
-  const { state } = sentinel.brain;
+  const { state } = sentinel.logic;
   const primary = state.primaries.get('mymaster');
   if (primary === undefined) throw new Error('The primary is missing');
-  return { sentinel, state, primary, brain: sentinel.brain };
+  return { sentinel, state, primary, logic: sentinel.logic };
 }
 
 t.test('a restarted Sentinel knows what it has written', async (t) => {
@@ -63,20 +63,20 @@ t.test('directives with mistakes are refused', async (t) => {
 });
 
 t.test('a hello brings a new Sentinel, and a newer address', async (t) => {
-  const { brain, primary, state } = start();
-  brain.greeted(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
+  const { logic, primary, state } = start();
+  logic.receiveHello(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
   t.same([...primary.peers.keys()], [OTHER]);
   t.equal(primary.address.ip, '10.0.0.2');
   t.same([...primary.replicas.keys()], ['10.0.0.1:6379'], 'the old primary is a replica now');
   t.equal(state.epoch, 3);
-  brain.greeted(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.1,6379,2`);
+  logic.receiveHello(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.1,6379,2`);
   t.equal(primary.address.ip, '10.0.0.2', 'an old address is not believed');
-  brain.greeted(`10.0.0.102,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
+  logic.receiveHello(`10.0.0.102,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
   t.equal(primary.peers.get(OTHER)?.address.ip, '10.0.0.102', 'it has moved');
 });
 
 t.test('a hello that makes no sense changes nothing', async (t) => {
-  const { brain, primary, state } = start();
+  const { logic, primary, state } = start();
   const bad = [
     'nonsense',
     `10.0.0.101,26379,${ID},3,mymaster,10.0.0.2,6379,3`,
@@ -84,7 +84,7 @@ t.test('a hello that makes no sense changes nothing', async (t) => {
     '10.0.0.101,26379,x\nsentinel monitor,3,mymaster,10.0.0.2,6379,3',
     `10.0.0.101,none,${OTHER},x,mymaster,10.0.0.2,6379,3`,
   ];
-  for (const hello of bad) brain.greeted(hello);
+  for (const hello of bad) logic.receiveHello(hello);
   t.equal(primary.peers.size, 0);
   t.equal(primary.address.ip, '10.0.0.1');
   t.equal(state.epoch, 0);
@@ -98,7 +98,7 @@ t.test(
       const replica = addReplica(state, primary, { host: ip, ip, port: 6379 });
       if (replica === undefined) throw new Error('It is there already');
       replica.link.openedAtMs.commands = state.nowMs;
-      replica.link.openedAtMs.hellos = state.nowMs;
+      replica.link.openedAtMs.pubsub = state.nowMs;
       return Object.assign(replica, { infoAtMs: state.nowMs, ...known });
     };
     add('10.0.0.2', { priority: 0, offset: 1000 });
@@ -111,7 +111,7 @@ t.test(
     ];
     for (const replica of replicas.reverse().slice(0, 3)) {
       t.equal(bestReplica(state, primary), replica);
-      replica.isDown = true;
+      replica.isSdown = true;
     }
     const [last] = replicas.slice(-1);
     t.equal(bestReplica(state, primary), last);
@@ -125,15 +125,15 @@ t.test('stale reports of peers do not count toward the quorum', async (t) => {
   const peer = primary.peers.get(OTHER);
   const isOdownAfter = (ms: number) => {
     state.nowMs += ms;
-    primary.isDown = true;
-    checkDownForAll(state, primary);
-    return primary.isDownForAll;
+    primary.isSdown = true;
+    checkOdown(state, primary);
+    return primary.isOdown;
   };
-  Object.assign(peer, { saysDown: true, repliedAtMs: state.nowMs });
+  Object.assign(peer, { reportsPrimaryDown: true, repliedAtMs: state.nowMs });
   t.ok(isOdownAfter(1000));
   t.notOk(isOdownAfter(5000), 'too old');
   peer.repliedAtMs = state.nowMs;
-  primary.isDown = false;
+  primary.isSdown = false;
   askPeers(state, primary, false);
   t.notOk(isOdownAfter(1000), 'about an earlier outage');
 });

@@ -52,7 +52,7 @@ class World {
       ['failover-timeout', NAME, '5000'],
     ]);
     sentinel.onEvent = (type) => {
-      const { primaries, id } = sentinel.brain.state;
+      const { primaries, id } = sentinel.logic.state;
       const { epoch } = primaries.get(NAME)?.failover ?? { epoch: 0 };
       if (type === '+elected-leader') this.claim(this.leaders, epoch, id);
     };
@@ -88,9 +88,9 @@ class World {
     }
   }
 
-  private coordinate({ brain, isUp }: ModelSentinel): void {
-    const primary = brain.state.primaries.get(NAME);
-    if (isUp && primary !== undefined) brain.at(this.time.nowMs).failOver(primary, true);
+  private coordinate({ logic, isUp }: ModelSentinel): void {
+    const primary = logic.state.primaries.get(NAME);
+    if (isUp && primary !== undefined) logic.at(this.time.nowMs).failOver(primary, true);
   }
 
   calm(): void {
@@ -103,7 +103,7 @@ class World {
   /** Where each Sentinel sees the primary. */
   get views(): readonly string[] {
     return this.sentinels.map(
-      ({ brain }) => brain.state.primaries.get(NAME)?.currentAddress.ip ?? '',
+      ({ logic }) => logic.state.primaries.get(NAME)?.currentAddress.ip ?? '',
     );
   }
 

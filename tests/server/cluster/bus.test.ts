@@ -14,11 +14,21 @@ import { freePort } from '../../helpers/ports.js';
 import { needReference } from '../../helpers/reference.js';
 
 const EXTENSIONS = {
-  ...{ hostname: 'ours.example.com', nodename: '', shardId: 'c'.repeat(40), availabilityZone: '' },
-  ...{ clientIpv4: '', clientIpv6: '', clientPort: 0, clientTlsPort: 0, forgotten: [] },
+  hostname: 'ours.example.com',
+  nodename: '',
+  shardId: 'c'.repeat(40),
+  availabilityZone: '',
+  clientIpv4: '',
+  clientIpv6: '',
+  clientPort: 0,
+  clientTlsPort: 0,
+  forgotten: [],
 };
 const FLAGS =
-  NodeFlag.myself | NodeFlag.primary | NodeFlag.readsExtensions | NodeFlag.readsLightPublish;
+  NodeFlag.myself |
+  NodeFlag.primary |
+  NodeFlag.extensionsSupported |
+  NodeFlag.lightPublishSupported;
 
 /** A node that answers pings, and has no opinion of its own. */
 class SimpleNode implements BusUser<BusLink> {
@@ -37,10 +47,18 @@ class SimpleNode implements BusUser<BusLink> {
     this.bus = new Bus(context, this);
     t.teardown(() => this.bus.stop());
     this.sender = {
-      ...{ id: 'a'.repeat(40), primaryId: '', ip: '', ports: { tcp: 7000, tls: 0, bus: busPort } },
-      ...{ flags: FLAGS, currentEpoch: 1, configEpoch: 0, replicationOffset: 0 },
-      ...{ slots: new Uint8Array(2048), seesClusterDown: true },
-      ...{ pausesWrites: false, forcesVote: false },
+      id: 'a'.repeat(40),
+      primaryId: '',
+      ip: '',
+      ports: { tcp: 7000, tls: 0, bus: busPort },
+      flags: FLAGS,
+      currentEpoch: 1,
+      configEpoch: 0,
+      replicationOffset: 0,
+      slots: new Uint8Array(2048),
+      isClusterDown: true,
+      isPaused: false,
+      forceAck: false,
     };
   }
 
@@ -159,8 +177,10 @@ async function startListener(t: Test): Promise<Listener> {
 }
 
 const message = (size: number): Packet => ({
-  ...{ type: 'publish', sender: null },
-  ...{ channel: Buffer.from('news'), message: Buffer.alloc(size) },
+  type: 'publish',
+  sender: null,
+  channel: Buffer.from('news'),
+  message: Buffer.alloc(size),
 });
 
 t.test('A ping overtakes messages that wait', async (t) => {
@@ -194,10 +214,10 @@ t.test('A connection on which too much waits is closed', async (t) => {
   const link = node.open(port);
   await accepted;
   node.bus.send(link, message(1000));
-  node.bus.closeLagging();
+  node.bus.enforceSendBufferLimit();
   t.same(node.lost, []);
   for (let i = 0; i < 40; i++) node.bus.send(link, message(1_000_000));
-  node.bus.closeLagging();
+  node.bus.enforceSendBufferLimit();
   t.same([node.lost, node.bus.closedByLimit], [[link], 1]);
   t.match(
     node.logged.at(-1),
@@ -212,7 +232,7 @@ t.test(
     const node = new SimpleNode(t, 0, { 'cluster-link-sendbuf-limit': '1' });
     const link = node.open(port);
     await accepted;
-    node.bus.closeLagging();
+    node.bus.enforceSendBufferLimit();
     t.same(node.lost, [link]);
   },
 );
@@ -235,8 +255,10 @@ t.test('With tls-cluster the bus uses TLS', async (t) => {
   const authority = new Authority(t);
   const { cert, key } = authority.issue('node');
   const settings = {
-    ...{ 'tls-cluster': 'yes', 'tls-ca-cert-file': authority.cert },
-    ...{ 'tls-cert-file': cert, 'tls-key-file': key },
+    'tls-cluster': 'yes',
+    'tls-ca-cert-file': authority.cert,
+    'tls-cert-file': cert,
+    'tls-key-file': key,
   };
   const port = await freePort();
   const [one, other] = [new SimpleNode(t, 0, settings), new SimpleNode(t, port, settings)];

@@ -30,12 +30,12 @@ async function startNodes(t: Test) {
       { clock, network, seed },
     );
     node.cluster.now.change((state) =>
-      assignSlots(state, [[(seed - 1) * 5461, seed * 5461 - 1]], state.self),
+      assignSlots(state, [[(seed - 1) * 5461, seed * 5461 - 1]], state.myself),
     );
     return { ...node, address };
   });
   const [first, second, third] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]];
-  second.cluster.now.change((state) => assignSlots(state, [[16_383, 16_383]], state.self));
+  second.cluster.now.change((state) => assignSlots(state, [[16_383, 16_383]], state.myself));
   for (const { address } of [second, third]) {
     first.cluster.now.meet(address.host, { tcp: 7000, tls: 0, bus: address.port });
   }
@@ -45,26 +45,26 @@ async function startNodes(t: Test) {
 
 t.test('Three nodes meet, and two of them agree that the third has failed', async (t) => {
   const { clock, first, nodes, second, third } = await startNodes(t);
-  for (const { cluster } of nodes) t.equal(cluster.now.state.isUp, true);
+  for (const { cluster } of nodes) t.equal(cluster.now.state.isOk, true);
   first.cluster.now.publish(Buffer.from('news'), Buffer.from('hello'), false);
   await clock.advance(1);
   t.same([second.delivered, third.delivered], [['hello'], ['hello']]);
 
-  const { id } = third.cluster.now.state.self;
+  const { id } = third.cluster.now.state.myself;
   third.stop();
   await clock.advance(15_000);
   t.notOk(first.cluster.now.state.nodes.get(id)?.isFailed);
   await clock.advance(15_000);
   t.ok(first.cluster.now.state.nodes.get(id)?.isFailed);
   t.ok(second.cluster.now.state.nodes.get(id)?.isFailed);
-  t.notOk(first.cluster.now.state.isUp);
+  t.notOk(first.cluster.now.state.isOk);
 });
 
 t.test('DEBUG can have a node ignore packets, and leave its lost connections', async (t) => {
   const { clock, first, second } = await startNodes(t);
   const { bus, now } = first.cluster;
-  const other = now.state.nodes.get(second.cluster.now.state.self.id);
-  const outgoing = () => other?.contact.outgoing ?? null;
+  const other = now.state.nodes.get(second.cluster.now.state.myself.id);
+  const outgoing = () => other?.contact.outbound ?? null;
   bus.ignoredType = PacketType.pong;
   bus.closesWhenIgnoring = true;
   now.state.settings.skipsReconnects = true;
@@ -80,6 +80,6 @@ t.test('DEBUG can have a node ignore packets, and leave its lost connections', a
   bus.ignoredType = -2;
   const { bytes } = bus.received;
   await clock.advance(10_000);
-  t.notOk(outgoing()?.isAnswered);
+  t.notOk(outgoing()?.hasReceivedPong);
   t.ok(bus.received.bytes > bytes, 'ignored packets are counted');
 });

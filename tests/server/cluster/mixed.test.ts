@@ -37,7 +37,8 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   const port = await freePort();
   const startOurs = () => {
     const settings = {
-      ...{ dir: directory, 'cluster-node-timeout': `${TIMEOUT_MS}` },
+      dir: directory,
+      'cluster-node-timeout': `${TIMEOUT_MS}`,
       'cluster-announce-hostname': 'ours.example.com',
     };
     const parts = { clock: new SystemClock(), seed: undefined };
@@ -47,7 +48,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   const { state } = ours.cluster.now;
   await ask(one, 'CLUSTER ADDSLOTSRANGE 0 5460');
   await ask(two, 'CLUSTER ADDSLOTSRANGE 5461 10922');
-  ours.cluster.now.change((state) => assignSlots(state, [[10_923, 16_383]], state.self));
+  ours.cluster.now.change((state) => assignSlots(state, [[10_923, 16_383]], state.myself));
   for (const { port, bus } of [two, replica])
     await ask(one, `CLUSTER MEET 127.0.0.1 ${port} ${bus}`);
   ours.cluster.now.meet('127.0.0.1', { tcp: one.port, tls: 0, bus: one.bus });
@@ -57,7 +58,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
       'a real node sees all',
     );
   }
-  await until(() => state.isUp && [...state.nodes].length === 4, 'ours sees all');
+  await until(() => state.isOk && [...state.nodes].length === 4, 'ours sees all');
   const id = (await ask(one, 'CLUSTER MYID')).slice(5, 45);
   await ask(replica, `CLUSTER REPLICATE ${id}`);
   await until(() => state.nodes.get(id)?.replicas.size === 1, 'ours knows the replica');
@@ -75,7 +76,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
     async () => (await ask(replica, 'ROLE')).includes('master'),
     'the replica has taken over',
   );
-  await until(() => state.nodes.get(id)?.slotCount === 0 && state.isUp, 'ours knows it');
+  await until(() => state.nodes.get(id)?.slotCount === 0 && state.isOk, 'ours knows it');
   t.ok(state.lastVoteEpoch > 0, 'ours has voted');
   t.match(await ask(two, 'CLUSTER NODES'), `:7000@${port},ours.example.com master`);
 
@@ -87,12 +88,12 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   const heirs = temporaryFolder(t);
   copyFileSync(join(directory, 'nodes.conf'), join(heirs, 'nodes.conf'));
   const again = startOurs().cluster.now.state;
-  t.same([again.self.id, again.lastVoteEpoch], [state.self.id, state.lastVoteEpoch]);
-  t.ok(again.self.flags & NodeFlag.readsExtensions);
-  await until(() => again.isUp, 'ours serves again');
+  t.same([again.myself.id, again.lastVoteEpoch], [state.myself.id, state.lastVoteEpoch]);
+  t.ok(again.myself.flags & NodeFlag.extensionsSupported);
+  await until(() => again.isOk, 'ours serves again');
 
   const heir = await startReal(t, ['--dir', heirs]);
-  t.match(await ask(heir, 'CLUSTER MYID'), state.self.id);
+  t.match(await ask(heir, 'CLUSTER MYID'), state.myself.id);
   const nodes = await ask(heir, 'CLUSTER NODES');
   t.match(nodes, /myself,master - 0 0 \d+ connected 10923-16383/);
 });

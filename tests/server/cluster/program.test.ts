@@ -23,8 +23,12 @@ interface Node {
 async function startNode(t: Test, more: Readonly<Record<string, string>> = {}): Promise<Node> {
   const [port, bus] = [await freePort(), await freePort()];
   const options = {
-    ...{ port, save: '', bind: '127.0.0.1' },
-    ...{ 'cluster-enabled': 'yes', 'cluster-port': bus, 'cluster-node-timeout': 3000 },
+    port,
+    save: '',
+    bind: '127.0.0.1',
+    'cluster-enabled': 'yes',
+    'cluster-port': bus,
+    'cluster-node-timeout': 3000,
     ...more,
   };
   const words = Object.entries(options).flatMap(([name, value]) => [`--${name}`, `${value}`]);

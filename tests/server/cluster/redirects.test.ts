@@ -46,7 +46,7 @@ t.test('Requests run where their slot is', async (t) => {
   t.equal(await say('mget b a'), CROSS_SLOT);
   t.equal(await say('ping', 'dbsize'), '+PONG\r\n:1\r\n');
   t.equal(await say('spublish a x', 'publish a x'), `${MOVED}:0\r\n`);
-  change(({ slots }) => slots.give(SLOT_B, null));
+  change(({ slots }) => slots.assign(SLOT_B, null));
   t.equal(await say('get b'), '-CLUSTERDOWN Hash slot not served\r\n');
 });
 
@@ -64,7 +64,7 @@ t.test('A transaction runs if all its keys are here, in one slot', async (t) => 
 t.test('While the cluster is down, settings can allow reads', async (t) => {
   const { change, say } = await start(t);
   change((state) => {
-    state.isUp = false;
+    state.isOk = false;
   });
   t.equal(await say('get b', 'ping'), '-CLUSTERDOWN The cluster is down\r\n+PONG\r\n');
   t.equal(await say('spublish b x'), ':0\r\n');
@@ -105,7 +105,7 @@ t.test('ASKING opens a slot that moves here, for one command or one transaction'
   const { change, other, say } = await start(t);
   const moved = ASK.replace('ASK', 'MOVED');
   change(({ slots }) => {
-    slots.give(SLOT_B, other);
+    slots.assign(SLOT_B, other);
     slots.importing.set(SLOT_B, other);
   });
   t.equal(await say('get b', 'asking', 'get b', 'get b'), `${moved}+OK\r\n$-1\r\n${moved}`);
@@ -123,10 +123,10 @@ t.test('ASKING opens a slot that moves here, for one command or one transaction'
 
 t.test('A replica answers reads after READONLY', async (t) => {
   const { change, other, say } = await start(t);
-  change(({ nodes, self, slots }) => {
-    slots.giveAll(self, other);
-    self.flags = (self.flags & ~NodeFlag.primary) | NodeFlag.replica;
-    nodes.setPrimary(self, other);
+  change(({ nodes, myself, slots }) => {
+    slots.assignAll(myself, other);
+    myself.flags = (myself.flags & ~NodeFlag.primary) | NodeFlag.replica;
+    nodes.setPrimary(myself, other);
   });
   t.equal(await say('get a', 'readonly', 'get a', 'set a 1'), `${MOVED}+OK\r\n$-1\r\n${MOVED}`);
   t.equal(await say('readwrite', 'get a', 'spublish a x'), `+OK\r\n${MOVED}:0\r\n`);
@@ -170,7 +170,7 @@ t.test('Scripts use only keys that are here, and with flags only one slot', asyn
   );
   t.equal(await run('return 1', '1 a'), MOVED);
   change((state) => {
-    state.isUp = false;
+    state.isOk = false;
   });
   const down = "-ERR Can not execute a command 'get' while the cluster is down";
   t.equal(await run("return server.call('get','b')"), `${down}${position(1)}`);
@@ -206,13 +206,13 @@ t.test('Clients that wait for keys are sent after them', async (t) => {
   t.equal(await say(), '', 'the key may still come here');
   change(({ slots }) => {
     slots.migrating.clear();
-    slots.give(SLOT_B, other);
+    slots.assign(SLOT_B, other);
   });
   await clock.advance(1000);
   t.equal(await say(), ASK.replace('ASK', 'MOVED'));
   t.equal(await say('blpop f 0'), '');
   change((state) => {
-    state.isUp = false;
+    state.isOk = false;
   });
   await clock.advance(1000);
   t.equal(await say(), '-CLUSTERDOWN The cluster is down\r\n');

@@ -59,8 +59,11 @@ function openParts(reasons: Partial<GateParts> = {}): GateParts {
     aof: { diskError: null },
     replication: { replicas: { isShort: false } },
     replicaLimits: {
-      ...{ isStale: false, redirects: () => false },
-      ...{ redirect: () => null, refuseStale: () => null, refuseWrite: () => null },
+      isStale: false,
+      redirects: () => false,
+      redirect: () => null,
+      refuseStale: () => null,
+      refuseWrite: () => null,
     },
     monitors: { count: 0 },
     tracking: { clientCount: 0, limit() {} },

@@ -3,7 +3,8 @@ import t, { type Test } from 'tap';
 import { type StartedServer, startServer } from '../../helpers/server.js';
 
 const CONFIG = {
-  ...{ 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': 0 },
+  'enable-debug-command': 'yes',
+  'repl-diskless-sync-delay': 0,
   'repl-diskless-load': 'flush-before-load',
 };
 

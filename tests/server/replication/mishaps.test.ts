@@ -107,7 +107,10 @@ t.test('loading the file of a full sync may take longer than repl-timeout', asyn
   const primary = await startPrimary(t);
   await primary.call('DEBUG', 'POPULATE', 1000);
   const replica = await startBeside(t, primary, {
-    ...{ ...BY_FILE, dir: folder(t), 'repl-timeout': 3, 'key-load-delay': 10_000 },
+    ...BY_FILE,
+    dir: folder(t),
+    'repl-timeout': 3,
+    'key-load-delay': 10_000,
     'loading-process-events-interval-bytes': 1024,
   });
   await follow(replica, primary);

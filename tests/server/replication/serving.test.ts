@@ -77,7 +77,8 @@ t.test('CLIENT LIST and INFO show what waits for a replica', async (t) => {
 
 t.test('no stream is kept for who wants only the data, and it is closed then', async (t) => {
   const primary = await startListening(t, {
-    ...{ 'repl-backlog-size': '1mb', 'client-output-buffer-limit': 'replica 2mb 0 0' },
+    'repl-backlog-size': '1mb',
+    'client-output-buffer-limit': 'replica 2mb 0 0',
     'rdb-key-save-delay': 1_000_000,
   });
   await primary.call('MSET', 'a', 1, 'b', 2, 'c', 3, 'd', 4, 'e', 5);

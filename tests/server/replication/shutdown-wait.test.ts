@@ -92,8 +92,10 @@ t.test(
   'a replica that loads over a second connection does not delay an idle primary',
   async (t) => {
     const config = {
-      ...{ 'dual-channel-replication-enabled': 'yes', 'repl-diskless-sync-delay': 0 },
-      ...{ 'repl-ping-replica-period': 3600, 'rdb-key-save-delay': 1_000_000 },
+      'dual-channel-replication-enabled': 'yes',
+      'repl-diskless-sync-delay': 0,
+      'repl-ping-replica-period': 3600,
+      'rdb-key-save-delay': 1_000_000,
     };
     const options = { listen: false, config } as const;
     const primary = await createServer({ ...options, clock: 'manual' });

@@ -77,7 +77,11 @@ const CONSUMER_IN_TYPESCRIPT = `
 `;
 const TYPESCRIPT_OPTIONS = JSON.stringify({
   compilerOptions: {
-    ...{ strict: true, target: 'ES2022', module: 'Node16', noEmit: true, types: ['node'] },
+    strict: true,
+    target: 'ES2022',
+    module: 'Node16',
+    noEmit: true,
+    types: ['node'],
     lib: ['ES2023', 'ESNext.Disposable'],
   },
   files: ['module.mts', 'common.cts'],

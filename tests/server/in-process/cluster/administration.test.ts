@@ -7,7 +7,7 @@ import { startCluster } from '../../../helpers/library.js';
 /** The slot of the key `a`, which the last primary has. The first one has `b`. */
 const SLOT_OF_A = 15_495;
 
-const idOf = (node: ValkeyServer) => clusterOf(node).state.self.id;
+const idOf = (node: ValkeyServer) => clusterOf(node).state.myself.id;
 
 /** A cluster of two shards. */
 async function startTwo(t: Test, options: Omit<ClusterOptions, 'clock'> = {}) {
@@ -77,7 +77,7 @@ t.test('Keys that are being deleted are no reason to refuse CLUSTER RESET', asyn
 t.test('A spare replica moves to a new primary that has got its first slot', async (t) => {
   const { cluster, clock, first } = await startTwo(t, { replicas: 2 });
   const newcomer = cluster.nodes[5] as ValkeyServer;
-  const { bus, tcp } = clusterOf(first).state.self.ports;
+  const { bus, tcp } = clusterOf(first).state.myself.ports;
   await first.call('CLUSTER', 'FORGET', idOf(newcomer));
   await newcomer.call('CLUSTER', 'RESET', 'HARD');
   await newcomer.call('CLUSTER', 'MEET', '127.0.0.1', tcp, bus);
@@ -102,7 +102,7 @@ t.test(
 
 t.test('CLUSTER FORGET removes a node that was forgotten and met again', async (t) => {
   const { clock, first, second } = await startTwo(t);
-  const { bus, tcp } = clusterOf(second).state.self.ports;
+  const { bus, tcp } = clusterOf(second).state.myself.ports;
   await first.call('CLUSTER', 'FORGET', idOf(second));
   await first.call('CLUSTER', 'MEET', '127.0.0.1', tcp, bus);
   await clock.advance(1000);

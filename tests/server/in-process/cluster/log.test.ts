@@ -23,7 +23,7 @@ function watch(server: ValkeyServer, name: string) {
   void server.call('CONFIG', 'SET', 'cluster-announce-human-nodename', name);
   return {
     server,
-    id: clusterOf(server).state.self.id,
+    id: clusterOf(server).state.myself.id,
     ask: (request: string) => server.call('CLUSTER', ...request.split(' ')),
     /** Those of the lines that it has not logged. */
     missing: (...wanted: string[]) => wanted.filter((line) => !lines.includes(line)),

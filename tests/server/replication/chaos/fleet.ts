@@ -15,10 +15,14 @@ import { differenceOf } from './streams.js';
 const REPL_TIMEOUT_SECONDS = 5;
 const configFor = (seed: number) => ({
   'dual-channel-replication-enabled': seed % 2 === 0,
-  ...{ 'enable-debug-command': 'yes', 'repl-timeout': REPL_TIMEOUT_SECONDS },
-  ...{ 'repl-ping-replica-period': 1, 'repl-diskless-sync-delay': 0 },
+  'enable-debug-command': 'yes',
+  'repl-timeout': REPL_TIMEOUT_SECONDS,
+  'repl-ping-replica-period': 1,
+  'repl-diskless-sync-delay': 0,
   'proto-max-bulk-len': 1024 * 1024,
-  ...{ appendfsync: 'no', 'repl-diskless-load': 'flush-before-load', 'repl-backlog-size': 65_536 },
+  appendfsync: 'no',
+  'repl-diskless-load': 'flush-before-load',
+  'repl-backlog-size': 65_536,
 });
 const CALLERS = 3;
 /** Linux keeps its files in memory, where `fsync` takes no time. */

@@ -123,16 +123,22 @@ const TROUBLES: readonly Kind[] = [
   [
     3,
     (random) => ({
-      ...{ kind: 'delay', from: any(random), to: any(random) },
-      ...{ ms: oneOf(random, [0, 5, 300, 2000]), oneWay: isOneWay(random) },
+      kind: 'delay',
+      from: any(random),
+      to: any(random),
+      ms: oneOf(random, [0, 5, 300, 2000]),
+      oneWay: isOneWay(random),
     }),
   ],
   [
     6,
     (random) => ({
-      ...{ kind: 'cut', from: any(random), to: any(random) },
+      kind: 'cut',
+      from: any(random),
+      to: any(random),
       // A full sync is some thousand bytes long.
-      ...{ afterBytes: random.int(oneOf(random, [1, 400, 5000])), oneWay: isOneWay(random) },
+      afterBytes: random.int(oneOf(random, [1, 400, 5000])),
+      oneWay: isOneWay(random),
     }),
   ],
   [0.3, () => ({ kind: 'flush' })],
@@ -146,7 +152,8 @@ const TROUBLES: readonly Kind[] = [
   [
     3,
     (random) => ({
-      ...{ kind: 'disconnect', server: any(random) },
+      kind: 'disconnect',
+      server: any(random),
       type: oneOf(random, ['replica', 'primary']),
     }),
   ],

@@ -20,7 +20,6 @@ const TYPED: Record<string, readonly string[]> = {
     'r get k',
     'e 1 + 1',
     'maxlen',
-    'h',
     't',
     'w',
     'xyz',

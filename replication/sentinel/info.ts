@@ -1,15 +1,16 @@
 /** What a Sentinel learns from the INFO of primaries and replicas, and what follows from it. */
 import { promotionSeen } from './failover.js';
-import { hurryHellos } from './hellos.js';
-import { Primary, type Replica, type Role, type WatchedServer } from './instances.js';
+import { forceHellos } from './hellos.js';
+import { type MonitoredServer, Primary, type Replica, type Role } from './instances.js';
 import { addReplica } from './membership.js';
-import { follow } from './orders.js';
+import { sendReplicaof } from './server-commands.js';
 import type { SentinelState } from './state.js';
 
 /**
- * A replica that says it is a primary is left alone for so many `publish-period`: a newer address may be on its way.
+ * A replica that reports the role of primary is converted only after this many `publish-period`: a hello may yet bring
+ * news of its promotion.
  */
-const PATIENT_PERIODS = 4;
+const CONVERT_DELAY_PERIODS = 4;
 /** The state of a primary is known if its INFO is at most so many periods old. */
 const VALID_INFOS = 2;
 
@@ -23,21 +24,21 @@ export function receiveInfo(state: SentinelState, server: Primary | Replica, inf
   );
   server.info = info;
   server.infoAtMs = state.nowMs;
-  learnRunId(state, server, fields.get('run_id') ?? '');
+  updateRunId(state, server, fields.get('run_id') ?? '');
   server.linkDownMs = Number(fields.get('master_link_down_since_seconds') ?? 0) * 1000;
-  learnOwnFailover(state, server, fields.get('master_failover_state'));
-  if (server instanceof Primary) learnReplicas(state, server, fields);
+  updateFailoverState(state, server, fields.get('master_failover_state'));
+  if (server instanceof Primary) discoverReplicas(state, server, fields);
   const role = fields.get('role');
   if (role !== 'master' && role !== 'slave') return;
-  if (role === 'slave' && !(server instanceof Primary)) learnFollowed(state, server, fields);
-  learnRole(state, server, role);
-  // While the clock is not to be trusted, a Sentinel only watches.
+  if (role === 'slave' && !(server instanceof Primary)) updateReplicaInfo(state, server, fields);
+  updateRole(state, server, role);
+  // In TILT mode nothing is reconfigured.
   if (state.isTilted || server instanceof Primary) return;
-  if (role === 'master') correctPrimary(state, server);
-  else correctReplica(state, server);
+  if (role === 'master') handleReplicaAsPrimary(state, server);
+  else fixReplicaConfig(state, server);
 }
 
-function learnRunId(state: SentinelState, server: Primary | Replica, runId: string): void {
+function updateRunId(state: SentinelState, server: Primary | Replica, runId: string): void {
   if (runId === '' || runId === server.runId) return;
   if (server.runId !== '') {
     state.event('notice', '+reboot', server);
@@ -48,20 +49,20 @@ function learnRunId(state: SentinelState, server: Primary | Replica, runId: stri
   server.runId = runId;
 }
 
-function learnOwnFailover(
+function updateFailoverState(
   { nowMs }: SentinelState,
-  server: WatchedServer,
+  server: MonitoredServer,
   value: string | undefined,
 ): void {
   if (value === undefined) return;
   const now = value === 'no-failover' ? 'none' : 'running';
-  if (now === server.ownFailover) return;
-  server.ownFailover = now;
-  server.ownFailoverSinceMs = nowMs;
+  if (now === server.failoverState) return;
+  server.failoverState = now;
+  server.failoverStateSinceMs = nowMs;
 }
 
 /** Finds new replicas: `slave0:ip=127.0.0.1,port=6380,state=online,…`. */
-function learnReplicas(state: SentinelState, primary: Primary, fields: Fields): void {
+function discoverReplicas(state: SentinelState, primary: Primary, fields: Fields): void {
   for (const [name, value] of fields) {
     if (!/^slave\d/.test(name)) continue;
     const ip = /(?:^|,)ip=([^,]*)/.exec(value)?.[1] ?? '';
@@ -75,13 +76,13 @@ function learnReplicas(state: SentinelState, primary: Primary, fields: Fields): 
   }
 }
 
-function learnFollowed({ nowMs }: SentinelState, replica: Replica, fields: Fields): void {
-  const host = fields.get('master_host') ?? replica.followedHost;
-  const port = Number(fields.get('master_port') ?? replica.followedPort);
-  if (host !== replica.followedHost || port !== replica.followedPort) {
-    replica.followedHost = host;
-    replica.followedPort = port;
-    replica.followsSinceMs = nowMs;
+function updateReplicaInfo({ nowMs }: SentinelState, replica: Replica, fields: Fields): void {
+  const host = fields.get('master_host') ?? replica.primaryHost;
+  const port = Number(fields.get('master_port') ?? replica.primaryPort);
+  if (host !== replica.primaryHost || port !== replica.primaryPort) {
+    replica.primaryHost = host;
+    replica.primaryPort = port;
+    replica.primaryChangedAtMs = nowMs;
   }
   replica.isLinkUp = fields.get('master_link_status') === 'up';
   replica.priority = Number(fields.get('slave_priority') ?? replica.priority);
@@ -89,69 +90,69 @@ function learnFollowed({ nowMs }: SentinelState, replica: Replica, fields: Field
   replica.isAnnounced = fields.get('replica_announced') !== '0';
 }
 
-function learnRole(state: SentinelState, server: Primary | Replica, role: Role): void {
+function updateRole(state: SentinelState, server: Primary | Replica, role: Role): void {
   if (role === server.role) return;
   server.role = role;
   server.roleSinceMs = state.nowMs;
-  if (role === 'slave' && !(server instanceof Primary)) server.followsSinceMs = state.nowMs;
+  if (role === 'slave' && !(server instanceof Primary)) server.primaryChangedAtMs = state.nowMs;
   const type = role === server.kind ? '+role-change' : '-role-change';
   state.event('verbose', type, server, ` new reported role is ${role}`);
 }
 
-/** Whether the primary is up, and is to stay one: only then may other servers be told to follow it. */
+/** Whether the primary is up and not being failed over. Only then are replicas pointed to it. */
 function isSane({ nowMs, periods }: SentinelState, primary: Primary): boolean {
-  const { failover, infoAtMs, isDown, isDownForAll, role } = primary;
+  const { failover, infoAtMs, isSdown, isOdown, role } = primary;
   const isKnown = nowMs - infoAtMs < periods['info-period'] * VALID_INFOS;
-  return role === 'master' && !isDown && !isDownForAll && !failover.isRunning && isKnown;
+  return role === 'master' && !isSdown && !isOdown && !failover.isRunning && isKnown;
 }
 
-/** Has a replica follow the primary if nobody has changed that state for some time. */
-function correct(
+/** Points a replica to the primary once its wrong state has lasted for `graceMs`. */
+function reconfigureAfter(
   state: SentinelState,
   replica: Replica,
   sinceMs: number,
-  patienceMs: number,
+  graceMs: number,
   event: string,
 ): void {
   const { nowMs } = state;
   const { primary } = replica;
-  const latestMs = Math.max(sinceMs, replica.downSinceMs);
-  if (!isSane(state, primary) || nowMs - latestMs <= patienceMs) return;
+  const latestMs = Math.max(sinceMs, replica.sdownSinceMs);
+  if (!isSane(state, primary) || nowMs - latestMs <= graceMs) return;
   if (!replica.link.isConnected) return;
-  follow(state, replica, primary.address);
+  sendReplicaof(state, replica, primary.address);
   state.event('notice', event, replica);
 }
 
 /** A replica says that it is a primary: it is the promoted one, or one that came back. */
-function correctPrimary(state: SentinelState, replica: Replica): void {
+function handleReplicaAsPrimary(state: SentinelState, replica: Replica): void {
   const { primary, roleSinceMs } = replica;
   if (promotionSeen(state, replica)) {
-    hurryHellos(primary);
+    forceHellos(primary);
   } else if (primary.failover.promoted !== replica) {
-    const patienceMs = state.periods['publish-period'] * PATIENT_PERIODS;
-    correct(state, replica, roleSinceMs, patienceMs, '+convert-to-slave');
+    const graceMs = state.periods['publish-period'] * CONVERT_DELAY_PERIODS;
+    reconfigureAfter(state, replica, roleSinceMs, graceMs, '+convert-to-slave');
   }
 }
 
-function correctReplica(state: SentinelState, replica: Replica): void {
-  const { followedHost, followedPort, followsSinceMs, ownFailover, primary } = replica;
-  const patienceMs = primary.settings.failoverTimeoutMs;
-  if (ownFailover === 'running') {
-    correct(state, replica, replica.ownFailoverSinceMs, patienceMs, '+fix-slave-config');
+function fixReplicaConfig(state: SentinelState, replica: Replica): void {
+  const { primaryHost, primaryPort, primaryChangedAtMs, failoverState, primary } = replica;
+  const graceMs = primary.settings.failoverTimeoutMs;
+  if (failoverState === 'running') {
+    reconfigureAfter(state, replica, replica.failoverStateSinceMs, graceMs, '+fix-slave-config');
   }
-  if (!state.isAt(primary.address, followedHost, followedPort)) {
-    correct(state, replica, followsSinceMs, patienceMs, '+fix-slave-config');
+  if (!state.isAt(primary.address, primaryHost, primaryPort)) {
+    reconfigureAfter(state, replica, primaryChangedAtMs, graceMs, '+fix-slave-config');
   }
-  seeReconfiguration(state, replica);
+  trackReconfiguration(state, replica);
 }
 
-function seeReconfiguration(state: SentinelState, replica: Replica): void {
-  const { followedHost, followedPort, isLinkUp, primary } = replica;
+function trackReconfiguration(state: SentinelState, replica: Replica): void {
+  const { primaryHost, primaryPort, isLinkUp, primary } = replica;
   const { promoted } = primary.failover;
   if (
     replica.reconfiguration === 'sent' &&
     promoted !== null &&
-    state.isAt(promoted.address, followedHost, followedPort)
+    state.isAt(promoted.address, primaryHost, primaryPort)
   ) {
     replica.reconfiguration = 'inprog';
     state.event('notice', '+slave-reconf-inprog', replica);

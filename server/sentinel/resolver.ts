@@ -11,7 +11,7 @@ interface Known {
   askedAtMs: number;
 }
 
-export class Names {
+export class Resolver {
   private readonly clock: Clock;
   private readonly known = new Map<string, Known>();
 
@@ -23,12 +23,12 @@ export class Names {
   ipOf(name: string): string {
     const nowMs = this.clock.elapsedMs();
     const known = this.known.get(name);
-    if (known === undefined || nowMs - known.askedAtMs > VALID_MS) void this.learn(name);
+    if (known === undefined || nowMs - known.askedAtMs > VALID_MS) void this.resolve(name);
     return known?.ip ?? '';
   }
 
   /** Asks for the address of a name. @returns The address; empty if it has none. */
-  async learn(name: string): Promise<string> {
+  async resolve(name: string): Promise<string> {
     const known = this.known.get(name) ?? { ip: '', askedAtMs: 0 };
     known.askedAtMs = this.clock.elapsedMs();
     this.known.set(name, known);

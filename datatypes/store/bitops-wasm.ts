@@ -2,7 +2,7 @@
  * Counts, searches and combines long bitmaps and HyperLogLog registers, 64 or 128 bits at a time, in WebAssembly.
  *
  * Its memory has two buffers: FIRST holds a part of a bitmap, or registers as a byte each; SECOND holds the other
- * operand. Bitmaps are worked on in pieces of 16 KiB, which stay in the processor's cache. A keyspace has one machine,
+ * operand. Bitmaps are worked on in pieces of 16 KiB, which stay in the processor's cache. A keyspace has one instance,
  * made when it is first needed.
  */
 import {
@@ -16,11 +16,11 @@ import {
   Local,
   leave,
   loop,
-  type MachineFunction,
   PAGE_BYTES,
   set,
   step,
   tee,
+  type WasmFunction,
   when,
 } from './assembler.js';
 
@@ -52,7 +52,7 @@ const onesAt = (offset: number): Code => [get(B), int64.load(FIRST + offset), in
  * ones(bytes): counts the 1 bits in the first `bytes` bytes of FIRST, a multiple of GROUP_BYTES. Half of each group is
  * added up before the sum is needed, which depends on the groups before.
  */
-const ones: MachineFunction = {
+const ones: WasmFunction = {
   name: 'ones',
   parameters: 1,
   locals: [Local.int32, Local.int64],
@@ -73,7 +73,7 @@ const ones: MachineFunction = {
 /**
  * firstOther(bytes, uniform): the offset in FIRST of the first 8 bytes that are not all `uniform`, 0 or -1; or `bytes`.
  */
-const firstOther: MachineFunction = {
+const firstOther: WasmFunction = {
   name: 'firstOther',
   parameters: 2,
   locals: [Local.int32],
@@ -89,7 +89,7 @@ const firstOther: MachineFunction = {
 };
 
 /** name(bytes): combines the first `bytes` bytes of FIRST, a multiple of 16, with those of SECOND, into FIRST. */
-const combining = (name: string, operation: Code): MachineFunction => ({
+const combining = (name: string, operation: Code): WasmFunction => ({
   name,
   parameters: 1,
   locals: [Local.int32],
@@ -104,7 +104,7 @@ const combining = (name: string, operation: Code): MachineFunction => ({
 });
 
 /** not(bytes): inverts the bits of the first `bytes` bytes of FIRST, a multiple of 16. */
-const not: MachineFunction = {
+const not: WasmFunction = {
   name: 'not',
   parameters: 1,
   locals: [Local.int32],
@@ -131,7 +131,7 @@ const TOGETHER = [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 16, 16, 16, 16];
 /**
  * raise(bytes): sets the first `bytes` registers in FIRST to the greater of themselves and the dense ones in SECOND.
  */
-const raise: MachineFunction = {
+const raise: WasmFunction = {
   name: 'raise',
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.vector],
@@ -152,7 +152,7 @@ const raise: MachineFunction = {
 };
 
 /** pack(bytes): writes the first `bytes` registers of FIRST to SECOND, in the dense form. */
-const pack: MachineFunction = {
+const pack: WasmFunction = {
   name: 'pack',
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.vector],
@@ -182,7 +182,7 @@ const countRegister = (i: number): Code => [
  * count(bytes): counts the first `bytes` registers of FIRST by value, in COUNTS. Groups of four that are all 0 are left
  * out: in a small HyperLogLog nearly all are.
  */
-const count: MachineFunction = {
+const count: WasmFunction = {
   name: 'count',
   parameters: 1,
   locals: [Local.int32, Local.int32],
@@ -208,7 +208,7 @@ interface Programs {
 
 export type BitOperation = 'and' | 'or' | 'xor';
 
-const PROGRAMS: readonly MachineFunction[] = [
+const PROGRAMS: readonly WasmFunction[] = [
   ...[ones, firstOther, not, raise, pack, count],
   combining('and', bits128.and),
   combining('or', bits128.or),
@@ -266,7 +266,7 @@ function inJavaScript(): Programs {
 /** Rounds up to whole groups. */
 const whole = (bytes: number) => (bytes + GROUP_BYTES - 1) & -GROUP_BYTES;
 
-export class BitMachine {
+export class BitopsWasm {
   private readonly programs = assemble<Programs>(PROGRAMS, PAGES) ?? inJavaScript();
   private readonly memory = new Uint8Array(this.programs.memory.buffer);
   private readonly counts = new Int32Array(

@@ -10,9 +10,9 @@ import {
   int64,
   Local,
   loop,
-  type MachineFunction,
   set,
   step,
+  type WasmFunction,
 } from '../../datatypes/store/assembler.js';
 
 const TABLE_BYTES = 256 * 8;
@@ -35,7 +35,7 @@ const entry = (k: number, half: number, by: number): Code => {
 };
 
 /** update(end): adds the bytes from PIECE to `end`, a multiple of eight, to the checksum. */
-const update: MachineFunction = {
+const update: WasmFunction = {
   name: 'update',
   parameters: 1,
   locals: [Local.int32, Local.int32, Local.int32, Local.int64],
@@ -62,7 +62,7 @@ interface Exports {
   update(end: number): void;
 }
 
-export class Crc64Machine {
+export class Crc64Wasm {
   private readonly exports: Exports;
   private readonly memory: Uint8Array;
   /** The current checksum, low half first. */
@@ -73,9 +73,9 @@ export class Crc64Machine {
    *
    * @param low - The low halves of the entries of all eight tables, in order.
    */
-  static make(low: Uint32Array, high: Uint32Array): Crc64Machine | null {
+  static make(low: Uint32Array, high: Uint32Array): Crc64Wasm | null {
     const exports = assemble<Exports>([update], PAGES);
-    return exports === null ? null : new Crc64Machine(exports, low, high);
+    return exports === null ? null : new Crc64Wasm(exports, low, high);
   }
 
   private constructor(exports: Exports, low: Uint32Array, high: Uint32Array) {

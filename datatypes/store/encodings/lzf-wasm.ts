@@ -21,11 +21,11 @@ import {
   Local,
   leave,
   loop,
-  type MachineFunction,
   PAGE_BYTES,
   set,
+  type WasmFunction,
   when,
-} from './assembler.js';
+} from '../assembler.js';
 
 export const DISTANCE_MAX = 8192;
 export const MATCH_MIN = 3;
@@ -35,7 +35,7 @@ export const AHEAD_BYTES = MATCH_MAX + 8;
 export const LITERALS_MAX = 32;
 /** A reference takes two bytes up to this length, else three. */
 const SHORT_MATCH = 8;
-/** In bytes: see `longest`. Found by DUMP of runs of a single byte on the real server. */
+/** In bytes: see `longest`. Found by DUMP of runs of a single byte on Valkey. */
 const EAGER_MATCH = 19;
 /** Bytes that must be free for a match: the longest reference, and the shortest run of literals after it. */
 const REFERENCE_ROOM = 5;
@@ -143,7 +143,7 @@ const distance = (): Code =>
 
 /**
  * Sets LONGEST to the longest match allowed. Near the end of the input the last two bytes must stay literals, except
- * that the real server takes matches of up to `EAGER_MATCH` bytes whole if so many bytes are left.
+ * that Valkey takes matches of up to `EAGER_MATCH` bytes whole if so many bytes are left.
  */
 const longest = (): Code => [
   [constant(MATCH_MAX), set(LONGEST)],
@@ -256,7 +256,7 @@ const takeMatch = (): Code => [
  * the end of the output, or 0 when a match would go past `limit`. At STATE are two further results: the next address to
  * search, and the end of the input that was written.
  */
-const find: MachineFunction = {
+const find: WasmFunction = {
   name: 'find',
   parameters: 8,
   locals: [...new Array(8).fill(Local.int32), Local.int64],
@@ -288,7 +288,7 @@ const find: MachineFunction = {
 };
 
 /** literals(from, to, out): writes the input from address `from` to `to` as literals. Returns the end of the output. */
-const literals: MachineFunction = {
+const literals: WasmFunction = {
   name: 'literals',
   parameters: 3,
   locals: [Local.int32],
@@ -378,4 +378,4 @@ function inJavaScript(): Programs {
   return { memory: { buffer }, find, literals };
 }
 
-export const makeLzfMachine = () => assemble<Programs>([find, literals], PAGES) ?? inJavaScript();
+export const makeLzfWasm = () => assemble<Programs>([find, literals], PAGES) ?? inJavaScript();

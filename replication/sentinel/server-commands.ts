@@ -1,14 +1,14 @@
 /**
- * What servers are told to do.
+ * The commands with which a Sentinel reconfigures servers.
  *
- * Nobody reads the replies: INFO shows later what a server has become. Clients are cut off, so that they ask a Sentinel
- * where the primary is now; the connection that sends the order stays.
+ * Their replies are ignored: INFO later shows the result. Other clients are killed, so that they ask a Sentinel for the
+ * primary again.
  */
 import type { Address } from './host.js';
 import type { Primary, Replica } from './instances.js';
 import type { SentinelState } from './state.js';
 
-const CUT_CLIENTS_OFF = [
+const KILL_CLIENTS = [
   ['CLIENT', 'KILL', 'TYPE', 'normal'],
   ['CLIENT', 'KILL', 'TYPE', 'pubsub'],
 ] as const;
@@ -20,11 +20,11 @@ function transaction(
   server: Primary | Replica,
   requests: readonly Request[],
 ): void {
-  for (const request of [['MULTI'], ...requests, ['EXEC']]) state.ask(server, request);
+  for (const request of [['MULTI'], ...requests, ['EXEC']]) state.sendCommand(server, request);
 }
 
-/** Makes a server follow a primary; without an address it becomes one. */
-export function follow(
+/** Sends REPLICAOF; without an address, REPLICAOF NO ONE. */
+export function sendReplicaof(
   state: SentinelState,
   server: Primary | Replica,
   address: Address | null,
@@ -32,15 +32,15 @@ export function follow(
   const target = address === null ? ['NO', 'ONE'] : [state.nameOf(address), String(address.port)];
   transaction(state, server, [
     // A FAILOVER that hangs would refuse the next request.
-    ...(server.ownFailover === 'running' ? [['FAILOVER', 'ABORT']] : []),
+    ...(server.failoverState === 'running' ? [['FAILOVER', 'ABORT']] : []),
     ['SLAVEOF', ...target],
     ['CONFIG', 'REWRITE'],
-    ...CUT_CLIENTS_OFF,
+    ...KILL_CLIENTS,
   ]);
 }
 
-/** Makes a primary hand over to a replica. Its clients wait meanwhile, and go on with the new primary. */
-export function handOver(
+/** Sends FAILOVER TO, and pauses the primary's clients meanwhile. */
+export function sendFailoverTo(
   state: SentinelState,
   primary: Primary,
   address: Address,
@@ -54,7 +54,7 @@ export function handOver(
   ]);
 }
 
-/** After `handOver`: writes the new role to the file, and ends the pause. */
+/** After `sendFailoverTo`: persists the new role, and ends the pause. */
 export function endPause(state: SentinelState, server: Primary | Replica): void {
-  transaction(state, server, [['CONFIG', 'REWRITE'], ...CUT_CLIENTS_OFF, ['CLIENT', 'UNPAUSE']]);
+  transaction(state, server, [['CONFIG', 'REWRITE'], ...KILL_CLIENTS, ['CLIENT', 'UNPAUSE']]);
 }

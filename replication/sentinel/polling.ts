@@ -1,16 +1,16 @@
-/** Keeps in touch with an instance: connects to it, and sends PING, INFO and hellos from time to time. */
+/** Connects to an instance, and periodically sends it PING, INFO and hellos. */
 
 import { ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { HELLO_CHANNEL, sendHello } from './hellos.js';
+import { receiveInfo } from './info.js';
 import { type AnyInstance, Peer, Primary, primaryOf } from './instances.js';
 import type { Channel } from './link.js';
-import { receiveInfo } from './reports.js';
 import type { SentinelState } from './state.js';
 
 /** With so many requests without a reply, no more are sent. */
-const MAX_WAITING = 100;
-/** How often servers in trouble are asked for INFO. */
-const TROUBLED_PERIOD_MS = 1000;
+const MAX_PENDING_COMMANDS = 100;
+/** The period of INFO for replicas during ODOWN or a failover, or while their link is down. */
+const FAST_INFO_PERIOD_MS = 1000;
 /** How much of the ID is in the names of connections. */
 const SHORT_ID = 8;
 
@@ -19,8 +19,8 @@ export function connect(state: SentinelState, instance: AnyInstance): void {
   const { host, nowMs, periods } = state;
   const { address, link } = instance;
   if (link.isConnected || address.port === 0) return;
-  if (nowMs - link.triedAtMs < periods['ping-period']) return;
-  link.triedAtMs = nowMs;
+  if (nowMs - link.connectTriedAtMs < periods['ping-period']) return;
+  link.connectTriedAtMs = nowMs;
   // The name may lead to another IP address than before.
   instance.address = { ...address, ip: host.resolve(address.host) || address.ip };
   if (instance.address.ip === '') return;
@@ -28,10 +28,10 @@ export function connect(state: SentinelState, instance: AnyInstance): void {
     open(state, instance, 'commands');
     ping(state, instance);
   }
-  if (!(instance instanceof Peer) && link.openedAtMs.hellos === 0) {
-    open(state, instance, 'hellos');
-    link.heardAtMs = nowMs;
-    state.send(instance, 'hellos', ['SUBSCRIBE', HELLO_CHANNEL]);
+  if (!(instance instanceof Peer) && link.openedAtMs.pubsub === 0) {
+    open(state, instance, 'pubsub');
+    link.pubsubActiveAtMs = nowMs;
+    state.send(instance, 'pubsub', ['SUBSCRIBE', HELLO_CHANNEL]);
   }
 }
 
@@ -42,10 +42,12 @@ function open(state: SentinelState, instance: AnyInstance, channel: Channel): vo
   link.openedAtMs[channel] = nowMs;
   host.open(link, channel, address);
   const send = (words: readonly string[]) =>
-    channel === 'commands' ? state.ask(instance, words) : state.send(instance, channel, words);
+    channel === 'commands'
+      ? state.sendCommand(instance, words)
+      : state.send(instance, channel, words);
   const login = loginTo(state, instance);
   if (login.length > 0) send(['AUTH', ...login]);
-  if (channel === 'hellos') link.greetings = login.length > 0 ? 2 : 1;
+  if (channel === 'pubsub') link.setupReplies = login.length > 0 ? 2 : 1;
   const kind = channel === 'commands' ? 'cmd' : 'pubsub';
   send(['CLIENT', 'SETNAME', `sentinel-${id.slice(0, SHORT_ID)}-${kind}`]);
 }
@@ -61,34 +63,35 @@ function loginTo({ host, settings }: SentinelState, instance: AnyInstance): read
 }
 
 /** Sends what is due. */
-export function keepInTouch(state: SentinelState, instance: AnyInstance): void {
+export function sendPeriodicCommands(state: SentinelState, instance: AnyInstance): void {
   const { nowMs, periods } = state;
-  const { link, publishedAtMs } = instance;
-  if (!link.isConnected || link.waiting.length >= MAX_WAITING * link.users) return;
+  const { link, helloSentAtMs } = instance;
+  if (!link.isConnected || link.pendingCommands.length >= MAX_PENDING_COMMANDS * link.refCount)
+    return;
   if (!(instance instanceof Peer) && nowMs - instance.infoAtMs > infoPeriod(state, instance)) {
-    state.ask(instance, ['INFO'], (reply) => {
+    state.sendCommand(instance, ['INFO'], (reply) => {
       if (typeof reply === 'string') receiveInfo(state, instance, reply);
     });
   }
   const pingPeriod = Math.min(primaryOf(instance).settings.downAfterMs, periods['ping-period']);
-  if (nowMs - link.answeredAtMs > pingPeriod && nowMs - link.pingedAtMs > pingPeriod / 2) {
+  if (nowMs - link.lastPongAtMs > pingPeriod && nowMs - link.pingedAtMs > pingPeriod / 2) {
     ping(state, instance);
   }
-  const isDue = nowMs - publishedAtMs > periods['publish-period'];
+  const isDue = nowMs - helloSentAtMs > periods['publish-period'];
   if (isDue && !isPaused(instance)) sendHello(state, instance);
 }
 
 function infoPeriod({ periods }: SentinelState, server: Exclude<AnyInstance, Peer>): number {
   if (server instanceof Primary) return periods['info-period'];
   const { linkDownMs, primary } = server;
-  const isTroubled = primary.isDownForAll || primary.failover.isRunning || linkDownMs !== 0;
-  return isTroubled ? TROUBLED_PERIOD_MS : periods['info-period'];
+  const isTroubled = primary.isOdown || primary.failover.isRunning || linkDownMs !== 0;
+  return isTroubled ? FAST_INFO_PERIOD_MS : periods['info-period'];
 }
 
-/** Whether the instance holds back writes, and with them PUBLISH. */
+/** Whether the instance has paused writes, which would block PUBLISH. */
 function isPaused(instance: AnyInstance): boolean {
   if (instance instanceof Peer) return false;
-  if (instance.ownFailover === 'running') return true;
+  if (instance.failoverState === 'running') return true;
   return (
     instance instanceof Primary && instance.failover.isCoordinated && !instance.failover.isDecided
   );
@@ -97,20 +100,20 @@ function isPaused(instance: AnyInstance): boolean {
 function ping(state: SentinelState, instance: AnyInstance): void {
   const { link } = instance;
   link.pingedAtMs = state.nowMs;
-  if (link.unansweredSinceMs === 0) link.unansweredSinceMs = state.nowMs;
-  state.ask(instance, ['PING'], (reply) => receivePong(state, instance, reply));
+  if (link.pingPendingSinceMs === 0) link.pingPendingSinceMs = state.nowMs;
+  state.sendCommand(instance, ['PING'], (reply) => receivePong(state, instance, reply));
 }
 
 function receivePong(state: SentinelState, instance: AnyInstance, reply: ReplyValue): void {
   const { link } = instance;
   const text = typeof reply === 'string' ? reply : errorText(reply);
-  link.answeredAtMs = state.nowMs;
+  link.lastPongAtMs = state.nowMs;
   if (/^(PONG|LOADING|MASTERDOWN)/.test(text)) {
-    link.aliveAtMs = state.nowMs;
-    link.unansweredSinceMs = 0;
+    link.lastOkReplyAtMs = state.nowMs;
+    link.pingPendingSinceMs = 0;
     if (instance instanceof Primary && text === 'PONG') instance.rebootedAtMs = 0;
   } else if (text.startsWith('BUSY')) {
-    endScript(state, instance);
+    killScript(state, instance);
   }
 }
 
@@ -119,8 +122,8 @@ function errorText(reply: ReplyValue): string {
 }
 
 /** A script that runs for so long that the server counts as down is ended, if it has not written yet. */
-function endScript(state: SentinelState, instance: AnyInstance): void {
-  if (instance instanceof Peer || !instance.isDown || instance.hasKilledScript) return;
-  state.ask(instance, ['SCRIPT', 'KILL']);
+function killScript(state: SentinelState, instance: AnyInstance): void {
+  if (instance instanceof Peer || !instance.isSdown || instance.hasKilledScript) return;
+  state.sendCommand(instance, ['SCRIPT', 'KILL']);
   instance.hasKilledScript = true;
 }
