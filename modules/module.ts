@@ -119,7 +119,7 @@ export interface ModuleState {
   close?(): void;
 }
 
-/** Declares a module. It returns its argument, from which TypeScript infers the types of settings and state. */
+/** Declares a module. Its type arguments give the commands the types of settings and state. */
 export function defineModule<Settings, State extends ModuleState>(
   module: Module<Settings, State>,
 ): Module<Settings, State> {

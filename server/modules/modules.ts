@@ -64,13 +64,15 @@ export class Modules {
     this.parts = parts;
   }
 
-  /** Imports a file, whose default export is a module. Relative paths start at `dir`. */
+  /** Imports a file, whose default export is a module. A relative path starts at `dir`, not at a shard's folder. */
   async import(path: string): Promise<AnyModule> {
     if (/\.(so|dylib)$/.test(path)) {
       const names = BUILT_IN_MODULES.join(' and ');
       throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
     }
-    const file = resolve(this.context.config.path('dir'), Buffer.from(path, 'latin1').toString());
+    const { config } = this.context;
+    const dir = resolve(config.path('dir'), config.isShardNode ? '..' : '.');
+    const file = resolve(dir, Buffer.from(path, 'latin1').toString());
     const exported = defaultOf(await importFile(pathToFileURL(file).href));
     if (exported === undefined) throw new Error('the file has no default export');
     // TypeScript that was compiled to CommonJS has its default export a level deeper.

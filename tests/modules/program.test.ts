@@ -1,8 +1,8 @@
 /** How the program loads modules: `loadmodule`, `--bundle` and MODULE LOAD. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { freePort } from '../helpers/ports.js';
+import { freePort, freePorts } from '../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../helpers/program.js';
 import { connect } from '../helpers/wire.js';
 
@@ -88,6 +88,26 @@ t.test('MODULE LOAD and UNLOAD of a file', async (t) => {
   t.match(await ask('GREET'), /^-ERR unknown command/);
   t.equal(await ask('CONFIG', 'GET', 'greeter.*'), '*0\r\n');
 });
+
+t.test(
+  'with --shards, each node loads the modules, and paths start at the common dir',
+  async (t) => {
+    const dir = dirname(fileWith(t, 'greeter.mjs', GREETER));
+    const [port, bus] = [await freePorts(2), await freePorts(2)];
+    const place = ['--shards', '2', '--port', `${port}`, '--cluster-port', `${bus}`, '--dir', dir];
+    const program = startProgram(t, [...place, '--bundle', '--loadmodule', './greeter.mjs']);
+    try {
+      await program.says('Ready: a cluster');
+      const connection = await connect(port + 1);
+      const replies = await connection.pipeline([['GREET'], ['BF.ADD', 'a', 'x']]);
+      connection.close();
+      t.same(replies.map(String), ['$5\r\nHello\r\n', ':1\r\n']);
+    } finally {
+      program.process.kill('SIGTERM');
+      await program.ended();
+    }
+  },
+);
 
 t.test('a module that cannot be loaded stops the start', async (t) => {
   const cases: [string[], RegExp][] = [
