@@ -22,12 +22,14 @@ import { ServerNetwork } from './network/server-network.js';
 
 export type GivenConfig = Readonly<Record<string, string | number | boolean>>;
 
+type GivenModule = BuiltInModuleName | AnyModule;
+
 export interface EngineOptions {
   readonly clock: Clock;
   readonly network: LocalNetwork;
   readonly commands: readonly Command[];
   readonly config?: GivenConfig | undefined;
-  readonly modules?: readonly (BuiltInModuleName | AnyModule)[] | undefined;
+  readonly modules?: readonly (BuiltInModuleName | object)[] | undefined;
   readonly users?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -71,7 +73,8 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
     commands: new CommandTable(commands),
   });
   try {
-    loadModules(engine, options.modules ?? []);
+    // The public type leaves out that of a module, which names parts of the engine. Loading checks its contents.
+    loadModules(engine, (options.modules ?? []) as readonly GivenModule[]);
     makeUsers(engine, options.users ?? {});
   } catch (error) {
     void engine.close();
@@ -117,10 +120,7 @@ function unknownParameter(name: string): RangeError {
   );
 }
 
-function loadModules(
-  { context, modules }: Server,
-  given: NonNullable<EngineOptions['modules']>,
-): void {
+function loadModules({ context, modules }: Server, given: readonly GivenModule[]): void {
   const settings = context.config.moduleSettings;
   for (const one of new Set(given)) {
     const source =

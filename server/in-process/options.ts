@@ -12,7 +12,7 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
-import { type AnyModule, BUILT_IN_MODULES, type BuiltInModuleName } from '../modules/names.js';
+import { BUILT_IN_MODULES } from '../modules/names.js';
 import { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { ValkeyServer } from './valkey-server.js';
@@ -65,7 +65,7 @@ export interface ServerOptions {
    * The modules to load: `json`, `bloom`, or one made with `valkey-ts/module`. Their settings go into `config`, as
    * `json.max-path-limit`. Default: none, or those of `replicaOf`.
    */
-  readonly modules?: readonly (BuiltInModuleName | AnyModule)[];
+  readonly modules?: readonly ('json' | 'bloom' | object)[];
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */

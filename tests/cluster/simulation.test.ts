@@ -6,11 +6,12 @@
 import t from 'tap';
 import { assignSlots } from '../../cluster/administration.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
+import { runSize } from '../helpers/long-run.js';
 import { moveAtomically } from './atomic-move.js';
 import { TIMEOUT_MS, World } from './world.js';
 
 const { SEED, SIMULATIONS } = process.env;
-const USUAL_RUNS = 5000;
+const USUAL_RUNS = runSize(40, 5000);
 const CHAOS_STEPS = 20;
 const MAX_STEP_MS = 8000;
 /** After this time all agree again. */

@@ -5,11 +5,12 @@
 import t, { type Test } from 'tap';
 import type { Random } from '../../datatypes/random.js';
 import type { ReplyValue } from '../../server/index.js';
+import { IS_LONG_RUN, runSize } from '../helpers/long-run.js';
 import { moverOf } from '../helpers/mover.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 
-const OPERATIONS = Number(process.env.OPERATIONS ?? 100_000);
+const OPERATIONS = Number(process.env.OPERATIONS ?? runSize(5000, 100_000));
 /** Operations between two comparisons of the whole value. */
 const PERIOD = 500;
 /** Operations in each phase: values grow, then shrink, then only shrink. */
@@ -94,6 +95,8 @@ async function compare(
     copied = (await call('COPY', 'k', 'copy', 'REPLACE')) === 1 ? JSON.stringify(reply) : null;
     for (const other of oneOf(random, WITH_OTHER_ENTRY)) await call(...other);
   }
+  // A short run may miss an encoding by chance.
+  if (!IS_LONG_RUN) return;
   t.ok(server.engine.context.arena.relocations.moved > 100, 'blocks were moved');
   forms.delete(null);
   t.same([...forms].sort(), expectedForms);

@@ -12,6 +12,7 @@ import { CommandTable } from '../../server/command-table/table.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
+import { runSize } from '../helpers/long-run.js';
 import { needReference } from '../helpers/reference.js';
 import { helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
@@ -19,7 +20,7 @@ import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_223);
-const COUNT = Number(process.env.COUNT ?? 600);
+const COUNT = Number(process.env.COUNT ?? runSize(100, 600));
 const DATABASES = 4;
 const MAX_REPORTED = 6;
 const HASH = 'a'.repeat(64);

@@ -12,6 +12,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
+import { runSize } from '../helpers/long-run.js';
 import { needReference } from '../helpers/reference.js';
 import {
   type Comparison,
@@ -49,7 +50,7 @@ import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/strea
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_121);
-const COUNT = Number(process.env.COUNT ?? 20_000);
+const COUNT = Number(process.env.COUNT ?? runSize(3000, 20_000));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;

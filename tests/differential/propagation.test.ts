@@ -13,6 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutTrimLimit } from '../helpers/known-faults.js';
+import { runSize } from '../helpers/long-run.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
 import { type Pool, RequestGenerator, type Words } from '../helpers/request-generator.js';
@@ -29,7 +30,7 @@ import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/strea
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_122);
-const COUNT = Number(process.env.COUNT ?? 6_000);
+const COUNT = Number(process.env.COUNT ?? runSize(1500, 6_000));
 const MAX_REPORTED = Number(process.env.MOST ?? 8);
 /** The largest accepted difference between two times. ms. */
 const NEAR_MS = 5_000;

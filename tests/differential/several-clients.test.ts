@@ -9,12 +9,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
+import { runSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_121);
-const COUNT = Number(process.env.COUNT ?? 4000);
+const COUNT = Number(process.env.COUNT ?? runSize(1000, 4000));
 const CLIENTS = 6;
 const MAX_REPORTED = 6;
 const EVENTS = 'KEAmn';

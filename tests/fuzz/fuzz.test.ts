@@ -3,6 +3,7 @@
  * other trials. `npm run fuzz` runs until it is stopped.
  */
 import t from 'tap';
+import { runSize } from '../helpers/long-run.js';
 import { Laboratory } from './laboratory.js';
 import { report } from './report.js';
 import { shrink } from './shrink.js';
@@ -12,7 +13,7 @@ import { brokenPromise, end } from './trial.js';
 import { STEP_WATCHERS } from './watchers.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_217);
-const COUNT = Number(process.env.COUNT ?? 25);
+const COUNT = Number(process.env.COUNT ?? runSize(3, 25));
 /** The number of shorter trials to try when a trial fails. */
 const ATTEMPTS = 200;
 

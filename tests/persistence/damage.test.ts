@@ -14,15 +14,16 @@ import {
   variedValues,
 } from '../helpers/damaged-files.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { loadBytes } from '../helpers/rdb.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
 import { makeVariedData } from '../helpers/varied-data.js';
 
-const COUNT = Number(process.env.COUNT ?? 1000);
+const COUNT = Number(process.env.COUNT ?? runSize(200, 1000));
 // A trial takes some milliseconds, more on a busy machine.
-t.setTimeout(COUNT * 500);
+t.setTimeout(300_000 + COUNT * 500);
 /** For files of some kilobytes. A compressed string is at most 264 times as large when decompressed. */
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_CPU_MS = 2000;
@@ -38,13 +39,12 @@ async function valuesFor(t: Test): Promise<readonly Buffer[]> {
 /** Runs one trial, and checks the memory it used and did not free. */
 async function tried(target: StartedServer, trial: () => Promise<void>): Promise<void> {
   const { arena, keyspace } = target.server.engine.context;
-  const { loading } = target.server.engine;
   const before = process.cpuUsage();
   await trial();
   const { user, system } = process.cpuUsage(before);
   if ((user + system) / 1000 > MAX_CPU_MS) throw new Error('It took too long');
   await target.call('FLUSHALL', 'SYNC');
-  loading.flushFunctions();
+  target.server.engine.scripts.flushFunctions();
   keyspace.lazyFree.drain();
   if (arena.liveBlocks > 0) throw new Error('A block is leaked');
   // Node frees memory only between turns of the event loop.

@@ -1,6 +1,7 @@
 import t from 'tap';
 import { createServer } from '../../server/index.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { dumpedValues } from '../helpers/rdb.js';
 import { needReference } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
@@ -137,6 +138,7 @@ t.test('delivery times of 64 bits are exact', async (t) => {
 
 t.test(
   'a payload with a changed or missing byte is refused or gives a usable stream',
+  LONG_RUN_ONLY,
   async (t) => {
     const server = await createServer({ seed: 1, config: { rdbcompression: 'no' } });
     t.teardown(() => server.close());

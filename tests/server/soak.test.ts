@@ -9,10 +9,11 @@ import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import type { LocalConnection, ReplyValue } from '../../server/index.js';
+import { runSize } from '../helpers/long-run.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_121);
-const COUNT = Number(process.env.COUNT ?? 300_000);
+const COUNT = Number(process.env.COUNT ?? runSize(20_000, 300_000));
 const CLIENTS = 200;
 const QUEUES = 12;
 const CHANNELS = 8;

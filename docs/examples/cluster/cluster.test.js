@@ -1,22 +1,15 @@
 import assert from 'node:assert/strict';
-import { after, beforeEach, test } from 'node:test';
-import { createCluster } from 'valkey-ts';
+import { afterEach, beforeEach, test } from 'node:test';
 import { Cluster } from 'valkey-ts/ioredis';
+import { useCluster } from 'valkey-ts/node-test';
 
-let cluster;
+const { cluster } = useCluster({ shards: 3, replicas: 1, clock: 'manual' });
 let redis;
 
-async function close() {
-  redis?.disconnect();
-  await cluster?.close();
-}
-
-beforeEach(async () => {
-  await close();
-  cluster = await createCluster({ shards: 3, replicas: 1, clock: 'manual' });
+beforeEach(() => {
   redis = new Cluster([cluster.url]);
 });
-after(close);
+afterEach(() => redis.disconnect());
 
 test('an order is still there after its node has failed', async () => {
   await redis.set('order:42', 'open');

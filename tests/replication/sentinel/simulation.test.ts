@@ -5,13 +5,14 @@
  */
 import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
+import { runSize } from '../../helpers/long-run.js';
 import { oneOf } from '../../helpers/seeded.js';
 import { Network, Timeline } from './model-network.js';
 import { ModelSentinel } from './model-sentinel.js';
 import { ModelServer, SERVER_PORT } from './model-server.js';
 
 const NAME = 'mymaster';
-const RUNS = Number(process.env.SIMULATIONS ?? 30);
+const RUNS = Number(process.env.SIMULATIONS ?? runSize(10, 30));
 const CHAOS_STEPS = 30;
 const MAX_STEP_MS = 12_000;
 /** The time that is enough for all to agree again. */

@@ -19,6 +19,7 @@ import {
   untilState,
 } from '../../helpers/cluster-nodes.js';
 import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
+import { IS_LONG_RUN } from '../../helpers/long-run.js';
 import { findReference } from '../../helpers/reference.js';
 import { until } from '../../helpers/until.js';
 
@@ -105,6 +106,7 @@ else {
   t.jobs = 3;
   for (const [i, state] of STATES.entries()) {
     for (const [j, victim] of ROLES.entries()) {
+      if (!IS_LONG_RUN && i !== j) continue;
       const chosen = MIXES.filter((_, k) => process.env.ALL || k === (i + j) % MIXES.length);
       for (const kinds of chosen) {
         const title = `${kinds[0]} to ${kinds[1]}, ${state[0]}: the ${victim} is killed`;

@@ -1,6 +1,7 @@
 /** Values are kept outside the JavaScript heap, whatever their type and number. */
 
 import t from 'tap';
+import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram } from '../../helpers/program.js';
 import { connect } from '../../helpers/wire.js';
@@ -25,7 +26,7 @@ const VALUES: Readonly<Record<string, (key: string) => string[][]>> = {
   ],
 };
 
-t.test('300,000 collections fit beside a JavaScript heap of 64 MB', async (t) => {
+t.test('300,000 collections fit beside a JavaScript heap of 64 MB', LONG_RUN_ONLY, async (t) => {
   const port = await freePort();
   const settings = ['--port', `${port}`, '--save', '', '--list-max-listpack-size', '1'];
   await startProgram(t, settings, '', ['--max-old-space-size=64']).says('Ready to accept');

@@ -2,6 +2,7 @@ import t from 'tap';
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { Server } from '../../../server/server.js';
 import { setString } from '../../helpers/keyspace.js';
+import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -293,7 +294,7 @@ t.test('MEMORY PURGE returns free memory to the operating system', async (t) => 
   t.ok(rss() <= wanted, `${rss()} bytes`);
 });
 
-t.test('most unused memory is released after some seconds', async (t) => {
+t.test('most unused memory is released after some seconds', LONG_RUN_ONLY, async (t) => {
   const { call, clock, server } = await startServer(t, DEBUGGABLE);
   const { arena } = server.engine.context;
   await call('DEBUG', 'POPULATE', '1000000', 'key', '32');
@@ -396,27 +397,31 @@ t.test('pages are not emptied while eviction is far behind', async (t) => {
   t.notOk(engine.maxmemory.isFragmented);
 });
 
-t.test('values of a new size drive out old ones without leaving pages half empty', async (t) => {
-  const maxmemory = 40 * 1024 * 1024;
-  const config = { maxmemory, 'maxmemory-policy': 'allkeys-lru' };
-  const { call, clock, server } = await startServer(t, { config });
-  const { arena, keyspace } = server.engine.context;
-  let keys = 0;
-  let most = 0;
-  for (const bytes of [100, 1000, 3000, 100]) {
-    const value = 'v'.repeat(bytes);
-    for (let written = 0; written < maxmemory; written += 1_000_000) {
-      for (let i = 0; i < 1_000_000; i += bytes) {
-        setString(keyspace.databases[0] as Database, `${keys++}`, value);
+t.test(
+  'values of a new size drive out old ones without leaving pages half empty',
+  LONG_RUN_ONLY,
+  async (t) => {
+    const maxmemory = 40 * 1024 * 1024;
+    const config = { maxmemory, 'maxmemory-policy': 'allkeys-lru' };
+    const { call, clock, server } = await startServer(t, { config });
+    const { arena, keyspace } = server.engine.context;
+    let keys = 0;
+    let most = 0;
+    for (const bytes of [100, 1000, 3000, 100]) {
+      const value = 'v'.repeat(bytes);
+      for (let written = 0; written < maxmemory; written += 1_000_000) {
+        for (let i = 0; i < 1_000_000; i += bytes) {
+          setString(keyspace.databases[0] as Database, `${keys++}`, value);
+        }
+        // Any command has keys evicted first.
+        await call('PING');
+        await clock.advance(100);
+        most = Math.max(most, arena.reservedBytes);
       }
-      // Any command has keys evicted first.
-      await call('PING');
-      await clock.advance(100);
-      most = Math.max(most, arena.reservedBytes);
     }
-  }
-  t.ok(most < maxmemory * 1.15, `${most} bytes of pages`);
-});
+    t.ok(most < maxmemory * 1.15, `${most} bytes of pages`);
+  },
+);
 
 const LONG = 'x'.repeat(100);
 

@@ -5,6 +5,7 @@ import net from 'node:net';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
+import { runSize } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram } from '../../helpers/program.js';
 import { findReference, needReference } from '../../helpers/reference.js';
@@ -131,7 +132,11 @@ for (const modes of [[], ['--fuzz-mode', 'malformed-commands,config-commands']])
       // A crash loses its output, so it then runs again, against the same server.
       let log = '';
       for (let runs = 0; runs < 5 && !log.includes('Running fuzzer'); runs++) {
-        log += await fuzz(await withMenuOf(t, reference.port, port), ['-n', '20000', ...modes]);
+        log += await fuzz(await withMenuOf(t, reference.port, port), [
+          '-n',
+          runSize('2000', '20000'),
+          ...modes,
+        ]);
       }
       t.match(log, 'Running fuzzer with 8 clients');
       t.notMatch(log, /Malformed replies: [1-9]/);

@@ -8,13 +8,14 @@
 
 import { setTimeout } from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { runSize } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
 import { until } from '../../helpers/until.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
-const ROUNDS = Number(process.env.ROUNDS ?? 10);
+const ROUNDS = Number(process.env.ROUNDS ?? runSize(2, 10));
 const NAMES = ['w0', 'w1', 'w2'] as const;
 const PIPELINE = 4;
 /** Number of keys that slow down a save, and the time that `rdb-key-save-delay` adds for each. */

@@ -10,10 +10,11 @@ import { TestConnection } from '../../../server/in-process/test-connection.js';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
 import { Server } from '../../../server/server.js';
 import { TestDisk } from '../../helpers/disk.js';
+import { runSize } from '../../helpers/long-run.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
 
-const ROUNDS = Number(process.env.ROUNDS ?? 3);
+const ROUNDS = Number(process.env.ROUNDS ?? runSize(1, 3));
 const SILENT = { debug() {}, verbose() {}, notice() {}, warning() {} };
 
 // Each round syncs some hundred times, which takes long on a busy disk.

@@ -9,6 +9,7 @@ import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
 import { backlogLimit } from '../../../server/config/startup-checks.js';
 import { createServer } from '../../../server/index.js';
+import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { until } from '../../helpers/until.js';
@@ -422,7 +423,7 @@ function killIfAlive(pid: number): void {
   }
 }
 
-t.test('twenty servers that start at the same time are all ready', async (t) => {
+t.test('twenty servers that start at the same time are all ready', LONG_RUN_ONLY, async (t) => {
   const servers = await Promise.all(Array.from({ length: 20 }, () => started(t)));
   t.equal(new Set(servers.map(({ port }) => port)).size, 20);
 });

@@ -104,7 +104,7 @@ t.test(
   'valkey-cli copies the data, or the functions, to a file that older servers read',
   async (t) => {
     const reference = findReference();
-    if (reference === null) return t.pass('the real server is not on this machine');
+    if (reference === null) return t.plan(0, 'SKIPPED: Valkey is not on this machine');
     const server = await createServer({ config: CONFIG });
     t.teardown(() => server.close());
     await server.call('SET', 'a', 1);

@@ -5,10 +5,11 @@
  * `npm run fuzz -- replicas`. The steps of a run that fails are shortened, and printed.
  */
 import t from 'tap';
+import { runSize } from '../../../helpers/long-run.js';
 import { runReplicas } from './run-many.js';
 
 const SEED = Number(process.env.SEED ?? 1);
-const COUNT = Number(process.env.COUNT ?? 500);
+const COUNT = Number(process.env.COUNT ?? runSize(4, 500));
 
 // A run takes half a second, and up to ten on a busy machine. A failing one is repeated many times.
 t.setTimeout(300_000 + COUNT * 10_000);

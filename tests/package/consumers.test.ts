@@ -1,50 +1,23 @@
 /** The examples in docs/, and projects that install the package. */
-import { execFileSync } from 'node:child_process';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  realpathSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import {
+  emptyProject,
+  MANIFEST,
+  offline,
+  pack,
+  projectWith,
+  ROOT,
+  run,
+} from '../helpers/packed.js';
 
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const EXAMPLES = join(ROOT, 'docs/examples');
 /** Projects whose tests run with the installed package. */
 const CONSUMERS = join(ROOT, 'tests/fixtures/consumers');
-const INSTALL_TIMEOUT_MS = 1_200_000;
-
-/** Creates a folder that is removed when the test ends. */
-function folder(t: Test): string {
-  const path = realpathSync(mkdtempSync(join(tmpdir(), 'valkey-ts-')));
-  t.teardown(() => rm(path, { recursive: true, force: true }));
-  return path;
-}
-
-/** Runs a program. If it fails, its output is the error message. */
-function run(cwd: string, program: string, ...args: string[]): string {
-  // With these variables, a test runner would behave as a part of the one that runs this test.
-  const { NODE_OPTIONS, NODE_TEST_CONTEXT, TAP, ...env } = process.env;
-  return execFileSync(program, args, { cwd, env, encoding: 'utf8', stdio: 'pipe' });
-}
-
-/** Why packages cannot be installed on this machine; false when they can. */
-function offline(): string | false {
-  if (!process.env.CONSUMER_TESTS) return 'CONSUMER_TESTS is not set';
-  try {
-    run(ROOT, 'npm', 'view', 'ioredis', 'version', '--fetch-retries=0', '--fetch-timeout=5000');
-    return false;
-  } catch {
-    return 'no package registry can be reached';
-  }
-}
+const tarball = pack(t);
+const skip = LONG_RUN_ONLY.skip || offline();
 
 const CONSUMER_OF_MODULES = `
   import { createServer } from 'valkey-ts';
@@ -64,7 +37,7 @@ const CONSUMER_OF_COMMONJS = `
 const CONSUMER_IN_TYPESCRIPT = `
   import { createServer, expiring, type ReplyValue } from 'valkey-ts';
   import { Redis } from 'valkey-ts/ioredis';
-  import { useServer } from 'valkey-ts/jest';
+  import { useCluster, useServer } from 'valkey-ts/jest';
   export async function main(): Promise<ReplyValue> {
     await using server = await createServer({ clock: 'manual', data: { k: expiring('v', 10) } });
     await server.clock.advance(5);
@@ -74,6 +47,7 @@ const CONSUMER_IN_TYPESCRIPT = `
     return server.call('ECHO', text ?? '');
   }
   export const tests = useServer;
+  export const advance = () => useCluster({ clock: 'manual' }).cluster.clock.advance(1);
 `;
 const TYPESCRIPT_OPTIONS = JSON.stringify({
   compilerOptions: {
@@ -95,13 +69,8 @@ const OLDER_TYPESCRIPT_OPTIONS = JSON.stringify({
 
 /** Copies a project, with this package and client libraries in its node_modules. */
 function projectBeside(t: Test, project: string): string {
-  const path = folder(t);
+  const path = projectWith(t, tarball);
   cpSync(project, path, { recursive: true });
-  mkdirSync(join(path, 'node_modules'));
-  symlinkSync(ROOT, join(path, 'node_modules/valkey-ts'));
-  for (const name of ['ioredis', 'redis']) {
-    symlinkSync(join(ROOT, 'node_modules', name), join(path, 'node_modules', name));
-  }
   return path;
 }
 
@@ -126,16 +95,28 @@ t.test('clients of ioredis work despite fake timers', async (t) => {
   t.match(run(path, process.execPath, '--test', ...files), /^# pass 3\n# fail 0$/m);
 });
 
-t.test('the package works in projects that install it', { skip: offline() }, async (t) => {
-  t.setTimeout(INSTALL_TIMEOUT_MS);
-  const path = folder(t);
-  const tarball = run(ROOT, 'npm', 'pack', '--silent', '--pack-destination', path).trim();
-  writeFileSync(join(path, 'package.json'), '{ "private": true }');
+t.test('useServer stops and starts, and useCluster resets', async (t) => {
+  const path = projectBeside(t, join(CONSUMERS, 'node-test-lifetime'));
+  t.match(run(path, process.execPath, '--test'), /^# pass 5\n# fail 0$/m);
+});
+
+t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
+  const path = emptyProject(t);
+  const lowest = Object.entries(MANIFEST.peerDependencies).map(
+    ([name, range]) => `${name}@${/^>=(\d+)$/.exec(range)[1]}.0.0`,
+  );
+  run(path, 'npm', 'install', '--silent', tarball, ...lowest);
+  cpSync(join(CONSUMERS, 'vitest-pools'), join(path, 'pools'), { recursive: true });
+  t.equal(run(join(path, 'pools'), 'npm', 'test', '--silent').match(/2 passed/g).length, 4);
+});
+
+t.test('the package works with the latest runners and clients', { skip }, async (t) => {
+  const path = emptyProject(t);
   const tools = ['publint', '@arethetypeswrong/cli', 'typescript@5', '@types/node@20'];
   const environments = ['jsdom', 'jest-environment-jsdom', 'happy-dom'];
   const runners = ['vitest', 'jest', ...environments];
   const clients = ['ioredis', 'iovalkey', 'redis', 'bullmq'];
-  const packages = [`./${tarball}`, ...clients, ...runners, ...tools];
+  const packages = [tarball, ...clients, ...runners, ...tools];
   run(path, 'npm', 'install', '--silent', ...packages);
 
   await t.test('publint and attw find no errors', async (t) => {

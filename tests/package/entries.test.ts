@@ -1,13 +1,13 @@
-/** The contents of the package: the program, the library and its types. */
+/** The entry points of the package: the program, the library and its types. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import type * as Library from '../server/index.js';
+import type * as Library from '../../server/index.js';
 
-const ROOT = new URL('../../', import.meta.url);
+const ROOT = new URL('../../../', import.meta.url);
 const { bin, exports, typesVersions } = JSON.parse(
   readFileSync(new URL('package.json', ROOT), 'utf8'),
 );

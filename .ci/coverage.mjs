@@ -1,0 +1,50 @@
+// Runs the tests, or the given files and folders, and prints the coverage of lines by folder. coverage/index.html has
+// the details. What runs only in the bundled program, such as server/program/, is not seen.
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { relative, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { ENTRIES } from './library.mjs';
+
+const moduleOf = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
+// The library's tests import its bundle, which has no source map: here they get the compiled sources.
+const sources = Object.entries(ENTRIES).map(([name, source]) => [
+  name === 'index' ? 'valkey-ts' : `valkey-ts/${name}`,
+  pathToFileURL(`dist/${source}.js`).href,
+]);
+const hook = `const sources = new Map(${JSON.stringify(sources)});
+export const resolve = (name, context, next) =>
+  next((/\\/dist\\/tests\\/(server|helpers)\\//.test(context.parentURL) && sources.get(name)) || name, context);`;
+const register = `import { register } from 'node:module'; register(${JSON.stringify(moduleOf(hook))});`;
+
+const folders = JSON.parse(
+  readFileSync('tsconfig.json', 'utf8').replace(/^\s*\/\/.*$/gm, ''),
+).include;
+const options = [
+  ...folders.filter((folder) => folder !== 'bench').map((folder) => `--include=dist/${folder}/**`),
+  ...['--reporter=html', '--reporter=json-summary', '--merge-async'],
+];
+const tests = [process.execPath, '.ci/test.mjs', ...process.argv.slice(2)];
+const { status } = spawnSync(
+  process.execPath,
+  ['node_modules/c8/bin/c8.js', ...options, ...tests],
+  {
+    env: { ...process.env, TEST_IMPORT: moduleOf(register) },
+    stdio: 'inherit',
+  },
+);
+
+const { total, ...files } = JSON.parse(readFileSync('coverage/coverage-summary.json', 'utf8'));
+const sums = new Map();
+for (const [file, { lines }] of Object.entries(files)) {
+  const parts = relative('.', file).split(sep).slice(0, -1);
+  const folder = parts.slice(0, parts[0] === 'server' ? 2 : 1).join('/');
+  const [covered, all] = sums.get(folder) ?? [0, 0];
+  sums.set(folder, [covered + lines.covered, all + lines.total]);
+}
+const rows = [...[...sums].sort(), ['all', [total.lines.covered, total.lines.total]]];
+for (const [folder, [covered, all]] of rows) {
+  const percent = ((100 * covered) / all).toFixed(1);
+  console.log(`${folder.padEnd(26)} ${percent.padStart(5)} % of ${all} lines`);
+}
+process.exitCode = status ?? 1;

@@ -1,0 +1,52 @@
+/** What the tarball holds, and what it declares. */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { join } from 'node:path';
+import t from 'tap';
+import { MANIFEST, pack, projectWith, ROOT, run } from '../helpers/packed.js';
+
+const installed = join(projectWith(t, pack(t)), 'node_modules/valkey-ts');
+const filesIn = (folder: string) =>
+  readdirSync(folder, { recursive: true }).filter((file) => statSync(join(folder, file)).isFile());
+const files = filesIn(installed);
+const textOf = (file: string) => readFileSync(join(installed, file), 'utf8');
+
+t.test('It has all that is built, and the manual, but no caches and no sources', async (t) => {
+  const built = ['dist/bundle', 'dist/package', 'dist/types', 'docs']
+    .flatMap((folder) => filesIn(join(ROOT, folder)).map((file) => `${folder}/${file}`))
+    .filter((file) => !/\.(map|cache(\.\d+)?)$|sources\.json$|node_modules/.test(file));
+  const top = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md'];
+  t.same(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
+});
+
+t.test('Its dependencies and peers are the packages that it loads', async (t) => {
+  const loading = /(?:\brequire\d*\(|\.resolve\(|^import .* from )["']([@a-z][\w@./:-]*)["']/gm;
+  const loaded = files
+    .filter((file) => /^dist.*\.[cm]?js$/.test(file))
+    .flatMap((file) => [...textOf(file).matchAll(loading)].map(([, name]) => name))
+    .filter((name) => !isBuiltin(name) && !name.startsWith('node:'))
+    .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
+  const declared = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies });
+  t.same([...new Set(loaded)].sort(), declared.sort());
+});
+
+t.test('Its types do not have the engine', async (t) => {
+  const types = files.filter((file) => file.endsWith('.d.ts'));
+  t.ok(types.includes('dist/types/server/index.d.ts'));
+  t.notOk(types.includes('dist/types/server/server.d.ts'));
+  const report = readFileSync(join(ROOT, 'tests/fixtures/valkey-ts.api.md'), 'utf8');
+  t.notMatch(report, /class (Arena|Client|Keyspace|Server) /);
+});
+
+t.test('The public API is that of tests/fixtures/valkey-ts.api.md', async (t) => {
+  t.doesNotThrow(() => run(ROOT, process.execPath, '.ci/api-report.mjs'));
+});
+
+t.test('docs/api.md names each export of the library', async (t) => {
+  const page = textOf('docs/api.md');
+  const names = Object.keys(await import('valkey-ts'));
+  t.same(
+    names.filter((name) => !new RegExp(`\`[^\`]*\\b${name}\\b`).test(page)),
+    [],
+  );
+});

@@ -1,0 +1,136 @@
+/** The packed library in unusual hosts, and what it must leave alone there. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import {
+  emptyProject,
+  MANIFEST,
+  pack,
+  projectWith,
+  ROOT,
+  run,
+  USER_ENV,
+} from '../helpers/packed.js';
+import { freePort } from '../helpers/ports.js';
+
+const tarball = pack(t);
+const project = projectWith(t, tarball);
+/** Runs the body of an async function, and returns what that returns. */
+function resultOf(body: string, options: string[] = [], folder = project): unknown {
+  const script = `(async () => {${body}})().then((value) => console.log(JSON.stringify(value)))`;
+  return JSON.parse(run(folder, process.execPath, ...options, '-e', script));
+}
+
+t.test("It leaves the host's --expose-gc as it is", async (t) => {
+  const body = `
+    const server = await require('valkey-ts').createServer({ listen: false });
+    server.engine.garbage.collect();
+    return require('node:vm').runInNewContext('typeof gc');`;
+  t.same([resultOf(body, ['--expose-gc']), resultOf(body)], ['function', 'undefined']);
+});
+
+t.test('The library and the program run where nothing can be written or removed', async (t) => {
+  const folder = projectWith(t, tarball);
+  writeFileSync(
+    join(folder, 'read-only.cjs'),
+    `for (const name of ['writeFileSync', 'renameSync', 'rmSync', 'unlinkSync']) {
+      require('node:fs')[name] = () => { throw Object.assign(new Error(name), { code: 'EROFS' }); };
+    }`,
+  );
+  const options = ['--require', './read-only.cjs'];
+  const body = `return (await require('valkey-ts').createServer({ listen: false })).call('PING')`;
+  t.equal(resultOf(body, options, folder), 'PONG');
+  const port = await freePort();
+  const words = [...options, 'node_modules/.bin/valkey-ts', '--port', `${port}`, '--save', ''];
+  t.equal(await exitCodeAfterSigterm(t, folder, process.execPath, words), 0);
+});
+
+t.test('It listens on a Node without net._createServerHandle', async (t) => {
+  const body = `
+    delete require('node:net')._createServerHandle;
+    const { createCluster, createSentinel, createServer } = require('valkey-ts');
+    const { Redis } = require('ioredis');
+    const primary = await createServer();
+    const replica = await createServer({ replicaOf: primary });
+    const sentinel = await createSentinel({ primaries: { primary } });
+    const cluster = await createCluster({ shards: 1 });
+    const taken = await createServer({ port: primary.port }).catch(({ code }) => code);
+    primary.faults.refuseConnections().remove();
+    await replica.restart();
+    const all = [primary, replica, sentinel, cluster];
+    const clients = all.map(({ url }) => new Redis(url));
+    const replies = await Promise.all(clients.map((client) => client.ping()));
+    for (const client of clients) client.disconnect();
+    await Promise.all(all.map((one) => one.close()));
+    return [taken, ...replies];`;
+  t.same(resultOf(body), ['EADDRINUSE', 'PONG', 'PONG', 'PONG', 'PONG']);
+});
+
+t.test("It loads where a module is called without `this`, as in vitest's vm pools", async (t) => {
+  const body = `
+    const context = vm.createContext();
+    const own = vm.runInContext('Object.getOwnPropertyNames(globalThis)', context);
+    for (const name of ['process', 'Buffer', 'URL', 'TextDecoder', 'TextEncoder', 'performance', 'AbortController']) {
+      if (!own.includes(name)) context[name] = globalThis[name];
+    }
+    const load = (file) => {
+      const [module, outer] = [{ exports: {} }, require('node:module').createRequire(file)];
+      const inner = (name) => (name.startsWith('.') ? load(outer.resolve(name)) : outer(name));
+      const text = '(function (exports, require, module, __filename) {' + fs.readFileSync(file) + '\\n})';
+      vm.runInContext(text, context)(module.exports, Object.assign(inner, outer), module, file);
+      return module.exports;
+    };
+    return (await load(require.resolve('valkey-ts')).createServer({ listen: false })).call('PING');`;
+  t.equal(resultOf(body), 'PONG');
+});
+
+t.test('The drop-in loads with an ioredis that does not export Redis by name', async (t) => {
+  const body = `
+    const { Redis, ...rest } = require('ioredis');
+    const early = Object.assign(Object.defineProperty(class extends Redis {}, 'Redis', {}), { __esModule: true });
+    for (const [name, value] of Object.entries(rest)) Object.defineProperty(early, name, { value, enumerable: true });
+    require.cache[require.resolve('ioredis')].exports = early;
+    return new (require('valkey-ts/ioredis'))().ping();`;
+  t.equal(resultOf(body), 'PONG');
+});
+
+t.test('Classes have their names, which runners write into snapshots', async (t) => {
+  const body = `
+    const library = require('valkey-ts');
+    const { Cluster, Redis } = require('valkey-ts/ioredis');
+    const server = await library.createServer({ listen: false, data: { s: library.stream([]) } });
+    const renamed = Object.entries({ ...library, Cluster, Redis }).filter(([name, one]) => /^[A-Z]/.test(name) && one.name !== name);
+    const values = [server.dump().s, server.snapshot(), server.faults.fail(), server.commands];
+    return [renamed, ...values.map((value) => value.constructor.name)];`;
+  t.same(resultOf(body), [[], 'Stream', 'Snapshot', 'Fault', 'CommandHistory']);
+});
+
+t.test('SIGTERM to `npm start` reaches the server', async (t) => {
+  const folder = emptyProject(t);
+  symlinkSync(join(ROOT, 'dist'), join(folder, 'dist'));
+  const { start } = MANIFEST.scripts;
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start } }));
+  const words = ['start', '--', '--port', `${await freePort()}`, '--save', ''];
+  t.equal(await exitCodeAfterSigterm(t, folder, 'npm', words), 0);
+  t.equal(run(ROOT, process.execPath, '.ci/exec.mjs', process.execPath, '-p', '1 + 1'), '2\n');
+});
+
+/** Starts a server, and sends SIGTERM to the program that has started it when it is ready. */
+async function exitCodeAfterSigterm(t, cwd: string, program: string, words: string[]) {
+  const child = spawn(program, words, { cwd, env: USER_ENV, detached: true });
+  let output = '';
+  child.stdout.on('data', (text) => {
+    const wasReady = output.includes('Ready to accept');
+    output += text;
+    if (!wasReady && output.includes('Ready to accept')) child.kill('SIGTERM');
+  });
+  const closed = once(child, 'close');
+  const [code] = await once(child, 'exit');
+  // A server that the signal has missed would keep the pipe open.
+  if (code === null) process.kill(-child.pid, 'SIGKILL');
+  await closed;
+  t.match(output, /ready to exit, bye bye/);
+  return code;
+}

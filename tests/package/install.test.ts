@@ -1,0 +1,102 @@
+/** The ways to install the package, from a fresh clone. They need a registry, and are left to the long run. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { emptyProject, offline, pack, ROOT, run } from '../helpers/packed.js';
+
+const skip = LONG_RUN_ONLY.skip || offline();
+const VERSION = /^Valkey server v=/;
+/** Lua needs a dependency, and the drop-in its peer. */
+const SMOKE = `
+  import { createCluster, createServer } from 'valkey-ts';
+  import { Cluster, Redis } from 'valkey-ts/ioredis';
+  import Actual from 'ioredis';
+  const [server, cluster] = [await createServer(), await createCluster({ shards: 2 })];
+  const clients = [new Redis(server.url), new Actual(server.url), new Cluster([cluster.url])];
+  const replies = await Promise.all(clients.map((client) => client.eval('return 6 * 7', 1, 'k')));
+  console.log(replies.join(), clients[0] instanceof Actual);
+  process.exit();
+`;
+
+function checkLibrary(t: Test, folder: string, ...node: string[]): void {
+  writeFileSync(join(folder, 'smoke.mjs'), SMOKE);
+  t.equal(run(folder, ...node, 'smoke.mjs'), '42,42,42 true\n');
+}
+
+/** A repository with the sources as they are now, also those that are not committed. */
+function freshClone(t: Test): string {
+  const folder = emptyProject(t);
+  const files = run(ROOT, 'git', 'ls-files', '-z', '-co', '--exclude-standard').split('\0');
+  for (const file of files.filter((one) => one !== '' && existsSync(join(ROOT, one)))) {
+    cpSync(join(ROOT, file), join(folder, file));
+  }
+  run(folder, 'git', 'init', '-q');
+  run(folder, 'git', 'add', '.');
+  run(folder, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm.');
+  return folder;
+}
+
+const noGit = !existsSync(join(ROOT, '.git')) && 'this is no git repository';
+
+t.test(
+  'npm pack in a fresh clone, then npm install and npx',
+  { skip: skip || noGit },
+  async (t) => {
+    const [clone, project] = [freshClone(t), emptyProject(t)];
+    const tarball = join(clone, run(clone, 'npm', 'pack', '--silent').trim());
+    t.match(
+      run(project, 'npx', '--yes', `--package=${tarball}`, 'valkey-ts', '--version'),
+      VERSION,
+    );
+    run(project, 'npm', 'install', '--save-dev', tarball, 'ioredis');
+    checkLibrary(t, project, process.execPath);
+    t.notOk(readdirSync(join(project, 'node_modules')).includes('pino'));
+    run(project, 'npm', 'install', '--global', '--prefix', 'global', tarball);
+    t.match(run(project, join(project, 'global/bin/valkey-ts'), '--version'), VERSION);
+  },
+);
+
+t.test('npm install from git', { skip: skip || noGit }, async (t) => {
+  const project = emptyProject(t);
+  run(project, 'npm', 'install', `git+file://${freshClone(t)}`, 'ioredis');
+  checkLibrary(t, project, process.execPath);
+  t.match(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
+});
+
+t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
+  const [tarball, tools] = [pack(t), emptyProject(t)];
+  run(tools, 'npm', 'install', 'pnpm@10', '@yarnpkg/cli-dist@4');
+  const registry = run(tools, 'npm', 'config', 'get', 'registry').trim();
+  for (const name of ['pnpm', 'yarn']) {
+    const [tool, project] = [join(tools, 'node_modules/.bin', name), emptyProject(t)];
+    const settings = {
+      npmRegistryServer: registry.replace(/\/$/, ''),
+      unsafeHttpWhitelist: [new URL(registry).hostname],
+      enableTelemetry: false,
+      enableImmutableInstalls: false,
+      globalFolder: join(tools, 'yarn'),
+    };
+    writeFileSync(join(project, '.yarnrc.yml'), JSON.stringify(settings));
+    run(project, tool, 'add', `valkey-ts@file:${tarball}`, 'ioredis');
+    t.equal(existsSync(join(project, '.pnp.cjs')), name === 'yarn');
+    checkLibrary(t, project, tool, ...(name === 'yarn' ? ['node'] : ['exec', 'node']));
+    t.match(run(project, tool, 'valkey-ts', '--version'), VERSION);
+  }
+});
+
+const newestNode = process.env.NEWEST_NODE ?? '';
+const noNewestNode = !existsSync(newestNode) && 'NEWEST_NODE names no program';
+t.test('A smoke test on the newest Node LTS', { skip: noNewestNode }, async (t) => {
+  const files = ['entries', 'host'].map((name) => `dist/tests/package/${name}.test.js`);
+  for (const file of [...files, 'dist/tests/server/in-process/restart.test.js']) {
+    t.match(run(ROOT, newestNode, file), /^# \{ total: (\d+), pass: \1 \}/m, file);
+  }
+});
+
+const noActionlint =
+  spawnSync('actionlint', ['--version']).status !== 0 && 'there is no actionlint';
+t.test('The workflow for hosted CI passes actionlint', { skip: noActionlint }, async (t) => {
+  t.equal(run(ROOT, 'actionlint', '.github/workflows/ci.yml'), '');
+});

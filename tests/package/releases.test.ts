@@ -1,0 +1,97 @@
+/** Files that earlier releases wrote still open whole. The folders in the fixtures are named by their commits. */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Cluster, Redis } from 'ioredis';
+import t, { type Test } from 'tap';
+import { expiring, ManualClock, stream } from 'valkey-ts';
+import { kept, startServer } from '../helpers/library.js';
+import { ROOT } from '../helpers/packed.js';
+import { freePort, freePorts } from '../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../helpers/program.js';
+
+/** Keys expire on the first day of 2100. The clock stands a second before. */
+const clock = () => new ManualClock(Date.UTC(2100, 0) - 1000);
+const GROUP = { lastDeliveredId: '0-0', entriesRead: null, consumers: [], pending: [] };
+const DATA = {
+  hash: { f: 'v', g: expiring('w', 1000) },
+  intset: new Set(['1', '2']),
+  list: ['a', 'b', '3', 'after'],
+  number: expiring('42', 1000),
+  set: new Set(['x', 'y']),
+  stream: stream([{ id: '1-1', fields: { f: 'v' } }], { groups: { group: GROUP } }),
+  string: Buffer.from('text\xff', 'latin1'),
+  zset: new Map([
+    ['a', 1.5],
+    ['b', 2],
+  ]),
+};
+
+function copyOf(t: Test, release: string): string {
+  const folder = temporaryFolder(t);
+  cpSync(join(ROOT, 'tests/fixtures/releases', release), folder, { recursive: true });
+  return folder;
+}
+
+/** Starts the program with a file of settings, at a free port. */
+async function startWith(t: Test, dir: string, file: string, ...args: string[]) {
+  const port = await freePort();
+  const program = startProgram(t, [join(dir, file), '--dir', dir, '--port', `${port}`, ...args]);
+  await program.says(args.includes('--sentinel') ? 'Sentinel ID' : 'Ready to accept');
+  return kept(t, new Redis(port, '127.0.0.1', { enableReadyCheck: false, protocol: 2 }));
+}
+
+for (const release of ['66b705e0', '24a5ab9a']) {
+  t.test(`The RDB file, the AOF, DUMP payloads and valkey.conf of ${release}`, async (t) => {
+    for (const appendonly of [false, true]) {
+      const config = { appendonly, dir: copyOf(t, release) };
+      const { server } = await startServer(t, { clock: clock(), config });
+      t.same([server.dump(), server.dump({ db: 1 })], [DATA, { other: 'db' }]);
+      await server.close();
+    }
+    const dir = copyOf(t, release);
+    const { call, server } = await startServer(t, { clock: clock() });
+    for (const key of ['hash', 'list', 'zset']) {
+      await call('RESTORE', key, 0, readFileSync(join(dir, `${key}.dump`)));
+    }
+    t.same(server.dump(), { hash: DATA.hash, list: DATA.list, zset: DATA.zset });
+    const redis = await startWith(t, dir, 'valkey.conf');
+    t.match(await redis.info(), /maxmemory:104857600\r.*allkeys-lru.*aof_enabled:1.*db0:keys=8/s);
+  });
+}
+
+t.test('The ACL file and sentinel.conf of 24a5ab9a', async (t) => {
+  const dir = copyOf(t, '24a5ab9a');
+  const { server } = await startServer(t, { config: { aclfile: join(dir, 'users.acl') } });
+  const client = server.client();
+  t.equal(await client.call('AUTH', 'app', 'secret'), 'OK');
+  t.equal(await client.call('SET', 'log:1', 'v'), 'OK');
+  await t.rejects(client.call('SET', 'app:1', 'v'), /^NOPERM/);
+
+  await movePorts(dir, ['sentinel.conf']);
+  const sentinel = await startWith(t, dir, 'sentinel.conf', '--sentinel');
+  t.equal(await sentinel.call('SENTINEL', 'MYID'), 'e297275264916b55af167d99c8fb5fb2da7e1acd');
+  t.match(await sentinel.info('sentinel'), /name=mymaster,.*slaves=1/);
+});
+
+t.test('The folders of --shards of 24a5ab9a, with their nodes.conf', async (t) => {
+  const dir = join(copyOf(t, '24a5ab9a'), 'shards');
+  const port = await movePorts(dir, ['shard-0/nodes.conf', 'shard-1/nodes.conf']);
+  const program = startProgram(t, ['--port', `${port}`, '--shards', '2', '--dir', dir]);
+  await program.says('Ready: ');
+  const cluster = new Cluster([{ host: '127.0.0.1', port }]);
+  const values = await Promise.all([cluster.get('a'), cluster.get('b')]);
+  cluster.disconnect();
+  t.same(values, ['1', '2']);
+  program.process.kill('SIGTERM');
+  await program.ended();
+});
+
+/** Replaces the ports from 10950 on, and those of their buses, by free ones. @returns The first. */
+async function movePorts(dir: string, files: readonly string[]): Promise<number> {
+  const first = await freePorts(3);
+  for (const path of files.map((file) => join(dir, file))) {
+    const moved = (port: string) => `${Number(port) - 10_950 + first}`;
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/\b[12]095\d\b/g, moved));
+  }
+  return first;
+}
