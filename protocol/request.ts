@@ -52,7 +52,7 @@ export class Request {
   }
 
   /** An upper bound of `wireBytes` that needs no loop over the arguments. */
-  get mostWireBytes(): number {
+  get maxWireBytes(): number {
     const { argc } = this;
     return argc === 0 ? 0 : this.spanBytes + 24 * (argc + 1);
   }
@@ -73,7 +73,7 @@ export class Request {
     this.wireStart = -1;
     this.bytes = EMPTY;
     // Frees the memory that a request of, say, a million arguments needed.
-    if (this.starts.length > WIDEST_KEPT) {
+    if (this.starts.length > MAX_KEPT_ARGUMENTS) {
       this.starts = new Int32Array(16);
       this.ends = new Int32Array(16);
     }
@@ -161,4 +161,4 @@ const EMPTY = new Uint8Array(0);
 /** Memory of a request without arguments (measured), and of the offsets of one argument. */
 const REQUEST_BYTES = 470;
 const OFFSET_BYTES = 8;
-const WIDEST_KEPT = 4096;
+const MAX_KEPT_ARGUMENTS = 4096;

@@ -26,7 +26,7 @@ const HEAD_BYTES = 8;
 const SHARD_ID_BYTES = HEAD_BYTES + ID_BYTES;
 const FORGOTTEN_BYTES = HEAD_BYTES + ID_BYTES + 8;
 /** A text with its zero byte, or a port. */
-const LEAST_BYTES = HEAD_BYTES + 8;
+const MIN_BYTES = HEAD_BYTES + 8;
 
 type TextName = 'hostname' | 'nodename' | 'availabilityZone' | 'clientIpv4' | 'clientIpv6';
 
@@ -36,10 +36,10 @@ interface Found extends Writable<Omit<Extensions, 'forgotten'>> {
 }
 
 /** The least length of an extension, with its head. Types that are not known here may consist of the head only. */
-function leastBytes(type: number): number {
+function minBytes(type: number): number {
   if (type > ExtensionType.availabilityZone) return HEAD_BYTES;
   if (type === ExtensionType.shardId) return SHARD_ID_BYTES;
-  return type === ExtensionType.forgotten ? FORGOTTEN_BYTES : LEAST_BYTES;
+  return type === ExtensionType.forgotten ? FORGOTTEN_BYTES : MIN_BYTES;
 }
 
 /**
@@ -68,7 +68,7 @@ export function readExtensions(
     if (bytes.length - at < HEAD_BYTES) return null;
     const length = bytes.readUInt32BE(at);
     const type = bytes.readUInt16BE(at + 4);
-    if (length % 8 !== 0 || length < leastBytes(type) || length > bytes.length - at) return null;
+    if (length % 8 !== 0 || length < minBytes(type) || length > bytes.length - at) return null;
     if (!readExtension(bytes, at + HEAD_BYTES, at + length, type, found)) return 'invalid id';
     at += length;
   }

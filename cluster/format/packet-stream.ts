@@ -26,17 +26,17 @@ export class PacketStream {
   /**
    * Takes the next packet, which is not checked any further; null when it is not whole.
    *
-   * @param mostBytes - The length of the longest packet that is accepted.
+   * @param maxBytes - The length of the longest packet that is accepted.
    * @throws {SyntaxError} When what follows is no packet, or too long. The stream is then of no more use.
    */
-  next(mostBytes: number): Buffer | null {
+  next(maxBytes: number): Buffer | null {
     if (this.size < START_BYTES) return null;
     if (this.bytes.length - this.at < START_BYTES) this.join();
     const { at, bytes } = this;
     const length = bytes.readUInt32BE(at + Header.length);
     const isLight = bytes.readUInt16BE(at + Header.type) >= LIGHT;
     if (bytes.readUInt32BE(at + Header.magic) !== MAGIC) throw new SyntaxError('This is no packet');
-    if (length < (isLight ? LIGHT_HEADER_BYTES : HEADER_BYTES) || length > mostBytes) {
+    if (length < (isLight ? LIGHT_HEADER_BYTES : HEADER_BYTES) || length > maxBytes) {
       throw new SyntaxError(`A packet cannot have ${length} bytes`);
     }
     if (this.size < length) return null;

@@ -171,8 +171,8 @@ function beginLight(type: PublishPacket['type'], dataBytes: number): Buffer {
   return bytes;
 }
 
-/** Writes up to `mostBytes` of a Latin-1 text. For a short one, this loop is faster than `Buffer.write`. */
-function writeText(view: DataView, at: number, text: string, mostBytes: number): void {
-  const length = Math.min(text.length, mostBytes);
+/** Writes up to `maxBytes` of a Latin-1 text. For a short one, this loop is faster than `Buffer.write`. */
+function writeText(view: DataView, at: number, text: string, maxBytes: number): void {
+  const length = Math.min(text.length, maxBytes);
   for (let i = 0; i < length; i++) view.setUint8(at + i, text.charCodeAt(i));
 }

@@ -11,7 +11,7 @@
  */
 
 export const STEPS_MAX = 26;
-const SMALLEST_SHARE = 2 ** -STEPS_MAX;
+const MIN_SHARE = 2 ** -STEPS_MAX;
 /** Degrees. */
 export const LONGITUDE_MAX = 180;
 /** Degrees. */
@@ -136,8 +136,8 @@ function asUint64(score: number): bigint {
 
 /** The middle of part `part` after all halvings, clamped to the limits. */
 function middleOf(part: number, most: number): number {
-  const start = partStart(part, most, SMALLEST_SHARE);
-  const middle = (start + partStart(part + 1, most, SMALLEST_SHARE)) / 2;
+  const start = partStart(part, most, MIN_SHARE);
+  const middle = (start + partStart(part + 1, most, MIN_SHARE)) / 2;
   return Math.max(-most, Math.min(most, middle));
 }
 

@@ -58,7 +58,7 @@ export class ActiveFieldExpiry {
       from,
       KEYS_PER_ROUND,
       (ref) => {
-        if (this.tableOf(ref).expiries.soonestMs >= nowMs || database.keyspace.isHidden(ref))
+        if (this.tableOf(ref).expiries.earliestMs >= nowMs || database.keyspace.isHidden(ref))
           return;
         expired.push(ref);
       },
@@ -82,11 +82,11 @@ export class ActiveFieldExpiry {
     database.beforeChange(ref);
     const table = this.tableOf(ref);
     const deleted: Uint8Array[] = [];
-    while (deleted.length < FIELDS_PER_ROUND && table.expiries.soonestMs < nowMs) {
-      const { soonest } = table.expiries;
-      const { bytes, start, end } = table.viewField(soonest, field);
+    while (deleted.length < FIELDS_PER_ROUND && table.expiries.earliestMs < nowMs) {
+      const { earliest } = table.expiries;
+      const { bytes, start, end } = table.viewField(earliest, field);
       deleted.push(copied(bytes, start, end));
-      table.remove(keyspace.hash.hash(bytes, start, end), soonest);
+      table.remove(keyspace.hash.hash(bytes, start, end), earliest);
     }
     keyspace.stats.expiredFields += deleted.length;
     keyspace.observer.fieldsExpired(database, ref, deleted);
@@ -96,6 +96,6 @@ export class ActiveFieldExpiry {
       return false;
     }
     database.setHasVolatileFields(ref, table.hasVolatileFields);
-    return table.expiries.soonestMs < nowMs;
+    return table.expiries.earliestMs < nowMs;
   }
 }

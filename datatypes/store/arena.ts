@@ -34,7 +34,7 @@ export const BLOCK_HEADER_BYTES = 4;
 
 // Not imported: V8 compiles constants of this module into `allocate`, but would read an imported one each time.
 const MAX_CLASS_BYTES = sizeClassBytes(SIZE_CLASSES - 1);
-const SMALLEST_PAGE_BYTES = 64 * 1024;
+const MIN_PAGE_BYTES = 64 * 1024;
 /** Pages that one step of `sparsePages` looks at. */
 const PAGES_PER_STEP = 256;
 /** The number of groups into which `sparsePages` sorts pages by how full they are. */
@@ -228,10 +228,7 @@ export class Arena extends ArenaMemory {
     this.growPageTable();
     const size = sizeClassBytes(sizeClass);
     // A class starts with small pages, so that a server with little data needs little memory.
-    const wanted = Math.max(
-      SMALLEST_PAGE_BYTES << Math.min(this.pagesOfClass[sizeClass]!, 4),
-      size * 4,
-    );
+    const wanted = Math.max(MIN_PAGE_BYTES << Math.min(this.pagesOfClass[sizeClass]!, 4), size * 4);
     const page = this.addPage(Math.min(wanted, MAX_PAGE_BYTES), size);
     this.pagesOfClass[sizeClass]!++;
     this.pageClass[page] = sizeClass;

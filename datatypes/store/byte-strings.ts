@@ -1,17 +1,17 @@
 /** A list of short byte strings in a single buffer, which costs far less than an object for each. */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../protocol/bytes/byte-views.js';
 
-const SMALLEST_BYTES = 1024;
+const MIN_BYTES = 1024;
 const MAX_KEPT_BYTES = 64 * 1024;
 
 export class ByteStrings {
   /** Strings. */
   count = 0;
   /** String `i` is `bytes[start(i), end(i))`, until the next `add`. */
-  bytes = new Uint8Array(SMALLEST_BYTES);
+  bytes = new Uint8Array(MIN_BYTES);
   private view = new DataView(this.bytes.buffer);
   /** The end of each string, where the next one begins. */
-  private ends = new Uint32Array(SMALLEST_BYTES / 16);
+  private ends = new Uint32Array(MIN_BYTES / 16);
   private readonly views = new ByteViews();
 
   /** Adds `bytes[start, end)`. */
@@ -33,9 +33,9 @@ export class ByteStrings {
   clear(): this {
     this.count = 0;
     if (this.bytes.length > MAX_KEPT_BYTES || this.ends.length > MAX_KEPT_BYTES / 4) {
-      this.bytes = new Uint8Array(SMALLEST_BYTES);
+      this.bytes = new Uint8Array(MIN_BYTES);
       this.view = new DataView(this.bytes.buffer);
-      this.ends = new Uint32Array(SMALLEST_BYTES / 16);
+      this.ends = new Uint32Array(MIN_BYTES / 16);
     }
     return this;
   }

@@ -4,7 +4,7 @@
  * Chance does not produce them, but an attacker who has learnt the key of the hash function can choose such names. A
  * crowd leaves its segment, which stays where it is, empty, for a table of its own. The segment refers to the block
  * with that table's state. The table uses a hash function with another random key, for which the attacker's names are
- * like any others: lookups stay fast, however many they are. When only `SMALLEST_CROWD` are left, they return to their
+ * like any others: lookups stay fast, however many they are. When only `MIN_CROWD` are left, they return to their
  * segment.
  *
  * A SCAN that stops inside a crowd has two positions: the range of hashes that the crowd stands for, and the position
@@ -12,7 +12,7 @@
  */
 
 /** A crowd of this size, or a smaller one, returns to its segment. */
-export const SMALLEST_CROWD = 16;
+export const MIN_CROWD = 16;
 /** How many low bits of a position in a crowd a cursor leaves out. */
 export const CROWD_CURSOR_SHIFT = 16;
 

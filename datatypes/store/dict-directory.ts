@@ -62,12 +62,12 @@ const SEGMENTS = 1;
 const DRAINED = 2;
 const FIRST_ENTRY = 4;
 
-const SMALLEST_SEGMENT_BYTES = 64;
+const MIN_SEGMENT_BYTES = 64;
 /** A full segment of this size is split; smaller ones grow. */
 const SPLIT_SEGMENT_BYTES = 8192;
 const SPLIT_SLOTS = slotsIn(SPLIT_SEGMENT_BYTES);
 /** The directory may grow to this many entries, or to one for each `ELEMENTS_PER_ENTRY` elements if that is more. */
-const LEAST_DIRECTORY = 2 ** 12;
+const MIN_DIRECTORY_ENTRIES = 2 ** 12;
 const ELEMENTS_PER_ENTRY = 128;
 /** The share of slots that `reserve` plans to fill. */
 const RESERVED_FILL = 0.75;
@@ -229,7 +229,7 @@ export class DictDirectory {
     let depth = 0;
     while (count > SPLIT_SLOTS * RESERVED_FILL * 2 ** depth) depth++;
     if (depth === 0) {
-      let bytes = SMALLEST_SEGMENT_BYTES;
+      let bytes = MIN_SEGMENT_BYTES;
       while (count > slotsIn(bytes) * RESERVED_FILL) bytes = grownBytes(bytes);
       this.state[this.at + ROOT] = this.newSegment(bytes, 0);
       return;
@@ -253,7 +253,7 @@ export class DictDirectory {
 
   /** Adds the first segment to an empty table. */
   protected addFirstSegment(): Ref {
-    const segment = this.newSegment(SMALLEST_SEGMENT_BYTES, 0);
+    const segment = this.newSegment(MIN_SEGMENT_BYTES, 0);
     this.state[this.at + ROOT] = segment;
     return segment;
   }
@@ -375,7 +375,7 @@ export class DictDirectory {
     while (words[first + 1] === NONE) first += 2;
     while (words[last + 1] === NONE) last -= 2;
     const depth = Math.clz32(words[first]! ^ words[last]!) + 1;
-    return 2 ** depth <= Math.max(LEAST_DIRECTORY, this.size / ELEMENTS_PER_ENTRY);
+    return 2 ** depth <= Math.max(MIN_DIRECTORY_ENTRIES, this.size / ELEMENTS_PER_ENTRY);
   }
 
   /** Replaces a segment by two. False, with nothing done, when one of them has no room for its part. */
@@ -444,9 +444,9 @@ export class DictDirectory {
       return;
     }
     const slots = slotsOf(words, base);
-    if (slots === slotsIn(SMALLEST_SEGMENT_BYTES)) return;
+    if (slots === slotsIn(MIN_SEGMENT_BYTES)) return;
     // The next power of two that is at most half of its size.
-    const bytes = Math.max(2 ** (30 - Math.clz32(bytesFor(slots))), SMALLEST_SEGMENT_BYTES);
+    const bytes = Math.max(2 ** (30 - Math.clz32(bytesFor(slots))), MIN_SEGMENT_BYTES);
     if (fits(this.arena, slotsIn(bytes), 0, [segment])) this.rebuild(index, 0, bytes, [segment]);
   }
 

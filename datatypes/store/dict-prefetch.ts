@@ -38,9 +38,9 @@ export class Ranges {
   }
 
   /** Adds the beginning of a block. */
-  addBlock(arena: Arena, block: Ref, mostBytes: number): void {
+  addBlock(arena: Arena, block: Ref, maxBytes: number): void {
     const start = (block & 0xffff) << 2;
-    const bytes = Math.min(arena.capacity(block), mostBytes);
+    const bytes = Math.min(arena.capacity(block), maxBytes);
     this.add(arena.words[block >>> 16]!, start, start + (bytes >>> 2));
   }
 

@@ -25,8 +25,8 @@ import {
   CROWD_CURSOR_SHIFT,
   cursorInCrowd,
   hashOfCursor,
+  MIN_CROWD,
   positionInCrowd,
-  SMALLEST_CROWD,
 } from './crowds.js';
 import { DICT_STATE_WORDS, DictDirectory, depthOfEntry, slotsAtDepth } from './dict-directory.js';
 import type { PrefetchBatch } from './dict-prefetch.js';
@@ -345,7 +345,7 @@ export class Dict extends DictDirectory {
     if (!crowd.remove(crowd.hashOf(ref), ref)) return false;
     this.noteRemoval();
     this.addToSize(-1);
-    if (crowd.size <= SMALLEST_CROWD) this.dissolveCrowd(hash, crowd);
+    if (crowd.size <= MIN_CROWD) this.dissolveCrowd(hash, crowd);
     return true;
   }
 

@@ -11,7 +11,7 @@ const DIGIT_BITS = 11;
 const DIGITS = 1 << DIGIT_BITS;
 const SIGN = 0x8000_0000;
 /** For fewer numbers a heap is faster. */
-const LEAST_FOR_RADIX = 256;
+const MIN_RADIX_ITEMS = 256;
 /** A heap is also faster when less than one number in so many is wanted. */
 const HEAP_SHARE = 8;
 
@@ -28,7 +28,7 @@ export function sortedIndexes(
   compareEqual: IndexComparer,
   count = numbers.length,
 ): Uint32Array {
-  if (numbers.length < LEAST_FOR_RADIX || count * HEAP_SHARE < numbers.length) {
+  if (numbers.length < MIN_RADIX_ITEMS || count * HEAP_SHARE < numbers.length) {
     return leastByHeap(numbers.length, count, (one, other) => {
       const a = numbers[one]!;
       const b = numbers[other]!;

@@ -5,13 +5,13 @@
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { AppendFile } from './append-file.js';
 
-const SMALLEST_BYTES = 16 * 1024;
+const MIN_BYTES = 16 * 1024;
 /** With this size a piece is full. */
 const FULL_BYTES = 32 * 1024 * 1024;
 
 export class AppendBuffer {
   /** The last piece, which callers append to after `beginPiece`. */
-  last = new GrowingBytes(SMALLEST_BYTES);
+  last = new GrowingBytes(MIN_BYTES);
   private full: GrowingBytes[] = [];
   private fullBytes = 0;
 
@@ -28,7 +28,7 @@ export class AppendBuffer {
   /** Begins another piece if the last one is full. To be called before appending to `last`. */
   beginPiece(): void {
     if (this.last.used < FULL_BYTES) return;
-    const next = new GrowingBytes(SMALLEST_BYTES);
+    const next = new GrowingBytes(MIN_BYTES);
     this.full.push(this.last);
     this.fullBytes += this.last.used;
     this.last = next;

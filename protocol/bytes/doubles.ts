@@ -226,8 +226,8 @@ function insert(bytes: Uint8Array, at: number, end: number, byte: number, times:
 }
 
 /** `formatSeventeen` uses an exponent below the first bound and from the second on. */
-const LEAST_PLAIN = 1e-4;
-const LEAST_LARGE = 1e17;
+const MIN_PLAIN = 1e-4;
+const MIN_LARGE = 1e17;
 /** Multiples of 2^-10 have at most ten decimals, and numbers below 10^5 have at most five digits before the point. */
 const FRACTION_SCALE = 2 ** 10;
 const SHORT_FRACTIONS_END = 1e5;
@@ -240,7 +240,7 @@ export function formatSeventeen(value: number): string {
   if (Number.isSafeInteger(value)) return String(value);
   // A number with at most 15 digits has no others.
   if (size < SHORT_FRACTIONS_END && Number.isInteger(value * FRACTION_SCALE)) return String(value);
-  if (size >= LEAST_PLAIN && size < LEAST_LARGE) return withoutEndZeros(value.toPrecision(17));
+  if (size >= MIN_PLAIN && size < MIN_LARGE) return withoutEndZeros(value.toPrecision(17));
   const [digits = '', exponent = ''] = value.toExponential(16).split('e');
   return `${withoutEndZeros(digits)}e${exponent.charAt(0)}${exponent.slice(1).padStart(2, '0')}`;
 }

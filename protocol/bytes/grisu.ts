@@ -140,11 +140,11 @@ interface Interval {
 }
 
 const FRACTION_BITS = 53;
-const LEAST_EXPONENT = -1074;
+const MIN_EXPONENT = -1074;
 
 /** Finds the digits of any positive finite double, as Grisu2 does. Ten times slower than `clearDigits`. */
 export function exactDigits(value: number): Digits {
-  const exponent = Math.max(binaryExponentOf(value) + 1 - FRACTION_BITS, LEAST_EXPONENT);
+  const exponent = Math.max(binaryExponentOf(value) + 1 - FRACTION_BITS, MIN_EXPONENT);
   const fraction = value / 2 ** exponent;
   // Shifts the fraction so that it has 64 bits.
   const added = 63 - binaryExponentOf(fraction);

@@ -14,17 +14,9 @@ export const CLUSTER_READS_ONLY = refusal(
   'The cluster is down and only accepts read commands',
 );
 
-export const KEYS_ON_THE_MOVE = refusal(
-  'TRYAGAIN',
-  'Multiple keys request during rehashing of slot',
-);
+export const TRY_AGAIN = refusal('TRYAGAIN', 'Multiple keys request during rehashing of slot');
 
 /** Sends a client to another node: for good with MOVED, or for this request with ASK. */
-export function elsewhere(
-  code: 'MOVED' | 'ASK',
-  slot: number,
-  host: string,
-  port: number,
-): Refusal {
+export function redirect(code: 'MOVED' | 'ASK', slot: number, host: string, port: number): Refusal {
   return refusal(code, `${slot} ${host}:${port}`);
 }

@@ -5,7 +5,7 @@ export const PENDING_OUTPUT = refusal('ERR', 'SYNC and PSYNC are invalid with pe
 
 export const NO_REPLICAS = refusal('NOREPLICAS', 'Not enough good replicas to write.');
 
-export const FILTERED_WITHOUT_MARK = refusal('ERR', 'Filtered replica requires EOF capability');
+export const FILTER_NEEDS_EOF = refusal('ERR', 'Filtered replica requires EOF capability');
 
 export const NO_FILTERS = refusal('ERR', 'Missing rdb-filter-only values');
 
@@ -84,9 +84,15 @@ export const REPLICAOF_IN_FAILOVER = refusal('ERR', 'REPLICAOF not allowed while
 
 export const NO_SYNC_IN_FAILOVER = refusal('NOMASTERLINK', "Can't SYNC while failing over");
 
-export const TAKEOVER_BY_PRIMARY = refusal('ERR', "PSYNC FAILOVER can't be sent to a master.");
+export const PSYNC_FAILOVER_ON_PRIMARY = refusal(
+  'ERR',
+  "PSYNC FAILOVER can't be sent to a master.",
+);
 
-export const TAKEOVER_OF_OTHERS = refusal('ERR', 'PSYNC FAILOVER replid must match my replid.');
+export const PSYNC_FAILOVER_WRONG_ID = refusal(
+  'ERR',
+  'PSYNC FAILOVER replid must match my replid.',
+);
 
 export const NO_FAILOVER = refusal('ERR', 'No failover in progress.');
 
@@ -101,12 +107,12 @@ export const FAILOVER_OF_REPLICA = refusal(
 
 export const FAILOVER_WITHOUT_REPLICAS = refusal('ERR', 'FAILOVER requires connected replicas.');
 
-export const FORCED_FAILOVER_TERMS = refusal(
+export const FORCE_NEEDS_TARGET_AND_TIMEOUT = refusal(
   'ERR',
   'FAILOVER with force option requires both a timeout and target HOST and IP.',
 );
 
-export const FAILOVER_TO_STRANGER = refusal(
+export const FAILOVER_TARGET_UNKNOWN = refusal(
   'ERR',
   'FAILOVER target HOST and PORT is not a replica.',
 );

@@ -6,9 +6,9 @@ export const MIGRATION_ON_REPLICA = refusal(
   'Slot migration can only be used on primary nodes.',
 );
 
-export const SLOTS_ARE_IMPORTED_BY_HAND = refusal('ERR', 'Slots are being manually imported');
+export const SLOTS_IMPORTING = refusal('ERR', 'Slots are being manually imported');
 
-export const SLOTS_ARE_MIGRATED_BY_HAND = refusal('ERR', 'Slots are being manually migrated');
+export const SLOTS_MIGRATING = refusal('ERR', 'Slots are being manually migrated');
 
 /** Moves by hand have to wait for CLUSTER MIGRATESLOTS. */
 export const SLOTS_ARE_IMPORTED = refusal('ERR', 'Slot import in progress.');

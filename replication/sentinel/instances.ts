@@ -1,4 +1,4 @@
-/** What a Sentinel knows of primaries, their replicas, and the other Sentinels that watch them. */
+/** What a Sentinel knows of primaries, their replicas, and the other Sentinels that monitor them. */
 import type { Address } from './host.js';
 import type { Link } from './link.js';
 
@@ -8,7 +8,7 @@ export type Role = 'master' | 'slave';
 
 const DEFAULT_PRIORITY = 100;
 
-/** Anything that is watched. */
+/** Anything that is monitored. */
 export class Instance {
   readonly kind: Kind;
   readonly name: string;
@@ -21,7 +21,7 @@ export class Instance {
   sdownSinceMs = 0;
   /** When a hello about its primary was last published there. */
   helloSentAtMs: number;
-  /** Whether it is no longer watched: replies that are still on their way mean nothing. */
+  /** Whether it is no longer monitored: replies that are still on their way mean nothing. */
   isRemoved = false;
 
   constructor(kind: Kind, name: string, address: Address, link: Link, nowMs: number) {

@@ -1,7 +1,7 @@
 /**
  * The connections to one instance, and when it last answered.
  *
- * Another Sentinel may watch several of the same primaries. It is then an instance of each of them, and all these share
+ * Another Sentinel may monitor several of the same primaries. It is an instance of each of them, and these share
  * one link: one connection, one PING a second.
  */
 import type { ReplyValue } from '../../protocol/reply-decoder.js';

@@ -1,4 +1,4 @@
-/** Which instances are watched: adding them, removing them, and giving a primary another address. */
+/** Which instances are monitored: adding them, removing them, and giving a primary another address. */
 import { type Address, isSameAddress } from './host.js';
 import {
   type AnyInstance,

@@ -54,7 +54,7 @@ export class Sentinel {
     return this;
   }
 
-  /** Begins to watch what the configuration names. */
+  /** Begins to monitor what the configuration names. */
   start(): void {
     this.tickedAtMs = this.state.nowMs;
     for (const primary of this.state.primaries.values()) this.reportMonitored(primary);
@@ -136,7 +136,7 @@ export class Sentinel {
     link.closed(channel);
   }
 
-  /** SENTINEL MONITOR. The caller saves the change. @returns The error; undefined if the primary is watched now. */
+  /** SENTINEL MONITOR. The caller saves the change. @returns The error; undefined if the primary is monitored now. */
   monitor(name: string, host: string, port: number, quorum: number): string | undefined {
     const address = this.state.addressOf(host, port);
     if (address === undefined) return 'Invalid port number.';

@@ -1,4 +1,4 @@
-/** What all parts of a Sentinel share: its settings, the primaries it watches, and how it reports events. */
+/** What all parts of a Sentinel share: its settings, the primaries it monitors, and how it reports events. */
 import { type Address, type EventLevel, isSameAddress, type SentinelHost } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
 import type { Answer, Channel } from './link.js';
@@ -101,7 +101,7 @@ export class SentinelState {
     this.announce('+new-epoch', primary, String(epoch));
   }
 
-  /** All instances of other Sentinels with this ID: one for each primary that both watch. */
+  /** All instances of other Sentinels with this ID: one for each primary that both monitor. */
   peersWithId(id: string): readonly Peer[] {
     return [...this.primaries.values()].flatMap(({ peers }) => peers.get(id) ?? []);
   }

@@ -8,7 +8,7 @@
 import type { Client } from './state/client.js';
 import { type ClientOutput, MAX_REPLY_BUFFER_BYTES } from './state/output.js';
 
-const SMALLEST_BYTES = 1024;
+const MIN_BYTES = 1024;
 /** Sizes are multiples of this. */
 const STEP_BYTES = 512;
 export const DEFAULT_PEAK_RESET_MS = 5000;
@@ -81,5 +81,5 @@ export class ReplyBuffers {
 function sizeFor(peak: number, size: number): number {
   if (peak >= size) return Math.min(size * 2, MAX_REPLY_BUFFER_BYTES);
   if (peak >= size / 2) return size;
-  return Math.max(SMALLEST_BYTES, Math.ceil((peak + 1) / STEP_BYTES) * STEP_BYTES);
+  return Math.max(MIN_BYTES, Math.ceil((peak + 1) / STEP_BYTES) * STEP_BYTES);
 }

@@ -47,9 +47,9 @@ export class Bus<Link extends BusLink> {
   sent = new Traffic();
   received = new Traffic();
   /** Set by DEBUG: packets of this `PacketType` are ignored. -1: none, -2: all. */
-  ignoredType = -1;
+  dropFilter = -1;
   /** Set by DEBUG: whether a connection is closed on which an ignored packet comes. */
-  closesWhenIgnoring = false;
+  closesOnDrop = false;
   /** How many connections were closed because too much waited there. */
   closedByLimit = 0;
 
@@ -132,7 +132,7 @@ export class Bus<Link extends BusLink> {
     const { protoMaxBulkLen } = this.context.config.values;
     const owner = {
       run: (work: () => void) => this.context.background.run(work),
-      mostBytes: () =>
+      maxBytes: () =>
         link.node === null ? MAX_UNKNOWN_SENDER_BYTES : PUBLISH_START_BYTES + 2 * protoMaxBulkLen,
       received: (bytes: Buffer) => this.receive(link, bytes),
       lost: (reason: string) => {
@@ -148,7 +148,7 @@ export class Bus<Link extends BusLink> {
 
   private receive(link: Link, bytes: Buffer): void {
     this.received.count(bytes);
-    if (this.ignoredType !== -1 && this.ignores(link, bytes)) return;
+    if (this.dropFilter !== -1 && this.drops(link, bytes)) return;
     const packet = this.reader.read(bytes, this.user.healthyIds?.());
     if (packet !== null) this.user.received(link, packet);
     else if (this.reader.refusal !== '') {
@@ -162,11 +162,11 @@ export class Bus<Link extends BusLink> {
     }
   }
 
-  private ignores(link: Link, packet: Buffer): boolean {
+  private drops(link: Link, packet: Buffer): boolean {
     const type = packet.readUInt16BE(Header.type) & ~LIGHT;
-    if (this.ignoredType !== type && this.ignoredType !== ANY_TYPE) return false;
+    if (this.dropFilter !== type && this.dropFilter !== ANY_TYPE) return false;
     this.context.log.warning(`A packet of type ${TYPE_NAMES[type]} is ignored, as DEBUG asked for`);
-    if (this.closesWhenIgnoring) {
+    if (this.closesOnDrop) {
       this.close(link);
       this.user.closed(link);
     }

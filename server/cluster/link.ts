@@ -18,7 +18,7 @@ export interface LinkOwner {
   /** Runs what an event of the socket leads to, now or later. */
   run(work: () => void): void;
   /** The length of the longest packet that may come now. */
-  mostBytes(): number;
+  maxBytes(): number;
   /** @param packet - Valid only during the call. */
   received(packet: Buffer): void;
   /** The connection broke, or what came was no packet. Not called after `close`. */
@@ -101,7 +101,7 @@ export class LinkSocket {
   private next(): Buffer | null {
     if (this.isClosed) return null;
     try {
-      return this.stream.next(this.owner.mostBytes());
+      return this.stream.next(this.owner.maxBytes());
     } catch (error) {
       this.lose((error as Error).message);
       return null;

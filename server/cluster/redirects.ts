@@ -12,9 +12,9 @@ import {
   CLUSTER_DOWN,
   CLUSTER_READS_ONLY,
   CROSS_SLOT,
-  elsewhere,
-  KEYS_ON_THE_MOVE,
+  redirect,
   SLOT_NOT_SERVED,
+  TRY_AGAIN,
 } from '../../protocol/refusals/cluster.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
@@ -53,7 +53,7 @@ const REDIRECT_BLOCKED_PERIOD_MS = 100;
 const REFUSALS = {
   crossSlot: CROSS_SLOT,
   slotNotServed: SLOT_NOT_SERVED,
-  tryAgain: KEYS_ON_THE_MOVE,
+  tryAgain: TRY_AGAIN,
   down: CLUSTER_DOWN,
   readsOnly: CLUSTER_READS_ONLY,
 } as const;
@@ -186,6 +186,6 @@ export class Redirects {
     if (route.type !== 'moved' && route.type !== 'ask') return REFUSALS[route.type];
     const { node, slot, type } = route;
     const host = hostFor(client, node, this.context.config.values) ?? '';
-    return elsewhere(type === 'ask' ? 'ASK' : 'MOVED', slot, host, portFor(client, node));
+    return redirect(type === 'ask' ? 'ASK' : 'MOVED', slot, host, portFor(client, node));
   }
 }

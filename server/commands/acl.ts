@@ -34,8 +34,8 @@ const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded
 const FOR_EACH_USER = 'O(N) for N users.';
 
 const MAX_PASSWORD_BITS = 4096;
-const USUAL_PASSWORD_BITS = 256;
-const USUAL_LOG_ENTRIES = 10;
+const DEFAULT_PASSWORD_BITS = 256;
+const DEFAULT_LOG_ENTRIES = 10;
 
 const latin1Bytes = (text: string) => Buffer.from(text, 'latin1');
 
@@ -250,7 +250,7 @@ const genpass = command(
   },
   (call: ServerCall) => {
     if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'ACL');
-    const bits = call.argc === 2 ? USUAL_PASSWORD_BITS : call.int(2);
+    const bits = call.argc === 2 ? DEFAULT_PASSWORD_BITS : call.int(2);
     if (bits <= 0 || bits > MAX_PASSWORD_BITS) throw BAD_PASSWORD_BITS;
     call.reply.text(call.server.context.secrets.hex(Math.ceil(bits / 4)));
   },
@@ -273,7 +273,7 @@ const log = command(
       log.clear();
       return call.reply.ok();
     }
-    const count = call.argc === 2 ? USUAL_LOG_ENTRIES : Math.max(0, call.int(2));
+    const count = call.argc === 2 ? DEFAULT_LOG_ENTRIES : Math.max(0, call.int(2));
     replyLog(call, count);
   },
 );

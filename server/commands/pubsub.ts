@@ -147,7 +147,7 @@ const sunsubscribe = command(
 /**
  * Sends a message to other servers: to replicas, or to the nodes of the cluster. @param isSharded - To the own shard.
  */
-function passOn(call: ServerCall, isSharded: boolean): void {
+function propagatePublish(call: ServerCall, isSharded: boolean): void {
   const { cluster, context } = call.server;
   if (cluster === null) context.effects.forcePropagation(Destination.replicas);
   else cluster.now.publish(call.bytes(1), call.bytes(2), isSharded);
@@ -165,7 +165,7 @@ const publish = command(
     summary: 'Sends a message to a channel and returns the number of receivers.',
   },
   (call: ServerCall) => {
-    passOn(call, false);
+    propagatePublish(call, false);
     call.reply.integer(call.server.pubsub.publish(call.bytes(1), call.bytes(2)));
   },
   { takesFastPath: true, mayReplicate: true },
@@ -184,7 +184,7 @@ const spublish = command(
     summary: 'Publishes on a shard channel, and counts the subscribers that it reaches.',
   },
   (call: ServerCall) => {
-    passOn(call, true);
+    propagatePublish(call, true);
     call.reply.integer(call.server.pubsub.publishToShard(call.bytes(1), call.bytes(2)));
   },
   { takesFastPath: true, mayReplicate: true },

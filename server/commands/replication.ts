@@ -12,11 +12,11 @@ import {
   FAILOVER_IN_PROGRESS,
   FAILOVER_OF_REPLICA,
   FAILOVER_TARGET_OFFLINE,
+  FAILOVER_TARGET_UNKNOWN,
   FAILOVER_TIMEOUT,
-  FAILOVER_TO_STRANGER,
   FAILOVER_WITHOUT_REPLICAS,
-  FILTERED_WITHOUT_MARK,
-  FORCED_FAILOVER_TERMS,
+  FILTER_NEEDS_EOF,
+  FORCE_NEEDS_TARGET_AND_TIMEOUT,
   INVALID_PRIMARY_HOST,
   INVALID_PRIMARY_PORT,
   NO_FAILOVER,
@@ -25,9 +25,9 @@ import {
   NO_SYNC_IN_FAILOVER,
   NOT_FOR_REPLICAS,
   PENDING_OUTPUT,
+  PSYNC_FAILOVER_ON_PRIMARY,
+  PSYNC_FAILOVER_WRONG_ID,
   REPLICAOF_IN_FAILOVER,
-  TAKEOVER_BY_PRIMARY,
-  TAKEOVER_OF_OTHERS,
   unknownDataChannel,
   unknownFilter,
   unknownReplicaOption,
@@ -47,15 +47,19 @@ const OF_REPLICAS = {
 const MAX_PORT = 65_535;
 const MAX_ADDRESS = 255;
 
-/** The data must be the first thing that the client gets. */
-function mayFollow({ client, reply, server }: ServerCall): boolean {
+/**
+ * Whether SYNC or PSYNC is to be served: a client that is a replica already is ignored.
+ *
+ * @throws {Refusal} When it cannot be, e.g. because a reply is pending: the RDB must come first.
+ */
+function checkMaySync({ client, reply, server }: ServerCall): boolean {
   if (client.isReplica) return false;
   if (server.failover.state !== 'no-failover') throw NO_SYNC_IN_FAILOVER;
   if (!server.primaryLink.isUp) throw NO_PRIMARY_LINK;
   if (reply.pendingBytes > 0 || (client.transport?.unsentBytes ?? 0) > 0) throw PENDING_OUTPUT;
   const { parts, readsMark } = server.replication.termsOf(client);
   // The RDB file, which other replicas would get, has all data.
-  if (parts !== 'all' && !readsMark) throw FILTERED_WITHOUT_MARK;
+  if (parts !== 'all' && !readsMark) throw FILTER_NEEDS_EOF;
   server.context.log.notice(
     `Replica ${server.replication.nameOf(client)} asks for synchronization`,
   );
@@ -70,19 +74,21 @@ const psync = command(
     arity: -3,
     args: [text('replicationid'), integer('offset')],
     complexity: '',
-    summary: 'Makes the connection that of a replica, which continues in the stream if it can.',
+    summary:
+      'Starts replication with a partial resync, or a full sync if the backlog does not allow one.',
   },
   (call: ServerCall) => {
-    if (call.argc > 3 && call.is(3, 'failover') && !call.client.isReplica) takeOver(call);
-    if (!mayFollow(call)) return;
-    const from = firstMissing(call);
+    if (call.argc > 3 && call.is(3, 'failover') && !call.client.isReplica)
+      handlePsyncFailover(call);
+    if (!checkMaySync(call)) return;
+    const from = readPsyncOffset(call);
     const answer = call.server.replication.follow(call.client, call.text(1).toLowerCase(), from);
     if (answer !== null) call.reply.simple(answer);
   },
 );
 
-/** Reads the number of the first byte that a replica lacks. */
-function firstMissing(call: ServerCall): number {
+/** Reads the offset of PSYNC: that of the first byte that the replica lacks. */
+function readPsyncOffset(call: ServerCall): number {
   try {
     return call.int(2);
   } catch (error) {
@@ -94,13 +100,13 @@ function firstMissing(call: ServerCall): number {
   }
 }
 
-/** The primary asks this replica to take over. */
-function takeOver(call: ServerCall): void {
+/** PSYNC FAILOVER: the primary promotes this replica. */
+function handlePsyncFailover(call: ServerCall): void {
   const { client, server } = call;
   const { context, primaryLink, replication } = server;
   context.log.notice(`Failover request received for replid ${call.text(1)}.`);
-  if (!context.isReplica) throw TAKEOVER_BY_PRIMARY;
-  if (call.text(1).toLowerCase() !== replication.history.id) throw TAKEOVER_OF_OTHERS;
+  if (!context.isReplica) throw PSYNC_FAILOVER_ON_PRIMARY;
+  if (call.text(1).toLowerCase() !== replication.history.id) throw PSYNC_FAILOVER_WRONG_ID;
   primaryLink.promote();
   const who = server.clients.identify(client);
   context.log.notice(`PRIMARY MODE enabled (failover request from '${who}')`);
@@ -113,16 +119,16 @@ const sync = command(
     since: '1.0.0',
     arity: 1,
     complexity: '',
-    summary: 'Sends all data, and then the replication stream.',
+    summary: 'Starts replication with a full sync.',
   },
   (call: ServerCall) => {
-    if (mayFollow(call)) call.server.replication.copyTo(call.client, true);
+    if (checkMaySync(call)) call.server.replication.copyTo(call.client, true);
   },
 );
 
-type TermReader = (call: ServerCall, i: number, terms: ReplicaTerms) => void;
+type ReplconfReader = (call: ServerCall, i: number, terms: ReplicaTerms) => void;
 
-const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
+const REPLCONF_OPTIONS: ReadonlyMap<string, ReplconfReader> = new Map<string, ReplconfReader>([
   [
     'listening-port',
     (call, i, terms) => {
@@ -140,7 +146,7 @@ const TERMS: ReadonlyMap<string, TermReader> = new Map<string, TermReader>([
   [
     'capa',
     (call, i, terms) => {
-      // What this server does not know is no fault: newer replicas can do more.
+      // Unknown capabilities are ignored, as newer replicas announce more.
       if (call.is(i, 'eof')) terms.readsMark = true;
       else if (call.is(i, 'psync2')) terms.readsNewId = true;
       else if (call.is(i, 'dual-channel')) terms.splitsSync = true;
@@ -211,7 +217,7 @@ const replconf = command(
     arity: -1,
     flags: ['admin', 'allow_busy', 'loading', 'noscript', 'stale'],
     complexity: 'O(1)',
-    summary: 'Tells the primary about a replica, or how far it is.',
+    summary: 'Announces the capabilities of a replica, or acknowledges its offset.',
     internal: true,
   },
   (call: ServerCall) => {
@@ -224,7 +230,7 @@ const replconf = command(
         if (client.isPrimary) server.primaryStream.acknowledgeSoon();
         return;
       }
-      const read = TERMS.get(call.word(i));
+      const read = REPLCONF_OPTIONS.get(call.word(i));
       if (read === undefined) throw unknownReplicaOption(call.text(i));
       read(call, i + 1, server.replication.termsOf(client));
     }
@@ -299,7 +305,7 @@ function replicaofAs(name: string, since: string, replaced: object = {}) {
       summary: 'Makes the server a replica of another one, or a primary again.',
       ...replaced,
     },
-    follow,
+    runReplicaof,
   );
 }
 
@@ -309,7 +315,7 @@ const slaveof = replicaofAs('slaveof', '1.0.0', {
   replacedBy: '`REPLICAOF`',
 });
 
-function follow(call: ServerCall): void {
+function runReplicaof(call: ServerCall): void {
   const { client, reply, server } = call;
   const { context, primaryLink } = server;
   if (server.cluster !== null) throw REPLICAOF_IN_CLUSTER;
@@ -355,7 +361,7 @@ const failover = command(
       integer('milliseconds', { token: 'TIMEOUT', optional: true }),
     ],
     complexity: 'O(1)',
-    summary: 'Hands the role of the primary to a replica.',
+    summary: 'Starts a coordinated failover to a replica.',
   },
   (call: ServerCall) => {
     const { cluster, failover, replication } = call.server;
@@ -370,10 +376,10 @@ const failover = command(
     if (failover.state !== 'no-failover') throw FAILOVER_IN_PROGRESS;
     if (call.server.context.isReplica) throw FAILOVER_OF_REPLICA;
     if (replication.replicas.all.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
-    if (isForced && (timeoutMs === 0 || target === null)) throw FORCED_FAILOVER_TERMS;
+    if (isForced && (timeoutMs === 0 || target === null)) throw FORCE_NEEDS_TARGET_AND_TIMEOUT;
     if (target !== null) {
       const replica = failover.replicaAt(target);
-      if (replica === undefined) throw FAILOVER_TO_STRANGER;
+      if (replica === undefined) throw FAILOVER_TARGET_UNKNOWN;
       if (replica.state !== 'online') throw FAILOVER_TARGET_OFFLINE;
     }
     failover.begin(options);

@@ -40,7 +40,7 @@ export class Accounting {
     // The requests of scripts came over no connection.
     if (isFromScript) return 0;
     const threshold = this.context.config.values.commandlogRequestLargerThan;
-    return threshold < 0 || originalRequest.mostWireBytes < threshold
+    return threshold < 0 || originalRequest.maxWireBytes < threshold
       ? 0
       : originalRequest.wireBytes;
   }

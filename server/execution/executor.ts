@@ -161,8 +161,7 @@ export class Executor implements CommandRunner {
 
   /** Whether a command on the fast path may run without asking the gate. */
   private isUnhindered(client: Client, request: Request, entry: CommandEntry): boolean {
-    if (!entry.arityFits(request.argc) || request.mostWireBytes >= SHORT_REQUEST_BYTES)
-      return false;
+    if (!entry.arityFits(request.argc) || request.maxWireBytes >= SHORT_REQUEST_BYTES) return false;
     if (this.openFor !== client) {
       if (this.timing.isExact || !this.gate.isWideOpen(client)) return false;
       this.openFor = client;

@@ -66,7 +66,7 @@ export class Timing {
 
   /** Whether a call is short, as far as can be said before it runs. */
   isShort(entry: CommandEntry, request: Request): boolean {
-    return entry.hasBoundedTime && !this.isExact && request.mostWireBytes < SHORT_REQUEST_BYTES;
+    return entry.hasBoundedTime && !this.isExact && request.maxWireBytes < SHORT_REQUEST_BYTES;
   }
 
   /** @param atMs - On the scale of `Clock.elapsedMs`. */

@@ -115,7 +115,7 @@ export class Maxmemory {
     if (this.mustReserve(request) && !this.reserve(client, demands, request)) return NO_MEMORY;
     if (this.context.config.values.maxmemory === 0 || this.isIgnored) return null;
     if (demands.isDenyOom && this.pagesExceed(INTOLERABLE_FRAGMENTATION))
-      this.parts.defragmentation.work(request.mostWireBytes);
+      this.parts.defragmentation.work(request.maxWireBytes);
     // The primary has made its write already.
     if (this.evictToLimit() || !demands.isDenyOom || client.isPrimary) return null;
     return OUT_OF_MEMORY;
@@ -136,23 +136,23 @@ export class Maxmemory {
   private mustReserve(request: Request): boolean {
     const { arena } = this.context;
     return (
-      arena.isOutOfMemory || arena.hasUnusedPages || request.mostWireBytes >= LONG_REQUEST_BYTES
+      arena.isOutOfMemory || arena.hasUnusedPages || request.maxWireBytes >= LONG_REQUEST_BYTES
     );
   }
 
   /** Reserves the memory that a command may need, so that it does not fail halfway. False when there is none. */
   private reserve(client: Client, demands: Demands, request: Request): boolean {
     const { arena, clock } = this.context;
-    const { argc, mostWireBytes } = request;
+    const { argc, maxWireBytes } = request;
     if (demands.isDenyOom) {
       const nowMs = clock.elapsedMs();
       if (arena.isOutOfMemory && nowMs < this.retryAtMs) return false;
       this.retryAtMs = nowMs + RETRY_PERIOD_MS;
-      if (!arena.ensureMemory(mostWireBytes + argc * BYTES_PER_ARGUMENT)) return false;
+      if (!arena.ensureMemory(maxWireBytes + argc * BYTES_PER_ARGUMENT)) return false;
     }
     const runsNow = demands.isWrite && !client.transaction?.isOpen;
     return arena.prepareLongValues(
-      runsNow && mostWireBytes > GUARANTEED_BYTES ? lengthsOf(request) : [],
+      runsNow && maxWireBytes > GUARANTEED_BYTES ? lengthsOf(request) : [],
     );
   }
 

@@ -19,7 +19,7 @@ import { Resolver } from './resolver.js';
 import { Scripts } from './scripts.js';
 
 /** Each tick has a random frequency from this up to twice as much. */
-const LOWEST_HZ = 10;
+const MIN_HZ = 10;
 const ID_DIGITS = 40;
 /** The exit code of SENTINEL SIMULATE-FAILURE. */
 const CRASH_CODE = 99;
@@ -80,7 +80,7 @@ export class SentinelService implements SentinelHost {
     }
     log.notice(`Sentinel ID is ${state.id}`);
     this.sentinel.start();
-    const delayMs = () => 1000 / (LOWEST_HZ + this.randomInt(LOWEST_HZ));
+    const delayMs = () => 1000 / (MIN_HZ + this.randomInt(MIN_HZ));
     this.timer = clock.every(delayMs, () => this.context.background.run(() => this.tick()));
     shutdown.subject = 'Sentinel';
   }

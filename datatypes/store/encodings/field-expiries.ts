@@ -23,7 +23,7 @@ export const EXPIRIES_STATE_WORDS = 2;
 const SIZE = 0;
 const BLOCK = 1;
 
-const SMALLEST_BLOCK_BYTES = 16;
+const MIN_BLOCK_BYTES = 16;
 
 export class FieldExpiries {
   private readonly arena: Arena;
@@ -72,19 +72,19 @@ export class FieldExpiries {
   }
 
   /** The soonest expire time; Infinity when no field has one. */
-  get soonestMs(): number {
-    return this.size === 0 ? Number.POSITIVE_INFINITY : this.layout.timeOf(this.soonest);
+  get earliestMs(): number {
+    return this.size === 0 ? Number.POSITIVE_INFINITY : this.layout.timeOf(this.earliest);
   }
 
   /** The field that expires first. There must be one. */
-  get soonest(): Ref {
+  get earliest(): Ref {
     return this.refs[this.first]! >>> 0;
   }
 
   /** Adds a field. When there is no memory for it, it throws, and nothing has changed. */
   add(ref: Ref): void {
     const { size } = this;
-    if (size === this.room) this.resize(Math.max(SMALLEST_BLOCK_BYTES, this.bytes * 2));
+    if (size === this.room) this.resize(Math.max(MIN_BLOCK_BYTES, this.bytes * 2));
     this.state[this.at + SIZE] = size + 1;
     this.siftUp(size, ref);
   }

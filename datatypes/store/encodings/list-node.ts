@@ -44,7 +44,7 @@ export function takesOneMore(limit: number, bytes: number, count: number, length
 }
 
 /** Whether an element of this length needs a node of its own, without a listpack. */
-export function isHuge(limit: number, length: number): boolean {
+export function needsPlainNode(limit: number, length: number): boolean {
   return length > (limit < 0 ? byteLimit(limit) : SAFE_BYTES);
 }
 

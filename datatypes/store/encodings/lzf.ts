@@ -54,8 +54,8 @@ export class LzfCompressor {
    * Compresses a range into `output`.
    *
    * @param limit - The most bytes that the output may take.
-   * @returns The number of bytes written from `at` on; 0 when they would not fit, or come so near to the limit that the
-   *   real server gives up.
+   * @returns The number of bytes written from `at` on; 0 when they would not fit, or come so near to the limit that
+   *   Valkey gives up.
    */
   compress(
     input: Uint8Array,

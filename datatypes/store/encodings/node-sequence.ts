@@ -52,7 +52,7 @@ const ENTRY_WORDS = 4;
 const NODES = 1;
 const ELEMENTS = 2;
 
-const SMALLEST_BLOCK_BYTES = 32;
+const MIN_BLOCK_BYTES = 32;
 const MAX_BLOCK_BYTES = 1024;
 /** The number of entries for which a block of this size has room. */
 const roomIn = (bytes: number) => (bytes - FIRST_ENTRY * 4) >> 4;
@@ -264,7 +264,7 @@ export class NodeSequence {
   /** Inserts a node before node `place`, or at the end. */
   insert(place: number, node: ListNode): void {
     if (this.size === 0) {
-      const leaf = this.arena.allocate(SMALLEST_BLOCK_BYTES);
+      const leaf = this.arena.allocate(MIN_BLOCK_BYTES);
       this.setCount(leaf, 0);
       this.state[this.at + ROOT] = leaf;
       this.path[0] = leaf;
@@ -356,7 +356,7 @@ export class NodeSequence {
   /** Adds a root above the present one. */
   private addLevel(): void {
     const level = this.height + 1;
-    const root = this.arena.allocate(SMALLEST_BLOCK_BYTES * 2);
+    const root = this.arena.allocate(MIN_BLOCK_BYTES * 2);
     this.setCount(root, 1);
     this.path[level] = root;
     this.taken[level] = 0;
@@ -370,7 +370,7 @@ export class NodeSequence {
     const block = this.path[level]!;
     const entry = this.taken[level]!;
     const kept = keptBySplit(entry);
-    let bytes = SMALLEST_BLOCK_BYTES;
+    let bytes = MIN_BLOCK_BYTES;
     while (roomIn(bytes) <= MAX_ENTRIES - kept && bytes < MAX_BLOCK_BYTES) bytes *= 2;
     const next = this.arena.allocate(bytes);
     this.copyEntries(block, kept, next);

@@ -13,12 +13,19 @@
  */
 import type { Ref } from '../arena.js';
 import { Collection, type CollectionMemory } from '../collection.js';
-import { byteLimit, exceedsLimit, isHuge, ListNode, ListNodes, takesOneMore } from './list-node.js';
+import {
+  byteLimit,
+  exceedsLimit,
+  ListNode,
+  ListNodes,
+  needsPlainNode,
+  takesOneMore,
+} from './list-node.js';
 import { NodeSequence, SEQUENCE_STATE_WORDS } from './node-sequence.js';
 
 // Valkey clips the configured limits to these.
 const MAX_COUNT_LIMIT = 0x7fff;
-const SMALLEST_LIMIT = -5;
+const MIN_LIMIT = -5;
 const MAX_DEPTH = 0xffff;
 /** The header and the end of a listpack, which two listpacks need only once when they are joined. */
 const SHARED_BYTES = 7;
@@ -54,7 +61,7 @@ export class Quicklist extends Collection {
 
   /** Sets the limits of an empty list: `list-max-listpack-size` and `list-compress-depth`. */
   setLimits(limit: number, depth: number): this {
-    const clipped = Math.max(Math.min(limit, MAX_COUNT_LIMIT), SMALLEST_LIMIT);
+    const clipped = Math.max(Math.min(limit, MAX_COUNT_LIMIT), MIN_LIMIT);
     this.limits = (clipped << 16) | Math.min(depth, MAX_DEPTH);
     this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + 1 + LIMITS] = this.limits;
     return this;
@@ -334,7 +341,7 @@ export class Quicklist extends Collection {
 
   private isHuge(length: number): boolean {
     const { plainFrom } = this.listNodes;
-    return plainFrom > 0 ? length >= plainFrom : isHuge(this.limit, length);
+    return plainFrom > 0 ? length >= plainFrom : needsPlainNode(this.limit, length);
   }
 
   /** Whether node `place` exists, and has room for an element of `length` bytes. */

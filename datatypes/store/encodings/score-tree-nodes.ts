@@ -23,7 +23,7 @@ const HEIGHT = 1;
 const SIZE = 2;
 
 /** The size of a root with two or three slots. Doubled four times, it is that of all other nodes. */
-const SMALLEST_NODE_BYTES = 48;
+const MIN_NODE_BYTES = 48;
 const NODE_BYTES = 768;
 const COUNT_BYTE = 4;
 const FIRST_SLOT_BYTE = 8;
@@ -144,7 +144,7 @@ export abstract class ScoreTreeNodes {
     this.arena.release(root);
   }
 
-  protected newRoot(bytes = SMALLEST_NODE_BYTES): Ref {
+  protected newRoot(bytes = MIN_NODE_BYTES): Ref {
     const root = this.arena.allocate(bytes);
     this.setSlotCount(root, 0);
     return root;
@@ -175,7 +175,7 @@ export abstract class ScoreTreeNodes {
   private narrowRoot(slots: number): void {
     const own = this.arena.capacity(this.root);
     let bytes = own;
-    while (bytes > SMALLEST_NODE_BYTES && slots * 4 <= slotsIn(bytes, this.height)) bytes /= 2;
+    while (bytes > MIN_NODE_BYTES && slots * 4 <= slotsIn(bytes, this.height)) bytes /= 2;
     if (bytes === own) return;
     try {
       this.resizeRoot(bytes);

@@ -21,7 +21,7 @@ import { ScoreTreeNodes, slotsAt } from './score-tree-nodes.js';
 import { ScoredElements } from './scored-elements.js';
 
 /** A tree of 2^32 elements is less deep. */
-const DEEPEST = 24;
+const MAX_DEPTH = 24;
 
 export type ElementVisitor = (element: Ref, score: number) => void;
 
@@ -31,8 +31,8 @@ export type IsBefore = (element: Ref, score: number) => boolean;
 export class ScoreTree extends ScoreTreeNodes {
   private readonly elements: ScoredElements;
   /** The path from the root to a slot of a leaf: the node of each level, and the slot in it. Leaves are level 0. */
-  private readonly pathNodes = new Uint32Array(DEEPEST);
-  private readonly pathSlots = new Int32Array(DEEPEST);
+  private readonly pathNodes = new Uint32Array(MAX_DEPTH);
+  private readonly pathSlots = new Int32Array(MAX_DEPTH);
 
   constructor(arena: Arena) {
     super(arena);

@@ -37,7 +37,7 @@ export interface EntryData {
 }
 
 /** An upper bound for the size of an entry, and of the header of a new node for it. */
-function mostBytesOf({ starts, ends, from, to }: EntryData): number {
+function maxBytesOf({ starts, ends, from, to }: EntryData): number {
   let bytes = ENTRY_BYTES;
   for (let i = from; i < to; i++) bytes += ELEMENT_BYTES + ends[i]! - starts[i]!;
   return bytes;
@@ -102,7 +102,7 @@ export class StreamNode {
   create(id: StreamId, data: EntryData): this {
     const { listpack } = this;
     this.base.copy(id);
-    const bytes = mostBytesOf(data);
+    const bytes = maxBytesOf(data);
     listpack.create(bytes > GUARANTEED_BYTES ? bytes : 0);
     listpack.appendInteger(0);
     listpack.appendInteger(0);
@@ -116,7 +116,7 @@ export class StreamNode {
   /** Adds an entry at the end. The node must then be opened again before its entries are read. */
   append(id: StreamId, data: EntryData): void {
     const { listpack } = this;
-    listpack.reserve(mostBytesOf(data));
+    listpack.reserve(maxBytesOf(data));
     const same = this.hasMasterFields(data);
     listpack.appendInteger(same ? EntryFlag.sameFields : 0);
     this.appendDifference(id.msHigh, id.msLow, this.base.msHigh, this.base.msLow);

@@ -3,7 +3,7 @@
 import type { Request } from '../../../protocol/request.js';
 import { RequestParser } from '../../../protocol/request-parser.js';
 
-const SMALLEST_BYTES = 16 * 1024;
+const MIN_BYTES = 16 * 1024;
 /** Beyond this size a buffer grows as the bytes come, not at once to the size that the request announces. */
 const LARGE_REQUEST_BYTES = 1024 * 1024;
 /** Up to this size a client keeps its buffer while it is not idle. */
@@ -98,7 +98,7 @@ export class ClientInput {
       this.bytes = NO_BYTES;
       return;
     }
-    const length = isIdle ? end : Math.max(peak, SMALLEST_BYTES);
+    const length = isIdle ? end : Math.max(peak, MIN_BYTES);
     if (length !== bytes.length) this.resize(length);
   }
 
@@ -111,8 +111,8 @@ export class ClientInput {
     if (this.bytes.length >= bytes) return;
     const { announcedBytes } = this;
     const { wantedBytes } = this.parser;
-    let length = Math.max(bytes * 2, SMALLEST_BYTES);
-    if (announcedBytes > bytes) length = Math.max(announcedBytes, SMALLEST_BYTES);
+    let length = Math.max(bytes * 2, MIN_BYTES);
+    if (announcedBytes > bytes) length = Math.max(announcedBytes, MIN_BYTES);
     else if (wantedBytes >= bytes) length = Math.min(length, wantedBytes);
     this.resize(length);
   }

@@ -1,4 +1,4 @@
-/** CLUSTER FAILOVER: a replica takes the place of its primary. */
+/** CLUSTER FAILOVER: a manual failover, started on the replica. */
 import type { FailoverMode, FailoverRefusal } from '../../../cluster/manual-failover.js';
 import {
   FAILOVER_NEEDS_FORCE,
@@ -26,7 +26,7 @@ const failOver: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   let mode: FailoverMode = 'usual';
   for (let i = 2; i < call.argc; i++) {
-    // A primary that ends asks one of its replicas to take its place. All get the request.
+    // SHUTDOWN FAILOVER sends this to all replicas, with the ID of the chosen one.
     if (client.isPrimary && call.is(i, 'replicaid') && i + 1 < call.argc) {
       if (call.text(++i) !== now.state.myself.id) return reply.ok();
       continue;

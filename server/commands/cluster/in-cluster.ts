@@ -10,7 +10,7 @@ import type { CommandSpec } from '../../../protocol/spec.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { ServerCall } from '../../server.js';
 
-/** What commands have in common that change the cluster. */
+/** The part of the spec that administrative subcommands share. */
 export const ADMINISTRATION = {
   group: 'cluster',
   flags: ['admin', 'stale', 'no_async_loading'],
@@ -34,12 +34,12 @@ export function inCluster(
   return command(spec, runInCluster, extras);
 }
 
-/** Who has asked for a change, for the log. */
-export function askedBy({ client, server }: ServerCall): string {
+/** The calling client, for the log. */
+export function requesterOf({ client, server }: ServerCall): string {
   return `request from '${server.clients.identify(client)}'`;
 }
 
-/** Whether any database has keys. Those do not count that are being deleted or imported. */
+/** Whether any database has keys. Keys that are being deleted or imported do not count. */
 export function hasKeys({ keyspace }: ServerCall): boolean {
   return keyspace.databases.some((database) => countVisibleKeys(database) > 0);
 }

@@ -36,11 +36,11 @@ import { BUS_PORT_OFFSET } from '../../cluster/own-settings.js';
 import type { ServerCall } from '../../server.js';
 import {
   ADMINISTRATION,
-  askedBy,
   hasKeys,
   inCluster,
   type NodeCommand,
   nodeAt,
+  requesterOf,
 } from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 
@@ -67,12 +67,12 @@ const forget: NodeCommand = (call, cluster) => {
   const { now } = cluster;
   const { nodes, nowMs } = now.state;
   const id = call.text(2);
-  // Others that were told the same have passed it on.
+  // The blacklist of another node may have arrived by gossip first.
   if (nodes.get(id) === undefined && nodes.blacklistAt(nowMs).has(id)) return call.reply.ok();
   const node = nodeAt(call, 2, now.state);
   const refused = now.change((state) => forgetNode(state, node));
   if (refused !== undefined) throw FORGET_REFUSALS[refused];
-  call.server.context.log.notice(`Cluster forget ${id} (user ${askedBy(call)}).`);
+  call.server.context.log.notice(`Cluster forget ${id} (user ${requesterOf(call)}).`);
   replyWhenSaved(call, cluster);
 };
 
@@ -86,13 +86,13 @@ const meet: NodeCommand = (call, { now }) => {
   if (isIP(ip) === 0 || ip.includes('%')) throw invalidAddress(ip, call.text(3));
   const usesTls = call.server.context.config.values.tlsCluster;
   // If there is a handshake with this address already, that one goes on.
-  now.meet(shortestForm(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
-  call.server.context.log.notice(`Cluster meet ${ip}:${port} (user ${askedBy(call)}).`);
+  now.meet(canonicalIp(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
+  call.server.context.log.notice(`Cluster meet ${ip}:${port} (user ${requesterOf(call)}).`);
   call.reply.ok();
 };
 
-/** An IPv6 address can be written in many ways. This is the one in which connections tell it. */
-function shortestForm(address: string): string {
+/** The form of an IPv6 address that sockets report, so that addresses can be compared as text. */
+function canonicalIp(address: string): string {
   return new SocketAddress({ address, family: isIP(address) === 6 ? 'ipv6' : 'ipv4' }).address;
 }
 
@@ -117,7 +117,7 @@ const replicate: NodeCommand = (call, cluster) => {
 
 const leaveShard: NodeCommand = (call, { now }) => {
   const { config, log } = call.server.context;
-  log.notice(`Stop replication and turning myself into empty primary (${askedBy(call)}).`);
+  log.notice(`Stop replication and turning myself into empty primary (${requesterOf(call)}).`);
   now.change(stopReplicating);
   deleteAll(call, config.values.replicaLazyFlush);
 };
@@ -129,13 +129,13 @@ const resetNode: NodeCommand = (call, cluster) => {
   if (call.argc === 3 && !isHard && !call.is(2, 'soft')) throw SYNTAX_ERROR;
   const { isReplica } = now.state.myself;
   if (!isReplica && hasKeys(call)) throw RESET_WITH_KEYS;
-  call.server.context.log.notice(`Cluster reset (user ${askedBy(call)}).`);
+  call.server.context.log.notice(`Cluster reset (user ${requesterOf(call)}).`);
   now.change((state) => reset(state, isHard));
   if (isReplica) deleteAll(call, call.keyspace.settings.lazyfreeLazyUserFlush);
   replyWhenSaved(call, cluster);
 };
 
-/** What a replica has belongs to its former primary. It must not come back with the next start either. */
+/** Deletes the data that a former replica has from its primary, so that a restart does not bring it back either. */
 function deleteAll({ effects, keyspace }: ServerCall, isAsync: boolean): void {
   emptyDatabases(effects, keyspace.databases, isAsync);
   keyspace.observer.flushedAll();
@@ -170,7 +170,7 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
       arity: 2,
       tips: ['nondeterministic_output'],
       complexity: 'O(1)',
-      summary: 'Gives this node a new epoch, so that its claims to slots win.',
+      summary: 'Gives this node the highest config epoch, so that its claims to slots win.',
     },
     bumpEpoch,
   ),
@@ -229,7 +229,7 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
       acl: ['dangerous'],
       args: [oneOf('reset-type', [word('HARD'), word('SOFT')], { optional: true })],
       complexity: 'O(N) for N known nodes. A replica also deletes all its keys.',
-      summary: 'Makes this node a new one that knows no other.',
+      summary: 'Forgets all other nodes and all slots; with HARD also the node ID and the epochs.',
     },
     resetNode,
   ),
@@ -252,7 +252,7 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
       arity: 3,
       args: [integer('config-epoch')],
       complexity: 'O(1)',
-      summary: 'Gives a new node its first epoch.',
+      summary: 'Sets the config epoch of a new node.',
     },
     setConfigEpoch,
   ),

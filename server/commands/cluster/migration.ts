@@ -1,4 +1,4 @@
-/** CLUSTER MIGRATESLOTS and the like: slots that move with their keys while clients use them. */
+/** CLUSTER MIGRATESLOTS and the like: atomic slot migration. */
 import { ID_BYTES } from '../../../cluster/format/packet-layout.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
@@ -17,7 +17,7 @@ import { block, integer, text, word } from '../../../protocol/spec.js';
 import type { ServerCall } from '../../server.js';
 import type { SlotMigrations } from '../../slot-migration/migrations.js';
 import type { SlotRanges } from '../../slot-migration/ranges.js';
-import { ADMINISTRATION, askedBy, inCluster, type NodeCommand } from './in-cluster.js';
+import { ADMINISTRATION, inCluster, type NodeCommand, requesterOf } from './in-cluster.js';
 import { replyFields } from './reports.js';
 import { readSlotRanges } from './slot-ranges.js';
 import { checkMayMigrate, syncSlots } from './sync-slots.js';
@@ -47,7 +47,7 @@ const list: NodeCommand = (call) => {
 const cancel: NodeCommand = (call) => {
   const { context, slotMigrations } = call.server;
   if (!slotMigrations?.cancel()) throw NO_MIGRATIONS;
-  context.log.notice(`Canceled all in progress slot migrations (user ${askedBy(call)})`);
+  context.log.notice(`Canceled all in progress slot migrations (user ${requesterOf(call)})`);
   call.reply.ok();
 };
 
@@ -55,7 +55,7 @@ const migrate: NodeCommand = (call, { state }) => {
   const { slotMigrations } = call.server;
   checkMayMigrate(state);
   if (slotMigrations === null) return;
-  slotMigrations.begin(readMoves(call, state, slotMigrations), askedBy(call));
+  slotMigrations.begin(readMoves(call, state, slotMigrations), requesterOf(call));
   call.reply.ok();
 };
 
@@ -97,7 +97,7 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
       since: '9.0.0',
       arity: 2,
       complexity: 'O(N) for N running migrations.',
-      summary: 'Cancels all moves of slots away from this node.',
+      summary: 'Cancels all slot migrations that export from this node.',
     },
     cancel,
     { databases: 'all' },
@@ -109,7 +109,7 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
       since: '9.0.0',
       arity: 2,
       complexity: 'O(N) for N migrations in the reply.',
-      summary: 'Lists moves of slots, the latest first.',
+      summary: 'Lists slot migrations, the latest first.',
     },
     list,
   ),
@@ -132,7 +132,7 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
         ),
       ],
       complexity: 'O(N) for N slots in the ranges.',
-      summary: 'Moves slots with their keys to other nodes, without a gap in service.',
+      summary: 'Migrates slots with their keys to other nodes, atomically.',
     },
     migrate,
     { databases: 'all' },

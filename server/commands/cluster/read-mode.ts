@@ -1,6 +1,6 @@
 /**
  * READONLY and READWRITE: whether a replica in a cluster answers a client's reads or redirects them to its primary.
- * ASKING: the next request may use a slot that is on its way here.
+ * ASKING: the next request may use a slot that is being imported.
  */
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { NO_CLUSTER } from '../../../protocol/refusals/cluster.js';
@@ -41,7 +41,7 @@ const asking = command(
     flags: ['fast'],
     acl: ['connection'],
     complexity: 'O(1)',
-    summary: 'Lets the next request use a slot that is just being moved here.',
+    summary: 'Lets the next request use a slot that is being imported.',
   },
   ({ client, reply, server }: ServerCall) => {
     if (server.redirects === null) throw NO_CLUSTER;

@@ -50,7 +50,7 @@ export function replySlots(call: ServerCall, state: ClusterState): void {
   }
 }
 
-/** An encoded reply that tells of each node how to reach it. */
+/** The encoded endpoints of nodes. */
 function endpointsOf(call: ServerCall, nodes: readonly ClusterNode[]): Uint8Array {
   const reply = new ReplyWriter(call.server.context.arena, ENDPOINTS_BYTES);
   reply.resp = call.reply.resp;
@@ -58,7 +58,7 @@ function endpointsOf(call: ServerCall, nodes: readonly ClusterNode[]): Uint8Arra
   return reply.consume((bytes, start, end) => Buffer.from(bytes.subarray(start, end)));
 }
 
-/** Writes how a node can be reached, and what else may help a client to choose. */
+/** Writes a node's endpoint, ID and networking metadata. */
 function replyEndpoint(
   { client, server }: ServerCall,
   reply: ReplyWriter,

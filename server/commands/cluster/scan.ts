@@ -35,7 +35,7 @@ const DASH = 45;
 /** The cursor at which a slot begins, on whatever node. */
 const startOf = (slot: number) => `0-{${slotTag(slot)}}-0`;
 
-/** Tells this node's cursors from those of others: they are places in the order of hashes, whose key is random. */
+/** Identifies this node's hash seed. A cursor's position is valid only with the seed that produced it. */
 function fingerprintOf(hash: HashFunction): string {
   const number = hash.hash(Buffer.from('CLUSTERSCAN'), 0, 11);
   const letters = Array.from({ length: FINGERPRINT_LETTERS }, (_, i) => {

@@ -1,4 +1,4 @@
-/** CLUSTER SETSLOT: marks slots that are being moved by hand, and gives them to their new owners. */
+/** CLUSTER SETSLOT: the IMPORTING and MIGRATING states of a slot, and its assignment to a node. */
 import { closeSlot, openSlot, setSlotNode } from '../../../cluster/administration.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
@@ -32,11 +32,11 @@ import type { Server, ServerCall } from '../../server.js';
 import type { NodeCommand } from './in-cluster.js';
 import { replyOk, replyWhenSaved } from './saved-reply.js';
 
-/** From this version on, replicas carry out what they get of SETSLOT: 0xMMmmpp. */
-const FIRST_WITH_SETSLOT = 0x080000;
+/** The first version whose replicas accept a replicated CLUSTER SETSLOT, as 0xMMmmpp. */
+const MIN_SETSLOT_VERSION = 0x080000;
 const DEFAULT_TIMEOUT_MS = 2000;
 
-interface Order {
+interface SetslotRequest {
   readonly slot: number;
   readonly action: string;
   /** The node in argument 4, if there is one. */
@@ -59,13 +59,13 @@ export const setSlot: NodeCommand = (call, cluster) => {
     change();
     replyWhenSaved(call, cluster);
   } else {
-    changeReplicasFirst(call, cluster, timeoutMs, () => checked(order, keyspace, cluster)());
+    replicateSetslot(call, cluster, timeoutMs, () => checked(order, keyspace, cluster)());
   }
 };
 
-/** Returns the change that is ordered, ready to be made. @throws {Refusal} Why it must not be made. */
+/** Validates the request, and returns a function that applies it. @throws {Refusal} Why it must not be made. */
 function checked(
-  { action, nodeId, slot }: Order,
+  { action, nodeId, slot }: SetslotRequest,
   keyspace: ServerCall['keyspace'],
   { now }: ServerCluster,
 ): () => void {
@@ -110,10 +110,10 @@ function readTimeout(call: ServerCall, from: number): number {
   return timeoutMs;
 }
 
-/** The replicas that carry out SETSLOT. */
+/** The replicas that accept a replicated CLUSTER SETSLOT. */
 function replicasOf({ replication }: Server): readonly Replica[] {
   return replication.replicas.all.filter(
-    ({ state, terms }) => state === 'online' && terms.version >= FIRST_WITH_SETSLOT,
+    ({ state, terms }) => state === 'online' && terms.version >= MIN_SETSLOT_VERSION,
   );
 }
 
@@ -121,7 +121,7 @@ function replicasOf({ replication }: Server): readonly Replica[] {
  * Makes the change here once all replicas have the request. So a replica that takes over knows who
  * has the slot.
  */
-function changeReplicasFirst(
+function replicateSetslot(
   call: ServerCall,
   cluster: ServerCluster,
   timeoutMs: number,
@@ -158,7 +158,7 @@ function changeReplicasFirst(
   });
 }
 
-/** Makes a change. Meanwhile there may be a reason against it. */
+/** Applies a change, which may have become invalid during the wait. */
 function resultOf(change: () => void): Answer {
   try {
     change();

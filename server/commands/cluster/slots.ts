@@ -77,7 +77,7 @@ const addSlotRanges: NodeCommand = (call, cluster) =>
 const deleteSlotRanges: NodeCommand = (call, cluster) =>
   assign(call, cluster, slotsInRanges(call), false);
 
-const forgetSlots: NodeCommand = (call, cluster) => {
+const flushSlots: NodeCommand = (call, cluster) => {
   if (hasKeys(call)) throw FLUSHSLOTS_WITH_KEYS;
   cluster.now.change((state) => assignSlots(state, slotRanges(state.myself.slots), null));
   replyWhenSaved(call, cluster);
@@ -126,7 +126,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       arity: -3,
       args: [integer('slot', { multiple: true })],
       complexity: 'O(N) for N slots.',
-      summary: 'Gives slots without an owner to this node.',
+      summary: 'Assigns unassigned slots to this node.',
     },
     addSlots,
   ),
@@ -138,7 +138,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       arity: -4,
       args: [block('range', [integer('start-slot'), integer('end-slot')], { multiple: true })],
       complexity: 'O(N) for N slots in the ranges.',
-      summary: 'Gives ranges of slots without an owner to this node.',
+      summary: 'Assigns ranges of unassigned slots to this node.',
     },
     addSlotRanges,
   ),
@@ -163,7 +163,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       arity: -3,
       args: [integer('slot', { multiple: true })],
       complexity: 'O(N) for N slots.',
-      summary: 'Makes this node forget who owns some slots.',
+      summary: 'Marks slots as unassigned on this node.',
     },
     deleteSlots,
   ),
@@ -175,7 +175,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       arity: -4,
       args: [block('range', [integer('start-slot'), integer('end-slot')], { multiple: true })],
       complexity: 'O(N) for N slots in the ranges.',
-      summary: 'Makes this node forget who owns ranges of slots.',
+      summary: 'Marks ranges of slots as unassigned on this node.',
     },
     deleteSlotRanges,
   ),
@@ -204,9 +204,9 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       since: '3.0.0',
       arity: 2,
       complexity: 'O(1)',
-      summary: 'Makes this node forget who owns any slot.',
+      summary: 'Marks all slots of this node as unassigned.',
     },
-    forgetSlots,
+    flushSlots,
   ),
   inCluster(
     {
@@ -254,7 +254,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
         integer('timeout', { token: 'TIMEOUT', since: '8.0.0', optional: true }),
       ],
       complexity: 'O(1)',
-      summary: 'Marks a slot that is being moved, or gives it to a node.',
+      summary: 'Marks a slot as importing, migrating or stable, or assigns it to a node.',
     },
     setSlot,
   ),

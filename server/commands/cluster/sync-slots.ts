@@ -9,8 +9,8 @@ import {
   OWNERS_DIFFER,
   onlyForMigrations,
   SLOT_IS_IMPORTED,
-  SLOTS_ARE_IMPORTED_BY_HAND,
-  SLOTS_ARE_MIGRATED_BY_HAND,
+  SLOTS_IMPORTING,
+  SLOTS_MIGRATING,
   SOURCE_IS_TARGET,
   SOURCE_IS_UNKNOWN,
 } from '../../../protocol/refusals/slot-migration.js';
@@ -26,8 +26,8 @@ const FROM_TARGET: ReadonlySet<string> = new Set(['request-pause', 'request-fail
 /** @throws {Refusal} When no slots can begin to move from or to this node. */
 export function checkMayMigrate({ myself, slots }: ClusterState): void {
   if (myself.isReplica) throw MIGRATION_ON_REPLICA;
-  if (slots.importing.size > 0) throw SLOTS_ARE_IMPORTED_BY_HAND;
-  if (slots.migrating.size > 0) throw SLOTS_ARE_MIGRATED_BY_HAND;
+  if (slots.importing.size > 0) throw SLOTS_IMPORTING;
+  if (slots.migrating.size > 0) throw SLOTS_MIGRATING;
 }
 
 export const syncSlots: NodeCommand = (call, { state }) => {

@@ -12,17 +12,17 @@ import type { ServerCall } from '../../server.js';
 import { isOn } from './switch.js';
 
 /** DROP-CLUSTER-PACKET-FILTER. */
-export function ignorePackets(call: ServerCall): void {
+export function setDropFilter(call: ServerCall): void {
   const type = call.int(2);
   const { cluster } = call.server;
-  if (cluster !== null) cluster.bus.ignoredType = type;
+  if (cluster !== null) cluster.bus.dropFilter = type;
   call.reply.ok();
 }
 
 /** CLOSE-CLUSTER-LINK-ON-PACKET-DROP. */
-export function closeWhenIgnoring(call: ServerCall): void {
+export function setCloseOnDrop(call: ServerCall): void {
   const { cluster } = call.server;
-  if (cluster !== null) cluster.bus.closesWhenIgnoring = isOn(call);
+  if (cluster !== null) cluster.bus.closesOnDrop = isOn(call);
   call.reply.ok();
 }
 

@@ -28,8 +28,8 @@ import type { ServerCall } from '../../server.js';
 import { reloadAof, setFlushDelay } from './aof.js';
 import {
   closeLinks,
-  closeWhenIgnoring,
-  ignorePackets,
+  setCloseOnDrop,
+  setDropFilter,
   skipRandomPings,
   skipReconnects,
 } from './cluster.js';
@@ -58,9 +58,9 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['aof-flush-sleep', subcommand(1, 1, setFlushDelay)],
   ['assert', subcommand(0, 0, assertion)],
   ['change-repl-id', subcommand(0, 0, changeReplicationId)],
-  ['close-cluster-link-on-packet-drop', subcommand(1, 1, closeWhenIgnoring)],
+  ['close-cluster-link-on-packet-drop', subcommand(1, 1, setCloseOnDrop)],
   ['clusterlink', subcommand(3, 3, closeLinks)],
-  ['client-enforce-reply-list', subcommand(1, 1, countAllReplies)],
+  ['client-enforce-reply-list', subcommand(1, 1, setEnforceReplyList)],
   ['config-rewrite-force-all', subcommand(0, 0, rewriteWholeConfig)],
   ['delay-rdb-client-free-seconds', subcommand(1, 1, setClaimTime)],
   ['dict-resizing', subcommand(1, 1, setTableShrinking)],
@@ -68,7 +68,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['digest-value', subcommand(0, Number.POSITIVE_INFINITY, digestValues)],
   ['disable-cluster-random-ping', subcommand(1, 1, skipRandomPings)],
   ['disable-cluster-reconnection', subcommand(1, 1, skipReconnects)],
-  ['drop-cluster-packet-filter', subcommand(1, 1, ignorePackets)],
+  ['drop-cluster-packet-filter', subcommand(1, 1, setDropFilter)],
   ['error', subcommand(1, 1, replyError)],
   // There is only one way to free a client here.
   ['force-free-primary-async', subcommand(1, 1, ({ reply }) => reply.ok())],
@@ -80,7 +80,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['log', subcommand(1, 1, log)],
   ['object', subcommand(1, 2, object)],
   ['panic', subcommand(0, 0, panic)],
-  ['pause-after-fork', subcommand(1, 1, setProcessStop)],
+  ['pause-after-fork', subcommand(1, 1, setPauseAfterFork)],
   ['pause-cron', subcommand(1, 1, pauseCron)],
   ['populate', subcommand(1, 3, populate)],
   ['protocol', subcommand(1, 1, (call) => replyTestValue(call.reply, call.word(2)))],
@@ -92,7 +92,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['sdslen', subcommand(1, 1, stringLengths)],
   ['segfault', subcommand(0, 0, segfault)],
   ['set-active-expire', subcommand(1, 1, setActiveExpire)],
-  ['set-disable-deny-scripts', subcommand(1, 1, setScriptsCallAll)],
+  ['set-disable-deny-scripts', subcommand(1, 1, setDisableDenyScripts)],
   ['set-skip-checksum-validation', subcommand(1, 1, setSkipChecksums)],
   ['sleep', subcommand(1, 1, sleep)],
   ['slotmigration', subcommand(2, 2, stopSlotMigrations)],
@@ -252,7 +252,7 @@ function setActiveExpire(call: ServerCall): void {
   call.reply.ok();
 }
 
-function setScriptsCallAll(call: ServerCall): void {
+function setDisableDenyScripts(call: ServerCall): void {
   call.server.scripts.mayCallAll = isOn(call);
   call.reply.ok();
 }
@@ -263,7 +263,7 @@ function setSkipChecksums(call: ServerCall): void {
 }
 
 /** @throws {Refusal} If the server runs inside another program, which would stop too. */
-function setProcessStop(call: ServerCall): void {
+function setPauseAfterFork(call: ServerCall): void {
   const { server } = call;
   if (server.crash === null) throw debugNotSupported(call.text(1));
   server.replication.processStop.isWanted = isOn(call);
@@ -280,7 +280,7 @@ function pauseCron(call: ServerCall): void {
   call.reply.ok();
 }
 
-function countAllReplies(call: ServerCall): void {
+function setEnforceReplyList(call: ServerCall): void {
   call.server.clients.replyBuffers.countsAll = isOn(call);
   call.reply.ok();
 }

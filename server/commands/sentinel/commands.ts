@@ -1,4 +1,4 @@
-/** SENTINEL: what a Sentinel knows of the primaries it watches. Some subcommands have an old and a new name. */
+/** SENTINEL: what a Sentinel knows of the primaries it monitors. Some subcommands have an old and a new name. */
 import { type Command, command, container } from '../../../datatypes/command/command.js';
 import { replyHelp } from '../../../datatypes/command/help.js';
 import { noQuorum } from '../../../protocol/refusals/sentinel.js';
@@ -132,14 +132,14 @@ const listSentinels = command(
     arity: 3,
     args: [PRIMARY_NAME],
     complexity: 'O(N) for N other Sentinels.',
-    summary: 'Shows the other Sentinels that watch a primary.',
+    summary: 'Shows the other Sentinels that monitor a primary.',
   },
   (call: ServerCall) => replyMembers(call, 'peers'),
 );
 
 const findPrimary = renamed(
   ['get-primary-addr-by-name', 'get-master-addr-by-name'],
-  { arity: 3, args: [PRIMARY_NAME], summary: 'Says where a primary is: clients ask this first.' },
+  { arity: 3, args: [PRIMARY_NAME], summary: 'Returns the current address of a primary.' },
   (call) => {
     const { state } = serviceOf(call).sentinel;
     const address = state.primaries.get(call.text(2))?.currentAddress;
@@ -150,12 +150,12 @@ const findPrimary = renamed(
   },
 );
 
-const judge = renamed(
+const isPrimaryDownByAddr = renamed(
   ['is-primary-down-by-addr', 'is-master-down-by-addr'],
   {
     arity: 6,
     args: [text('ip'), integer('port'), integer('current-epoch'), text('runid')],
-    summary: 'Says whether a primary is down, and votes for who replaces it.',
+    summary: 'Reports whether a primary is SDOWN, and votes for a failover leader.',
   },
   (call) => {
     const { sentinel } = serviceOf(call);
@@ -225,7 +225,7 @@ export const sentinel = container(
     flushConfig,
     help,
     infoCache,
-    ...judge,
+    ...isPrimaryDownByAddr,
     ...listPrimaries,
     ...listReplicas,
     listSentinels,

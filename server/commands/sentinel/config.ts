@@ -38,7 +38,7 @@ function flag(field: 'announceHostnames' | 'resolveHostnames'): Setting {
   };
 }
 
-/** @param isLogin - Whether other Sentinels must be told: then all connections to them are opened anew. */
+/** @param isLogin - Whether it is a credential, so that the links to other Sentinels must be reconnected. */
 function plain(field: 'announceIp' | 'sentinelPass' | 'sentinelUser', isLogin: boolean): Setting {
   return {
     get: (call) => settingsOf(call)[field],

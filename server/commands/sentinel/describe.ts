@@ -16,7 +16,7 @@ export function replyInstance(
   state: SentinelState,
   instance: AnyInstance,
 ): void {
-  const fields = [...common(state, instance), ...particular(state, instance)];
+  const fields = [...commonFields(state, instance), ...fieldsOfKind(state, instance)];
   reply.map(fields.length);
   for (const [name, value] of fields) {
     reply.text(name);
@@ -24,7 +24,7 @@ export function replyInstance(
   }
 }
 
-/** Replies with all instances, but for replicas that do not want to be known. */
+/** Replies with all instances, except replicas with `replica-announced no`. */
 export function replyInstances(
   reply: ReplyWriter,
   state: SentinelState,
@@ -37,7 +37,7 @@ export function replyInstances(
   for (const instance of shown) replyInstance(reply, state, instance);
 }
 
-function common(state: SentinelState, instance: AnyInstance): Fields {
+function commonFields(state: SentinelState, instance: AnyInstance): Fields {
   const { nowMs } = state;
   const { address, isSdown, link, name, runId } = instance;
   const { lastOkReplyAtMs, lastPongAtMs, pingPendingSinceMs, refCount, pendingCommands } = link;
@@ -85,7 +85,7 @@ function flagsOf(instance: AnyInstance): readonly string[] {
   return Object.keys(flags).filter((flag) => flags[flag]);
 }
 
-function particular(state: SentinelState, instance: AnyInstance): Fields {
+function fieldsOfKind(state: SentinelState, instance: AnyInstance): Fields {
   const { nowMs } = state;
   if (instance instanceof Peer) {
     return [

@@ -27,7 +27,7 @@ export const debug = command(
     arity: -2,
     args: [block('data', [text('parameter'), text('value')], { optional: true, multiple: true })],
     complexity: 'O(N) for N parameters.',
-    summary: 'Shows or changes how often things are done, in ms.',
+    summary: 'Shows or changes the periods and timeouts of this Sentinel, in ms.',
   },
   (call: ServerCall) => {
     const { periods } = serviceOf(call).sentinel.state;

@@ -1,4 +1,4 @@
-/** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are watched, and where they are. */
+/** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are monitored, and where they are. */
 import { isIP } from 'node:net';
 import { command } from '../../../datatypes/command/command.js';
 import { globMatch } from '../../../protocol/bytes/bytes.js';
@@ -32,7 +32,7 @@ export const monitor = command(
     name: 'sentinel|monitor',
     arity: 6,
     args: [text('name'), text('ip'), integer('port'), integer('quorum')],
-    summary: 'Begins to watch a primary.',
+    summary: 'Starts monitoring a primary.',
   },
   (call: ServerCall) => {
     refuseControlCharacters(call, 2, 'SENTINEL MONITOR');
@@ -53,7 +53,7 @@ export const monitor = command(
   },
 );
 
-/** Keeps the client waiting while DNS is asked. */
+/** Blocks the client during the DNS lookup. */
 function afterLookup(
   { client, server }: ServerCall,
   lookup: Promise<string>,
@@ -80,7 +80,7 @@ export const remove = command(
     name: 'sentinel|remove',
     arity: 3,
     args: [PRIMARY_NAME],
-    summary: 'Ends watching a primary.',
+    summary: 'Stops monitoring a primary.',
   },
   (call: ServerCall) => {
     serviceOf(call).sentinel.remove(primaryNamed(call, 2));
@@ -121,7 +121,7 @@ export const failover = command(
     arity: -3,
     args: [PRIMARY_NAME, word('COORDINATED', { since: '9.0.0', optional: true })],
     complexity: '',
-    summary: 'Replaces a primary that is up by one of its replicas.',
+    summary: 'Forces a failover of a primary.',
     history: [['9.0.0', 'With `COORDINATED` the old primary hands over, and no write is lost.']],
   },
   (call: ServerCall) => {

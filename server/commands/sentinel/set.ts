@@ -128,7 +128,7 @@ export const set = command(
     name: 'sentinel|set',
     arity: -5,
     args: [PRIMARY_NAME, block('data', [text('option'), text('value')], { multiple: true })],
-    summary: 'Changes how a primary is watched.',
+    summary: 'Changes the settings of a monitored primary.',
   },
   (call: ServerCall) => {
     const primary = primaryNamed(call, 2);
@@ -137,7 +137,7 @@ export const set = command(
     try {
       while (i < call.argc) i = applyAt(call, primary, i);
     } catch (error) {
-      // What stands before the mistake is changed, and stays so.
+      // As in Valkey, the options before an invalid one stay applied.
       if (i > 3) serviceOf(call).save();
       throw error;
     }

@@ -17,7 +17,7 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
   ...['client|capa', 'client|import-source', 'client|no-touch'],
 ]);
 
-/** Sentinels send each other hellos like to servers, by PUBLISH. */
+/** A Sentinel accepts PUBLISH only for the hellos of other Sentinels. */
 function publish(call: ServerCall): void {
   if (call.text(1) !== HELLO_CHANNEL) throw ONLY_HELLOS;
   serviceOf(call).sentinel.receiveHello(call.text(2));
@@ -38,7 +38,7 @@ function info(call: ServerCall): void {
   replyText(call.reply, infoText(call.server, names));
 }
 
-const OTHER_MEANINGS: ReadonlyMap<string, (call: ServerCall) => void> = new Map([
+const OVERRIDES: ReadonlyMap<string, (call: ServerCall) => void> = new Map([
   ['info', info],
   ['publish', publish],
   ['role', role],
@@ -48,7 +48,7 @@ const OTHER_MEANINGS: ReadonlyMap<string, (call: ServerCall) => void> = new Map(
 export function sentinelCommands(commands: readonly Command[]): readonly Command[] {
   const own = commands.flatMap((each): readonly Command[] => {
     const { spec, subcommands } = each;
-    const run = OTHER_MEANINGS.get(spec.name);
+    const run = OVERRIDES.get(spec.name);
     if (run !== undefined) return [command(spec, run)];
     if (!SHARED.has(spec.name)) return [];
     if (subcommands === undefined) return [each];

@@ -67,7 +67,7 @@ function checkTwin(t: Test, { table, fields, memory }: Twin): void {
   table.check();
   t.strictSame([...contentsOf(table)].sort(), [...fields].sort());
   const times = [...fields.values()].map((field) => field.atMs).filter((atMs) => atMs !== NEVER);
-  t.equal(table.expiries.soonestMs, Math.min(...times));
+  t.equal(table.expiries.earliestMs, Math.min(...times));
   t.equal(table.expiries.countBefore(1500), times.filter((atMs) => atMs < 1500).length);
   t.equal(memory.arena.usedBytes, memory.arena.capacity(table.head) + table.bytes(0));
 }
