@@ -109,8 +109,14 @@ export class StreamLog {
   /** As `append`, but the bytes are part of the stream only after `release`. */
   prepare(bytes: Uint8Array, start: number, end: number): void {
     // First, as `append` drops blocks that are far behind the end of the stream.
+    const released = this.end;
     this.heldBack += end - start;
-    this.append(bytes, start, end);
+    try {
+      this.append(bytes, start, end);
+    } finally {
+      // Without memory, only a part was added.
+      this.heldBack = this.written - released;
+    }
   }
 
   /** Releases what `prepare` added, but for the last `count` bytes. */

@@ -1,8 +1,10 @@
 /** Functions that the bitmap commands share: they read bit offsets, and make strings long enough to change in place. */
+
 import { BIT_OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from '../../protocol/refusals/strings.js';
-import { type Call, MAX_STRING_BYTES } from '../command/call.js';
+import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Encoding, NEVER, Type, type ValueView } from '../store/entry.js';
+import { MAX_STRING_BYTES } from '../string/value.js';
 
 /** Argument `i` as a bit offset. @throws {Refusal} BIT_OFFSET_OUT_OF_RANGE, also beyond the longest string. */
 export function readBitOffset(call: Call, i: number): number {

@@ -75,9 +75,6 @@ export interface KeyWait {
   readonly replacedArguments?: ReadonlyMap<number, Uint8Array>;
 }
 
-/** The longest string whatever the settings say, in bytes: lengths are stored as int32. */
-export const MAX_STRING_BYTES = 2 ** 31 - 1;
-
 export abstract class Call extends RequestArguments {
   /** Whether the request comes from the primary or the append-only file. It must succeed, so limits do not apply. */
   mustObey = false;
@@ -92,10 +89,9 @@ export abstract class Call extends RequestArguments {
   /** Whether lookups update the access word of keys. CLIENT NO-TOUCH turns it off. */
   abstract readonly touchesKeys: boolean;
 
-  /** The longest string that the command may make. `proto-max-bulk-len` does not bind the primary or the AOF. */
+  /** `proto-max-bulk-len`, which does not bind the primary or the AOF. */
   get maxStringBytes(): number {
-    const { protoMaxBulkLen } = this.keyspace.settings;
-    return this.mustObey ? MAX_STRING_BYTES : Math.min(protoMaxBulkLen, MAX_STRING_BYTES);
+    return this.mustObey ? Number.POSITIVE_INFINITY : this.keyspace.settings.protoMaxBulkLen;
   }
 
   /** Whether the client's user may read every key. SORT asks: it finds keys by patterns, not by its arguments. */

@@ -16,7 +16,7 @@ import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import type { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
-import { requireConsumer } from './deliver.js';
+import { isNewConsumer, propagateIfIdle, requireConsumer } from './deliver.js';
 import type { Group } from './group.js';
 import { propagateClaim, propagateGroupId } from './propagation.js';
 import {
@@ -98,6 +98,7 @@ export const xclaim = command(
     const options = readOptions(call, idsEnd);
     call.effects.propagateNothing();
     const hasAdvanced = advanceLastId(group, options.lastId);
+    const isNew = isNewConsumer(call, group, 3);
     const consumer = requireConsumer(call, 1, group, 3);
     const claim: Claim = { stream, group, consumer, minIdleMs, ...options };
     const deferred = call.reply.defer();
@@ -119,6 +120,7 @@ export const xclaim = command(
       entries++;
     }
     call.reply.resolveArray(deferred, entries);
+    if (isNew) propagateIfIdle(call, 1, group, 3);
     if (!hasAdvanced) return;
     call.changedWithoutEvent(1, 1);
     // A propagated claim contains the group's last ID, so XGROUP SETID is needed only without one.
@@ -159,6 +161,7 @@ export const xautoclaim = command(
     const [stream, group] = requireGroup(call, streamOf(call, ref));
     if (count >= TOO_LARGE_COUNT) throw XAUTOCLAIM_COUNT_TOO_HIGH;
     call.effects.propagateNothing();
+    const isNew = isNewConsumer(call, group, 3);
     const consumer = requireConsumer(call, 1, group, 3);
     const deliveredAtMs = call.clock.now();
     const claim = {
@@ -172,6 +175,7 @@ export const xautoclaim = command(
     };
     group.pending.seek(id, place);
     replyAutoClaim(call, claim, place, count);
+    if (isNew) propagateIfIdle(call, 1, group, 3);
   },
 );
 

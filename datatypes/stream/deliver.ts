@@ -34,6 +34,18 @@ export function requireConsumer(
   return consumer;
 }
 
+/** Whether `requireConsumer` would create a consumer that replicas and the AOF have to hear of. */
+export function isNewConsumer(call: Call, group: Group, i: number): boolean {
+  if (!call.effects.propagates) return false;
+  return group.consumer(call.buffer, call.start(i), call.end(i)) === undefined;
+}
+
+/** Propagates a new consumer that got no entry, so that no XCLAIM implies it. Valkey 9.1 forgets to. */
+export function propagateIfIdle(call: Call, keyAt: number, group: Group, i: number): void {
+  if (group.consumer(call.buffer, call.start(i), call.end(i))?.pending.size !== 0) return;
+  propagateConsumer(call, call.bytes(keyAt), group, call.bytes(i));
+}
+
 /** Creates the consumer named in argument `i`, which must not exist. */
 export function createConsumer(call: Call, keyAt: number, group: Group, i: number): Consumer {
   const consumer = group.addConsumer(call.buffer, call.start(i), call.end(i), call.clock.now());

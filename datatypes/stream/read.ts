@@ -1,4 +1,5 @@
 /** XREAD and XREADGROUP: entries of several streams after given IDs, or entries that a group has not read yet. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   INVALID_STREAM_ID,
@@ -17,7 +18,14 @@ import { command } from '../command/command.js';
 import { readMilliseconds } from '../command/options.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { Type } from '../store/entry.js';
-import { deliverNew, replyHistory, requireConsumer } from './deliver.js';
+import type { Consumer } from './consumers.js';
+import {
+  deliverNew,
+  isNewConsumer,
+  propagateIfIdle,
+  replyHistory,
+  requireConsumer,
+} from './deliver.js';
 import type { Group } from './group.js';
 import { replyEntry, scratchOf, streamOf } from './shared.js';
 import type { Stream } from './value.js';
@@ -249,13 +257,23 @@ function serve(call: Call, request: ReadRequest, source: Source): boolean {
     reply.resolveArray(deferred, entries);
     return true;
   }
-  const consumer = requireConsumer(
-    call,
-    source.keyAt,
-    group,
-    request.groupAt + 1,
-    request.needsAck,
-  );
+  const consumerAt = request.groupAt + 1;
+  const isNew = request.needsAck && isNewConsumer(call, group, consumerAt);
+  const consumer = requireConsumer(call, source.keyAt, group, consumerAt, request.needsAck);
+  const isServed = serveConsumer(call, request, source, stream, group, consumer);
+  if (isNew) propagateIfIdle(call, source.keyAt, group, consumerAt);
+  return isServed;
+}
+
+function serveConsumer(
+  call: Call,
+  request: ReadRequest,
+  source: Source,
+  stream: Stream,
+  group: Group,
+  consumer: Consumer,
+): boolean {
+  const { after } = source;
   if (!source.wantsNew) {
     replyKey(call, source.keyAt);
     const delivered = replyHistory(call, stream, consumer, group, after, request.count);

@@ -19,9 +19,12 @@ export function replyString(call: Call, ref: Ref): void {
   call.reply.bulkFrom(value.block, value.bytes, value.start, value.end);
 }
 
-/** @throws {Refusal} STRING_TOO_LONG when `bytes` exceeds `Call.maxStringBytes`. */
+/** The longest string whatever the settings say, in bytes: lengths are stored as int32. */
+export const MAX_STRING_BYTES = 2 ** 31 - 1;
+
+/** @throws {Refusal} STRING_TOO_LONG when `bytes` exceeds `proto-max-bulk-len` or MAX_STRING_BYTES. */
 export function checkStringLength(call: Call, bytes: number): void {
-  if (bytes > call.maxStringBytes) throw STRING_TOO_LONG;
+  if (bytes > call.maxStringBytes || bytes > MAX_STRING_BYTES) throw STRING_TOO_LONG;
 }
 
 /** Sets the key in argument `keyAt` to argument `valueAt`, and sends the keyspace event `set`. */

@@ -12,22 +12,66 @@ import type { AofRequests, RequestParts, Word } from './aof-requests.js';
 /** Number of requests written in one step. */
 const REQUESTS_PER_PART = 64;
 
-/** Writes a stream in steps. */
+/**
+ * Writes a stream in steps.
+ *
+ * XCLAIM makes only entries pending that exist. So an entry that is pending, but was deleted or trimmed, is added as a
+ * placeholder and removed again. Valkey leaves such entries out of the pending lists.
+ */
 export function* streamRequests(out: AofRequests, key: Uint8Array, stream: Stream): RequestParts {
-  yield* entries(out, key, stream);
+  const { entriesAdded, lastId, length, maxDeletedId } = stream;
+  const setId = (added: number | bigint) => {
+    const options = ['ENTRIESADDED', String(added), 'MAXDELETEDID', maxDeletedId.toString()];
+    out.request('XSETID', key, lastId.toString(), ...options);
+  };
+  const placeholders = yield* pendingWithoutEntry(stream);
+  yield* entries(out, key, stream, placeholders);
+  const written = length + placeholders.length;
   // An empty stream is created by adding an entry that is trimmed at once.
-  if (stream.length === 0) out.request('XADD', key, 'MAXLEN', '0', '0-1', 'x', 'y');
-  const { lastId, maxDeletedId, entriesAdded } = stream;
-  const added = ['ENTRIESADDED', String(entriesAdded), 'MAXDELETEDID', maxDeletedId.toString()];
-  out.request('XSETID', key, lastId.toString(), ...added);
+  if (written === 0) out.request('XADD', key, 'MAXLEN', '0', '0-1', 'x', 'y');
+  // XSETID takes no fewer than there are.
+  setId(BigInt(entriesAdded) < BigInt(written) ? written : entriesAdded);
   for (const group of stream.groups) yield* groupRequests(out, key, group);
+  if (placeholders.length === 0) return;
+  // Those before the first entry are trimmed: XDEL would raise the stream's max-deleted-entry-id.
+  const first = length === 0 ? new StreamId().toMax() : stream.edgeId(false, new StreamId());
+  for (const id of placeholders) if (id.compare(first) > 0) out.request('XDEL', key, id.toString());
+  out.request('XTRIM', key, 'MAXLEN', String(length));
+  setId(entriesAdded);
 }
 
-function* entries(out: AofRequests, key: Uint8Array, stream: Stream): RequestParts {
+/** The IDs that are pending in some group but no longer in the stream, in their order. */
+function* pendingWithoutEntry(stream: Stream): Generator<void, StreamId[]> {
+  const found = new Map<string, StreamId>();
+  const [place, id, { lastId }] = [new RecordPlace(), new StreamId(), stream];
+  let seen = 0;
+  for (const { pending } of stream.groups) {
+    for (let more = pending.toFirst(place); more; more = pending.next(place)) {
+      pending.readId(place, id);
+      if (id.compare(lastId) <= 0 && !stream.find(id)) found.set(`${id}`, new StreamId().copy(id));
+      if (++seen % REQUESTS_PER_PART === 0) yield;
+    }
+  }
+  return [...found.values()].sort((one, other) => one.compare(other));
+}
+
+function* entries(
+  out: AofRequests,
+  key: Uint8Array,
+  stream: Stream,
+  placeholders: readonly StreamId[],
+): RequestParts {
+  let next = 0;
+  const addPlaceholdersUpTo = (last: StreamId) => {
+    for (let id = placeholders[next]; id && id.compare(last) <= 0; id = placeholders[++next]) {
+      out.request('XADD', key, id.toString(), 'x', 'y');
+    }
+  };
   const cursor = new StreamCursor(stream.node);
   cursor.begin(stream, new StreamId(), new StreamId().toMax(), false);
   for (let written = 1; cursor.next(); written++) {
     const { node } = cursor;
+    addPlaceholdersUpTo(node.id);
     const { listpack } = node;
     const words: Word[] = ['XADD', key, node.id.toString()];
     node.startFields();
@@ -41,6 +85,7 @@ function* entries(out: AofRequests, key: Uint8Array, stream: Stream): RequestPar
     for (const word of words) out.word(word);
     if (written % REQUESTS_PER_PART === 0) yield;
   }
+  addPlaceholdersUpTo(new StreamId().toMax());
 }
 
 function* groupRequests(out: AofRequests, key: Uint8Array, group: Group): RequestParts {

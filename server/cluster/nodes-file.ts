@@ -162,7 +162,8 @@ export class NodesFile {
         step = 'write tmp cluster config file';
         writeWhole(file, bytes);
         step = 'sync tmp cluster config file';
-        if (isSynced) await file.syncAsync();
+        // Always: after a power cut, the name could otherwise lead to a file without its contents.
+        await file.syncAsync();
       } finally {
         file.close();
       }

@@ -235,8 +235,7 @@ export class Replication implements ReplicasHost {
   askForAcknowledgements(): void {
     this.isAskWanted = false;
     if (this.isReplica || this.log === null) return;
-    this.log.append(GETACK, 0, GETACK.length);
-    this.parts.replies.flushSoon();
+    this.appendControl(GETACK);
   }
 
   /** Asks at the end of this round, once for all who wait. In a pause the offset stands still, so it asks after that. */
@@ -251,9 +250,19 @@ export class Replication implements ReplicasHost {
 
   /** Sends a request to all replicas at once, which changes no data. */
   tellReplicas(request: readonly string[]): void {
-    const bytes = encodeRequest(request);
-    this.log?.append(bytes, 0, bytes.length);
+    this.appendControl(encodeRequest(request));
     this.feedAll();
+  }
+
+  /** Adds a request to the stream that changes no data. Half of one would garble all that follows. */
+  private appendControl(request: Uint8Array): void {
+    try {
+      this.log?.append(request, 0, request.length);
+    } catch (error) {
+      this.context.unexpected('in the replication stream', error);
+      this.changeLost();
+    }
+    this.parts.replies.flushSoon();
   }
 
   /** Sends the stream to all replicas: before the replies of a round, so that nobody reads what is not on its way. */
@@ -552,8 +561,7 @@ export class Replication implements ReplicasHost {
     // A failover waits for a replica to reach the offset, which must therefore stand still.
     if (this.isReplica || failover.state !== 'no-failover' || cluster?.isHandingOver) return;
     this.pingedAtMs = this.context.clock.elapsedMs();
-    this.log?.append(PING, 0, PING.length);
-    this.parts.replies.flushSoon();
+    this.appendControl(PING);
   }
 
   /** `client-output-buffer-limit replica`. */

@@ -18,10 +18,13 @@ function listen({ server }: StartedServer): string[] {
   effects.notify = (database, _class, event, key) => {
     reported.push(`${database.id} ${event} ${text(key)}`);
   };
+  const { propagateAs, propagateBefore } = effects;
   effects.propagateAs = (request) => {
+    propagateAs.call(effects, request);
     reported.push(`> ${request.map(text).join(' ')}`);
   };
   effects.propagateBefore = (database, request) => {
+    propagateBefore.call(effects, database, request);
     reported.push(`${database.id} > ${request.map(text).join(' ')}`);
   };
   return reported;

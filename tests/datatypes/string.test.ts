@@ -11,7 +11,9 @@ function listen({ server }: StartedServer): { events: string[]; sent: string[] }
   effects.hasListeners = true;
   effects.propagates = true;
   effects.notify = (_database, _class, event, key) => heard.events.push(`${event}:${text(key)}`);
+  const propagateAs = effects.propagateAs.bind(effects);
   effects.propagateAs = (words) => {
+    propagateAs(words);
     heard.sent.push(words.map((one) => (typeof one === 'string' ? one : text(one))).join(' '));
   };
   return heard;

@@ -188,6 +188,23 @@ function sameRequest(ours: Words, theirs: Words): boolean {
   return isSame || namesFewerFields(ours, real);
 }
 
+/**
+ * A known fault of Valkey 9.1.2: it does not propagate a new consumer that got no entry. Drops such requests, and a
+ * transaction that is then no longer needed. Each request ends with its database, as SELECT may come at another place.
+ */
+function withoutConsumers(requests: readonly Words[]): Words[] {
+  const kept: Words[] = [];
+  let database = '';
+  let multiAt = -1;
+  for (const words of requests) {
+    if (words[0] === 'SELECT') database = words[1];
+    else if (words[0] === 'MULTI') multiAt = kept.push(words) - 1;
+    else if (words[0] === 'EXEC' && kept.length - multiAt <= 2) kept.splice(multiAt, 1);
+    else if (words[1] !== 'CREATECONSUMER') kept.push([...words, database]);
+  }
+  return kept;
+}
+
 function same(ours: readonly Words[], real: readonly Words[]): boolean {
   return ours.length === real.length && ours.every((words, i) => sameRequest(words, real[i] ?? []));
 }
@@ -245,6 +262,10 @@ t.test(
       const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
       const [mine, other] = [ours.read(), real.read()];
       if (same(mine, other)) continue;
+      // The SELECT before a consumer moves, and is compared in the replication stream below.
+      const plain = (requests: Words[]) =>
+        withoutConsumers(requests.filter(([name]) => name !== 'SELECT'));
+      if (same(plain(mine), plain(other))) continue;
       differences.push(
         `${words.join(' ').slice(0, 200)} -> ${replies[0].slice(0, 60)} / ${replies[1].slice(0, 60)}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
       );
@@ -254,7 +275,7 @@ t.test(
     for (const [i, one] of [wire, reference.wire].entries()) {
       await ask(one, ['PUBLISH', 'channel', 'last message']);
       const [text = ''] = (await replicas[i]?.until(/^.*last message\r\n/s)) ?? [];
-      streams.push(requestsIn(text).filter(([name]) => name !== 'ping'));
+      streams.push(withoutConsumers(requestsIn(text).filter(([name]) => name !== 'ping')));
       replicas[i]?.close();
     }
     const [mine = [], other = []] = streams;

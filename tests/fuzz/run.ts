@@ -1,7 +1,9 @@
 /** `npm run fuzz`: runs trials until it is stopped, or the given number of them. */
+
 import { Argument, Command } from 'commander';
 import { faultOfCrashes } from '../server/replication/chaos/crashes.js';
 import { runReplicas } from '../server/replication/chaos/run-many.js';
+import { runLifeCycles } from '../simulation/trial.js';
 import { Laboratory } from './laboratory.js';
 import { report } from './report.js';
 
@@ -35,6 +37,7 @@ const runCrashes: Runner = async (first, count, onEnd) => {
 };
 
 const RUNNERS: Readonly<Record<string, Runner>> = {
+  lifecycles: runLifeCycles,
   requests: runRequests,
   replicas: runReplicas,
   crashes: runCrashes,
@@ -50,10 +53,10 @@ const program = new Command('npm run fuzz --')
   .addArgument(
     new Argument(
       '[what]',
-      'clients that attack a server, replicas in virtual time, or processes that are killed',
+      'life cycles of whole servers, clients that attack a server, replicas in virtual time, or processes that are killed',
     )
       .choices(Object.keys(RUNNERS))
-      .default('requests'),
+      .default('lifecycles'),
   )
   .option(
     '--seed <number>',

@@ -1,4 +1,5 @@
 /** A server inside the test's process, with a manual clock and a check for memory leaks at the end. */
+import assert from 'node:assert/strict';
 import type { Test } from 'tap';
 import { ManualClock } from '../../datatypes/clock.js';
 import {
@@ -8,6 +9,7 @@ import {
   type ValkeyServer,
 } from '../../server/index.js';
 import { closeWithoutLeaks } from './leaks.js';
+import { recordPropagation } from './replay.js';
 
 export { closeWithoutLeaks };
 
@@ -21,7 +23,8 @@ export interface StartedServer {
 }
 
 /**
- * Starts a server. When the test ends, the server is closed and checked for memory leaks. It listens on a port only
+ * Starts a server. When the test ends, the server is closed and checked for memory leaks, and what it has
+ * propagated is replayed: see `recordPropagation`. It listens on a port only
  * with `listen: true`.
  */
 export async function startServer(
@@ -30,7 +33,12 @@ export async function startServer(
 ): Promise<StartedServer> {
   const clock = options.clock ?? new ManualClock();
   const server = await createServer({ listen: false, seed: 1, ...options, clock });
-  t.teardown(() => closeWithoutLeaks(server));
+  const replay = recordPropagation(server.engine);
+  t.teardown(async () => {
+    const difference = await replay();
+    await closeWithoutLeaks(server);
+    assert.equal(difference, null, `what was propagated gives other data: ${difference}`);
+  });
   return {
     server,
     clock: server.clock,

@@ -111,7 +111,9 @@ function finish(call: ServerCall, migrations: SlotMigrations): void {
   const name = given.get('name');
   const state = given.get('state')?.toLowerCase();
   if (name === undefined || state === undefined) throw SYNTAX_ERROR;
-  if (!migrations.jobs.some((job) => job.name === name)) throw NO_SUCH_MIGRATION;
+  // A replica or an AOF may have lost track of a move, e.g. by a restart: its keys are deleted by other requests.
+  const isKnown = call.mustObey || migrations.jobs.some((job) => job.name === name);
+  if (!isKnown) throw NO_SUCH_MIGRATION;
   if (state !== 'success' && state !== 'failed') throw SYNTAX_ERROR;
   migrations.finish(name, state, given.get('message') ?? '');
   call.server.context.effects.forcePropagation();

@@ -1,5 +1,5 @@
 /** DEBUG LOADAOF and AOF-FLUSH-SLEEP. */
-import { AOF_RELOAD_FAILED } from '../../../protocol/refusals/persistence.js';
+import { AOF_RELOAD_FAILED, LOADING } from '../../../protocol/refusals/persistence.js';
 import type { ReplyWriter } from '../../../protocol/reply.js';
 import type { Client } from '../../clients/state/client.js';
 import type { SlicedWork } from '../../persistence/aof-load.js';
@@ -9,6 +9,7 @@ import type { Server, ServerCall } from '../../server.js';
 /** Replaces all data by that in the append-only file. Other clients are served only while a slow script runs. */
 export function reloadAof(call: ServerCall): void {
   const { server, client, reply, effects } = call;
+  if (server.context.dataset.phase !== 'serving') throw LOADING;
   const pieces = server.aof.reload();
   server.loading.blocksEventLoop = !call.mayBlock;
   try {

@@ -1,6 +1,7 @@
 /** DEBUG RELOAD: saves the data and loads it again. */
 import {
   BARE_ERROR,
+  LOADING,
   RELOAD_FAILED,
   RELOAD_OPTIONS,
 } from '../../../protocol/refusals/persistence.js';
@@ -9,6 +10,7 @@ import type { ServerCall } from '../../server.js';
 
 export function reload(call: ServerCall): void {
   const { server, reply } = call;
+  if (server.context.dataset.phase !== 'serving') throw LOADING;
   const options = new Set<string>();
   for (let i = 2; i < call.argc; i++) options.add(readOption(call, i));
   if (!options.has('nosave') && !server.rdbSave.save()) throw BARE_ERROR;

@@ -1,0 +1,66 @@
+/** Settings that are drawn at random, for each server by itself: none of them may make its copy of the data differ. */
+import type { Random } from '../../datatypes/random.js';
+import { oneOf } from '../helpers/seeded.js';
+
+const YES_NO = ['yes', 'no'];
+
+export const DRAWN: Readonly<Record<string, readonly string[]>> = {
+  appendonly: ['yes', 'yes', 'no'],
+  appendfsync: ['always', 'everysec', 'everysec', 'no'],
+  'aof-use-rdb-preamble': YES_NO,
+  'aof-timestamp-enabled': YES_NO,
+  'auto-aof-rewrite-min-size': ['20000', '64mb'],
+  save: ['', '3600 1', '3600 1', '1 20'],
+  rdbcompression: YES_NO,
+  'rdb-key-save-delay': ['0', '0', '1000', '5000'],
+  'key-load-delay': ['0', '0', '1000'],
+  'loading-process-events-interval-bytes': ['1024', '2097152'],
+  'stop-writes-on-bgsave-error': YES_NO,
+  'replica-ignore-disk-write-errors': YES_NO,
+  'repl-diskless-sync': YES_NO,
+  'repl-diskless-sync-delay': ['0', '0', '1'],
+  'repl-diskless-load': ['disabled', 'on-empty-db', 'flush-before-load', 'swapdb'],
+  'dual-channel-replication-enabled': YES_NO,
+  'repl-backlog-size': ['16384', '1mb'],
+  'repl-backlog-ttl': ['1', '3600'],
+  'replica-lazy-flush': YES_NO,
+  'lazyfree-lazy-expire': YES_NO,
+  'lazyfree-lazy-server-del': YES_NO,
+  'hash-max-listpack-entries': ['0', '4', '512'],
+  'hash-max-listpack-value': ['64', '20000'],
+  'set-max-intset-entries': ['0', '512'],
+  'set-max-listpack-entries': ['0', '128'],
+  'zset-max-listpack-entries': ['0', '128'],
+  'list-max-listpack-size': ['1', '4', '-2'],
+  'list-compress-depth': ['0', '1'],
+  'stream-node-max-entries': ['2', '100'],
+  'maxmemory-policy': ['noeviction', 'volatile-lru', 'volatile-lfu', 'volatile-ttl'],
+  maxmemory: ['0', '0', '0', '0', '1500kb'],
+  activedefrag: YES_NO,
+};
+
+export const FIXED = {
+  'enable-debug-command': 'yes',
+  'repl-timeout': '5',
+  'repl-ping-replica-period': '1',
+  'shutdown-timeout': '1',
+  'busy-reply-threshold': '1',
+  'active-defrag-ignore-bytes': '1',
+  databases: '4',
+};
+
+/** Failovers happen only on demand, so that the world knows when one may lose writes. */
+export const CLUSTER = {
+  'cluster-enabled': 'yes',
+  'cluster-databases': '4',
+  'cluster-node-timeout': '3000',
+  'cluster-manual-failover-timeout': '1000',
+  'cluster-replica-no-failover': 'yes',
+  'cluster-allow-replica-migration': 'no',
+  'cluster-require-full-coverage': 'no',
+};
+
+export function drawSettings(random: Random): Record<string, string> {
+  const drawn = Object.entries(DRAWN).map(([name, values]) => [name, oneOf(random, values)]);
+  return { ...FIXED, ...Object.fromEntries(drawn) };
+}

@@ -1,0 +1,72 @@
+/** Whole life cycles on a simulated disk, clock and network. `npm run fuzz` runs seeds without end. */
+import t from 'tap';
+import { Random } from '../../datatypes/random.js';
+import type { ArgumentSpec } from '../../protocol/spec.js';
+import { COMMANDS } from '../../server/commands/index.js';
+import { peek } from '../helpers/contents.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { startServer } from '../helpers/server.js';
+import { REGRESSIONS } from './regressions.js';
+import { Requests, writeSpecs } from './requests.js';
+import { runTrial } from './trial.js';
+
+const SEEDS = runSize(3, 30);
+const MAX_SEEDS_TO_FIND = 60;
+
+t.setTimeout(1_800_000);
+
+t.test(`files, replicas and the ledger agree in ${SEEDS} runs`, async (t) => {
+  t.setTimeout(0);
+  for (let seed = 1; seed <= SEEDS; seed++)
+    t.equal((await runTrial(seed)).fault, null, `seed ${seed}`);
+});
+
+t.test('a seed always gives the same steps', LONG_RUN_ONLY, async (t) => {
+  t.setTimeout(0);
+  const stepsOf = async () => (await runTrial(3)).trace.filter((line) => line.includes(' < '));
+  t.same(await stepsOf(), await stepsOf());
+});
+
+const tokensOf = (args: readonly ArgumentSpec[] = []): string[] =>
+  args.flatMap((arg) => [...(arg.token ? [arg.token] : []), ...tokensOf(arg.arguments)]);
+
+t.test('the generator makes each write command succeed with each of its options', async (t) => {
+  t.setTimeout(0);
+  const { server, clock } = await startServer(t);
+  const specs = writeSpecs(COMMANDS);
+  const requests = new Requests(new Random(1), specs, {
+    now: () => clock.now(),
+    payload: (ofFunctions) =>
+      peek(server.engine, 0, ...(ofFunctions ? ['function', 'dump'] : ['dump', 'string0'])) ?? '',
+  });
+  // Within a transaction nothing blocks.
+  const succeeds = async (words: readonly string[]) => {
+    await server.call('MULTI');
+    await server.call(...words.map((word) => Buffer.from(word, 'latin1'))).catch(() => {});
+    const replies = await server.call('EXEC').catch((error) => [error]);
+    return !(replies[0] instanceof Error);
+  };
+  const missing: string[] = [];
+  for (const spec of specs) {
+    const wanted = new Set(['', ...tokensOf(spec.args)]);
+    for (let i = 0; i < 1500 && wanted.size > 0; i++) {
+      if (i % 100 === 50) await server.call('FLUSHALL');
+      if (i % 3 === 2) for (const words of requests.fill().slice(-6)) await succeeds(words);
+      const words = requests.next(spec);
+      if (await succeeds(words)) for (const word of ['', ...words]) wanted.delete(word);
+    }
+    missing.push(...[...wanted].map((token) => `${spec.name} ${token}`));
+  }
+  t.same(missing, []);
+});
+
+for (const [name, putBack] of Object.entries(REGRESSIONS)) {
+  t.test(`it finds the fault again when ${name}`, LONG_RUN_ONLY, async (t) => {
+    t.setTimeout(0);
+    t.teardown(putBack());
+    let seed = 0;
+    let fault: string | null = null;
+    while (fault === null && seed < MAX_SEEDS_TO_FIND) ({ fault } = await runTrial(++seed));
+    t.not(fault, null, `with seed ${seed}`);
+  });
+}
