@@ -32,6 +32,10 @@ export function continueElection(state: ClusterState): void {
     logCantFailover(state, DATA_TOO_OLD);
     return;
   }
+  if (isMidSync(state, primary)) {
+    logCantFailover(state, 'A full sync is replacing the data.');
+    return;
+  }
   // The votes of a manual failover are valid only while the primary pauses writes.
   if (state.election?.isManual && !state.manualFailover?.canStart) {
     resetElection(state, 'news that the primary has failed');
@@ -83,6 +87,12 @@ function logCantFailover(
 
 function needsFailover({ manualFailover, settings }: ClusterState, primary: ClusterNode): boolean {
   return manualFailover?.canStart === true || (primary.isFailed && !settings.replicaNoFailover);
+}
+
+/** Whether a promotion would end a load, or find the data gone that a manual failover has counted on. */
+function isMidSync({ host, manualFailover }: ClusterState, primary: ClusterNode): boolean {
+  const agreedOffset = primary.isFailed ? 0 : (manualFailover?.primaryOffset ?? 0);
+  return host.isLoading() || host.replicationOffset() < agreedOffset;
 }
 
 /** Whether the replication link was up recently enough for `cluster-replica-validity-factor`. */

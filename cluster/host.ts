@@ -37,6 +37,8 @@ export interface ClusterHost {
   replicationOffset(): number;
   /** False while a script or MIGRATE is unfinished: it may still add to the replication stream, pause or not. */
   isStreamSettled(): boolean;
+  /** Whether the data of a full sync is being loaded. */
+  isLoading(): boolean;
   /** For how long the primary has sent nothing; `Infinity` if it never has, 0 if this server is a primary. */
   primarySilentMs(): number;
 

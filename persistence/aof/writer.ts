@@ -251,7 +251,7 @@ export class AofWriter implements PropagationSink {
       if (this.pendingSyncs > 0) this.reportSlowSync();
       if (!this.writeBuffer(file)) return;
     }
-    if (!this.isSynced) this.syncIfDue(file);
+    if (!this.isSynced || this.syncError !== null) this.syncIfDue(file);
   }
 
   /** Ends the file with the place of its data in the replication stream. Nothing may be buffered. */
@@ -272,7 +272,7 @@ export class AofWriter implements PropagationSink {
 
   /** Whether nothing is left to write or to sync. */
   get isIdle(): boolean {
-    return this.buffer.used === 0 && this.isSynced;
+    return this.buffer.used === 0 && this.isSynced && this.syncError === null;
   }
 
   /** Syncs the file. @throws {Error} When the system cannot. */
@@ -381,7 +381,9 @@ export class AofWriter implements PropagationSink {
   private syncIfDue(file: AppendFile): void {
     const { host } = this;
     const { appendfsync, noAppendfsyncOnRewrite } = host.settings;
-    if (appendfsync === 'no' || (noAppendfsyncOnRewrite && host.isSaving())) return;
+    // Writes are refused after a failed fsync until one succeeds, so it is retried under any policy.
+    const isOff = appendfsync === 'no' || (noAppendfsyncOnRewrite && host.isSaving());
+    if (isOff && this.syncError === null) return;
     if (appendfsync === 'always') this.syncOrDie(file);
     else if (host.elapsedMs() - this.syncedAtMs >= SYNC_PERIOD_MS) this.startSync(file);
   }
@@ -397,6 +399,7 @@ export class AofWriter implements PropagationSink {
       );
     }
     host.addLatency('aof-fsync-always', host.elapsedMs() - startMs);
+    this.syncError = null;
     this.noteSynced(this.fileBytes, this.offsetWritten);
   }
 

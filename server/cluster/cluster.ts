@@ -86,6 +86,7 @@ export class ServerCluster {
       replicateFrom: (primary, needsFullSync) => effects.replicateFrom(primary, needsFullSync),
       promote: () => effects.promote(),
       replicationOffset: () => effects.replicationOffset(),
+      isLoading: () => context.dataset.phase === 'loading',
       isStreamSettled: () => !context.effects.isMidTransaction,
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),

@@ -5,12 +5,14 @@
  * If it is turned on while the server is running, it begins with a rewrite. Until that is complete, changes are written
  * to a temporary file, and after a crash the server still finds the old files.
  */
+
 import type { DiskAppendFile } from '../../persistence/aof/append-file.js';
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
 import { FileLock } from '../../persistence/file-lock.js';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
@@ -300,7 +302,7 @@ export class Aof {
 
   /** Returns the log message for an error. */
   failureText(error: unknown): string {
-    if (!(error instanceof StepError)) return String(error);
+    if (!(error instanceof StepError)) return isError(error) ? error.message : String(error);
     return `${error.message}: ${systemErrorText(error.cause)}`;
   }
 

@@ -119,7 +119,9 @@ export class RdbSave implements SnapshotJob {
 
   /** Saves synchronously. Returns false if that failed; the error is logged. */
   save(): boolean {
-    const { context } = this;
+    const { context, running } = this;
+    // Replicas that wait for the file would be sent this one, which is newer than their offset.
+    if (running?.onEnd && running.file instanceof BackgroundFile) this.abort();
     this.saveCount++;
     this.warnIfShared();
     let file: BlockingFile | null = null;

@@ -189,6 +189,10 @@ export class ModelProcess implements BusProcess, ClusterHost {
     return this.node.isSynced || this.node.follows === '' ? this.node.offset : 0;
   }
 
+  isLoading(): boolean {
+    return false;
+  }
+
   isStreamSettled(): boolean {
     return true;
   }

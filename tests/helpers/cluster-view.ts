@@ -26,6 +26,7 @@ export function enterCluster(server: Server): ClusterView {
     replicateFrom() {},
     promote() {},
     replicationOffset: () => 0,
+    isLoading: () => false,
     isStreamSettled: () => true,
     primarySilentMs: () => 0,
     pauseWrites() {},

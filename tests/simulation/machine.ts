@@ -26,6 +26,9 @@ const DAY_MS = 86_400_000;
 const ALARMING =
   /^(Unexpected error|== CRITICAL|Cannot save the DB|Cannot write the AOF|A step of)/;
 
+/** The old owner takes writes again, although the new one may have taken over. */
+const TIMED_OUT = /^(Manual failover timed out|Write loss risk)/;
+
 /** What a machine needs of the world. */
 export interface Site {
   readonly random: Random;
@@ -34,6 +37,7 @@ export interface Site {
   readonly folder: string;
   note(line: string): void;
   fault(text: string): void;
+  mayLose(reason: string): void;
   /** A snapshot of these contents begins. */
   snapshotBegan(server: Server): void;
   exited(machine: Machine, code: number): void;
@@ -73,15 +77,11 @@ export class Machine {
     const config = new Config();
     const system = new SystemNetwork(new Tls(config, this.clock, SILENT), config.values);
     this.network = new ServerNetwork(site.network, site.network.join(), system);
+    this.network.member.server = this;
   }
 
   get host(): string {
     return this.network.member.ownHost;
-  }
-
-  /** As `LocalNetwork` knows a server. */
-  get engine() {
-    return { context: { network: this.network } };
   }
 
   get isReplica(): boolean {
@@ -95,6 +95,7 @@ export class Machine {
     const log = (line: string) => {
       if (this.server !== server) return;
       site.note(`${this.name}: ${line.slice(0, 600)}`);
+      if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
       const isInjected = this.hasLackedMemory && /injected|OOM|EXECABORT/.test(line);
       if (ALARMING.test(line) && !isInjected) site.fault(`${this.name} logs: ${line}`);
     };

@@ -190,11 +190,10 @@ export class Requests {
       case 'width':
       case 'height':
         return this.pick(['1', '500', '900000']);
+      // Other bounds by name would be unspecified: the members have different scores.
       case 'min':
       case 'max':
-        return this.pick(
-          type === 'string' ? ['-', '+', '[a', '(c', '0', '2'] : ['-inf', '+inf', '1', '(3'],
-        );
+        return this.pick(type === 'string' ? ['-', '+', '0', '2'] : ['-inf', '+inf', '1', '(3']);
     }
     if (spec.group === 'stream' && type === 'string' && name !== 'field' && name !== 'value') {
       const special = { xadd: '9-*', xreadgroup: '>', xtrim: '2' }[spec.name] ?? '0';

@@ -41,6 +41,7 @@ export const DRAWN: Readonly<Record<string, readonly string[]>> = {
 
 export const FIXED = {
   'enable-debug-command': 'yes',
+  'hide-user-data-from-log': 'no',
   'repl-timeout': '5',
   'repl-ping-replica-period': '1',
   'shutdown-timeout': '1',

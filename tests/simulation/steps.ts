@@ -121,7 +121,10 @@ export class Steps {
       : '';
     this.target = this.random.int(20) === 0 ? this.any : world.ownerOf(requests.tag);
     this.database = this.random.int(2) * this.random.int(DATABASES);
-    void this.tell(this.target, ['select', this.database], ...make());
+    const made = make();
+    // As in Valkey, PFCOUNT caches its result in the value, also on a replica.
+    if (this.target.isReplica && made.some((words) => words.includes('pfcount'))) return;
+    void this.tell(this.target, ['select', this.database], ...made);
   }
 
   private some(): Words[] {
