@@ -175,7 +175,7 @@ export class Steps {
         ? [set, migrate]
         : [['multi'], set, migrate, ...this.some(), ['exec']];
     });
-    if (this.world.isCluster && this.random.int(3) === 0) this.failover();
+    if (this.world.isCluster && this.random.int(3) === 0) void this.failover();
   }
 
   append(): void {
