@@ -1,4 +1,5 @@
 /** REPLICAOF and ROLE; SYNC, PSYNC and REPLCONF, which replicas and primaries send. */
+import { isNodeIdText } from '../../cluster/format/texts.js';
 import { command } from '../../datatypes/command/command.js';
 import { NO_CLUSTER } from '../../protocol/refusals/cluster.js';
 import {
@@ -185,8 +186,9 @@ const REPLCONF_OPTIONS: ReadonlyMap<string, ReplconfReader> = new Map<string, Re
       const { cluster } = call.server;
       const id = call.text(i);
       if (cluster === null) throw NO_CLUSTER;
+      // Kept despite the error: a new replica may connect before its handshake on the cluster bus is over.
+      if (isNodeIdText(id)) terms.nodeId = id;
       if (cluster.state.nodes.get(id) === undefined) throw unknownNode(id);
-      terms.nodeId = id;
     },
   ],
   [

@@ -5,7 +5,7 @@
  * small request, are timed in batches of up to 16, and each gets an equal share. A short call is still timed by itself,
  * and so can reach the command log, whenever it may have been slow:
  *
- * - it is the first of its turn, which covers every client that does not pipeline;
+ * - it has arrived alone, as all calls of a client that does not pipeline;
  * - its reply is large, or it has allocated or freed much memory;
  * - an earlier batch took as long as `commandlog-execution-slower-than`, for a cause that the above did not show;
  * - a setting asks for the time of every call (`isExact`).
@@ -75,6 +75,11 @@ export class Timing {
     this.turnStartMs = atMs;
     this.countBefore = this.context.stats.commandsProcessed;
     if (this.singlesLeft === 0) this.singlesLeft = 1;
+  }
+
+  /** The turn has several requests, so its first one can be in a batch too. */
+  notePipeline(): void {
+    if (this.singlesLeft === 1) this.singlesLeft = 0;
   }
 
   endTurn(): void {

@@ -14,6 +14,7 @@ import { ReplyMode } from '../clients/state/options.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Executor } from '../execution/executor.js';
+import type { Timing } from '../execution/timing.js';
 import { Prefetcher } from './prefetch.js';
 import type { RoundRobin } from './round-robin.js';
 
@@ -23,7 +24,7 @@ export interface InputParts {
   readonly commands: CommandTable;
   readonly clients: Clients;
   readonly replies: Pick<Replies, 'closeAfter' | 'error' | 'limits'>;
-  readonly executor: Pick<Executor, 'serve'>;
+  readonly executor: Pick<Executor, 'serve'> & { readonly timing: Pick<Timing, 'notePipeline'> };
 }
 
 export class Input {
@@ -103,6 +104,7 @@ export class Input {
     if (takesTurns) roundRobin.begin(client);
     while (!client.blocked && !client.paused) {
       prefetcher.parse(client, bytes, end);
+      if (prefetcher.count > 1) executor.timing.notePipeline();
       for (let i = 0; i < prefetcher.count; i++) {
         prefetcher.selectHash(i);
         executor.serve(client, prefetcher.request(i), prefetcher.entry(i));

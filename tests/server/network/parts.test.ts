@@ -24,7 +24,7 @@ function startInput(t: Test, settings = {}) {
   const replies = makeReplies(context, clients);
   const served: string[] = [];
   const executor = {
-    timing: { lastReadMs: 0 },
+    timing: { lastReadMs: 0, notePipeline: () => {} },
     serve: (client: Client, request: { argument(i: number): Uint8Array }) => {
       const word = Buffer.from(request.argument(1)).toString();
       if (word === 'block') client.blocked = true;
