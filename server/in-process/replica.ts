@@ -30,7 +30,12 @@ const REFUSED_LOGIN = /\b(NOAUTH|NOPERM|WRONGPASS|Unable to AUTH)\b/;
  */
 export function followFromStart(replica: ReplicatingServer, primary: ReplicatingServer): void {
   const address = replicationAddress(primary, replica.engine);
-  setLogin(replica, primary);
+  if (!setLogin(replica, primary)) {
+    throw new Error(
+      'Cannot start a replica: no user of the primary with a known password may run PING, REPLCONF and PSYNC. ' +
+        'Add one to `users`, or set primaryuser and primaryauth in `config`',
+    );
+  }
   const place = primary.engine.replication.placeForReplica();
   replica.replaceData(primary.snapshot());
   const { primaryLink } = replica.engine;
@@ -50,20 +55,16 @@ export function replicationAddress(server: ReplicatingServer, peer: Server): Add
 /**
  * Sets `primaryuser` and `primaryauth`, unless the test has given a password.
  *
- * @throws {Error} When the primary wants a password, and none is known.
+ * @returns False if the primary wants a password, and none is known.
  */
-export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer): void {
-  if (givenValue(replica.setup.config, 'primaryauth') !== undefined) return;
+export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer): boolean {
+  if (givenValue(replica.setup.config, 'primaryauth') !== undefined) return true;
   const login = findLogin(primary, REPLICA_COMMANDS);
-  if (login === undefined) {
-    throw new Error(
-      'Cannot start a replica: no user of the primary with a known password may run PING, REPLCONF and PSYNC. ' +
-        'Add one to `users`, or set primaryuser and primaryauth in `config`',
-    );
-  }
+  if (login === undefined) return false;
   const { config } = replica.engine.context;
   config.override('primaryuser', login.user);
   config.override('primaryauth', login.password);
+  return true;
 }
 
 /** The engine of the server's primary; null if that is no running server of its network. */
@@ -157,7 +158,10 @@ export async function withoutSyncDelay(
   primaries: readonly Server[],
   wait: () => Promise<void>,
 ): Promise<void> {
-  const configs = [...new Set(primaries)].map(({ context }) => context.config);
+  const configs = [...new Set(primaries)]
+    .map(({ context }) => context.config)
+    // Another restart may be under way, and will put the setting back.
+    .filter(({ values }) => values.replDisklessSyncDelay > 0);
   const delays = configs.map((config) => config.text('repl-diskless-sync-delay'));
   for (const config of configs) config.override('repl-diskless-sync-delay', '0');
   try {

@@ -55,7 +55,8 @@ export class Redis extends IORedis {
       return new Redis({ ...this.options, ...changed });
     });
     setMethod(Redis.prototype, 'setStatus', changeStatus);
-    Object.defineProperty(Redis, 'Cluster', { value: Cluster });
+    // In vitest's vm pools, the enumerable properties of this class are the exports of the module.
+    Object.defineProperty(Redis, 'Cluster', { value: Cluster, enumerable: true });
   }
 
   /** @returns The promise of the reply; undefined, without running the command, if it must be sent as usual. */

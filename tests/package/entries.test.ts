@@ -93,6 +93,7 @@ t.test(
     t.equal(required.default, imported.Redis);
     t.equal(required.Redis, imported.Redis);
     t.equal(typeof imported.Cluster, 'function');
+    t.ok(Object.keys(required).includes('Cluster'), 'also for the vm pools of vitest');
     t.equal(typeof required.Command, 'function');
   },
 );

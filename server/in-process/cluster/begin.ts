@@ -21,8 +21,8 @@ export async function beginCluster(nodes: readonly ClusterMember[], shards: numb
     const { context, replication } = node.engine;
     // Clients are not told of replicas at the offset 0: these have no data yet.
     replication.resume({ id: context.runId, offset: 1 });
-    // After a failover, each node may be a replica.
-    if (nodes.length > shards) setLogin(node, node);
+    // Each node may become a replica, and CLUSTER MIGRATESLOTS logs in likewise.
+    setLogin(node, node);
   }
   for (const [i, node] of nodes.entries()) {
     const primary = nodes[primaryIndex(i, shards) ?? -1];

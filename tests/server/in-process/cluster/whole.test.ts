@@ -145,6 +145,12 @@ for (const [name, handOver] of Object.entries(HANDOVERS)) {
   });
 }
 
+t.test('Nodes without replicas log in to each other too', async (t) => {
+  const cluster = await startCluster(t, { config: { requirepass: 'sécret' }, data: DATA });
+  await HANDOVERS['CLUSTER MIGRATESLOTS'](cluster);
+  t.match(cluster.nodes[0].dump(), { a: 'a' });
+});
+
 t.test('Subscribers and blocked clients have been told when moveSlots resolves', async (t) => {
   const cluster = await startCluster(t, { replicas: 1 });
   const from = cluster.primaryOf('ch');
