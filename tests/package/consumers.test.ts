@@ -141,7 +141,7 @@ t.test('the package works with the latest runners and clients', { skip }, async 
   for (const runner of ['vitest', 'jest']) {
     await t.test(`the example for ${runner} passes`, async () => {
       cpSync(join(EXAMPLES, runner), join(path, runner), { recursive: true });
-      run(join(path, runner), 'npm', 'test', '--silent');
+      run(join(path, runner), 'npm', 'test', '--silent', '--', '--testTimeout=120000');
     });
   }
 

@@ -2,7 +2,10 @@
 import t from 'tap';
 import { createServer } from 'valkey-ts';
 import { startServer } from '../../helpers/library.js';
+import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 
+/** Many times what the clock waits for before it moves. */
+const MAX_WRITES = 200_000;
 const READER = 'on >read ~* +@read';
 const LOGINS = {
   requirepass: { config: { requirepass: 'secret' } },
@@ -65,3 +68,22 @@ t.test('A write of the test waits for MIGRATE, and is not lost', async (t) => {
   t.same([await migrated, read], ['OK', 'new']);
   t.same([source.dump(), target.dump()], [{ k: 'new' }, { k: 'old' }]);
 });
+
+t.test(
+  'The clock advances although a client never stops writing to a primary',
+  LONG_RUN_ONLY,
+  async (t) => {
+    const { call, clock, server } = await startServer(t);
+    await startServer(t, { replicaOf: server });
+    let isDone = false;
+    const advanced = clock.advance(1).finally(() => {
+      isDone = true;
+    });
+    for (let i = 0; !isDone && i < MAX_WRITES; i++) {
+      await call('INCR', 'n');
+      await new Promise(setImmediate);
+    }
+    t.ok(isDone);
+    await advanced;
+  },
+);
