@@ -14,7 +14,13 @@ import {
   receiveFail,
   receivePong,
 } from './failure-detection.js';
-import { type PingType, receiveExtensions, receiveGossip, sendPing } from './gossip.js';
+import {
+  type PingType,
+  probeGossip,
+  receiveExtensions,
+  receiveGossip,
+  sendPing,
+} from './gossip.js';
 import {
   bindLink,
   changeAddress,
@@ -341,8 +347,9 @@ export class Cluster {
     } else if (link.node === null && sender.id !== state.myself.id) {
       const ip = sender.ip || state.host.peerIp(link);
       const node = startHandshake(state, ip, sender.ports, true);
-      // Its gossip is ignored until the handshake is over: one forged MEET could fill the node table.
-      if (node !== undefined) bindLink(state, link, node);
+      if (node === undefined) return;
+      bindLink(state, link, node);
+      probeGossip(state, packet.gossip);
     }
   }
 

@@ -1,6 +1,6 @@
 /** The gossip section and the extensions of PING, PONG and MEET. */
 import { markFailedIfQuorum } from './failure-detection.js';
-import { changeAddress, removeNode } from './handshake.js';
+import { changeAddress, removeNode, startHandshake } from './handshake.js';
 import { ClusterNode, type Link, NO_EXTENSIONS, nameOf } from './node.js';
 import { type Extensions, type Gossip, NodeFlag, type Packet, PFAIL_OR_FAIL } from './packet.js';
 import type { ClusterState } from './state.js';
@@ -102,6 +102,21 @@ export function receiveGossip(
   }
 }
 
+/**
+ * The gossip of a node in handshake is not believed, or one forged MEET could fill the node table. But if that
+ * handshake times out, another member is the way into the cluster. So one is pinged, and added if it replies.
+ */
+export function probeGossip(state: ClusterState, entries: readonly Gossip[]): void {
+  const entry = entries.find((one) => isNewNode(state, one));
+  if (entry !== undefined) startHandshake(state, entry.ip, entry.ports, true);
+}
+
+/** Whether gossip names an unknown node that has an address, and is not blacklisted. */
+function isNewNode({ nodes, nowMs }: ClusterState, { flags, id, ip }: Gossip): boolean {
+  if ((flags & (NodeFlag.noAddr | NodeFlag.handshake)) !== 0 || ip === '') return false;
+  return nodes.get(id) === undefined && !nodes.blacklistAt(nowMs).has(id);
+}
+
 function processGossipEntry(
   state: ClusterState,
   sender: ClusterNode,
@@ -138,9 +153,7 @@ function logReport(
 /** The sender has completed a handshake with this node, so none is needed here. */
 function addGossipedNode(state: ClusterState, entry: Gossip): void {
   const { nodes, nowMs } = state;
-  const isReachable = (entry.flags & (NodeFlag.noAddr | NodeFlag.handshake)) === 0;
-  if (!isReachable || entry.ip === '') return;
-  if (nodes.blacklistAt(nowMs).has(entry.id)) return;
+  if (!isNewNode(state, entry)) return;
   // Its shard ID is random until its first packet.
   const node = new ClusterNode(
     entry.id,

@@ -11,20 +11,20 @@ const ROLES = NodeFlag.primary | NodeFlag.replica;
 /**
  * Starts a handshake with the node at an address.
  *
- * @param isInbound - Whether that node has sent MEET, so that it needs none.
+ * @param skipsMeet - Whether PING is sent instead of MEET, e.g. because that node has sent MEET itself.
  * @returns The node, under a random ID until it replies; undefined if such a handshake is running.
  */
 export function startHandshake(
   state: ClusterState,
   ip: string,
   ports: NodePorts,
-  isInbound: boolean,
+  skipsMeet: boolean,
 ): ClusterNode | undefined {
   for (const { ip: other, isInHandshake, ports: known } of state.nodes) {
     if (isInHandshake && other === ip && known.bus === ports.bus) return undefined;
   }
   const { host, nowMs } = state;
-  const flags = NodeFlag.handshake | (isInbound ? 0 : NodeFlag.meet);
+  const flags = NodeFlag.handshake | (skipsMeet ? 0 : NodeFlag.meet);
   const node = new ClusterNode(host.randomId(), host.randomId(), flags, nowMs);
   node.ip = ip;
   node.ports = ports;

@@ -270,15 +270,14 @@ export class RequestParser {
     if (!limits.isStream && this.parsePlainWords(bytes, end, request)) return Parsed.complete;
     request.clear();
     const newline = bytes.subarray(this.at, end).indexOf(LF);
-    if (bytes.subarray(this.at, newline < 0 ? end : this.at + newline).includes(0)) {
-      return this.refuse('NUL byte in inline request');
-    }
     if (newline < 0) {
       return end - this.at > INLINE_LIMIT_BYTES
         ? this.refuse('too big inline request')
         : Parsed.needsMore;
     }
     const lineEnd = this.at + newline;
+    if (bytes.subarray(this.at, lineEnd).includes(0))
+      return this.refuse('NUL byte in inline request');
     const stop = newline > 0 && bytes[lineEnd - 1] === CR ? lineEnd - 1 : lineEnd;
     const words = splitWords(bytes.subarray(this.at, stop));
     if (words === null) {

@@ -480,7 +480,10 @@ export class Executor implements CommandRunner {
 
   /** Times and records a call that has just ended, and has run no other commands. */
   private timeLast(call: ClientCall, entry: CommandEntry, replyBytes: number): void {
-    this.parts.accounting.record(call, entry, this.timing.measure(entry, replyBytes), replyBytes);
+    const usec = this.timing.measure(entry, replyBytes);
+    if (this.timing.mayReachThreshold(usec, replyBytes))
+      this.parts.accounting.record(call, entry, usec, replyBytes);
+    else if (this.context.config.values.latencyTracking) entry.recordLatency(usec);
   }
 
   /** Times a command by itself, with all that it ran. */

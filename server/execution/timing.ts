@@ -143,6 +143,11 @@ export class Timing {
     return Math.floor(usec);
   }
 
+  /** Whether a call with a short request may belong in the command log. Lower thresholds set `isExact`. */
+  mayReachThreshold(usec: number, replyBytes: number): boolean {
+    return usec >= MAX_SHORT_USEC || replyBytes > SHORT_REPLY_BYTES;
+  }
+
   /** Divides the time since the clock was last read among the calls of the batch. */
   endBatch(): void {
     const { batchSize } = this;

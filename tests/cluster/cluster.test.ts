@@ -362,14 +362,20 @@ t.test('gossip in the MEET of an unknown node adds no nodes', async (t) => {
     pingSentAt: 0,
     pongReceivedAt: 0,
   };
+  const gossip = [1, 2, 3].map((i) => ({ ...entry, id: `${i}`.repeat(40), ip: `10.9.8.${i}` }));
   first.process.do((cluster) => {
-    const packet = { type: 'meet', sender, gossip: [entry], extensions: NO_EXTENSIONS } as const;
+    const packet = { type: 'meet', sender, gossip, extensions: NO_EXTENSIONS } as const;
     // The model has no connection for this link.
     first.process.send = () => {};
     cluster.received(cluster.accepted(), packet);
   });
-  t.equal(first.state.nodes.size, 4, 'the sender is in handshake');
-  t.equal(first.state.nodes.get(entry.id), undefined);
+  const added = first.state.nodes.list.slice(3);
+  t.same(
+    added.map(({ isInHandshake }) => isInHandshake),
+    [true, true],
+    'the sender, and one node that is probed',
+  );
+  for (const { id } of gossip) t.equal(first.state.nodes.get(id), undefined);
 });
 
 t.test('one BUMPEPOCH overtakes a dead node with an equal or higher epoch', async (t) => {
