@@ -1,4 +1,5 @@
 /** A machine with its folder, clock and address, and the server process that runs on it, if one does. */
+
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '../../datatypes/random.js';
@@ -10,6 +11,8 @@ import { SystemNetwork } from '../../server/context/network.js';
 import { connectAs, LocalConnection } from '../../server/in-process/local-connection.js';
 import type { LocalNetwork } from '../../server/in-process/network/local-network.js';
 import { ServerNetwork } from '../../server/in-process/network/server-network.js';
+import { builtInModule } from '../../server/modules/code.js';
+import { BUILT_IN_MODULES } from '../../server/modules/names.js';
 import { Server } from '../../server/server.js';
 import { Tls } from '../../server/tls/tls.js';
 import { type Contents, contentsOf } from '../helpers/contents.js';
@@ -45,8 +48,17 @@ export interface Site {
 
 function configOf(settings: Readonly<Record<string, string>>): Config {
   const config = new Config();
-  for (const [name, value] of Object.entries(settings)) config.override(name, value);
+  for (const [name, value] of Object.entries(settings)) {
+    if (name.includes('.')) config.moduleSettings.set(name, [value]);
+    else config.override(name, value);
+  }
   return config;
+}
+
+function loadModules({ context, modules }: Server): void {
+  for (const path of BUILT_IN_MODULES) {
+    modules.load({ module: builtInModule(path), path, args: [] }, context.config.moduleSettings);
+  }
 }
 
 export class Machine {
@@ -114,6 +126,7 @@ export class Machine {
       },
     });
     this.server = server;
+    loadModules(server);
     this.hasLackedMemory = false;
     this.network.member.engine = server;
     const { facts } = server.rdbSave;
@@ -214,6 +227,7 @@ export class Machine {
       seed: 1,
       commands: TABLE.copy(),
     });
+    loadModules(server);
     try {
       await server.lifecycle.startFromDisk();
       if (warnings.some((line) => ALARMING.test(line))) throw new Error('a request failed');

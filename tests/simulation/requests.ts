@@ -1,7 +1,9 @@
 /** Every write command with every option, generated from the specs, with keys and elements on the store's boundaries. */
+
 import type { Command } from '../../datatypes/command/command.js';
 import type { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
+import { bloomRequest, jsonRequest, jsonText } from '../helpers/module-requests.js';
 import { oneOf } from '../helpers/seeded.js';
 
 /** A request, as byte strings. */
@@ -55,6 +57,8 @@ export class Requests {
   private readonly random: Random;
   private readonly specs: readonly CommandSpec[];
   private readonly surroundings: Surroundings;
+  /** The share of requests for JSON and Bloom, whose specs describe no arguments. Half of the runs have none. */
+  private readonly moduleShare: number;
   private spec: CommandSpec;
 
   constructor(random: Random, specs: readonly CommandSpec[], surroundings: Surroundings) {
@@ -62,9 +66,16 @@ export class Requests {
     this.specs = specs;
     this.surroundings = surroundings;
     this.spec = specs[0];
+    this.moduleShare = this.pick([0, 0, 0.2, 0.6]);
   }
 
-  next(spec = oneOf(this.random, this.specs)): Words {
+  next(given?: CommandSpec): Words {
+    const { random } = this;
+    if (given === undefined && random.unit() < this.moduleShare) {
+      if (random.int(3) === 0) return bloomRequest(random, () => this.key('bloom'));
+      return jsonRequest(random, () => this.key('json'));
+    }
+    const spec = given ?? this.pick(this.specs);
     this.spec = spec;
     const words = spec.name.split('|');
     this.sequence(spec.args ?? [], words, {});
@@ -73,6 +84,10 @@ export class Requests {
 
   /** Makes a value, often a large one, for the other commands to work on. */
   fill(): Words[] {
+    if (this.random.unit() < this.moduleShare) {
+      const [a, list] = [jsonText(this.random, 2), jsonText(this.random, 2)];
+      return [['json.set', this.key('json'), '$', `{"a":${a},"list":[${list}],"n":1,"text":""}`]];
+    }
     const count = this.pick([1, 3, 3, 5, 5, 20, 129, 513, 1100]);
     const names = Array.from({ length: count }, (_, i) => (i < 4 ? this.element() : `${i}`));
     const group = this.pick([
@@ -114,6 +129,7 @@ export class Requests {
 
   key(group: string = this.spec.group): string {
     const kinds = ['string', 'list', 'set', 'sorted_set', 'geo', 'hash', 'stream', 'hyperloglog'];
+    if (this.moduleShare > 0) kinds.push('json', 'bloom');
     const kind = group === 'bitmap' ? 'string' : group;
     const isAny = kind === 'generic' || this.random.int(20) === 0;
     const name = `${this.tag}${isAny ? this.pick(kinds) : kind}${this.random.int(2)}`;

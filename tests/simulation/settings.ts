@@ -37,6 +37,11 @@ export const DRAWN: Readonly<Record<string, readonly string[]>> = {
   'maxmemory-policy': ['noeviction', 'volatile-lru', 'volatile-lfu', 'volatile-ttl'],
   maxmemory: ['0', '0', '0', '0', '1500kb'],
   activedefrag: YES_NO,
+  'json.max-path-limit': ['128', '128', '3'],
+  'json.max-document-size': ['0', '0', '2000'],
+  'bf.bloom-capacity': ['2', '100'],
+  'bf.bloom-use-random-seed': YES_NO,
+  'bf.bloom-memory-usage-limit': ['134217728', '1000'],
 };
 
 export const FIXED = {
