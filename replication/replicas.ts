@@ -102,7 +102,7 @@ export interface Replica {
 }
 
 /** How the data goes to replicas: by the RDB file, or straight to their connections. */
-export type SyncWay = 'file' | 'connections';
+export type SyncWay = 'disk' | 'socket';
 
 export interface ReplicasSettings {
   readonly replTimeout: number;
@@ -198,7 +198,7 @@ export class Replicas {
     for (const replica of replicas) {
       replica.servedBy = way;
       replica.streamFrom = offset;
-      replica.isReadingMark = way === 'connections';
+      replica.isReadingMark = way === 'socket';
     }
   }
 
@@ -271,7 +271,7 @@ export class Replicas {
   tick(nowMs: number): void {
     const timeoutMs = this.host.settings.replTimeout * 1000;
     for (const replica of this.byLink.values()) {
-      const isWaiting = replica.state === 'wait_bgsave' && replica.servedBy !== 'connections';
+      const isWaiting = replica.state === 'wait_bgsave' && replica.servedBy !== 'socket';
       if (isWaiting) this.host.keepAlive(replica);
       // Who asked by SYNC never acknowledges anything. While data is sent, the host sees whether it is taken.
       const acknowledges = replica.state === 'online' && !replica.isOld;
@@ -287,7 +287,7 @@ export class Replicas {
    */
   private joinFile(): void {
     const waiting = this.all.filter(({ state }) => state === 'wait_bgsave');
-    const served = waiting.filter(({ servedBy }) => servedBy === 'file');
+    const served = waiting.filter(({ servedBy }) => servedBy === 'disk');
     const [first] = served;
     if (first === undefined) return;
     const isStreamKept = served.some(({ terms }) => !terms.wantsDataOnly);
@@ -317,13 +317,13 @@ export class Replicas {
     // The RDB file has all data, in the newest version.
     const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
     if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
-      this.host.startSync(waiting, 'file', contents);
+      this.host.startSync(waiting, 'disk', contents);
       return;
     }
     const waitedMs = nowMs - Math.min(...waiting.map(({ sinceMs }) => sinceMs));
     const isFull = replDisklessSyncMaxReplicas > 0 && waiting.length >= replDisklessSyncMaxReplicas;
     if (!replDisklessSync || waitedMs >= replDisklessSyncDelay * 1000 || isFull) {
-      this.host.startSync(waiting, 'connections', contents);
+      this.host.startSync(waiting, 'socket', contents);
     }
   }
 }

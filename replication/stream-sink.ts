@@ -1,6 +1,6 @@
 /** Writes propagated requests into the replication stream, with SELECT where the database changes. */
 import { Destination, type PropagationSink } from '../persistence/propagation.js';
-import type { StreamLog } from './stream-log.js';
+import type { StreamLog } from './replication-buffer.js';
 
 const UNKNOWN = -1;
 

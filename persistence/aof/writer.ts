@@ -17,7 +17,7 @@ import { integerLength } from '../../protocol/bytes/numbers.js';
 import { Destination, type PropagationSink } from '../propagation.js';
 import { AppendBuffer } from './append-buffer.js';
 import type { AppendFile } from './append-file.js';
-import { placeLine, type StreamPlace } from './place-line.js';
+import { placeLine, type StreamPlace } from './position-line.js';
 
 export interface AofWriterSettings {
   readonly appendfsync: 'always' | 'everysec' | 'no';

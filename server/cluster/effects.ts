@@ -3,8 +3,8 @@
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
-import type { DataSync } from '../replication/data-sync.js';
-import type { PrimaryLink } from '../replication/primary-link.js';
+import type { DataSync } from '../replication/replica/full-sync.js';
+import type { PrimaryLink } from '../replication/replica/primary-link.js';
 import type { Replication } from '../replication/replication.js';
 import type { ShutdownWait } from '../replication/shutdown-wait.js';
 import type { ClusterEffects } from './cluster.js';

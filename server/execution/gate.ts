@@ -25,7 +25,7 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { Monitors } from '../pubsub/monitor.js';
-import type { ReplicaLimits } from '../replication/replica-limits.js';
+import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { Access } from './access.js';
 
 const ATTACK_LOG_PERIOD_MS = 60_000;

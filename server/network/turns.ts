@@ -14,7 +14,7 @@ import type { CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Executor } from '../execution/executor.js';
 import type { Gate } from '../execution/gate.js';
-import type { PrimaryStream } from '../replication/primary-stream.js';
+import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import { Input } from './input.js';
 import { RoundRobin } from './round-robin.js';
 

@@ -9,7 +9,7 @@
 import { closeSync, openSync } from 'node:fs';
 import type { AofDirectory } from '../../persistence/aof/directory.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
-import { readPlaceLine, type StreamPlace } from '../../persistence/aof/place-line.js';
+import { readPlaceLine, type StreamPlace } from '../../persistence/aof/position-line.js';
 import { AofRead, AofReader } from '../../persistence/aof/reader.js';
 import { readFully, withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';

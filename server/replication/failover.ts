@@ -5,11 +5,11 @@
  * primary. Since both have the same data, neither needs a full sync.
  */
 
-import type { PrimaryAddress } from '../../replication/following.js';
+import type { PrimaryAddress } from '../../replication/handshake.js';
 import type { Replica } from '../../replication/replicas.js';
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
-import type { PrimaryLink } from './primary-link.js';
+import type { PrimaryLink } from './replica/primary-link.js';
 import type { Replication } from './replication.js';
 
 /** As INFO names them. */

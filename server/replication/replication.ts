@@ -9,8 +9,8 @@ import { nextTick } from '../../datatypes/event-loop.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
-import { whyNotContinue } from '../../replication/continuing.js';
-import { History, type HistoryPlace } from '../../replication/history.js';
+import { whyNotContinue } from '../../replication/partial-resync.js';
+import { History, type HistoryPlace } from '../../replication/replication-ids.js';
 import {
   newTerms,
   type Replica,
@@ -19,7 +19,7 @@ import {
   type ReplicaTerms,
   type SyncWay,
 } from '../../replication/replicas.js';
-import { StreamLog } from '../../replication/stream-log.js';
+import { StreamLog } from '../../replication/replication-buffer.js';
 import { StreamSink } from '../../replication/stream-sink.js';
 import type { Clients } from '../clients/clients.js';
 import type { Pause } from '../clients/pause.js';
@@ -30,11 +30,11 @@ import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
-import { Feed } from './feed.js';
-import { FullSync } from './full-sync.js';
-import { PayloadLink } from './payload.js';
-import { ProcessStop } from './process-stop.js';
-import { StreamClaims } from './stream-claims.js';
+import { Feed } from './primary/feed.js';
+import { FullSync } from './primary/full-sync.js';
+import { PayloadLink } from './primary/rdb-transfer.js';
+import { ProcessStop } from './pause-after-fork.js';
+import { StreamClaims } from './primary/psync-waits.js';
 
 const TICK_MS = 1000;
 const COUNT_DIGITS = 4;
@@ -308,7 +308,7 @@ export class Replication implements ReplicasHost {
     context.log.notice('Waiting for end of BGSAVE for SYNC');
     this.announceData(client, log, offset);
     parts.replies.flush();
-    this.replicas.syncBegan([replica], 'file', offset);
+    this.replicas.syncBegan([replica], 'disk', offset);
     this.fullSync.join(new PayloadLink(client, context));
   }
 

@@ -32,7 +32,7 @@ import { serverIdentity } from '../context/version.js';
 import type { Gate } from '../execution/gate.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
-import type { ReplicaLimits } from '../replication/replica-limits.js';
+import type { ReplicaLimits } from '../replication/replica/limits.js';
 import { ScriptFlag } from './script-flags.js';
 import type { ScriptRun } from './script-run.js';
 

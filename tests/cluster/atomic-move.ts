@@ -6,7 +6,7 @@
  */
 import { grantSlots, takeSlots } from '../../cluster/administration.js';
 import { broadcastPong } from '../../cluster/gossip.js';
-import { SHORTEST_GRANT_MS } from '../../server/slot-migration/job.js';
+import { SHORTEST_GRANT_MS } from '../../server/cluster/slot-migration/job.js';
 import type { ModelNode } from './model-node.js';
 import type { World } from './world.js';
 

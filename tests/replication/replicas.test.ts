@@ -24,7 +24,7 @@ function start(settings: Partial<ReplicasSettings> = {}) {
     },
     joinSync(replica, offset) {
       asked.push(`${replica.link} joins at ${offset}`);
-      replicas.syncBegan([replica], 'file', offset);
+      replicas.syncBegan([replica], 'disk', offset);
     },
     keepAlive: ({ link }) => asked.push(`alive ${link}`),
     feed: ({ link }, offset) => asked.push(`feed ${link} from ${offset}`),
@@ -50,7 +50,7 @@ t.test('replicas that come within the delay share a snapshot', async (t) => {
   replicas.asked(2, able(), false, 2000);
   t.same(taken(), ['alive 1']);
   replicas.tick(5000);
-  t.same(taken(), ['alive 1', 'alive 2', 'sync 1,2 by connections']);
+  t.same(taken(), ['alive 1', 'alive 2', 'sync 1,2 by socket']);
   for (const replica of replicas.all) replicas.dataSent(replica, 6000);
   t.same(taken(), [], 'a mark ends the data: nothing may follow before the first acknowledgement');
   t.equal(replicas.get(1)?.hasLoaded, false, 'it has the data only once it is loaded');
@@ -64,7 +64,7 @@ t.test('a replica that cannot read a mark gets the file, and the stream at once'
   const { replicas, taken } = start();
   replicas.asked(1, newTerms(), true, 0);
   replicas.tick(1000);
-  t.same(taken(), ['alive 1', 'sync 1 by file']);
+  t.same(taken(), ['alive 1', 'sync 1 by disk']);
   for (const replica of replicas.all) replicas.dataSent(replica, 2000);
   t.same(taken(), ['feed 1 from 100']);
   replicas.tick(1_000_000);
@@ -79,14 +79,14 @@ t.test('a replica that comes while the file is written waits for that one', asyn
   replicas.asked(3, { ...able(), parts: 'functions' }, false, 10);
   replicas.startIfDue(10);
   t.same(taken(), [
-    'sync 1 by file',
+    'sync 1 by disk',
     '2 joins at 100',
-    'sync 3 by connections with functions in version 80',
+    'sync 3 by socket with functions in version 80',
   ]);
   replicas.fileSaved(replicas.all.slice(0, 2));
   replicas.asked(4, able(), false, 20);
   replicas.startIfDue(20);
-  t.same(taken(), ['sync 4 by file'], 'that file is older than the stream that is kept');
+  t.same(taken(), ['sync 4 by disk'], 'that file is older than the stream that is kept');
 });
 
 t.test('no replica joins a file for which the stream is not kept', async (t) => {
@@ -95,7 +95,7 @@ t.test('no replica joins a file for which the stream is not kept', async (t) => 
   replicas.startIfDue(0);
   replicas.asked(2, able(), false, 10);
   replicas.startIfDue(10);
-  t.same(taken(), ['sync 1 by file', 'sync 2 by file']);
+  t.same(taken(), ['sync 1 by disk', 'sync 2 by file']);
 });
 
 t.test('a replica that wants the data only is never fed', async (t) => {
@@ -103,7 +103,7 @@ t.test('a replica that wants the data only is never fed', async (t) => {
   replicas.asked(1, { ...able(), wantsDataOnly: true }, false, 0);
   replicas.startIfDue(0);
   for (const replica of replicas.all) replicas.dataSent(replica, 1);
-  t.same(taken(), ['sync 1 by connections']);
+  t.same(taken(), ['sync 1 by socket']);
   t.equal(replicas.get(1)?.state, 'rdb_transmitted');
 });
 
@@ -117,9 +117,9 @@ t.test(
     replicas.asked(4, { ...able(), parts: 'functions' }, false, 0);
     for (let i = 0; i < 4; i++) replicas.startIfDue(0);
     t.same(taken(), [
-      'sync 1,3 by file',
-      'sync 2 by connections with all in version 11',
-      'sync 4 by connections with functions in version 80',
+      'sync 1,3 by disk',
+      'sync 2 by socket with all in version 11',
+      'sync 4 by socket with functions in version 80',
     ]);
   },
 );

@@ -6,7 +6,7 @@ import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
-import { Following } from '../../replication/following.js';
+import { Following } from '../../replication/handshake.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
 import { Replication } from '../../server/replication/replication.js';

@@ -11,7 +11,7 @@ import {
   wrongSlotRange,
 } from '../../../protocol/refusals/slot-migration.js';
 import type { ServerCall } from '../../server.js';
-import { SlotRanges } from '../../slot-migration/ranges.js';
+import { SlotRanges } from '../../cluster/slot-migration/ranges.js';
 
 export interface NamedSlots {
   readonly ranges: SlotRanges;

@@ -1,5 +1,5 @@
 /** Compares the replication streams of two servers: where both have the same history, both have the same bytes. */
-import type { StreamLog } from '../../../../replication/stream-log.js';
+import type { StreamLog } from '../../../../replication/replication-buffer.js';
 import type { Replication } from '../../../../server/replication/replication.js';
 
 type Streams = Pick<Replication, 'history' | 'log'>;

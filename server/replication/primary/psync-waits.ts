@@ -4,7 +4,7 @@
  *
  * When the second connection has ended, they have some seconds left for that.
  */
-import type { ServerContext } from '../context/context.js';
+import type { ServerContext } from '../../context/context.js';
 import type { Feed } from './feed.js';
 
 export class StreamClaims {

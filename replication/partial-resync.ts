@@ -1,6 +1,6 @@
 /** Whether a replica can continue in the replication stream, or needs all data. */
-import type { History, HistoryPlace } from './history.js';
-import type { StreamLog } from './stream-log.js';
+import type { History, HistoryPlace } from './replication-ids.js';
+import type { StreamLog } from './replication-buffer.js';
 
 /** What a server has of the stream. */
 export interface KeptStream {

@@ -1,11 +1,11 @@
 /** Sends all data to replicas: straight from the snapshot, or from the RDB file. */
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { blockThread, loopIterations } from '../../datatypes/event-loop.js';
-import { readFully } from '../../persistence/disk.js';
-import type { SnapshotTarget } from '../../persistence/durable-file.js';
-import type { Client } from '../clients/state/client.js';
-import type { Transport } from '../clients/state/transport.js';
-import type { ServerContext } from '../context/context.js';
+import { blockThread, loopIterations } from '../../../datatypes/event-loop.js';
+import { readFully } from '../../../persistence/disk.js';
+import type { SnapshotTarget } from '../../../persistence/durable-file.js';
+import type { Client } from '../../clients/state/client.js';
+import type { Transport } from '../../clients/state/transport.js';
+import type { ServerContext } from '../../context/context.js';
 
 /** With this many bytes unsent to the slowest replica, the snapshot pauses. */
 const FULL_BYTES = 4 * 1024 * 1024;

@@ -5,19 +5,19 @@
  * in the cluster, and how long writes wait.
  */
 
-import type { ClusterNode } from '../../cluster/node.js';
-import type { ImportedSlots } from '../../persistence/rdb-encoder.js';
-import type { Snapshot } from '../../persistence/snapshot.js';
-import type { Request } from '../../protocol/request.js';
-import type { Clients } from '../clients/clients.js';
-import type { Pause } from '../clients/pause.js';
-import type { Client } from '../clients/state/client.js';
-import type { ServerCluster } from '../cluster/cluster.js';
-import { RequestedKeys } from '../cluster/requested-keys.js';
-import type { CommandEntry, CommandTable } from '../command-table/table.js';
-import type { ServerContext } from '../context/context.js';
-import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
-import type { RdbSave } from '../persistence/rdb-save.js';
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { ImportedSlots } from '../../../persistence/rdb-encoder.js';
+import type { Snapshot } from '../../../persistence/snapshot.js';
+import type { Request } from '../../../protocol/request.js';
+import type { Clients } from '../../clients/clients.js';
+import type { Pause } from '../../clients/pause.js';
+import type { Client } from '../../clients/state/client.js';
+import type { ServerCluster } from '../cluster.js';
+import { RequestedKeys } from '../requested-keys.js';
+import type { CommandEntry, CommandTable } from '../../command-table/table.js';
+import type { ServerContext } from '../../context/context.js';
+import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
+import type { RdbSave } from '../../persistence/rdb-save.js';
 import { SlotExport } from './export.js';
 import { SlotImport } from './import.js';
 import { type JobEnd, SlotJob } from './job.js';

@@ -5,18 +5,18 @@
  * keys are hidden. If the move fails, they are deleted.
  */
 
-import { takeSlots } from '../../cluster/administration.js';
-import type { Database } from '../../datatypes/keyspace/database.js';
-import { OUT_OF_MEMORY } from '../../protocol/refusals/common.js';
-import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
-import type { Clients } from '../clients/clients.js';
-import type { Client, SlotSource } from '../clients/state/client.js';
-import { ReplyMode } from '../clients/state/options.js';
-import type { ServerCluster } from '../cluster/cluster.js';
-import type { ServerContext } from '../context/context.js';
-import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
-import { errorForLog } from '../log/user-data.js';
+import { takeSlots } from '../../../cluster/administration.js';
+import type { Database } from '../../../datatypes/keyspace/database.js';
+import { OUT_OF_MEMORY } from '../../../protocol/refusals/common.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import type { Clients } from '../../clients/clients.js';
+import type { Client, SlotSource } from '../../clients/state/client.js';
+import { ReplyMode } from '../../clients/state/options.js';
+import type { ServerCluster } from '../cluster.js';
+import type { ServerContext } from '../../context/context.js';
+import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
+import { errorForLog } from '../../log/user-data.js';
 import { type ImportState, type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
 
 export interface ImportParts {

@@ -1,6 +1,6 @@
 /** The move of some slots with their keys, as CLUSTER GETSLOTMIGRATIONS shows it. */
 
-import type { ServerContext } from '../context/context.js';
+import type { ServerContext } from '../../context/context.js';
 import type { SlotRanges } from './ranges.js';
 
 /** Once the target may take the slots, the source holds writes back at least for this time, in ms. */

@@ -1,11 +1,11 @@
 /** What a replica refuses to its clients. The gate and scripts ask. On a primary nothing is refused. */
 
-import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { MASTERDOWN, READONLY_REPLICA, redirectTo } from '../../protocol/refusals/replication.js';
-import type { Client } from '../clients/state/client.js';
-import { CAPABILITY_REDIRECT } from '../clients/state/identity.js';
-import type { Demands } from '../command-table/demands.js';
-import type { ServerContext } from '../context/context.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { MASTERDOWN, READONLY_REPLICA, redirectTo } from '../../../protocol/refusals/replication.js';
+import type { Client } from '../../clients/state/client.js';
+import { CAPABILITY_REDIRECT } from '../../clients/state/identity.js';
+import type { Demands } from '../../command-table/demands.js';
+import type { ServerContext } from '../../context/context.js';
 
 export interface ReplicaLimitsParts {
   readonly primaryLink: { readonly isUp: boolean; readonly isHandingOver: boolean };

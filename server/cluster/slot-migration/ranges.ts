@@ -1,5 +1,5 @@
 /** Some hash slots, as a list of ranges in the order in which they were named. */
-import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
+import { SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
 
 export class SlotRanges {
   readonly ranges: readonly (readonly [first: number, last: number])[];

@@ -21,10 +21,10 @@ import { encodeRequest } from '../../protocol/request-writer.js';
 import type { ClientCall } from '../clients/call.js';
 import type { Pause } from '../clients/pause.js';
 import type { Client } from '../clients/state/client.js';
-import type { MigrateLink } from '../cluster/migrate-link.js';
-import { MigrateLinks } from '../cluster/migrate-links.js';
+import type { MigrateLink } from './link.js';
+import { MigrateLinks } from './links.js';
 import type { ServerContext } from '../context/context.js';
-import type { Executor } from './executor.js';
+import type { Executor } from '../execution/executor.js';
 
 /** What a MIGRATE request asks for. */
 export interface MigrateOrder {

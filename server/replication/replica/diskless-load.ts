@@ -1,12 +1,12 @@
 /**
  * Loads the data of a full sync while it comes: in place of the old data, or beside it (`repl-diskless-load swapdb`).
  */
-import { Database } from '../../datatypes/keyspace/database.js';
-import { RdbFailure, type RdbLoader } from '../../persistence/rdb-load.js';
-import { type DataHeader, MARK_BYTES } from '../../replication/following.js';
-import type { ServerContext } from '../context/context.js';
-import { type LoadedData, LoadFailure, type Loading } from '../persistence/loading.js';
-import type { DataLoad, SyncOptions } from './data-load.js';
+import { Database } from '../../../datatypes/keyspace/database.js';
+import { RdbFailure, type RdbLoader } from '../../../persistence/rdb-load.js';
+import { type DataHeader, MARK_BYTES } from '../../../replication/handshake.js';
+import type { ServerContext } from '../../context/context.js';
+import { type LoadedData, LoadFailure, type Loading } from '../../persistence/loading.js';
+import type { DataLoad, SyncOptions } from './rdb-receiver.js';
 
 export class DirectLoad implements DataLoad {
   readonly path = null;

@@ -5,9 +5,9 @@
  * replication stream, which `PrimaryStream` runs.
  */
 import type net from 'node:net';
-import { nextIteration } from '../../datatypes/event-loop.js';
-import { systemErrorText } from '../../persistence/strerror.js';
-import { encodeWords } from '../../protocol/request-writer.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
+import { encodeWords } from '../../../protocol/request-writer.js';
 import {
   type DataHeader,
   Following,
@@ -15,19 +15,19 @@ import {
   type Introduction,
   type PrimaryAddress,
   readDataHeader,
-} from '../../replication/following.js';
-import type { HistoryPlace } from '../../replication/history.js';
-import type { Clients } from '../clients/clients.js';
-import type { Client } from '../clients/state/client.js';
-import type { ConfigValues } from '../config/parameters/table.js';
-import type { ServerContext } from '../context/context.js';
-import { VERSION } from '../context/version.js';
-import type { Loading } from '../persistence/loading.js';
-import { DataChannel } from './data-channel.js';
-import type { DataSync } from './data-sync.js';
-import { LineInput } from './line-input.js';
+} from '../../../replication/handshake.js';
+import type { HistoryPlace } from '../../../replication/replication-ids.js';
+import type { Clients } from '../../clients/clients.js';
+import type { Client } from '../../clients/state/client.js';
+import type { ConfigValues } from '../../config/parameters/table.js';
+import type { ServerContext } from '../../context/context.js';
+import { VERSION } from '../../context/version.js';
+import type { Loading } from '../../persistence/loading.js';
+import { DataChannel } from './rdb-channel.js';
+import type { DataSync } from './full-sync.js';
+import { LineInput } from '../line-input.js';
 import type { PrimaryStream } from './primary-stream.js';
-import type { Replication } from './replication.js';
+import type { Replication } from '../replication.js';
 
 const TICK_MS = 1000;
 /** No line of the dialogue is longer. */

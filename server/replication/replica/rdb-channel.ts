@@ -5,10 +5,10 @@
  * It begins with a line that tells where in the stream the data stands, and which client this connection is there.
  */
 import type net from 'node:net';
-import { encodeWords } from '../../protocol/request-writer.js';
-import { type Introduction, loginRequests } from '../../replication/following.js';
-import type { HistoryPlace } from '../../replication/history.js';
-import { LineInput } from './line-input.js';
+import { encodeWords } from '../../../protocol/request-writer.js';
+import { type Introduction, loginRequests } from '../../../replication/handshake.js';
+import type { HistoryPlace } from '../../../replication/replication-ids.js';
+import { LineInput } from '../line-input.js';
 
 const MAX_LINE = 1024;
 

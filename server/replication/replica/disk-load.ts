@@ -1,20 +1,15 @@
 /** Writes the data of a full sync to the RDB file, and loads that. */
 import { dirname } from 'node:path';
-import { type DiskFile, removeQuietly, writeWhole } from '../../persistence/disk.js';
-import { systemErrorText } from '../../persistence/strerror.js';
-import { type DataHeader, MARK_BYTES } from '../../replication/following.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
-import type { ConfigValues } from '../config/parameters/table.js';
-import type { ServerContext } from '../context/context.js';
-import { LoadFailure, type Loading } from '../persistence/loading.js';
-import type { DataLoad } from './data-load.js';
+import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
+import { type DataHeader, MARK_BYTES } from '../../../replication/handshake.js';
+import { filePath, newTemporaryName } from '../../config/file-path.js';
+import { deletesSyncFiles } from '../sync-files.js';
+import type { ServerContext } from '../../context/context.js';
+import { LoadFailure, type Loading } from '../../persistence/loading.js';
+import type { DataLoad } from './rdb-receiver.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
-
-/** Whether the RDB file of a full sync is to be deleted after its use. */
-export function deletesSyncFiles({ appendonly, rdbDelSyncFiles, save }: ConfigValues): boolean {
-  return rdbDelSyncFiles && !appendonly && save.length === 0;
-}
 
 export class FileLoad implements DataLoad {
   readonly path: string;

@@ -2,12 +2,12 @@
  * Keys to which clients of a writable replica gave an expire time. The primary does not know them, so this server
  * deletes them itself when their time has come. All other keys are left to the primary.
  */
-import type { Database } from '../../datatypes/keyspace/database.js';
-import { KeyTable, TableKey } from '../../datatypes/keyspace/key-table.js';
-import { NONE } from '../../datatypes/store/arena.js';
-import type { Clients } from '../clients/clients.js';
-import type { ServerContext } from '../context/context.js';
-import type { KeyListener } from '../context/key-changes.js';
+import type { Database } from '../../../datatypes/keyspace/database.js';
+import { KeyTable, TableKey } from '../../../datatypes/keyspace/key-table.js';
+import { NONE } from '../../../datatypes/store/arena.js';
+import type { Clients } from '../../clients/clients.js';
+import type { ServerContext } from '../../context/context.js';
+import type { KeyListener } from '../../context/key-changes.js';
 
 export class OwnExpiry implements KeyListener {
   readonly keys = new KeyTable<TableKey>();

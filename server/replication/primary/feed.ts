@@ -1,9 +1,9 @@
 /** Sends the replication stream to one replica, from its place in the log on, as fast as the network takes it. */
-import type { Place, StreamLog } from '../../replication/stream-log.js';
-import { isBeyondLimit } from '../clients/output-limits.js';
-import type { Client } from '../clients/state/client.js';
-import type { OutputBufferLimit } from '../config/parameters/composite.js';
-import type { Stats } from '../metrics/stats.js';
+import type { Place, StreamLog } from '../../../replication/replication-buffer.js';
+import { isBeyondLimit } from '../../clients/output-limits.js';
+import type { Client } from '../../clients/state/client.js';
+import type { OutputBufferLimit } from '../../config/parameters/composite.js';
+import type { Stats } from '../../metrics/stats.js';
 
 /** What the network does not take at once is copied in pieces of this size, so that the log may go on. */
 const COPIED_BYTES = 64 * 1024;

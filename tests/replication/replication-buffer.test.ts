@@ -1,6 +1,6 @@
 /** The log of the replication stream, compared with one plain array of all bytes. */
 import t from 'tap';
-import { type Place, StreamLog } from '../../replication/stream-log.js';
+import { type Place, StreamLog } from '../../replication/replication-buffer.js';
 import { seeded } from '../helpers/seeded.js';
 
 /** Reads all that follows a place, and moves it to the end. */

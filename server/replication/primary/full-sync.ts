@@ -1,18 +1,18 @@
 /**
  * Sends all data to replicas that wait for it: a snapshot goes straight to their connections, or through the RDB file.
  */
-import { removeQuietly } from '../../persistence/disk.js';
-import { OLDER_RDB_VERSION, type RdbContents } from '../../persistence/rdb-encoder.js';
-import { MARK_BYTES } from '../../replication/following.js';
-import type { Replica, Replicas, SyncWay } from '../../replication/replicas.js';
-import type { Clients } from '../clients/clients.js';
-import type { Client } from '../clients/state/client.js';
-import { filePath } from '../config/file-path.js';
-import type { ServerContext } from '../context/context.js';
-import type { RdbSave } from '../persistence/rdb-save.js';
-import { deletesSyncFiles } from './file-load.js';
-import { ConnectionsTarget, type PayloadLink, sendFile } from './payload.js';
-import type { ProcessStop } from './process-stop.js';
+import { removeQuietly } from '../../../persistence/disk.js';
+import { OLDER_RDB_VERSION, type RdbContents } from '../../../persistence/rdb-encoder.js';
+import { MARK_BYTES } from '../../../replication/handshake.js';
+import type { Replica, Replicas, SyncWay } from '../../../replication/replicas.js';
+import type { Clients } from '../../clients/clients.js';
+import type { Client } from '../../clients/state/client.js';
+import { filePath } from '../../config/file-path.js';
+import type { ServerContext } from '../../context/context.js';
+import type { RdbSave } from '../../persistence/rdb-save.js';
+import { deletesSyncFiles } from '../sync-files.js';
+import { ConnectionsTarget, type PayloadLink, sendFile } from './rdb-transfer.js';
+import type { ProcessStop } from '../pause-after-fork.js';
 
 export interface FullSyncParts {
   readonly clients: Clients;
@@ -62,7 +62,7 @@ export class FullSync {
       this.way = null;
       if (!isComplete) replicas.syncFailed(served());
     };
-    if (way === 'connections') {
+    if (way === 'socket') {
       const skipsChecksum = served().every(({ terms }) => terms.skipsChecksum);
       const how = skipsChecksum ? ' while skipping RDB checksum for this transfer' : '';
       context.log.notice(`Background RDB transfer started by pid ${process.pid} to replicas${how}`);
@@ -94,14 +94,14 @@ export class FullSync {
   }
 
   private logStart(replicas: readonly Replica[], way: SyncWay): void {
-    const target = way === 'file' ? 'disk' : 'replicas sockets';
+    const target = way === 'disk' ? 'disk' : 'replicas sockets';
     const kind = replicas.some(({ terms }) => terms.isDataChannel) ? 'dual-channel' : 'normal sync';
     this.context.log.notice(`Starting BGSAVE for SYNC with target: ${target} using: ${kind}`);
   }
 
   /** Whether a snapshot goes straight to replicas: nobody can join them any more. */
   get isClosed(): boolean {
-    return this.way === 'connections';
+    return this.way === 'socket';
   }
 
   /** One more replica gets the RDB file that is being written. */
@@ -146,7 +146,7 @@ export class FullSync {
 
   /** `rdb-del-sync-files`: a server that keeps no data on disk deletes the file when its replicas have it. */
   removeUnwantedFile(): void {
-    if (!this.hasOwnFile || this.way === 'file' || this.fileLinks.size > 0) return;
+    if (!this.hasOwnFile || this.way === 'disk' || this.fileLinks.size > 0) return;
     this.hasOwnFile = false;
     const { config, disk, log } = this.context;
     if (!deletesSyncFiles(config.values)) return;
@@ -169,7 +169,7 @@ export class FullSync {
   endIfUseless(): void {
     if (this.way === null || this.linkCount > 0) return;
     const { config, log } = this.context;
-    if (this.way === 'connections') {
+    if (this.way === 'socket') {
       log.notice('Diskless rdb transfer, last replica dropped, killing fork child.');
     } else if (config.values.save.length > 0) return;
     else {

@@ -5,11 +5,11 @@
  * nothing: so it is known how much the other node still lacks.
  */
 import type net from 'node:net';
-import { BufferPool } from '../../persistence/durable-file.js';
-import type { SnapshotSink } from '../../persistence/snapshot.js';
-import { encodeWords } from '../../protocol/request-writer.js';
-import type { Stats } from '../metrics/stats.js';
-import { LineInput } from '../replication/line-input.js';
+import { BufferPool } from '../../../persistence/durable-file.js';
+import type { SnapshotSink } from '../../../persistence/snapshot.js';
+import { encodeWords } from '../../../protocol/request-writer.js';
+import type { Stats } from '../../metrics/stats.js';
+import { LineInput } from '../../replication/line-input.js';
 
 /** Changes are handed to the network while it has less than this. */
 const MAX_UNSENT_BYTES = 64 * 1024;

@@ -4,14 +4,14 @@
  * `repl-diskless-load` says how. By default the data goes to a file first, which is then loaded like any RDB file. It
  * can also be loaded while it comes. Meanwhile the append-only file is off. It begins anew with the new data.
  */
-import { sleep, type Timer } from '../../datatypes/clock.js';
-import type { DataHeader } from '../../replication/following.js';
-import type { ServerContext } from '../context/context.js';
-import type { Aof } from '../persistence/aof.js';
-import { LoadFailure, type Loading } from '../persistence/loading.js';
-import type { DataLoad, SyncOptions } from './data-load.js';
-import { DirectLoad } from './direct-load.js';
-import { FileLoad } from './file-load.js';
+import { sleep, type Timer } from '../../../datatypes/clock.js';
+import type { DataHeader } from '../../../replication/handshake.js';
+import type { ServerContext } from '../../context/context.js';
+import type { Aof } from '../../persistence/aof.js';
+import { LoadFailure, type Loading } from '../../persistence/loading.js';
+import type { DataLoad, SyncOptions } from './rdb-receiver.js';
+import { DirectLoad } from './diskless-load.js';
+import { FileLoad } from './disk-load.js';
 
 const KEEP_ALIVE_MS = 1000;
 /** How often to ask the gate again whether the dataset may be replaced. */

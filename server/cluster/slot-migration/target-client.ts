@@ -2,7 +2,7 @@
  * Shows the connection to a node that gets slots among the clients: CLIENT LIST names it, and CLIENT KILL closes it.
  */
 import type net from 'node:net';
-import { ProcessTransport } from '../clients/process-transport.js';
+import { ProcessTransport } from '../../clients/process-transport.js';
 import type { ExportLink } from './link.js';
 
 export class TargetTransport extends ProcessTransport {

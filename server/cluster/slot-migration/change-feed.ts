@@ -1,13 +1,13 @@
 /** Picks those requests out of what is propagated that change keys of some slots. */
 
-import { RequestArguments } from '../../datatypes/command/arguments.js';
-import { keySlot } from '../../datatypes/keyspace/slots.js';
-import { Destination, type PropagationSink } from '../../persistence/propagation.js';
-import { Request } from '../../protocol/request.js';
-import { Parsed, type ParserLimits, RequestParser } from '../../protocol/request-parser.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
-import { findKeys } from '../command-table/keys.js';
-import type { CommandEntry } from '../command-table/table.js';
+import { RequestArguments } from '../../../datatypes/command/arguments.js';
+import { keySlot } from '../../../datatypes/keyspace/slots.js';
+import { Destination, type PropagationSink } from '../../../persistence/propagation.js';
+import { Request } from '../../../protocol/request.js';
+import { Parsed, type ParserLimits, RequestParser } from '../../../protocol/request-parser.js';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import { findKeys } from '../../command-table/keys.js';
+import type { CommandEntry } from '../../command-table/table.js';
 import type { SlotRanges } from './ranges.js';
 
 const LIMITS: ParserLimits = { maxBulkBytes: Number.MAX_SAFE_INTEGER, authenticated: true };

@@ -5,7 +5,7 @@
  * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so one that cannot be loaded
  * is retried with a backoff.
  */
-import type { HistoryPlace } from './history.js';
+import type { HistoryPlace } from './replication-ids.js';
 
 /** As ROLE names them. */
 export type FollowingState = 'none' | 'connect' | 'connecting' | 'handshake' | 'sync' | 'connected';

@@ -1,7 +1,7 @@
 /** The connections of MIGRATE to other servers. They stay open for a while, as the next key often goes the same way. */
 import type net from 'node:net';
 import type { ServerContext } from '../context/context.js';
-import { MigrateLink } from './migrate-link.js';
+import { MigrateLink } from './link.js';
 
 /** Connections that are kept at most, and for how long without use. */
 const MAX_LINKS = 64;

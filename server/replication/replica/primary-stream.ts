@@ -6,19 +6,19 @@
  * that is not whole, and a transaction without its EXEC, wait: after a cut they come again.
  */
 
-import type { FileMetadata } from '../../persistence/rdb-encoder.js';
-import { DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
-import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { encodeRequest } from '../../protocol/request-writer.js';
-import type { Clients } from '../clients/clients.js';
-import { HeldClients } from '../clients/held-clients.js';
-import type { Client } from '../clients/state/client.js';
-import { quoted } from '../config/parameters/quoting.js';
-import type { ServerContext } from '../context/context.js';
-import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
-import { errorForLog } from '../log/user-data.js';
-import type { Aof } from '../persistence/aof.js';
-import type { Replication } from './replication.js';
+import type { FileMetadata } from '../../../persistence/rdb-encoder.js';
+import { DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY } from '../../../protocol/refusals/common.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import type { Clients } from '../../clients/clients.js';
+import { HeldClients } from '../../clients/held-clients.js';
+import type { Client } from '../../clients/state/client.js';
+import { quoted } from '../../config/parameters/quoting.js';
+import type { ServerContext } from '../../context/context.js';
+import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
+import { errorForLog } from '../../log/user-data.js';
+import type { Aof } from '../../persistence/aof.js';
+import type { Replication } from '../replication.js';
 
 const TICK_MS = 1000;
 /** How much of the stream the log shows after an error. */
