@@ -5,10 +5,16 @@
  * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so one that cannot be loaded
  * is retried with a backoff.
  */
-import type { HistoryPlace } from './replication-ids.js';
+import type { ReplicationPosition } from './replication-ids.js';
 
 /** As ROLE names them. */
-export type FollowingState = 'none' | 'connect' | 'connecting' | 'handshake' | 'sync' | 'connected';
+export type ReplicaLinkState =
+  | 'none'
+  | 'connect'
+  | 'connecting'
+  | 'handshake'
+  | 'sync'
+  | 'connected';
 
 export interface PrimaryAddress {
   readonly host: string;
@@ -16,17 +22,17 @@ export interface PrimaryAddress {
 }
 
 /** Length of the mark that ends data whose size is not known before. */
-export const MARK_BYTES = 40;
+export const EOF_MARK_BYTES = 40;
 
 /** The data that follows: so many bytes, or as many as come before a mark. */
-export interface DataHeader {
+export interface BulkHeader {
   /** -1 when it is not known before. */
   readonly size: number;
-  readonly mark: string;
+  readonly eofMark: string;
 }
 
 /** What a replica says of itself. */
-export interface Introduction {
+export interface ReplicaIdentity {
   readonly user: string;
   /** Empty when the primary wants none. */
   readonly password: string;
@@ -38,38 +44,38 @@ export interface Introduction {
   readonly nodeId: string;
 }
 
-export interface FollowingHost {
+export interface HandshakeHost {
   readonly settings: { readonly replTimeout: number };
-  introduce(): Introduction;
+  identify(): ReplicaIdentity;
   /** The place in the stream from which this server could go on; null when it needs all data. */
-  readonly place: HistoryPlace | null;
+  readonly position: ReplicationPosition | null;
   /** Whether the server at the other end is asked to take over the role of a primary. */
-  readonly isHandingOver: boolean;
+  readonly isFailoverInProgress: boolean;
   /** It has answered that request. */
-  handedOver(succeeded: boolean): void;
+  failoverAnswered(succeeded: boolean): void;
   /** Opens a link. `opened`, `line` and `closed` tell what becomes of it. */
   connect(address: PrimaryAddress): void;
   /** Closes the link. `closed` is not called. */
   disconnect(): void;
   send(requests: readonly (readonly string[])[]): void;
   /** Whether to offer the primary a second connection for the data. */
-  readonly splitsSync: boolean;
+  readonly isDualChannelEnabled: boolean;
   /** Whether data that comes with a mark needs no checksum: it is loaded straight from a connection with TLS. */
   readonly skipsChecksum: boolean;
   /** The primary sends the data over a second connection, which is to be opened. */
-  openDataChannel(address: PrimaryAddress): void;
+  openRdbChannel(address: PrimaryAddress): void;
   /** Called before the stream is asked for whose data comes over a second connection. */
-  beforeClaim(): void;
+  beforeMainChannelPsync(): void;
   /** What comes next is the stream, from `place` on. @param id - The ID that the history has from now on. */
-  goOn(id: string): void;
+  continueStream(id: string): void;
   /** What comes next is all data; after it the stream, from this place on. */
-  receiveData(place: HistoryPlace, header: DataHeader): void;
+  receiveRdb(position: ReplicationPosition, header: BulkHeader): void;
   notice(text: string): void;
   warning(text: string): void;
 }
 
 /** The request by which a replica logs in; none without a password. */
-export function loginRequests({ password, user }: Introduction): string[][] {
+export function authRequests({ password, user }: ReplicaIdentity): string[][] {
   if (password === '') return [];
   return [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
 }
@@ -81,32 +87,32 @@ const MAX_RECONNECTS_PER_TICK = 10;
 /** Reads one line of the primary. Returns false when the link is of no use. */
 type LineReader = (line: string) => boolean;
 
-export class Following {
-  state: FollowingState = 'none';
+export class ReplicaHandshake {
+  state: ReplicaLinkState = 'none';
   address: PrimaryAddress | null = null;
   /** When anything last came from the primary, on the scale of `Clock.elapsedMs`. */
   heardAtMs = 0;
   /** Since when there has been no link that works; -1 when there was none since this server became a replica. */
   downSinceMs = -1;
 
-  private readonly host: FollowingHost;
+  private readonly host: HandshakeHost;
   /** What the next lines are replies to. */
   private readonly expected: LineReader[] = [];
   /** The place where the stream will begin after the data. */
-  private start: HistoryPlace | null = null;
+  private fullResyncPosition: ReplicationPosition | null = null;
   /** The place from which the primary was asked to go on; null for all data. */
-  private asked: HistoryPlace | null = null;
+  private psyncPosition: ReplicationPosition | null = null;
   /** Full syncs in a row that could not be loaded, and when the next may begin. */
   private failedLoads = 0;
   private retryAtMs = 0;
   private reconnects = 0;
 
-  constructor(host: FollowingHost) {
+  constructor(host: HandshakeHost) {
     this.host = host;
   }
 
   /** Becomes a replica of this primary, or of another one than before. */
-  follow(address: PrimaryAddress, nowMs: number): void {
+  setPrimary(address: PrimaryAddress, nowMs: number): void {
     this.stop(nowMs);
     this.address = address;
     this.failedLoads = 0;
@@ -153,7 +159,7 @@ export class Following {
     }
     this.state = 'connect';
     // A primary that could answer is likely to be there again at once.
-    if (state !== 'connected' || this.host.place === null) return;
+    if (state !== 'connected' || this.host.position === null) return;
     if (this.reconnects++ < MAX_RECONNECTS_PER_TICK) this.connect(nowMs, 'Reconnecting');
   }
 
@@ -212,21 +218,21 @@ export class Following {
       return false;
     }
     host.notice('Primary replied to PING, replication can continue...');
-    this.introduce();
+    this.sendReplconf();
     return true;
   };
 
   /** Says in one write who this is, and asks for the stream once the last reply is here. */
-  private introduce(): void {
-    const introduction = this.host.introduce();
-    const { address, nodeId, port, version } = introduction;
-    const requests = loginRequests(introduction);
+  private sendReplconf(): void {
+    const identity = this.host.identify();
+    const { address, nodeId, port, version } = identity;
+    const requests = authRequests(identity);
     const replies: LineReader[] = requests.map(() => (line) => {
       if (line[0] !== '-') return true;
       this.host.warning(`Unable to AUTH to PRIMARY: ${line}`);
       return false;
     });
-    const tell = (option: string, ...words: string[]) => {
+    const replconf = (option: string, ...words: string[]) => {
       requests.push(['REPLCONF', ...words]);
       replies.push((line) => {
         if (line[0] === '-') {
@@ -236,60 +242,61 @@ export class Following {
         return true;
       });
     };
-    tell('listening-port', 'listening-port', `${port}`);
-    if (address !== '') tell('ip-address', 'ip-address', address);
-    const more = [
+    replconf('listening-port', 'listening-port', `${port}`);
+    if (address !== '') replconf('ip-address', 'ip-address', address);
+    const optionalCapas = [
       ...(this.host.skipsChecksum ? ['capa', 'skip-rdb-checksum'] : []),
-      ...(this.host.splitsSync ? ['capa', 'dual-channel'] : []),
+      ...(this.host.isDualChannelEnabled ? ['capa', 'dual-channel'] : []),
     ];
-    tell('capa', 'capa', 'eof', 'capa', 'psync2', ...more);
-    tell('VERSION', 'version', version);
-    if (nodeId !== '') tell('SET-CLUSTER-NODE-ID', 'set-cluster-node-id', nodeId);
+    replconf('capa', 'capa', 'eof', 'capa', 'psync2', ...optionalCapas);
+    replconf('VERSION', 'version', version);
+    if (nodeId !== '') replconf('SET-CLUSTER-NODE-ID', 'set-cluster-node-id', nodeId);
     const last = replies.pop() as LineReader;
-    this.ask(requests, [...replies, (line) => last(line) && this.askForStream()]);
+    this.ask(requests, [...replies, (line) => last(line) && this.sendPsync()]);
   }
 
   /** The second connection begins to send the data: asks for the stream behind it. @param client - Its ID there. */
-  claimStream(place: HistoryPlace, client: number): void {
+  psyncOnMainChannel(position: ReplicationPosition, client: number): void {
     this.state = 'sync';
-    this.asked = place;
+    this.psyncPosition = position;
     // PSYNC is refused while there are replies to be sent.
-    const claim = (line: string) => {
+    const thenPsync = (line: string) => {
       if (line[0] === '-') return false;
-      this.host.beforeClaim();
-      this.ask([['PSYNC', place.id, `${place.offset + 1}`]], [readClaimed]);
+      this.host.beforeMainChannelPsync();
+      this.ask([['PSYNC', position.id, `${position.offset + 1}`]], [readContinue]);
       return true;
     };
     // Without the stream from there on, the data is of no use.
-    const readClaimed = (line: string) => line.startsWith('+CONTINUE') && this.readAnswer(line);
-    this.ask([['REPLCONF', 'set-rdb-client-id', `${client}`]], [claim]);
+    const readContinue = (line: string) =>
+      line.startsWith('+CONTINUE') && this.readPsyncReply(line);
+    this.ask([['REPLCONF', 'set-rdb-client-id', `${client}`]], [thenPsync]);
   }
 
-  private askForStream(): boolean {
+  private sendPsync(): boolean {
     const { host } = this;
-    const { place } = host;
-    this.asked = place;
-    if (place === null) {
+    const { position } = host;
+    this.psyncPosition = position;
+    if (position === null) {
       host.notice('Partial resynchronization not possible (no cached primary)');
-      this.ask([['PSYNC', '?', '-1']], [this.readAnswer]);
+      this.ask([['PSYNC', '?', '-1']], [this.readPsyncReply]);
     } else {
-      const from = `${place.offset + 1}`;
-      host.notice(`Trying a partial resynchronization (request ${place.id}:${from}).`);
-      const takeOver = host.isHandingOver ? ['FAILOVER'] : [];
-      this.ask([['PSYNC', place.id, from, ...takeOver]], [this.readAnswer]);
+      const from = `${position.offset + 1}`;
+      host.notice(`Trying a partial resynchronization (request ${position.id}:${from}).`);
+      const failover = host.isFailoverInProgress ? ['FAILOVER'] : [];
+      this.ask([['PSYNC', position.id, from, ...failover]], [this.readPsyncReply]);
     }
     return true;
   }
 
   /** The answer to PSYNC. */
-  private readonly readAnswer: LineReader = (line) => {
-    const isAccepted = this.readSync(line);
+  private readonly readPsyncReply: LineReader = (line) => {
+    const isAccepted = this.handlePsyncReply(line);
     // A refused handover makes this server a primary, which has no link.
-    if (this.host.isHandingOver) this.host.handedOver(isAccepted);
+    if (this.host.isFailoverInProgress) this.host.failoverAnswered(isAccepted);
     return isAccepted;
   };
 
-  private readSync(line: string): boolean {
+  private handlePsyncReply(line: string): boolean {
     const { host } = this;
     const [word, id = '', offset = ''] = line.split(' ');
     if (word === '+FULLRESYNC') {
@@ -298,22 +305,22 @@ export class Following {
         return false;
       }
       host.notice(`Full resync from primary: ${id}:${offset}`);
-      this.start = { id, offset: Number(offset) };
+      this.fullResyncPosition = { id, offset: Number(offset) };
       this.state = 'sync';
       this.expected.push(this.readHeader);
       return true;
     }
     if (word === '+DUALCHANNELSYNC' && this.address !== null) {
       host.notice('Dual channel replication: PSYNC is not possible, initialize RDB channel.');
-      host.openDataChannel(this.address);
+      host.openRdbChannel(this.address);
       return true;
     }
-    const place = this.asked;
-    if (word === '+CONTINUE' && place !== null) {
+    const position = this.psyncPosition;
+    if (word === '+CONTINUE' && position !== null) {
       host.notice('Successful partial resynchronization with primary.');
-      if (isId(id) && id !== place.id) host.notice(`Primary replication ID changed to ${id}`);
+      if (isId(id) && id !== position.id) host.notice(`Primary replication ID changed to ${id}`);
       host.notice('PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization.');
-      host.goOn(isId(id) ? id : place.id);
+      host.continueStream(isId(id) ? id : position.id);
       return true;
     }
     if (/^-(NOMASTERLINK|LOADING)/.test(line)) {
@@ -324,10 +331,10 @@ export class Following {
 
   /** The line before the data. */
   private readonly readHeader: LineReader = (line) => {
-    const { host, start } = this;
-    const header = readDataHeader(line);
-    if (start !== null && header !== null) {
-      host.receiveData(start, header);
+    const { host, fullResyncPosition } = this;
+    const header = readBulkHeader(line);
+    if (fullResyncPosition !== null && header !== null) {
+      host.receiveRdb(fullResyncPosition, header);
       return true;
     }
     if (line[0] === '-')
@@ -353,11 +360,11 @@ function isId(text: string): boolean {
   return /^[0-9a-z]{40}$/.test(text);
 }
 
-const MARK_LINE = new RegExp(`^\\$EOF:(.{${MARK_BYTES}})`);
+const EOF_MARK_LINE = new RegExp(`^\\$EOF:(.{${EOF_MARK_BYTES}})`);
 
 /** Reads `$<size>` or `$EOF:<mark>`. Null for anything else. */
-export function readDataHeader(line: string): DataHeader | null {
-  const mark = MARK_LINE.exec(line)?.[1];
-  if (mark !== undefined) return { size: -1, mark };
-  return /^\$\d{1,15}$/.test(line) ? { size: Number(line.slice(1)), mark: '' } : null;
+export function readBulkHeader(line: string): BulkHeader | null {
+  const eofMark = EOF_MARK_LINE.exec(line)?.[1];
+  if (eofMark !== undefined) return { size: -1, eofMark };
+  return /^\$\d{1,15}$/.test(line) ? { size: Number(line.slice(1)), eofMark: '' } : null;
 }

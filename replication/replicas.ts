@@ -10,50 +10,50 @@ import { ALL_CONTENTS, OLDER_RDB_VERSION, type RdbContents } from '../persistenc
 const MAX_RETRY_MS = 60_000;
 
 /** What a replica told with REPLCONF before it asked for the data. */
-export interface ReplicaTerms {
+export interface Replconf {
   /** The port on which it listens; 0 if it did not say. */
   port: number;
   /** The address under which it wants to be known; empty for that of the connection. */
   address: string;
   /** Whether it can read a payload of unknown length, which ends with a mark. */
-  readsMark: boolean;
+  capaEof: boolean;
   /** Whether it understands a new replication ID in the reply to PSYNC. */
-  readsNewId: boolean;
+  capaPsync2: boolean;
   /** Whether it needs no checksum of data that comes straight over its connection, as that has TLS. */
-  skipsChecksum: boolean;
+  capaSkipRdbChecksum: boolean;
   /** Whether it wants the data only, and not the stream. */
-  wantsDataOnly: boolean;
+  isRdbOnly: boolean;
   /** The server's version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it told none, as those before 8.0. */
   version: number;
   /** Whether it can get the data over a second connection, and the stream meanwhile over the first. */
-  splitsSync: boolean;
+  capaDualChannel: boolean;
   /** Whether this is that second connection. */
-  isDataChannel: boolean;
+  isRdbChannel: boolean;
   /** On the first connection, the ID of the client of the second; 0 before there is one. */
-  dataChannel: number;
+  rdbClientId: number;
   /** Its ID in the cluster; empty if it did not say. */
   nodeId: string;
   /** Which parts of the data it wants. */
   parts: RdbContents['parts'];
 }
 
-export function newTerms(): ReplicaTerms {
+export function newReplconf(): Replconf {
   return {
-    ...{ port: 0, address: '', readsMark: false, readsNewId: false, wantsDataOnly: false },
-    ...{ version: 0, parts: 'all', splitsSync: false, isDataChannel: false, dataChannel: 0 },
-    ...{ nodeId: '', skipsChecksum: false },
+    ...{ port: 0, address: '', capaEof: false, capaPsync2: false, isRdbOnly: false },
+    ...{ version: 0, parts: 'all', capaDualChannel: false, isRdbChannel: false, rdbClientId: 0 },
+    ...{ nodeId: '', capaSkipRdbChecksum: false },
   };
 }
 
 const FIRST_WITH_NEW_RDB = 0x09_00_00;
 
 /** What to send to a replica. One that cannot read a mark gets the RDB file, which always has the newest version. */
-function contentsFor({ parts, readsMark, version, wantsDataOnly }: ReplicaTerms): RdbContents {
-  const isOld = readsMark && version < FIRST_WITH_NEW_RDB;
+function contentsFor({ parts, capaEof, version, isRdbOnly }: Replconf): RdbContents {
+  const needsOlderRdb = capaEof && version < FIRST_WITH_NEW_RDB;
   // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes.
-  const isBackup = wantsDataOnly && version === 0;
+  const isBackup = isRdbOnly && version === 0;
   return {
-    version: isOld ? OLDER_RDB_VERSION : ALL_CONTENTS.version,
+    version: needsOlderRdb ? OLDER_RDB_VERSION : ALL_CONTENTS.version,
     padsBackLengths: !isBackup && expectsPadding(version),
     parts,
   };
@@ -76,15 +76,15 @@ export type ReplicaState =
   | 'rdb_transmitted';
 
 export interface Replica {
-  readonly link: number;
-  readonly terms: ReplicaTerms;
+  readonly clientId: number;
+  readonly replconf: Replconf;
   /** Whether it asked with SYNC, and expects no line before the data. */
-  readonly isOld: boolean;
+  readonly isPrePsync: boolean;
   state: ReplicaState;
   /** When it came, on the scale of `Clock.elapsedMs`. */
   readonly sinceMs: number;
   /** How it gets the data of a snapshot that has begun; null before. */
-  servedBy: SyncWay | null;
+  rdbTarget: RdbTarget | null;
   /** How often the data could not be sent, as it did not fit in the RDB version; and when to try again. */
   refusals: number;
   retryAtMs: number;
@@ -93,16 +93,16 @@ export interface Replica {
   /** Whether it has told that it has all data. Before that, it may still be loading what it was sent. */
   hasLoaded: boolean;
   /** The offset up to which it has the stream, and up to which it has it on disk. */
-  acknowledged: number;
-  synced: number;
+  ackOffset: number;
+  aofAckOffset: number;
   /** The offset at which the stream begins for it, after the data. */
-  streamFrom: number;
+  fullResyncOffset: number;
   /** Whether the stream begins only after its first acknowledgement: until then it reads all as data. */
-  isReadingMark: boolean;
+  startsStreamOnAck: boolean;
 }
 
 /** How the data goes to replicas: by the RDB file, or straight to their connections. */
-export type SyncWay = 'disk' | 'socket';
+export type RdbTarget = 'disk' | 'socket';
 
 export interface ReplicasSettings {
   readonly replTimeout: number;
@@ -118,9 +118,9 @@ export interface ReplicasHost {
   /** Whether this server has a primary itself: then clients do not write here, so replicas are not counted. */
   readonly isReplica: boolean;
   /** Starts a snapshot for these replicas. If it cannot begin now, they are left waiting. */
-  startSync(replicas: readonly Replica[], way: SyncWay, contents: RdbContents): void;
+  startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void;
   /** Has a replica take part in the snapshot to a file that began for others at this offset of the stream. */
-  joinSync(replica: Replica, offset: number): void;
+  joinBgsave(replica: Replica, offset: number): void;
   /** Sends a line feed, so that the replica knows that the link is alive. */
   keepAlive(replica: Replica): void;
   /** Sends the stream from `offset` on, and what will follow. */
@@ -130,29 +130,29 @@ export interface ReplicasHost {
   /** Closes the connection. */
   drop(replica: Replica, reason: string): void;
   /** The same for a replica that was silent for too long. */
-  dropSilent(replica: Replica): void;
+  dropTimedOut(replica: Replica): void;
 }
 
 export class Replicas {
   private readonly host: ReplicasHost;
   /** Whether there are fewer good replicas than `min-replicas-to-write` asks for. */
-  isShort = false;
-  private readonly byLink = new Map<number, Replica>();
+  lacksMinReplicas = false;
+  private readonly byClientId = new Map<number, Replica>();
 
   constructor(host: ReplicasHost) {
     this.host = host;
   }
 
   get all(): readonly Replica[] {
-    return [...this.byLink.values()];
+    return [...this.byClientId.values()];
   }
 
-  get(link: number): Replica | undefined {
-    return this.byLink.get(link);
+  get(clientId: number): Replica | undefined {
+    return this.byClientId.get(clientId);
   }
 
   /** Replicas that have the stream, and were heard of lately. */
-  good(nowMs: number): number {
+  goodCount(nowMs: number): number {
     // The lag counts in whole seconds: replicas acknowledge once a second, so a limit of 1 must leave room for that.
     const tooLongMs = (this.host.settings.minReplicasMaxLag + 1) * 1000;
     return this.all.filter(
@@ -161,44 +161,50 @@ export class Replicas {
   }
 
   /** Works out `isShort` again. To be called when the settings have changed. */
-  count(nowMs: number): void {
+  refreshGoodCount(nowMs: number): void {
     const { minReplicasMaxLag, minReplicasToWrite } = this.host.settings;
     const isAsked = !this.host.isReplica && minReplicasToWrite > 0 && minReplicasMaxLag > 0;
-    this.isShort = isAsked && this.good(nowMs) < minReplicasToWrite;
+    this.lacksMinReplicas = isAsked && this.goodCount(nowMs) < minReplicasToWrite;
   }
 
   /** A replica continues in the stream. */
-  continued(link: number, terms: ReplicaTerms, offset: number, nowMs: number): void {
-    const replica = this.add(link, terms, false, nowMs);
+  addForPartialResync(clientId: number, replconf: Replconf, offset: number, nowMs: number): void {
+    const replica = this.add(clientId, replconf, false, nowMs);
     // While it loads the data from the other connection, it only keeps the stream.
-    replica.state = terms.dataChannel === 0 ? 'online' : 'bg_transfer';
+    replica.state = replconf.rdbClientId === 0 ? 'online' : 'bg_transfer';
     replica.hasLoaded = replica.state === 'online';
-    if (replica.hasLoaded) replica.acknowledged = offset;
-    this.count(nowMs);
+    if (replica.hasLoaded) replica.ackOffset = offset;
+    this.refreshGoodCount(nowMs);
     this.host.feed(replica, offset);
   }
 
   /** A replica needs all data. */
-  asked(link: number, terms: ReplicaTerms, isOld: boolean, nowMs: number): void {
-    this.add(link, terms, isOld, nowMs);
+  addForFullSync(clientId: number, replconf: Replconf, isPrePsync: boolean, nowMs: number): void {
+    this.add(clientId, replconf, isPrePsync, nowMs);
   }
 
-  private add(link: number, terms: ReplicaTerms, isOld: boolean, nowMs: number): Replica {
+  private add(clientId: number, replconf: Replconf, isPrePsync: boolean, nowMs: number): Replica {
     const replica: Replica = {
-      ...{ link, terms, isOld, state: 'wait_bgsave', sinceMs: nowMs, heardAtMs: nowMs },
-      ...{ hasLoaded: false, acknowledged: 0, synced: 0, isReadingMark: false, streamFrom: 0 },
-      ...{ servedBy: null, refusals: 0, retryAtMs: 0 },
+      ...{ clientId, replconf, isPrePsync, state: 'wait_bgsave', sinceMs: nowMs, heardAtMs: nowMs },
+      ...{
+        hasLoaded: false,
+        ackOffset: 0,
+        aofAckOffset: 0,
+        startsStreamOnAck: false,
+        fullResyncOffset: 0,
+      },
+      ...{ rdbTarget: null, refusals: 0, retryAtMs: 0 },
     };
-    this.byLink.set(link, replica);
+    this.byClientId.set(clientId, replica);
     return replica;
   }
 
   /** The snapshot for these replicas has begun at this offset of the stream. */
-  syncBegan(replicas: readonly Replica[], way: SyncWay, offset: number): void {
+  syncBegan(replicas: readonly Replica[], target: RdbTarget, offset: number): void {
     for (const replica of replicas) {
-      replica.servedBy = way;
-      replica.streamFrom = offset;
-      replica.isReadingMark = way === 'socket';
+      replica.rdbTarget = target;
+      replica.fullResyncOffset = offset;
+      replica.startsStreamOnAck = target === 'socket';
     }
   }
 
@@ -221,41 +227,42 @@ export class Replicas {
   }
 
   /** A replica was sent all data. */
-  dataSent(replica: Replica, nowMs: number): void {
-    if (this.byLink.get(replica.link) !== replica) return;
+  rdbSent(replica: Replica, nowMs: number): void {
+    if (this.byClientId.get(replica.clientId) !== replica) return;
     replica.heardAtMs = nowMs;
-    if (replica.terms.wantsDataOnly) {
+    if (replica.replconf.isRdbOnly) {
       replica.state = 'rdb_transmitted';
       return;
     }
     replica.state = 'online';
-    this.count(nowMs);
-    if (!replica.isReadingMark) this.host.feed(replica, replica.streamFrom);
+    this.refreshGoodCount(nowMs);
+    if (!replica.startsStreamOnAck) this.host.feed(replica, replica.fullResyncOffset);
   }
 
   /** The snapshot failed: its replicas try again. */
   syncFailed(replicas: readonly Replica[]): void {
     for (const replica of replicas) {
-      if (this.byLink.get(replica.link) === replica) this.host.drop(replica, 'the snapshot failed');
+      if (this.byClientId.get(replica.clientId) === replica)
+        this.host.drop(replica, 'the snapshot failed');
     }
   }
 
-  /** @param synced - The offset that the replica has on disk; -1 if it did not say. */
-  acknowledged(link: number, offset: number, synced: number, nowMs: number): void {
-    const replica = this.byLink.get(link);
+  /** @param aofAckOffset - The offset that the replica has on disk; -1 if it did not say. */
+  acknowledged(clientId: number, offset: number, aofAckOffset: number, nowMs: number): void {
+    const replica = this.byClientId.get(clientId);
     if (replica === undefined) return;
     replica.heardAtMs = nowMs;
     replica.hasLoaded = true;
-    if (offset > replica.acknowledged) replica.acknowledged = offset;
-    if (synced > replica.synced) replica.synced = synced;
+    if (offset > replica.ackOffset) replica.ackOffset = offset;
+    if (aofAckOffset > replica.aofAckOffset) replica.aofAckOffset = aofAckOffset;
     if (replica.state === 'bg_transfer') {
       replica.state = 'online';
       this.host.loaded();
     }
-    if (this.isShort) this.count(nowMs);
-    if (!replica.isReadingMark || replica.state !== 'online') return;
-    replica.isReadingMark = false;
-    this.host.feed(replica, replica.streamFrom);
+    if (this.lacksMinReplicas) this.refreshGoodCount(nowMs);
+    if (!replica.startsStreamOnAck || replica.state !== 'online') return;
+    replica.startsStreamOnAck = false;
+    this.host.feed(replica, replica.fullResyncOffset);
   }
 
   /** Something came from a replica. While it loads the data, it sends line feeds to show that it is there. */
@@ -263,67 +270,67 @@ export class Replicas {
     replica.heardAtMs = Math.max(replica.heardAtMs, atMs);
   }
 
-  closed(link: number): void {
-    this.byLink.delete(link);
+  closed(clientId: number): void {
+    this.byClientId.delete(clientId);
   }
 
   /** To be called each second. */
   tick(nowMs: number): void {
     const timeoutMs = this.host.settings.replTimeout * 1000;
-    for (const replica of this.byLink.values()) {
-      const isWaiting = replica.state === 'wait_bgsave' && replica.servedBy !== 'socket';
+    for (const replica of this.byClientId.values()) {
+      const isWaiting = replica.state === 'wait_bgsave' && replica.rdbTarget !== 'socket';
       if (isWaiting) this.host.keepAlive(replica);
       // Who asked by SYNC never acknowledges anything. While data is sent, the host sees whether it is taken.
-      const acknowledges = replica.state === 'online' && !replica.isOld;
-      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.dropSilent(replica);
+      const acknowledges = replica.state === 'online' && !replica.isPrePsync;
+      if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.dropTimedOut(replica);
     }
     this.startIfDue(nowMs);
-    this.count(nowMs);
+    this.refreshGoodCount(nowMs);
   }
 
   /**
    * Has replicas that come while a file is written for others wait for that. It has all data, and the log keeps what
    * follows as long as one of the others is there who wants that.
    */
-  private joinFile(): void {
+  private joinDiskSave(): void {
     const waiting = this.all.filter(({ state }) => state === 'wait_bgsave');
-    const served = waiting.filter(({ servedBy }) => servedBy === 'disk');
+    const served = waiting.filter(({ rdbTarget }) => rdbTarget === 'disk');
     const [first] = served;
     if (first === undefined) return;
-    const isStreamKept = served.some(({ terms }) => !terms.wantsDataOnly);
+    const isStreamKept = served.some(({ replconf }) => !replconf.isRdbOnly);
     for (const replica of waiting) {
-      const { servedBy, terms } = replica;
-      if (!isStreamKept && !terms.wantsDataOnly) continue;
+      const { rdbTarget, replconf } = replica;
+      if (!isStreamKept && !replconf.isRdbOnly) continue;
       const wantsFile =
-        isSame(contentsFor(terms), contentsFor(first.terms)) && !terms.isDataChannel;
-      if (servedBy === null && wantsFile) this.host.joinSync(replica, first.streamFrom);
+        isSame(contentsFor(replconf), contentsFor(first.replconf)) && !replconf.isRdbChannel;
+      if (rdbTarget === null && wantsFile) this.host.joinBgsave(replica, first.fullResyncOffset);
     }
   }
 
   /** Starts a snapshot for the replicas that wait, unless more may come. */
   startIfDue(nowMs: number): void {
-    this.joinFile();
+    this.joinDiskSave();
     const ready = this.all.filter(
-      ({ retryAtMs, servedBy, state }) =>
-        state === 'wait_bgsave' && servedBy === null && retryAtMs <= nowMs,
+      ({ retryAtMs, rdbTarget, state }) =>
+        state === 'wait_bgsave' && rdbTarget === null && retryAtMs <= nowMs,
     );
     const [first] = ready;
     if (first === undefined) return;
-    const contents = contentsFor(first.terms);
-    const waiting = ready.filter(({ terms }) => isSame(contentsFor(terms), contents));
+    const contents = contentsFor(first.replconf);
+    const waiting = ready.filter(({ replconf }) => isSame(contentsFor(replconf), contents));
     const { replDisklessSync, replDisklessSyncDelay, replDisklessSyncMaxReplicas } =
       this.host.settings;
-    const able = waiting.filter(({ terms }) => terms.readsMark);
+    const able = waiting.filter(({ replconf }) => replconf.capaEof);
     // The RDB file has all data, in the newest version.
     const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
     if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
-      this.host.startSync(waiting, 'disk', contents);
+      this.host.startBgsave(waiting, 'disk', contents);
       return;
     }
     const waitedMs = nowMs - Math.min(...waiting.map(({ sinceMs }) => sinceMs));
     const isFull = replDisklessSyncMaxReplicas > 0 && waiting.length >= replDisklessSyncMaxReplicas;
     if (!replDisklessSync || waitedMs >= replDisklessSyncDelay * 1000 || isFull) {
-      this.host.startSync(waiting, 'socket', contents);
+      this.host.startBgsave(waiting, 'socket', contents);
     }
   }
 }

@@ -19,7 +19,7 @@ interface Block {
 }
 
 /** Where a replica is in the stream: the log keeps everything from `offset` on for it. */
-export class Place {
+export class Cursor {
   offset: number;
   /** The block that holds `offset`. */
   block: Block;
@@ -37,18 +37,18 @@ export interface Piece {
   readonly end: number;
 }
 
-const SMALLEST_BLOCK_BYTES = 4 * 1024;
+const MIN_BLOCK_BYTES = 4 * 1024;
 const MAX_BLOCK_BYTES = 256 * 1024;
 const BLOCKS_IN_BACKLOG = 16;
 
-export class StreamLog {
+export class ReplicationBuffer {
   private readonly backlogBytes: () => number;
-  private readonly places = new Set<Place>();
+  private readonly cursors = new Set<Cursor>();
   private readonly copier = new Copier();
   private oldest: Block;
   private newest: Block;
   /** Bytes at the end that are not released: they are not yet part of the stream. */
-  private heldBack = 0;
+  private unappliedBytes = 0;
   /** The memory of a block that has gone. */
   private spare: Uint8Array | null = null;
   /** Memory of all blocks, in bytes. */
@@ -75,7 +75,7 @@ export class StreamLog {
 
   /** The offset behind the last byte: the length of the whole stream. */
   get end(): number {
-    return this.written - this.heldBack;
+    return this.written - this.unappliedBytes;
   }
 
   /** As `end`, with what is not released. */
@@ -107,25 +107,25 @@ export class StreamLog {
   }
 
   /** As `append`, but the bytes are part of the stream only after `release`. */
-  prepare(bytes: Uint8Array, start: number, end: number): void {
+  appendUnapplied(bytes: Uint8Array, start: number, end: number): void {
     // First, as `append` drops blocks that are far behind the end of the stream.
-    const released = this.end;
-    this.heldBack += end - start;
+    const applied = this.end;
+    this.unappliedBytes += end - start;
     try {
       this.append(bytes, start, end);
     } finally {
       // Without memory, only a part was added.
-      this.heldBack = this.written - released;
+      this.unappliedBytes = this.written - applied;
     }
   }
 
   /** Releases what `prepare` added, but for the last `count` bytes. */
-  holdBack(count: number): void {
-    this.heldBack = count;
+  setUnapplied(count: number): void {
+    this.unappliedBytes = count;
   }
 
   /** Drops what was not released. */
-  dropHeldBack(): void {
+  dropUnapplied(): void {
     const { end } = this;
     while (this.newest.start > end) {
       let block = this.oldest;
@@ -135,29 +135,29 @@ export class StreamLog {
       this.newest = block;
     }
     this.newest.used = end - this.newest.start;
-    this.heldBack = 0;
+    this.unappliedBytes = 0;
   }
 
   /** Keeps everything from `offset` on, which must still be there, until `release`. */
-  hold(offset: number): Place {
+  hold(offset: number): Cursor {
     let block = this.oldest;
     while (block.next !== null && offset >= block.next.start) block = block.next;
-    const place = new Place(offset, block);
-    this.places.add(place);
-    return place;
+    const cursor = new Cursor(offset, block);
+    this.cursors.add(cursor);
+    return cursor;
   }
 
-  release(place: Place): void {
-    this.places.delete(place);
+  release(cursor: Cursor): void {
+    this.cursors.delete(cursor);
     this.dropOldBlocks();
   }
 
   /** What follows a place, as far as it stands in one piece; null at the end of the stream. */
-  after(place: Place): Piece | null {
-    let { block } = place;
-    if (place.offset === block.start + block.used && block.next !== null) block = block.next;
-    place.block = block;
-    const start = place.offset - block.start;
+  after(cursor: Cursor): Piece | null {
+    let { block } = cursor;
+    if (cursor.offset === block.start + block.used && block.next !== null) block = block.next;
+    cursor.block = block;
+    const start = cursor.offset - block.start;
     const end = Math.min(block.used, this.end - block.start);
     return start >= end ? null : { bytes: block.bytes, start, end };
   }
@@ -188,7 +188,7 @@ export class StreamLog {
 
   private newBlock(start: number): Block {
     const size = Math.floor(this.backlogBytes() / BLOCKS_IN_BACKLOG);
-    const length = Math.min(Math.max(size, SMALLEST_BLOCK_BYTES), MAX_BLOCK_BYTES);
+    const length = Math.min(Math.max(size, MIN_BLOCK_BYTES), MAX_BLOCK_BYTES);
     const bytes = this.spare?.length === length ? this.spare : new Uint8Array(length);
     this.spare = null;
     this.memoryBytes += length;
@@ -209,7 +209,7 @@ export class StreamLog {
   }
 
   private isNeeded(block: Block): boolean {
-    for (const place of this.places) if (place.block === block) return true;
+    for (const cursor of this.cursors) if (cursor.block === block) return true;
     return false;
   }
 }

@@ -10,39 +10,39 @@
 export const NO_ID = '0'.repeat(40);
 
 /** A place in a history: so many bytes of its stream have been applied. */
-export interface HistoryPlace {
+export interface ReplicationPosition {
   readonly id: string;
   readonly offset: number;
 }
 
-export class History {
+export class ReplicationIds {
   /** 40 hexadecimal digits. */
   id: string;
   /** The ID of the history before this one. */
   secondId = NO_ID;
   /** The offset at which the second history became this one; -1 without one. */
-  secondEnd = -1;
+  secondOffset = -1;
 
   constructor(id: string) {
     this.id = id;
   }
 
   /** Begins another history, which has nothing to do with earlier ones. */
-  restart(id: string): void {
+  reset(id: string): void {
     this.id = id;
     this.secondId = NO_ID;
-    this.secondEnd = -1;
+    this.secondOffset = -1;
   }
 
   /** Goes on under another ID, from `offset` on. The history up to there keeps its ID as the second one. */
-  rename(id: string, offset: number): void {
+  shift(id: string, offset: number): void {
     this.secondId = this.id;
-    this.secondEnd = offset;
+    this.secondOffset = offset;
     this.id = id;
   }
 
   /** Whether the data of a server at this place is an earlier state of the data here. */
-  includes({ id, offset }: HistoryPlace): boolean {
-    return id === this.id || (id === this.secondId && offset <= this.secondEnd);
+  includes({ id, offset }: ReplicationPosition): boolean {
+    return id === this.id || (id === this.secondId && offset <= this.secondOffset);
   }
 }

@@ -1,19 +1,19 @@
 /** Writes propagated requests into the replication stream, with SELECT where the database changes. */
 import { Destination, type PropagationSink } from '../persistence/propagation.js';
-import type { StreamLog } from './replication-buffer.js';
+import type { ReplicationBuffer } from './replication-buffer.js';
 
 const UNKNOWN = -1;
 
 export class StreamSink implements PropagationSink {
   readonly destination = Destination.replicas;
-  private readonly log: StreamLog;
+  private readonly buffer: ReplicationBuffer;
   private readonly onWritten: () => void;
   /** The database that the stream has selected. */
   private database = UNKNOWN;
 
   /** @param onWritten - Called after each request. */
-  constructor(log: StreamLog, onWritten: () => void) {
-    this.log = log;
+  constructor(buffer: ReplicationBuffer, onWritten: () => void) {
+    this.buffer = buffer;
     this.onWritten = onWritten;
   }
 
@@ -31,10 +31,10 @@ export class StreamSink implements PropagationSink {
     if (database !== UNKNOWN && database !== this.database) {
       const index = `${database}`;
       const select = Buffer.from(`*2\r\n$6\r\nSELECT\r\n$${index.length}\r\n${index}\r\n`);
-      this.log.append(select, 0, select.length);
+      this.buffer.append(select, 0, select.length);
       this.database = database;
     }
-    this.log.append(bytes, start, end);
+    this.buffer.append(bytes, start, end);
     this.onWritten();
   }
 }

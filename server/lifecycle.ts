@@ -96,7 +96,7 @@ export class ServerLifecycle implements Lifecycle {
     const { expiryPolicy, replication, replies } = this.server;
     expiryPolicy.hold('pause', isPaused);
     // What the pause kept out of the replication stream goes with the next flush.
-    if (!isPaused && replication.log !== null) replies.flushSoon();
+    if (!isPaused && replication.buffer !== null) replies.flushSoon();
   }
 
   aofSynced(): void {
@@ -109,11 +109,11 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   roleChanged(): void {
-    const { context, expiryPolicy, ownExpiry, primaryLink } = this.server;
+    const { context, expiryPolicy, writableReplicaExpiry, primaryLink } = this.server;
     expiryPolicy.roleChanged();
-    ownExpiry.update();
+    writableReplicaExpiry.update();
     // In a failover, blocked clients wait until another server has taken over.
-    if (context.isReplica && !primaryLink.isHandingOver) this.disconnectBlockedClients();
+    if (context.isReplica && !primaryLink.isFailoverInProgress) this.disconnectBlockedClients();
     this.process?.roleChanged();
   }
 
@@ -148,7 +148,7 @@ export class ServerLifecycle implements Lifecycle {
     if (size > 0)
       context.log.notice(`PRIMARY <-> REPLICA sync: Replacing the ${size} keys of this server`);
     aof.suspend();
-    primaryLink.losePlace('all data is replaced');
+    primaryLink.discardCachedPrimary('all data is replaced');
   }
 
   beforeRdbLoaded(): void {
@@ -192,7 +192,7 @@ export class ServerLifecycle implements Lifecycle {
 
   beforeExit(): void {
     const { aof, ioThreads, listener, replication, sentinel } = this.server;
-    aof.notePlace();
+    aof.writePosition();
     // The process ends before this iteration of the event loop does.
     replication.feedAll();
     // Clients must not reconnect between the close of their connection and the exit of the process.

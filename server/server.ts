@@ -22,6 +22,7 @@ import type { Client } from './clients/state/client.js';
 import { ServerCluster } from './cluster/cluster.js';
 import { clusterEffects } from './cluster/effects.js';
 import { Redirects } from './cluster/redirects.js';
+import { SlotMigrations } from './cluster/slot-migration/migrations.js';
 import { SlotStats } from './cluster/slot-stats.js';
 import type { CommandTable } from './command-table/table.js';
 import { refuseTooManyClients } from './config/startup-checks.js';
@@ -33,7 +34,6 @@ import { Acknowledgements } from './execution/acknowledgements.js';
 import { BlockedClients } from './execution/blocked-clients.js';
 import { Executor } from './execution/executor.js';
 import { Gate } from './execution/gate.js';
-import { Migrations } from './migrate/migrations.js';
 import { UnitTime } from './execution/unit-time.js';
 import { WatchedKeys } from './execution/watched-keys.js';
 import type { IoThreads } from './io-threads/io-threads.js';
@@ -49,6 +49,7 @@ import { ServerLifecycle, type ServerProcess } from './lifecycle.js';
 import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
+import { Migrations } from './migrate/migrations.js';
 import { Modules } from './modules/modules.js';
 import { ClientCron } from './network/client-cron.js';
 import { Listener } from './network/listener.js';
@@ -60,18 +61,17 @@ import { RdbSave } from './persistence/rdb-save.js';
 import { Monitors } from './pubsub/monitor.js';
 import { Pubsub } from './pubsub/pubsub.js';
 import { PushQueue } from './pubsub/push-queue.js';
-import { DataSync } from './replication/replica/full-sync.js';
 import { Failover } from './replication/failover.js';
-import { OwnExpiry } from './replication/replica/writable-expiry.js';
+import { FullSyncReceiver } from './replication/replica/full-sync.js';
+import { ReplicaLimits } from './replication/replica/limits.js';
 import { PrimaryLink } from './replication/replica/primary-link.js';
 import { PrimaryStream } from './replication/replica/primary-stream.js';
-import { ReplicaLimits } from './replication/replica/limits.js';
+import { WritableReplicaExpiry } from './replication/replica/writable-expiry.js';
 import { Replication } from './replication/replication.js';
 import { ShutdownWait } from './replication/shutdown-wait.js';
 import { Debugging } from './scripting/debugger/debugging.js';
 import { Scripts } from './scripting/scripts.js';
 import type { SentinelService } from './sentinel/service.js';
-import { SlotMigrations } from './cluster/slot-migration/migrations.js';
 
 export interface ServerParts extends ContextParts {
   readonly commands: CommandTable;
@@ -131,11 +131,11 @@ export class Server {
   cluster: ServerCluster | null = null;
   /** Moves of slots from and to this server; null without a cluster. */
   slotMigrations: SlotMigrations | null = null;
-  readonly dataSync: DataSync;
+  readonly fullSync: FullSyncReceiver;
   readonly primaryStream: PrimaryStream;
   readonly primaryLink: PrimaryLink;
   readonly replicaLimits: ReplicaLimits;
-  readonly ownExpiry: OwnExpiry;
+  readonly writableReplicaExpiry: WritableReplicaExpiry;
   readonly failover: Failover;
   readonly shutdownWait: ShutdownWait;
 
@@ -197,11 +197,11 @@ export class Server {
     this.aof = new Aof(context, this);
 
     this.replication = new Replication(context, this);
-    this.dataSync = new DataSync(context, this);
+    this.fullSync = new FullSyncReceiver(context, this);
     this.primaryStream = new PrimaryStream(context, this);
     this.primaryLink = new PrimaryLink(context, this);
     this.replicaLimits = new ReplicaLimits(context, this);
-    this.ownExpiry = new OwnExpiry(context, this.clients);
+    this.writableReplicaExpiry = new WritableReplicaExpiry(context, this.clients);
     this.failover = new Failover(context, this);
     this.shutdownWait = new ShutdownWait(context, this);
     this.acknowledgements = new Acknowledgements(context, this);

@@ -7,18 +7,18 @@
  */
 import type { FileMetadata } from '../rdb-encoder.js';
 
-export type StreamPlace = NonNullable<FileMetadata['replication']>;
+export type StreamPosition = NonNullable<FileMetadata['replication']>;
 
-const PLACE_LINE = /^#REPL:([0-9a-f]{40}):(\d{1,15}):(\d{1,9}):(\d{1,15})\r\n$/;
+const POSITION_LINE = /^#REPL:([0-9a-f]{40}):(\d{1,15}):(\d{1,9}):(\d{1,15})\r\n$/;
 
-/** @param position - Where in the file the line begins, in bytes. */
-export function placeLine({ database, id, offset }: StreamPlace, position: number): string {
-  return `#REPL:${id}:${offset}:${Math.max(0, database)}:${position}\r\n`;
+/** @param fileOffset - Where in the file the line begins, in bytes. */
+export function positionLine({ database, id, offset }: StreamPosition, fileOffset: number): string {
+  return `#REPL:${id}:${offset}:${Math.max(0, database)}:${fileOffset}\r\n`;
 }
 
 /** Returns null if the line is another one, or stood elsewhere. */
-export function readPlaceLine(line: string, position: number): StreamPlace | null {
-  const [id = '', offset, database, writtenAt] = PLACE_LINE.exec(line)?.slice(1) ?? [];
-  if (Number(writtenAt) !== position) return null;
+export function readPositionLine(line: string, fileOffset: number): StreamPosition | null {
+  const [id = '', offset, database, writtenAt] = POSITION_LINE.exec(line)?.slice(1) ?? [];
+  if (Number(writtenAt) !== fileOffset) return null;
   return { database: Number(database), id, offset: Number(offset) };
 }

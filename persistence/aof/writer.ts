@@ -17,7 +17,7 @@ import { integerLength } from '../../protocol/bytes/numbers.js';
 import { Destination, type PropagationSink } from '../propagation.js';
 import { AppendBuffer } from './append-buffer.js';
 import type { AppendFile } from './append-file.js';
-import { placeLine, type StreamPlace } from './position-line.js';
+import { positionLine, type StreamPosition } from './position-line.js';
 
 export interface AofWriterSettings {
   readonly appendfsync: 'always' | 'everysec' | 'no';
@@ -255,10 +255,10 @@ export class AofWriter implements PropagationSink {
   }
 
   /** Ends the file with the place of its data in the replication stream. Nothing may be buffered. */
-  endWith(place: StreamPlace): void {
+  endWith(position: StreamPosition): void {
     const { file, fileBytes } = this;
     if (file === null || this.buffer.used > 0) return;
-    const line = Buffer.from(placeLine(place, fileBytes));
+    const line = Buffer.from(positionLine(position, fileBytes));
     try {
       if (file.write(line, 0, line.length) < line.length) file.truncate(fileBytes);
       else this.noteWritten(line.length);

@@ -9,7 +9,7 @@ export const FILTER_NEEDS_EOF = refusal('ERR', 'Filtered replica requires EOF ca
 
 export const NO_FILTERS = refusal('ERR', 'Missing rdb-filter-only values');
 
-export function unknownDataChannel(id: number): Refusal {
+export function unknownRdbChannel(id: number): Refusal {
   return refusal('ERR', `Unrecognized RDB client id ${id}`);
 }
 

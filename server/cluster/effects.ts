@@ -3,7 +3,7 @@
 import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
-import type { DataSync } from '../replication/replica/full-sync.js';
+import type { FullSyncReceiver } from '../replication/replica/full-sync.js';
 import type { PrimaryLink } from '../replication/replica/primary-link.js';
 import type { Replication } from '../replication/replication.js';
 import type { ShutdownWait } from '../replication/shutdown-wait.js';
@@ -12,7 +12,7 @@ import { replicationPortOf } from './endpoint.js';
 
 export interface EffectsParts {
   readonly context: ServerContext;
-  readonly dataSync: Pick<DataSync, 'isReceiving'>;
+  readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
   readonly pause: Pause;
   readonly pubsub: Pubsub;
   readonly primaryLink: PrimaryLink;
@@ -21,13 +21,13 @@ export interface EffectsParts {
 }
 
 export function clusterEffects(parts: EffectsParts): ClusterEffects {
-  const { context, dataSync, pause, primaryLink, pubsub, replication } = parts;
+  const { context, fullSync, pause, primaryLink, pubsub, replication } = parts;
   /** Whether the data is that of the current primary, or of its shard. */
   let hasShardData = true;
   return {
     replicateFrom(primary, needsFullSync) {
       if (needsFullSync) hasShardData = false;
-      primaryLink.follow({
+      primaryLink.setPrimary({
         host: primary.ip,
         port: replicationPortOf(primary, context.config.values),
       });
@@ -38,23 +38,23 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
     },
     replicationOffset() {
       if (!context.isReplica) return replication.offset;
-      if (primaryLink.following.state === 'connected') hasShardData = true;
-      return hasShardData ? (primaryLink.place?.offset ?? 0) : 0;
+      if (primaryLink.handshake.state === 'connected') hasShardData = true;
+      return hasShardData ? (primaryLink.position?.offset ?? 0) : 0;
     },
     primarySilentMs() {
-      const { downSinceMs, heardAtMs, state } = primaryLink.following;
+      const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
       if (state === 'none') return 0;
       const nowMs = context.clock.elapsedMs();
       if (state === 'connected') return nowMs - heardAtMs;
       return downSinceMs < 0 ? Number.POSITIVE_INFINITY : nowMs - downSinceMs;
     },
     endStalledSync() {
-      const { following } = primaryLink;
+      const { handshake } = primaryLink;
       const nowMs = context.clock.elapsedMs();
-      const isStalled = nowMs - following.heardAtMs > context.config.values.clusterNodeTimeout;
-      if (!dataSync.isReceiving || !isStalled) return;
+      const isStalled = nowMs - handshake.heardAtMs > context.config.values.clusterNodeTimeout;
+      if (!fullSync.isReceiving || !isStalled) return;
       context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');
-      following.fail(nowMs);
+      handshake.fail(nowMs);
     },
     failOverOnShutdown: (isEligible) => failOverOnShutdown(parts, isEligible),
     areWritesPaused: () => pause.scope !== null || context.effects.isSuspended,
@@ -74,19 +74,19 @@ function failOverOnShutdown(
   isEligible: (nodeId: string) => boolean,
 ): void {
   const { all } = replication.replicas;
-  if (all.some(({ terms }) => terms.version < MIN_AUTO_FAILOVER_VERSION)) {
+  if (all.some(({ replconf }) => replconf.version < MIN_AUTO_FAILOVER_VERSION)) {
     log.notice('Unable to perform auto failover on shutdown since there are legacy replicas.');
     return;
   }
   const successor = all.find(
-    ({ acknowledged, state, terms }) =>
-      state === 'online' && acknowledged >= shutdownWait.offset && isEligible(terms.nodeId),
+    ({ ackOffset, state, replconf }) =>
+      state === 'online' && ackOffset >= shutdownWait.offset && isEligible(replconf.nodeId),
   );
   if (successor === undefined) {
     log.notice('Unable to find a replica to perform the auto failover on shutdown.');
     return;
   }
-  const { nodeId } = successor.terms;
+  const { nodeId } = successor.replconf;
   replication.tellReplicas(['CLUSTER', 'FAILOVER', 'FORCE', 'REPLICAID', nodeId]);
   log.notice(`Perform auto failover to replica ${nodeId} on shutdown.`);
 }

@@ -32,7 +32,9 @@ import { RequestedKeys } from './requested-keys.js';
 export interface RedirectsParts {
   readonly cluster: { readonly state: ClusterState };
   /** Sends away those for which `refuse` has an error. */
-  readonly blockedClients: { sendAway(refuse: (blocked: BlockedRequest) => Refusal | null): void };
+  readonly blockedClients: {
+    redirectAll(refuse: (blocked: BlockedRequest) => Refusal | null): void;
+  };
   readonly pubsub: Pick<Pubsub, 'endShardSubscriptions'>;
 }
 
@@ -65,22 +67,22 @@ export class Redirects {
   private readonly served = new Uint8Array(SLOT_COUNT);
   /** The `ClusterState.changes` for which `served` holds. */
   private servedChanges = -1;
-  /** The `ClusterState.changes` that `sendAway` has seen. */
+  /** The `ClusterState.changes` that `redirectAll` has seen. */
   private sentAwayChanges = -1;
 
   constructor(context: ServerContext, parts: RedirectsParts) {
     this.context = context;
     this.parts = parts;
-    const sendAway = () => this.sendAway();
-    context.cron.every('waiting clients of a cluster', sendAway, REDIRECT_BLOCKED_PERIOD_MS);
+    const redirectAll = () => this.redirectAll();
+    context.cron.every('waiting clients of a cluster', redirectAll, REDIRECT_BLOCKED_PERIOD_MS);
   }
 
   /** Tells blocked clients and shard subscribers whose slot this node has lost. */
-  sendAway(): void {
+  redirectAll(): void {
     const { changes, myself, slots } = this.refreshState();
     if (changes === this.sentAwayChanges) return;
     this.sentAwayChanges = changes;
-    this.parts.blockedClients.sendAway((blocked) => this.refuseToWait(blocked));
+    this.parts.blockedClients.redirectAll((blocked) => this.refuseToWait(blocked));
     this.parts.pubsub.endShardSubscriptions((channel) => {
       const owner = slots.ownerOf(keySlot(channel, 0, channel.length));
       return owner === null || !isInSameShard(owner, myself);

@@ -13,7 +13,7 @@ export interface Demands {
   readonly mayReplicate: boolean;
   readonly runsWhileLoading: boolean;
   /** Whether it runs while data is loaded beside the old. */
-  readonly runsWhileLoadingBeside: boolean;
+  readonly runsWhileAsyncLoading: boolean;
   /** Whether it runs on a replica that must not serve old data. */
   readonly runsWhileStale: boolean;
 }
@@ -25,7 +25,7 @@ export class SumOfDemands implements Demands {
   isDenyOom = false;
   mayReplicate = false;
   runsWhileLoading = true;
-  runsWhileLoadingBeside = true;
+  runsWhileAsyncLoading = true;
   runsWhileStale = true;
 
   add(one: Demands): void {
@@ -34,7 +34,7 @@ export class SumOfDemands implements Demands {
     this.isDenyOom ||= one.isDenyOom;
     this.mayReplicate ||= one.mayReplicate;
     this.runsWhileLoading &&= one.runsWhileLoading;
-    this.runsWhileLoadingBeside &&= one.runsWhileLoadingBeside;
+    this.runsWhileAsyncLoading &&= one.runsWhileAsyncLoading;
     this.runsWhileStale &&= one.runsWhileStale;
   }
 }

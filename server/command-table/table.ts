@@ -55,7 +55,7 @@ export class CommandEntry implements Demands {
   readonly isDenyOom: boolean;
   readonly needsNoAuth: boolean;
   readonly runsWhileLoading: boolean;
-  readonly runsWhileLoadingBeside: boolean;
+  readonly runsWhileAsyncLoading: boolean;
   readonly runsWhileStale: boolean;
   readonly isRead: boolean;
   readonly isFast: boolean;
@@ -121,7 +121,7 @@ export class CommandEntry implements Demands {
     this.isDenyOom = spec.flags.includes('denyoom');
     this.needsNoAuth = spec.flags.includes('no_auth');
     this.runsWhileLoading = spec.flags.includes('loading');
-    this.runsWhileLoadingBeside = !spec.flags.includes('no_async_loading');
+    this.runsWhileAsyncLoading = !spec.flags.includes('no_async_loading');
     this.runsWhileStale = spec.flags.includes('stale');
     this.isRead = spec.flags.includes('readonly');
     this.isFast = spec.flags.includes('fast');

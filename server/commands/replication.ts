@@ -29,13 +29,13 @@ import {
   PSYNC_FAILOVER_ON_PRIMARY,
   PSYNC_FAILOVER_WRONG_ID,
   REPLICAOF_IN_FAILOVER,
-  unknownDataChannel,
   unknownFilter,
+  unknownRdbChannel,
   unknownReplicaOption,
   unknownVersionFormat,
 } from '../../protocol/refusals/replication.js';
 import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
-import type { ReplicaTerms } from '../../replication/replicas.js';
+import type { Replconf } from '../../replication/replicas.js';
 import { splitWords } from '../config/parameters/quoting.js';
 import type { FailoverOptions } from '../replication/failover.js';
 import type { ServerCall } from '../server.js';
@@ -58,9 +58,9 @@ function checkMaySync({ client, reply, server }: ServerCall): boolean {
   if (server.failover.state !== 'no-failover') throw NO_SYNC_IN_FAILOVER;
   if (!server.primaryLink.isUp) throw NO_PRIMARY_LINK;
   if (reply.pendingBytes > 0 || (client.transport?.unsentBytes ?? 0) > 0) throw PENDING_OUTPUT;
-  const { parts, readsMark } = server.replication.termsOf(client);
+  const { parts, capaEof } = server.replication.replconfOf(client);
   // The RDB file, which other replicas would get, has all data.
-  if (parts !== 'all' && !readsMark) throw FILTER_NEEDS_EOF;
+  if (parts !== 'all' && !capaEof) throw FILTER_NEEDS_EOF;
   server.context.log.notice(
     `Replica ${server.replication.nameOf(client)} asks for synchronization`,
   );
@@ -83,7 +83,11 @@ const psync = command(
       handlePsyncFailover(call);
     if (!checkMaySync(call)) return;
     const from = readPsyncOffset(call);
-    const answer = call.server.replication.follow(call.client, call.text(1).toLowerCase(), from);
+    const answer = call.server.replication.handlePsync(
+      call.client,
+      call.text(1).toLowerCase(),
+      from,
+    );
     if (answer !== null) call.reply.simple(answer);
   },
 );
@@ -107,7 +111,7 @@ function handlePsyncFailover(call: ServerCall): void {
   const { context, primaryLink, replication } = server;
   context.log.notice(`Failover request received for replid ${call.text(1)}.`);
   if (!context.isReplica) throw PSYNC_FAILOVER_ON_PRIMARY;
-  if (call.text(1).toLowerCase() !== replication.history.id) throw PSYNC_FAILOVER_WRONG_ID;
+  if (call.text(1).toLowerCase() !== replication.ids.id) throw PSYNC_FAILOVER_WRONG_ID;
   primaryLink.promote();
   const who = server.clients.identify(client);
   context.log.notice(`PRIMARY MODE enabled (failover request from '${who}')`);
@@ -123,89 +127,89 @@ const sync = command(
     summary: 'Starts replication with a full sync.',
   },
   (call: ServerCall) => {
-    if (checkMaySync(call)) call.server.replication.copyTo(call.client, true);
+    if (checkMaySync(call)) call.server.replication.startFullSync(call.client, true);
   },
 );
 
-type ReplconfReader = (call: ServerCall, i: number, terms: ReplicaTerms) => void;
+type ReplconfReader = (call: ServerCall, i: number, replconf: Replconf) => void;
 
 const REPLCONF_OPTIONS: ReadonlyMap<string, ReplconfReader> = new Map<string, ReplconfReader>([
   [
     'listening-port',
-    (call, i, terms) => {
-      terms.port = call.int(i);
+    (call, i, replconf) => {
+      replconf.port = call.int(i);
     },
   ],
   [
     'ip-address',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       const address = call.text(i);
       if (address.length > MAX_ADDRESS) throw addressTooLong(address.length);
-      terms.address = address;
+      replconf.address = address;
     },
   ],
   [
     'capa',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       // Unknown capabilities are ignored, as newer replicas announce more.
-      if (call.is(i, 'eof')) terms.readsMark = true;
-      else if (call.is(i, 'psync2')) terms.readsNewId = true;
-      else if (call.is(i, 'dual-channel')) terms.splitsSync = true;
+      if (call.is(i, 'eof')) replconf.capaEof = true;
+      else if (call.is(i, 'psync2')) replconf.capaPsync2 = true;
+      else if (call.is(i, 'dual-channel')) replconf.capaDualChannel = true;
       else if (call.is(i, 'skip-rdb-checksum')) {
-        terms.skipsChecksum = call.client.transport?.isSecure === true;
+        replconf.capaSkipRdbChecksum = call.client.transport?.isSecure === true;
       }
     },
   ],
   [
     'version',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       const numbers = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(call.text(i));
       if (numbers === null) throw unknownVersionFormat(call.text(i));
       const [major, minor, patch] = numbers.slice(1).map(Number) as [number, number, number];
       if (Math.max(major, minor, patch) > 0xff) throw unknownVersionFormat(call.text(i));
-      terms.version = (major << 16) | (minor << 8) | patch;
+      replconf.version = (major << 16) | (minor << 8) | patch;
     },
   ],
   [
     'rdb-channel',
-    (call, i, terms) => {
-      terms.isDataChannel = readZeroOrOne(call, i) === 1;
+    (call, i, replconf) => {
+      replconf.isRdbChannel = readZeroOrOne(call, i) === 1;
     },
   ],
   [
     'set-rdb-client-id',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       const id = call.int(i);
-      if (!call.server.replication.claims.has(id)) throw unknownDataChannel(id);
-      terms.dataChannel = id;
+      if (!call.server.replication.psyncWaits.has(id)) throw unknownRdbChannel(id);
+      replconf.rdbClientId = id;
     },
   ],
   [
     'set-cluster-node-id',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       const { cluster } = call.server;
       const id = call.text(i);
       if (cluster === null) throw NO_CLUSTER;
       // Kept despite the error: a new replica may connect before its handshake on the cluster bus is over.
-      if (isNodeIdText(id)) terms.nodeId = id;
+      if (isNodeIdText(id)) replconf.nodeId = id;
       if (cluster.state.nodes.get(id) === undefined) throw unknownNode(id);
     },
   ],
   [
     'rdb-only',
-    (call, i, terms) => {
-      terms.wantsDataOnly = readZeroOrOne(call, i) === 1;
+    (call, i, replconf) => {
+      replconf.isRdbOnly = readZeroOrOne(call, i) === 1;
     },
   ],
   [
     'rdb-filter-only',
-    (call, i, terms) => {
+    (call, i, replconf) => {
       const filters = splitWords(call.text(i));
       if (filters === null) throw NO_FILTERS;
-      terms.parts = 'none';
+      replconf.parts = 'none';
       for (const filter of filters) {
         if (filter.toLowerCase() !== 'functions') throw unknownFilter(filter);
-        terms.parts = 'functions';
+        replconf.parts = 'functions';
       }
     },
   ],
@@ -234,7 +238,7 @@ const replconf = command(
       }
       const read = REPLCONF_OPTIONS.get(call.word(i));
       if (read === undefined) throw unknownReplicaOption(call.text(i));
-      read(call, i + 1, server.replication.termsOf(client));
+      read(call, i + 1, server.replication.replconfOf(client));
     }
     call.reply.ok();
   },
@@ -263,7 +267,7 @@ const role = command(
   },
   ({ reply, server }: ServerCall) => {
     const { primaryLink, replication } = server;
-    const { address, state } = primaryLink.following;
+    const { address, state } = primaryLink.handshake;
     if (address !== null) {
       reply.array(5);
       reply.text('slave');
@@ -283,7 +287,7 @@ const role = command(
       reply.array(3);
       reply.text(address);
       reply.text(`${port}`);
-      reply.text(`${replica.acknowledged}`);
+      reply.text(`${replica.ackOffset}`);
     }
   },
 );
@@ -335,14 +339,14 @@ function runReplicaof(call: ServerCall): void {
   if (!/^[^\0- ]+$/.test(host)) throw INVALID_PRIMARY_HOST;
   const port = call.int(2, INVALID_PRIMARY_PORT);
   if (port < 0 || port > MAX_PORT) throw INVALID_PRIMARY_PORT;
-  const { address } = primaryLink.following;
+  const { address } = primaryLink.handshake;
   if (address?.host.toLowerCase() === host.toLowerCase() && address.port === port) {
     context.log.notice(
       'REPLICAOF would result into synchronization with the primary we are already connected with. No operation performed.',
     );
     return reply.simple('OK Already connected to specified master');
   }
-  primaryLink.follow({ host, port });
+  primaryLink.setPrimary({ host, port });
   context.log.notice(`REPLICAOF ${host}:${port} enabled (user request from '${who}')`);
   reply.ok();
 }

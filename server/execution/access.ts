@@ -34,7 +34,7 @@ export class Access {
    * Whether it can be seen at once that the client has all rights. When this is false, `refuse` gives the answer. The
    * number of arguments must be right.
    */
-  isSure({ login: { user } }: Client, entry: CommandEntry, request: Request): boolean {
+  allowsAtOnce({ login: { user } }: Client, entry: CommandEntry, request: Request): boolean {
     return user === null || user.isUnlimited || this.permissions.allowsAtOnce(user, entry, request);
   }
 

@@ -44,14 +44,14 @@ export class Acknowledgements {
     );
     return {
       local: this.aof.syncedOffset >= offset ? 1 : 0,
-      replicas: online.filter(({ acknowledged }) => acknowledged >= offset).length,
-      syncedReplicas: online.filter(({ synced }) => synced >= offset).length,
+      replicas: online.filter(({ ackOffset }) => ackOffset >= offset).length,
+      syncedReplicas: online.filter(({ aofAckOffset }) => aofAckOffset >= offset).length,
     };
   }
 
   /** Asks the replicas how far they are: a client waits for them. */
   ask(): void {
-    this.replication.askSoon();
+    this.replication.sendGetackSoon();
   }
 
   /** Requests propagated since the last unit are writes of the client that is served now. */

@@ -172,7 +172,7 @@ export class BlockedClients implements DatabaseListener {
   }
 
   /** The slots of a cluster have changed. @param refuse - The error for a client that waits for keys here in vain. */
-  sendAway(refuse: (blocked: BlockedRequest) => Refusal | null): void {
+  redirectAll(refuse: (blocked: BlockedRequest) => Refusal | null): void {
     for (const { waiting: blocked } of this.clients.values()) {
       const error = blocked?.isAcknowledged === null ? refuse(blocked) : null;
       if (blocked === null || error === null) continue;
@@ -200,21 +200,21 @@ export class BlockedClients implements DatabaseListener {
   streamChanged(database: Database, bytes: Uint8Array, start: number, end: number): void {
     if (this.queues.size === 0) return;
     const hash = this.context.keyspace.keyHash(bytes, start, end);
-    this.note(this.queues.find(database, hash, bytes, start, end));
+    this.signalReady(this.queues.find(database, hash, bytes, start, end));
   }
 
   flushed(databases: readonly Database[]): void {
     if (this.unblockOnNoKey === 0) return;
     for (const database of databases) {
       for (const queue of this.queues.itemsIn(database)) {
-        if (queue.unblockOnNoKey > 0 && this.typeOf(queue) !== NO_TYPE) this.note(queue);
+        if (queue.unblockOnNoKey > 0 && this.typeOf(queue) !== NO_TYPE) this.signalReady(queue);
       }
     }
   }
 
   swapped(one: Database, other: Database): void {
     for (const queue of [...this.queues.itemsIn(one), ...this.queues.itemsIn(other)]) {
-      if (queue.unblockOnNoKey > 0 || this.typeOf(queue) !== NO_TYPE) this.note(queue);
+      if (queue.unblockOnNoKey > 0 || this.typeOf(queue) !== NO_TYPE) this.signalReady(queue);
     }
   }
 
@@ -319,10 +319,10 @@ export class BlockedClients implements DatabaseListener {
     const end = start + entries.keyLength(ref);
     const page = arena.bytes[ref >>> 16] as Uint8Array;
     const queue = this.queues.find(database, database.hashOf(ref), page, start, end);
-    if (!isRemoved || (queue !== undefined && queue.unblockOnNoKey > 0)) this.note(queue);
+    if (!isRemoved || (queue !== undefined && queue.unblockOnNoKey > 0)) this.signalReady(queue);
   }
 
-  private note(queue: BlockedQueue | undefined): void {
+  private signalReady(queue: BlockedQueue | undefined): void {
     if (queue === undefined || queue.isReady) return;
     queue.isReady = true;
     this.ready.push(queue);

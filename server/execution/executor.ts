@@ -27,8 +27,8 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
-import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
+import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import type { Replication } from '../replication/replication.js';
 import type { Access } from './access.js';
 import type { Accounting } from './accounting.js';
@@ -40,7 +40,7 @@ import type { UnitTime } from './unit-time.js';
 import type { WatchedKeys } from './watched-keys.js';
 
 /** Codes of errors that tell a client where to send its request instead, or that no server has its keys now. */
-const SENT_AWAY: ReadonlySet<string> = new Set([
+const REDIRECTION_CODES: ReadonlySet<string> = new Set([
   ...['REDIRECT', 'MOVED', 'ASK', 'TRYAGAIN', 'CROSSSLOT', 'CLUSTERDOWN'],
 ]);
 
@@ -49,13 +49,13 @@ export interface ExecutorParts {
   readonly clients: Clients;
   readonly replies: Pick<Replies, 'outputOf' | 'error'>;
   readonly pushes: Pick<PushQueue, 'isWaiting' | 'release'>;
-  readonly gate: Pick<Gate, 'session' | 'refuse' | 'isWideOpen'>;
+  readonly gate: Pick<Gate, 'session' | 'refuse' | 'allowsFastPath'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'isServedHere'> | null;
   readonly replicaLimits: Pick<ReplicaLimits, 'holds' | 'isReadOnlyFor'>;
   readonly primaryStream: Pick<PrimaryStream, 'holds' | 'requestFailed'>;
   readonly replication: Pick<Replication, 'refuseReply'>;
-  readonly access: Pick<Access, 'isLimited' | 'isSure' | 'refuseQueued'>;
+  readonly access: Pick<Access, 'isLimited' | 'allowsAtOnce' | 'refuseQueued'>;
   readonly maxmemory: Pick<Maxmemory, 'hasRoomFor'>;
   readonly pause: Pick<Pause, 'scope' | 'held' | 'holds'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies' | 'choose'>;
@@ -84,10 +84,10 @@ export class Executor implements CommandRunner {
   private readonly stats: Stats;
   /** The calls of requests that just came, of blocked requests that are rerun, and of requests in a transaction. */
   private readonly call: ClientCall;
-  private readonly again: ClientCall;
-  private readonly queued: ClientCall;
+  private readonly rerunCall: ClientCall;
+  private readonly queuedCall: ClientCall;
   /** The client whose next command need not pass the gate in this turn, if it takes the fast path; else null. */
-  private openFor: Client | null = null;
+  private fastPathClient: Client | null = null;
   /** Whether each command of that client must be checked: its user's rights, the slot of its key, `maxmemory`. */
   private isLimited = false;
   /** Whether that client may only read. */
@@ -109,10 +109,10 @@ export class Executor implements CommandRunner {
     this.suspended = new SuspendedCommands(context, parts, this);
     const nobody = clients.make(null);
     this.call = makeCall(nobody);
-    this.again = makeCall(nobody);
-    this.queued = makeCall(nobody);
+    this.rerunCall = makeCall(nobody);
+    this.queuedCall = makeCall(nobody);
     this.call.mayBlock = true;
-    this.again.mayBlock = true;
+    this.rerunCall.mayBlock = true;
   }
 
   /** Called before the first request of a turn. @param atMs - On the scale of `Clock.elapsedMs`. */
@@ -122,7 +122,7 @@ export class Executor implements CommandRunner {
 
   /** Called after the last request of a turn. */
   endTurn(): void {
-    this.openFor = null;
+    this.fastPathClient = null;
     this.timing.endTurn();
   }
 
@@ -151,20 +151,20 @@ export class Executor implements CommandRunner {
   ): void {
     const { call } = this;
     call.reply = this.clients.reply;
-    if (entry?.takesFastPath && refused === null && this.isUnhindered(client, request, entry)) {
+    if (entry?.takesFastPath && refused === null && this.maySkipGate(client, request, entry)) {
       this.runFast(call, client, request, entry);
       return;
     }
     this.admit(call, client, request, entry, refused);
-    this.openFor = null;
+    this.fastPathClient = null;
   }
 
   /** Whether a command on the fast path may run without asking the gate. */
-  private isUnhindered(client: Client, request: Request, entry: CommandEntry): boolean {
+  private maySkipGate(client: Client, request: Request, entry: CommandEntry): boolean {
     if (!entry.arityFits(request.argc) || request.maxWireBytes >= SHORT_REQUEST_BYTES) return false;
-    if (this.openFor !== client) {
-      if (this.timing.isExact || !this.gate.isWideOpen(client)) return false;
-      this.openFor = client;
+    if (this.fastPathClient !== client) {
+      if (this.timing.isExact || !this.gate.allowsFastPath(client)) return false;
+      this.fastPathClient = client;
       this.isLimited =
         this.access.isLimited(client) ||
         this.parts.redirects !== null ||
@@ -172,13 +172,15 @@ export class Executor implements CommandRunner {
       this.isReadOnly = this.parts.replicaLimits.isReadOnlyFor(client);
     }
     if (this.isReadOnly && entry.isWrite) return false;
-    return !this.isLimited || this.isSureToRun(client, request, entry);
+    return !this.isLimited || this.passesQuickChecks(client, request, entry);
   }
 
-  private isSureToRun(client: Client, request: Request, entry: CommandEntry): boolean {
+  private passesQuickChecks(client: Client, request: Request, entry: CommandEntry): boolean {
     const { maxmemory, redirects } = this.parts;
     const isHere = redirects === null || client.mustObey || redirects.isServedHere(entry, request);
-    return isHere && this.access.isSure(client, entry, request) && maxmemory.hasRoomFor(entry);
+    return (
+      isHere && this.access.allowsAtOnce(client, entry, request) && maxmemory.hasRoomFor(entry)
+    );
   }
 
   /** As `admit` and `run`, without all that is not needed on the fast path. */
@@ -188,7 +190,7 @@ export class Executor implements CommandRunner {
     const replyStart = reply.pendingBytes;
     const dirtyBefore = effects.dirty;
     reply.resp = client.resp;
-    this.point(call, client, request, entry);
+    this.bindCall(call, client, request, entry);
     clients.executing = client;
     this.attributedErrors = reply.errors;
     if (!entry.hasBoundedTime) timing.endBatch();
@@ -217,37 +219,37 @@ export class Executor implements CommandRunner {
 
   /** Reruns a blocked request. The gate let it pass before, and MONITOR has shown it. */
   runAgain(blocked: BlockedRequest): void {
-    const { again } = this;
+    const { rerunCall } = this;
     const { client } = blocked;
     this.timing.readClock();
-    again.reply = this.parts.replies.outputOf(client);
-    again.blocked = blocked;
-    this.admit(again, client, blocked.request, blocked.entry, null);
+    rerunCall.reply = this.parts.replies.outputOf(client);
+    rerunCall.blocked = blocked;
+    this.admit(rerunCall, client, blocked.request, blocked.entry, null);
     if (client.paused) client.postponed = blocked;
   }
 
   /** Ends a blocked request with a reply, without running it again. */
   finish(blocked: BlockedRequest, answer: Answer): void {
-    const { again } = this;
+    const { rerunCall } = this;
     const { client, entry, request } = blocked;
     const reply = this.parts.replies.outputOf(client);
     reply.resp = client.resp;
     if (client.options.replyMode === ReplyMode.on) answer(reply);
     this.endRequest(client, entry);
-    again.client = client;
-    again.request = request;
-    again.blocked = blocked;
+    rerunCall.client = client;
+    rerunCall.request = request;
+    rerunCall.blocked = blocked;
     this.count(client, entry);
-    this.parts.accounting.record(again, entry, 0, 0);
+    this.parts.accounting.record(rerunCall, entry, 0, 0);
   }
 
   /** Runs requests of a transaction, within its EXEC. */
   runQueue({ client, reply }: ClientCall, queue: readonly QueuedRequest[]): void {
-    const { queued } = this;
+    const { queuedCall } = this;
     const { unitTime } = this.parts;
-    queued.client = client;
-    queued.reply = reply;
-    queued.mustObey = client.mustObey;
+    queuedCall.client = client;
+    queuedCall.reply = reply;
+    queuedCall.mustObey = client.mustObey;
     unitTime.begin(this.timing.lastReadMs);
     try {
       for (const [i, { request, entry }] of queue.entries()) {
@@ -256,10 +258,10 @@ export class Executor implements CommandRunner {
           this.parts.replies.error(client, refused);
           continue;
         }
-        queued.request = request;
-        queued.entry = entry;
-        queued.db = client.db;
-        this.run(queued, entry);
+        queuedCall.request = request;
+        queuedCall.entry = entry;
+        queuedCall.db = client.db;
+        this.run(queuedCall, entry);
         if (!this.suspended.isSuspending) continue;
         this.suspended.addRest(queue.slice(i + 1));
         break;
@@ -307,7 +309,7 @@ export class Executor implements CommandRunner {
     else if (client.transaction?.isOpen && !entry.runsInMulti) {
       enqueue(client.transaction, call, request, entry);
     } else {
-      this.point(call, client, request, entry);
+      this.bindCall(call, client, request, entry);
       const outer = clients.executing;
       clients.executing = client;
       this.run(call, entry);
@@ -326,7 +328,7 @@ export class Executor implements CommandRunner {
   }
 
   /** Makes `call` the call of a request that a client sent. */
-  private point(call: ClientCall, client: Client, request: Request, entry: CommandEntry): void {
+  private bindCall(call: ClientCall, client: Client, request: Request, entry: CommandEntry): void {
     call.request = request;
     call.client = client;
     call.db = client.db;
@@ -345,12 +347,15 @@ export class Executor implements CommandRunner {
     const { transaction } = client;
     client.stats.lastCommand = namedCommand(entry, request);
     if (entry && client.stats.lastCommand !== null) entry.rejectedCalls++;
-    if (client.mustObey) this.differs(client, refused, entry?.fullName ?? '<unknown>');
+    if (client.mustObey) this.reportDivergence(client, refused, entry?.fullName ?? '<unknown>');
     if (transaction?.isOpen) transaction.abort();
     if (!entry?.isExec) return replies.error(client, refused);
     watchedKeys.endTransaction(client);
     // The client goes elsewhere, and does not ask why the transaction was dropped.
-    replies.error(client, SENT_AWAY.has(refused.code) ? refused : transactionRefused(refused));
+    replies.error(
+      client,
+      REDIRECTION_CODES.has(refused.code) ? refused : transactionRefused(refused),
+    );
   }
 
   /** A request has ended: so does what CLIENT REPLY SKIP, CLIENT CACHING and ASKING set for one request. */
@@ -415,7 +420,7 @@ export class Executor implements CommandRunner {
             this.timeLast(call, entry, replyBytes);
         } else if (!timing.addToBatch(entry, replyBytes)) this.timeLast(call, entry, replyBytes);
       }
-      this.show(call, entry);
+      this.feedMonitors(call, entry);
     } catch (error) {
       this.failedAfter(entry, error);
     }
@@ -423,7 +428,7 @@ export class Executor implements CommandRunner {
   }
 
   /** Shows a command that ran to MONITOR. */
-  private show(call: ClientCall, entry: CommandEntry): void {
+  private feedMonitors(call: ClientCall, entry: CommandEntry): void {
     const { monitors } = this.parts;
     if (monitors.count > 0 && !entry.isHiddenFromMonitors && call.blocked === null) {
       monitors.feed(call, entry);
@@ -449,7 +454,7 @@ export class Executor implements CommandRunner {
     this.count(call.client, entry);
     if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
     this.time(call, entry, start.startMs, start.usecBefore, start.replyBytes);
-    this.show(call, entry);
+    this.feedMonitors(call, entry);
     this.effects.end(call.request, start.dirtyBefore);
   }
 
@@ -466,11 +471,11 @@ export class Executor implements CommandRunner {
     if (reply.lastError === null) return;
     this.stats.countError(reply.lastError);
     const { executing } = this.clients;
-    if (executing?.mustObey) this.differs(executing, reply.lastError, entry.fullName);
+    if (executing?.mustObey) this.reportDivergence(executing, reply.lastError, entry.fullName);
   }
 
   /** A request failed that had run on another server. */
-  private differs(client: Client, error: Refusal, command: string): void {
+  private reportDivergence(client: Client, error: Refusal, command: string): void {
     (client.slotSource ?? this.parts.primaryStream).requestFailed(error, command);
   }
 
@@ -543,7 +548,7 @@ export class Executor implements CommandRunner {
   abandonTurn(): void {
     this.running = null;
     this.clients.executing = null;
-    this.openFor = null;
+    this.fastPathClient = null;
     this.suspended.isSuspending = false;
   }
 }

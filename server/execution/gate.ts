@@ -43,7 +43,7 @@ export interface GateParts {
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies'>;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly aof: Pick<Aof, 'diskError'>;
-  readonly replication: { readonly replicas: { readonly isShort: boolean } };
+  readonly replication: { readonly replicas: { readonly lacksMinReplicas: boolean } };
   readonly replicaLimits: Pick<
     ReplicaLimits,
     'isStale' | 'redirect' | 'redirects' | 'refuseStale' | 'refuseWrite'
@@ -102,7 +102,7 @@ export class Gate {
     if (parts.tracking.clientCount > 0) parts.tracking.limit();
     const unsaved = this.refuseUnsaved(client, entry, demands);
     if (unsaved !== null) return unsaved;
-    if (parts.replication.replicas.isShort && demands.isWrite) return NO_REPLICAS;
+    if (parts.replication.replicas.lacksMinReplicas && demands.isWrite) return NO_REPLICAS;
     const readOnly = parts.replicaLimits.refuseWrite(client, demands);
     if (readOnly !== null) return readOnly;
     if (client.subscriptions !== null && client.resp === 2 && !entry.runsWhileSubscribed) {
@@ -121,7 +121,7 @@ export class Gate {
    * part has to know of it. Such commands change none of this: the next one of the same turn need not ask again.
    * Rights, slots and `maxmemory` differ from request to request: the caller checks those.
    */
-  isWideOpen(client: Client): boolean {
+  allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
     if (client.transaction?.isOpen || client.subscriptions !== null || client.isMonitor)
@@ -129,7 +129,7 @@ export class Gate {
     if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
     if (this.diskRefusal !== null) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;
-    if (parts.replication.replicas.isShort || client.isReplica) return false;
+    if (parts.replication.replicas.lacksMinReplicas || client.isReplica) return false;
     if (parts.replicaLimits.isStale || parts.replicaLimits.redirects(client)) return false;
     if (parts.redirects !== null && !parts.redirects.beginTurn(client)) return false;
     if (parts.monitors.count > 0 || parts.tracking.clientCount > 0) return false;
@@ -139,7 +139,7 @@ export class Gate {
   private isRefusedWhileLoading(demands: Demands): boolean {
     const { dataset } = this.context;
     if (dataset.isLoading) return !demands.runsWhileLoading;
-    return dataset.isAsyncLoading && !demands.runsWhileLoadingBeside;
+    return dataset.isAsyncLoading && !demands.runsWhileAsyncLoading;
   }
 
   /** A change that cannot be saved is refused, unless the primary has made it already. */

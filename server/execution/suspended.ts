@@ -108,9 +108,9 @@ export class SuspendedCommands {
   /**
    * Goes on with the innermost command, in a turn of its client.
    *
-   * @param goOn - Runs the command for a while. Returns whether it ended, and replied.
+   * @param proceed - Runs the command for a while. Returns whether it ended, and replied.
    */
-  resume(client: Client, goOn: (call: ClientCall) => boolean): void {
+  resume(client: Client, proceed: (call: ClientCall) => boolean): void {
     const { clients, pushes } = this.parts;
     const [innermost] = this.commands;
     if (innermost === undefined) return;
@@ -119,7 +119,7 @@ export class SuspendedCommands {
     const unwantedFrom = this.isUnwanted ? clients.reply.defer() : null;
     this.runner.running = innermost.entry;
     this.runner.ignoreEarlierErrors(innermost.call.reply);
-    if (this.hasEnded(() => goOn(innermost.call))) this.finish(client);
+    if (this.hasEnded(() => proceed(innermost.call))) this.finish(client);
     else this.isSuspending = false;
     if (unwantedFrom !== null) clients.reply.rewind(unwantedFrom);
     this.runner.running = null;
@@ -145,9 +145,9 @@ export class SuspendedCommands {
   }
 
   /** A command that fails by an error that nobody foresaw has ended too. */
-  private hasEnded(goOn: () => boolean): boolean {
+  private hasEnded(proceed: () => boolean): boolean {
     try {
-      return goOn();
+      return proceed();
     } catch (error) {
       this.context.unexpected('in an unfinished command', error);
       this.parts.clients.reply.error(INTERNAL_ERROR);

@@ -82,7 +82,7 @@ export class WatchedKeys implements KeyListener {
     const isAbsent = this.entryOf(item) === NONE || this.hasExpired(item);
     for (const [client, wasExpired] of item.watchers) {
       if (wasExpired && isAbsent) item.watchers.set(client, false);
-      else this.break(client);
+      else this.touch(client);
     }
   }
 
@@ -92,7 +92,7 @@ export class WatchedKeys implements KeyListener {
         if (this.entryOf(item) === NONE) continue;
         for (const [client, wasExpired] of item.watchers) {
           if (wasExpired) item.watchers.set(client, false);
-          else spoil(client);
+          else markDirty(client);
         }
       }
     }
@@ -112,13 +112,13 @@ export class WatchedKeys implements KeyListener {
     for (const [client, wasExpired] of item.watchers) {
       const wasAbsent = wasExpired || !wasThere;
       if (wasAbsent && (isExpired || !isThere)) item.watchers.set(client, isExpired);
-      else spoil(client);
+      else markDirty(client);
     }
   }
 
   /** A key changed: the client's transaction will fail, so it need not watch any more. */
-  private break(client: Client): void {
-    spoil(client);
+  private touch(client: Client): void {
+    markDirty(client);
     this.unwatchAll(client);
   }
 
@@ -133,6 +133,6 @@ export class WatchedKeys implements KeyListener {
 }
 
 /** The client's transaction will fail. */
-function spoil({ transaction }: Client): void {
+function markDirty({ transaction }: Client): void {
   if (transaction !== null) transaction.watchedKeyChanged = true;
 }

@@ -36,11 +36,11 @@ export function followFromStart(replica: ReplicatingServer, primary: Replicating
         'Add one to `users`, or set primaryuser and primaryauth in `config`',
     );
   }
-  const place = primary.engine.replication.placeForReplica();
+  const position = primary.engine.replication.positionForReplica();
   replica.replaceData(primary.snapshot());
   const { primaryLink } = replica.engine;
-  primaryLink.follow(address);
-  primaryLink.resume({ ...place, database: primary.engine.primaryStream.database });
+  primaryLink.setPrimary(address);
+  primaryLink.resume({ ...position, database: primary.engine.primaryStream.database });
 }
 
 /** Where `peer`, a replica or a Sentinel, reaches a server: with `tls-replication`, at its TLS port. */
@@ -69,7 +69,7 @@ export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer)
 
 /** The engine of the server's primary; null if that is no running server of its network. */
 export function primaryOf({ engine, network }: ReplicatingServer): Server | null {
-  const { address } = engine.primaryLink.following;
+  const { address } = engine.primaryLink.handshake;
   return address && network.serverAt(address);
 }
 
@@ -86,8 +86,8 @@ export function inSync(replica: ReplicatingServer, timeoutMs?: number): Promise<
 }
 
 /** A value that changes while a replica receives its stream or a full sync. */
-function progressOf({ dataSync, primaryLink, replication }: Server): number {
-  return replication.offset + (dataSync.isReceiving ? primaryLink.following.heardAtMs : 0);
+function progressOf({ fullSync, primaryLink, replication }: Server): number {
+  return replication.offset + (fullSync.isReceiving ? primaryLink.handshake.heardAtMs : 0);
 }
 
 /** Returns a function that tells why a replica lacks what its primary has written up to now, or null. */
@@ -103,7 +103,7 @@ export function watchSync(replica: ReplicatingServer): () => string | null {
       throw new Error('Cannot wait: the server is not a replica of another one in its network');
     }
     if (target?.primary !== primary) target = { primary, offset: primary.replication.offset };
-    const { state } = primaryLink.following;
+    const { state } = primaryLink.handshake;
     if (state !== 'connected') {
       const warning = warnings.count > warningsBefore ? warnings.last : '';
       if (REFUSED_LOGIN.test(warning)) {
@@ -111,7 +111,7 @@ export function watchSync(replica: ReplicatingServer): () => string | null {
       }
       return `its link to the primary is in the state "${state}"${warning && ` (${warning})`}`;
     }
-    if (replication.history.id !== primary.replication.history.id) {
+    if (replication.ids.id !== primary.replication.ids.id) {
       return 'it has another replication ID than its primary';
     }
     const lagBytes = target.offset - replication.offset;
@@ -140,8 +140,8 @@ export async function resync(
   const obstacle = () => {
     // Not only with its next tick, which a manual clock would hold up.
     for (const { context, primaryLink } of links.map(({ replica }) => replica)) {
-      if (primaryLink.following.state !== 'connect') continue;
-      context.background.run(() => primaryLink.following.tick(clock.elapsedMs()));
+      if (primaryLink.handshake.state !== 'connect') continue;
+      context.background.run(() => primaryLink.handshake.tick(clock.elapsedMs()));
     }
     const found = links.map((link) => link.obstacle()).find((text) => text !== null);
     return found === undefined ? null : `a replica is not in sync: ${found}`;

@@ -357,11 +357,11 @@ export class ValkeyServer<C extends Clock = Clock> {
       await this.stopEngine();
       const { keepData = true } = options;
       const restoreRole = this.saveRole();
-      const place = keepData ? this.engine.primaryStream.position : null;
+      const position = keepData ? this.engine.primaryStream.position : null;
       await this.startAnew(keepData ? this.snapshot() : null, closes);
       restoreRole();
       // As from an RDB file: a partial resync is then enough.
-      if (place !== null) this.engine.primaryLink.resume(place);
+      if (position !== null) this.engine.primaryLink.resume(position);
     };
     const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);
     const rejoined = restarted.finally(() => this.pendingRestarts--).then(() => this.rejoin());

@@ -51,7 +51,7 @@ function partFields(
   const { parts } = memoryUsage;
   return [
     ['replication.backlog', parts.replicationBacklog()],
-    ['replicas.repl.buffer', primaryLink.earlyBytes],
+    ['replicas.repl.buffer', primaryLink.pendingBytes],
     ['clients.slaves', replication.surplusBytes],
     ['clients.normal', clientsBytes],
     ['cluster.links', parts.clusterLinks()],

@@ -100,7 +100,7 @@ function buffers(
   return `mem_not_counted_for_evict:${memoryUsage.notCountedBytes}\r
 mem_replication_backlog:${parts.replicationBacklog()}\r
 mem_total_replication_buffers:${parts.replicationBacklog() + parts.replicaBuffers()}\r
-mem_replicas_repl_buffer:${primaryLink.earlyBytes}\r
+mem_replicas_repl_buffer:${primaryLink.pendingBytes}\r
 mem_clients_slaves:${replication.surplusBytes}\r
 mem_clients_normal:${usage.clientsBytes}\r
 mem_cluster_links:${parts.clusterLinks()}\r

@@ -14,36 +14,38 @@ export const REPLICATION: InfoSection = {
   lines: (server) => {
     const { context, replication } = server;
     const { clock, config, isReplica } = context;
-    const { history, log, replicas } = replication;
+    const { ids, buffer, replicas } = replication;
     const { minReplicasMaxLag, minReplicasToWrite } = config.values;
     const isCounted = minReplicasToWrite > 0 && minReplicasMaxLag > 0;
-    const good = isCounted ? `min_slaves_good_slaves:${replicas.good(clock.elapsedMs())}\r\n` : '';
+    const good = isCounted
+      ? `min_slaves_good_slaves:${replicas.goodCount(clock.elapsedMs())}\r\n`
+      : '';
     return `role:${isReplica ? 'slave' : 'master'}\r
 ${isReplica ? primaryLines(server) : ''}connected_slaves:${replicas.all.length}\r
-${good}${replicaLines(replication, clock.elapsedMs())}replicas_waiting_psync:${replication.claims.size}\r
+${good}${replicaLines(replication, clock.elapsedMs())}replicas_waiting_psync:${replication.psyncWaits.size}\r
 master_failover_state:${server.failover.state}\r
-master_replid:${history.id}\r
-master_replid2:${history.secondId}\r
+master_replid:${ids.id}\r
+master_replid2:${ids.secondId}\r
 master_repl_offset:${replication.offset}\r
-second_repl_offset:${history.secondEnd < 0 ? -1 : history.secondEnd + 1}\r
-repl_backlog_active:${log === null ? 0 : 1}\r
+second_repl_offset:${ids.secondOffset < 0 ? -1 : ids.secondOffset + 1}\r
+repl_backlog_active:${buffer === null ? 0 : 1}\r
 repl_backlog_size:${config.values.replBacklogSize}\r
-repl_backlog_first_byte_offset:${log === null ? 0 : log.first + 1}\r
-repl_backlog_histlen:${log === null ? 0 : log.end - log.first}\r
+repl_backlog_first_byte_offset:${buffer === null ? 0 : buffer.first + 1}\r
+repl_backlog_histlen:${buffer === null ? 0 : buffer.end - buffer.first}\r
 `;
   },
 };
 
 /** What a replica says of its link to the primary. */
-function primaryLines({ context, dataSync, primaryLink, replication }: Server): string {
-  const { downSinceMs, heardAtMs, state } = primaryLink.following;
+function primaryLines({ context, fullSync, primaryLink, replication }: Server): string {
+  const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
   const { replicaAnnounced, replicaPriority, replicaReadOnly } = context.config.values;
   const secondsSince = (ms: number) => Math.floor((context.clock.elapsedMs() - ms) / 1000);
   const [host, port] = context.config.values.replicaof.split(' ');
   const isUp = state === 'connected';
-  const hasPlace = primaryLink.place !== null;
-  const { receivedBytes } = dataSync;
-  const totalBytes = Math.max(0, dataSync.totalBytes);
+  const hasPosition = primaryLink.position !== null;
+  const { receivedBytes } = fullSync;
+  const totalBytes = Math.max(0, fullSync.totalBytes);
   const percent = totalBytes === 0 ? 0 : (receivedBytes / totalBytes) * 100;
   const sync = `master_sync_total_bytes:${totalBytes}\r
 master_sync_read_bytes:${receivedBytes}\r
@@ -57,10 +59,10 @@ master_port:${port}\r
 master_link_status:${isUp ? 'up' : 'down'}\r
 master_last_io_seconds_ago:${isUp ? secondsSince(heardAtMs) : -1}\r
 master_sync_in_progress:${state === 'sync' ? 1 : 0}\r
-slave_read_repl_offset:${hasPlace ? replication.readOffset : NO_OFFSET}\r
-slave_repl_offset:${hasPlace ? replication.offset : NO_OFFSET}\r
-replicas_repl_buffer_size:${primaryLink.earlyBytes}\r
-replicas_repl_buffer_peak:${primaryLink.mostKeptBytes}\r
+slave_read_repl_offset:${hasPosition ? replication.readOffset : NO_OFFSET}\r
+slave_repl_offset:${hasPosition ? replication.offset : NO_OFFSET}\r
+replicas_repl_buffer_size:${primaryLink.pendingBytes}\r
+replicas_repl_buffer_peak:${primaryLink.peakPendingBytes}\r
 ${state === 'sync' ? sync : ''}${isUp ? '' : down}slave_priority:${replicaPriority}\r
 slave_read_only:${replicaReadOnly ? 1 : 0}\r
 replica_announced:${replicaAnnounced ? 1 : 0}\r
@@ -71,15 +73,15 @@ function replicaLines(replication: Replication, nowMs: number): string {
   return replication.replicas.all
     .map((replica, i) => {
       const { address, port } = replication.addressOf(replica);
-      const { acknowledged, heardAtMs, state } = replica;
+      const { ackOffset, heardAtMs, state } = replica;
       const lag = state === 'online' ? Math.floor((nowMs - heardAtMs) / 1000) : 0;
-      return `slave${i}:ip=${address},port=${port},state=${state},offset=${acknowledged},lag=${lag},type=${typeOf(replica)}\r\n`;
+      return `slave${i}:ip=${address},port=${port},state=${state},offset=${ackOffset},lag=${lag},type=${typeOf(replica)}\r\n`;
     })
     .join('');
 }
 
 /** What a replica's connection is for: with two of them, one has the data and one the stream. */
-function typeOf({ state, terms }: Replica): string {
-  if (terms.isDataChannel) return 'rdb-channel';
+function typeOf({ state, replconf }: Replica): string {
+  if (replconf.isRdbChannel) return 'rdb-channel';
   return state === 'bg_transfer' ? 'main-channel' : 'replica';
 }

@@ -64,7 +64,7 @@ keyspace_misses:${keyspace.stats.misses}\r
 function features({
   defragmentation,
   migrations,
-  ownExpiry,
+  writableReplicaExpiry,
   pubsub,
   tracking,
   context: { arena, stats },
@@ -75,7 +75,7 @@ pubsubshard_channels:${pubsub.count('shardChannel')}\r
 latest_fork_usec:0\r
 total_forks:${stats.snapshots}\r
 migrate_cached_sockets:${migrations.links.size}\r
-slave_expires_tracked_keys:${ownExpiry.keys.size}\r
+slave_expires_tracked_keys:${writableReplicaExpiry.keys.size}\r
 active_defrag_hits:${arena.relocations.moved}\r
 active_defrag_misses:${arena.relocations.held}\r
 active_defrag_key_hits:${defragmentation.keyHits}\r

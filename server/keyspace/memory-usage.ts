@@ -34,7 +34,7 @@ export interface MemoryUsageParts {
   readonly clients: Clients;
   readonly aof: { readonly bufferBytes: number };
   readonly replication: { readonly backlogBytes: number; readonly surplusBytes: number };
-  readonly primaryLink: { readonly earlyBytes: number };
+  readonly primaryLink: { readonly pendingBytes: number };
   readonly cluster: { readonly bus: { readonly allQueueBytes: number } } | null;
   readonly slotMigrations: { readonly importBytes: number; readonly exportBytes: number } | null;
   readonly scripts: {
@@ -48,7 +48,7 @@ function memoryOfParts(parts: MemoryUsageParts) {
   return {
     replicationBacklog: (): number => parts.replication.backlogBytes,
     /** What waits for replicas, or to be applied here. It does not count for eviction, whose deletions add to it. */
-    replicaBuffers: (): number => parts.replication.surplusBytes + parts.primaryLink.earlyBytes,
+    replicaBuffers: (): number => parts.replication.surplusBytes + parts.primaryLink.pendingBytes,
     clusterLinks: (): number => parts.cluster?.bus.allQueueBytes ?? 0,
     /** Clients that are nodes whose slots come here, or go there, with what waits for them. */
     slotImport: (): number => parts.slotMigrations?.importBytes ?? 0,

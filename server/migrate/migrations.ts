@@ -21,13 +21,13 @@ import { encodeRequest } from '../../protocol/request-writer.js';
 import type { ClientCall } from '../clients/call.js';
 import type { Pause } from '../clients/pause.js';
 import type { Client } from '../clients/state/client.js';
-import type { MigrateLink } from './link.js';
-import { MigrateLinks } from './links.js';
 import type { ServerContext } from '../context/context.js';
 import type { Executor } from '../execution/executor.js';
+import type { MigrateLink } from './link.js';
+import { MigrateLinks } from './links.js';
 
 /** What a MIGRATE request asks for. */
-export interface MigrateOrder {
+export interface MigrateOptions {
   readonly host: string;
   readonly port: string;
   /** The database on the other server. */
@@ -73,7 +73,7 @@ export class Migrations {
   }
 
   /** Begins with the request of `call`, which gets its reply when it is over. */
-  begin(call: ClientCall, order: MigrateOrder): void {
+  begin(call: ClientCall, order: MigrateOptions): void {
     const { executor, pause } = this.parts;
     const { db } = call;
     const { destinations } = this.context.effects;
@@ -96,7 +96,7 @@ export class Migrations {
     this.links.closeAll();
   }
 
-  private async run(order: MigrateOrder, db: Database): Promise<Outcome> {
+  private async run(order: MigrateOptions, db: Database): Promise<Outcome> {
     try {
       // The other server may only have closed a connection that was open for long: so there is a second try.
       return (
@@ -110,31 +110,31 @@ export class Migrations {
 
   /** Sends the keys. Returns null if `mayRetry`, and the connection failed before a key was answered. */
   private async send(
-    order: MigrateOrder,
+    order: MigrateOptions,
     db: Database,
     mayRetry: boolean,
   ): Promise<Outcome | null> {
     const { timeoutMs } = order;
     const link = await this.links.open(order.host, order.port, timeoutMs);
     if (link === null) return UNREACHABLE;
-    const greeting = greetingFor(link, order);
+    const preamble = preambleFor(link, order);
     const { keys, requests } = this.encodeKeys(order, db);
-    const all = Buffer.concat([...greeting, ...requests]);
-    const answers = await link.send(all, greeting.length + keys.length, timeoutMs);
+    const all = Buffer.concat([...preamble, ...requests]);
+    const answers = await link.send(all, preamble.length + keys.length, timeoutMs);
     const { failedWhile, isTimeout, lines } = answers;
-    const replies = lines.slice(greeting.length);
+    const replies = lines.slice(preamble.length);
     if (failedWhile !== null) {
       this.links.close(link);
       if (mayRetry && !isTimeout && replies.length === 0) return null;
     }
-    const outcome = outcomeOf(keys, lines.slice(0, greeting.length), replies);
+    const outcome = outcomeOf(keys, lines.slice(0, preamble.length), replies);
     link.database = outcome.error === null ? Number(order.database) : -1;
     if (outcome.error !== null || failedWhile === null) return outcome;
     return { ...outcome, error: TARGET_LOST[failedWhile] };
   }
 
   /** The requests that create the keys on the other server. Keys that have expired meanwhile are left out. */
-  private encodeKeys({ keys, replaces }: MigrateOrder, db: Database) {
+  private encodeKeys({ keys, replaces }: MigrateOptions, db: Database) {
     const { clock, config, keyspace } = this.context;
     const name = config.values.clusterEnabled ? 'RESTORE-ASKING' : 'RESTORE';
     const sent: Uint8Array[] = [];
@@ -183,21 +183,21 @@ export class Migrations {
 const UNREACHABLE: Outcome = { accepted: [], error: TARGET_UNREACHABLE };
 
 /** AUTH, if it is asked for, and SELECT, unless the database is selected already. */
-function greetingFor(link: MigrateLink, { credentials, database }: MigrateOrder): Uint8Array[] {
-  const greeting: Uint8Array[] = [];
-  if (credentials.length > 0) greeting.push(encodeRequest(['AUTH', ...credentials]));
-  if (link.database !== Number(database)) greeting.push(encodeRequest(['SELECT', database]));
-  return greeting;
+function preambleFor(link: MigrateLink, { credentials, database }: MigrateOptions): Uint8Array[] {
+  const preamble: Uint8Array[] = [];
+  if (credentials.length > 0) preamble.push(encodeRequest(['AUTH', ...credentials]));
+  if (link.database !== Number(database)) preamble.push(encodeRequest(['SELECT', database]));
+  return preamble;
 }
 
 /** When AUTH or SELECT failed, no key counts as accepted, whatever became of it. */
 function outcomeOf(
   keys: readonly Uint8Array[],
-  greetings: readonly string[],
+  preambleReplies: readonly string[],
   replies: readonly string[],
 ): Outcome {
   const isError = (line: string) => line.startsWith('-');
-  const failed = greetings.find(isError);
+  const failed = preambleReplies.find(isError);
   const error = replies.length === 0 ? undefined : (failed ?? replies.find(isError));
   const accepted = keys.filter((_, i) => {
     const reply = replies[i];

@@ -9,7 +9,7 @@
 import { closeSync, openSync } from 'node:fs';
 import type { AofDirectory } from '../../persistence/aof/directory.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
-import { readPlaceLine, type StreamPlace } from '../../persistence/aof/position-line.js';
+import { readPositionLine, type StreamPosition } from '../../persistence/aof/position-line.js';
 import { AofRead, AofReader } from '../../persistence/aof/reader.js';
 import { readFully, withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
@@ -31,7 +31,7 @@ import { LoadFailure, type Loading } from './loading.js';
 const RDB_HEAD = /^(REDIS|VALKEY)[0-9]{3}/;
 const RDB_HEAD_BYTES = 9;
 /** Number of commands between two updates of the progress. */
-const COMMANDS_PER_LOOK = 1024;
+const COMMANDS_PER_PROGRESS = 1024;
 
 /** Work that is done in slices. It yields the minimum length of the pause before the next slice, in ms. */
 export type SlicedWork<T> = Generator<number, T>;
@@ -57,7 +57,7 @@ export class AofLoader {
   /** The requests of the running transaction that have not run yet, in reverse order. */
   private rest: Request[] = [];
   /** Where the data stands in the replication stream; null when the files do not tell. */
-  place: StreamPlace | null = null;
+  position: StreamPosition | null = null;
   /** The number of error replies before the running request. */
   private errorsBefore = 0;
 
@@ -166,7 +166,7 @@ export class AofLoader {
   private *loadFile(directory: AofDirectory, name: string): SlicedWork<boolean> {
     const path = directory.pathOf(name);
     const call = this.makeCall();
-    this.place = null;
+    this.position = null;
     let reader: AofReader | null = null;
     try {
       const offset = isRdb(path) ? yield* this.loadRdb(path) : 0;
@@ -241,7 +241,7 @@ export class AofLoader {
       if (this.transaction === null) validBytes = reader.offset;
       const delayMs = loading.delayMs(count - pausedAtCount);
       const isDue = reader.offset - pausedAtBytes >= intervalBytes || delayMs >= 1;
-      if (!isDue && count % COMMANDS_PER_LOOK !== 0) continue;
+      if (!isDue && count % COMMANDS_PER_PROGRESS !== 0) continue;
       loading.loadedBytes = this.loadedFilesBytes + reader.offset;
       if (!isDue) continue;
       pausedAtBytes = reader.offset;
@@ -253,7 +253,8 @@ export class AofLoader {
   }
 
   private readEnd({ annotationBefore, fileBytes, offset }: AofReader, name: string): void {
-    this.place = annotationBefore && readPlaceLine(annotationBefore.text, annotationBefore.offset);
+    this.position =
+      annotationBefore && readPositionLine(annotationBefore.text, annotationBefore.offset);
     // To half an annotation, the next request would be added.
     if (offset < fileBytes) this.cut(name, offset);
   }

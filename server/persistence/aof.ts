@@ -149,7 +149,7 @@ export class Aof {
       slices.return(false);
     }
     if (!slice.value) return false;
-    if (loader.place !== null) lifecycle.positionLoaded(loader.place);
+    if (loader.position !== null) lifecycle.positionLoaded(loader.position);
     const seconds = ((clock.elapsedMs() - startMs) / 1000).toFixed(3);
     log.notice(`DB loaded from append only file: ${seconds} seconds`);
     return true;
@@ -498,18 +498,18 @@ export class Aof {
   }
 
   /** The server ends: notes where the data stands in the replication stream, so that it can go on from there. */
-  notePlace(): void {
+  writePosition(): void {
     this.flush();
     const { writeError, syncError } = this.writer;
     if (this.state !== 'on' || this.lacksChanges || (writeError ?? syncError) !== null) return;
-    const place = this.context.lifecycle.datasetExtras().replication;
-    if (place !== null) this.writer.endWith(place);
+    const position = this.context.lifecycle.datasetExtras().replication;
+    if (position !== null) this.writer.endWith(position);
   }
 
   /** Called when the server closes. */
   stop(): void {
     this.rewrite.abort();
-    this.notePlace();
+    this.writePosition();
     this.writer.close();
     this.lock.release();
     this.state = 'off';

@@ -35,7 +35,7 @@ export interface LoadRules {
   /** Whether the primary was told that it may leave out the checksum. */
   readonly mayLackChecksum?: boolean;
   /** Where the data goes, in place of the server's databases and function libraries. */
-  readonly beside?: LoadedData;
+  readonly tempData?: LoadedData;
 }
 
 /** Data that was loaded beside that of the server. */
@@ -71,7 +71,7 @@ export class Loading {
   /** Memory that the server which wrote the file was using, in bytes. */
   rdbUsedMemory = 0;
   /** Where the data stands in the replication stream, if the file tells: 0 and an empty ID if it does not. */
-  place = { database: 0, id: '', offset: 0 };
+  position = { database: 0, id: '', offset: 0 };
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
   keysExpired = 0;
@@ -199,7 +199,7 @@ export class Loading {
     dataset.beginLoad(mode);
     this.startedAtMs = clock.now();
     this.totalBytes = totalBytes;
-    this.place = { database: 0, id: '', offset: 0 };
+    this.position = { database: 0, id: '', offset: 0 };
     this.loadedBytes = 0;
     this.rdbUsedMemory = 0;
     if (mode === 'blocking') this.parts.expiryPolicy.hold('loading', true);
@@ -251,7 +251,7 @@ export class Loading {
     const { rdbVersionCheck, rdbchecksum } = config.values;
     const loader = new RdbLoader({
       keyspace,
-      ...(rules.beside && { databases: rules.beside.databases }),
+      ...(rules.tempData && { databases: rules.tempData.databases }),
       listener: this.listener(rules),
       relaxed: rdbVersionCheck === 'relaxed',
       verifiesChecksum: rdbchecksum && !keyspace.skipsChecksums,
@@ -266,19 +266,19 @@ export class Loading {
   private listener(rules: LoadRules): LoadListener {
     const { config, effects, lifecycle, log } = this.context;
     const { functions } = this.parts.scripts;
-    const { beside } = rules;
+    const { tempData } = rules;
     let emptyKeys = 0;
     return {
       started: () => {
-        if (rules.empties || beside !== undefined) lifecycle.beforeRdbLoaded();
+        if (rules.empties || tempData !== undefined) lifecycle.beforeRdbLoaded();
         if (!rules.empties) return;
         log.notice('RDB signature and version check passed. Flushing old data');
         this.empty();
       },
       auxField: (name, value) => this.handleAuxField(name, toLatin1(value, 0, value.length)),
       functionLibrary: (code) => {
-        if (beside === undefined) return functions.loadFromFile(code, rules.replaces);
-        beside.functionLibraries.push(toLatin1(code, 0, code.length));
+        if (tempData === undefined) return functions.loadFromFile(code, rules.replaces);
+        tempData.functionLibraries.push(toLatin1(code, 0, code.length));
         return null;
       },
       importedSlots: (slots) => lifecycle.slotImportLoaded(slots),
@@ -326,11 +326,11 @@ export class Loading {
       if (Number(value) > 0) log.notice('RDB has an AOF tail');
     } else if (name === 'aof-base') {
       if (Number(value) > 0) log.notice('RDB is base AOF');
-    } else if (name === 'repl-stream-db') this.place.database = Number(value);
-    else if (name === 'repl-id') this.place.id = value;
+    } else if (name === 'repl-stream-db') this.position.database = Number(value);
+    else if (name === 'repl-id') this.position.id = value;
     else if (name === 'repl-offset') {
-      this.place.offset = Number(value);
-      if (this.isStarting) lifecycle.positionLoaded(this.place);
+      this.position.offset = Number(value);
+      if (this.isStarting) lifecycle.positionLoaded(this.position);
     } else if (name === 'cluster-slot-states') {
       if (!this.isStarting) lifecycle.openSlotsLoaded(value);
     } else if (!IGNORED_AUX_FIELDS.has(name)) log.debug(`Unrecognized RDB AUX field: '${name}'`);

@@ -23,12 +23,12 @@ export function logProgress(server: Server): void {
 
 /** Null when no data is on its way. */
 function progressOf(server: Server): string | null {
-  const { context, dataSync, loading, primaryLink, rdbSave, replication } = server;
+  const { context, fullSync, loading, primaryLink, rdbSave, replication } = server;
   if (context.dataset.isLoading || context.dataset.isAsyncLoading) {
     return `Still loading: ${share(loading.loadedBytes, loading.totalBytes)}`;
   }
-  if (primaryLink.following.state === 'sync') {
-    return `PRIMARY <-> REPLICA sync: received ${share(dataSync.receivedBytes, dataSync.totalBytes)}`;
+  if (primaryLink.handshake.state === 'sync') {
+    return `PRIMARY <-> REPLICA sync: received ${share(fullSync.receivedBytes, fullSync.totalBytes)}`;
   }
   const waiting = replication.replicas.all.filter(({ state }) => state !== 'online').length;
   const { snapshot } = rdbSave;

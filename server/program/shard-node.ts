@@ -77,13 +77,13 @@ function carryOut(request: NodeRequest, { context }: Server, { now }: ServerClus
 function statusOf(server: Server, { now }: ServerCluster): NodeStatus {
   const { context, primaryLink } = server;
   const { isOk, nodes, myself } = now.state;
-  const { downSinceMs, state } = primaryLink.following;
+  const { downSinceMs, state } = primaryLink.handshake;
   const reachable = nodes.list.filter(({ isPfailOrFail }) => !isPfailOrFail);
   return {
     isReplica: myself.isReplica,
     isLoading: context.dataset.isLoading || context.dataset.isAsyncLoading,
     wasLinked: state === 'connected' || downSinceMs >= 0,
-    position: primaryLink.place,
+    position: primaryLink.position,
     primaryId: myself.primary?.id ?? null,
     isLinked: state === 'connected',
     isSyncing: state === 'sync',

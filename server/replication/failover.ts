@@ -63,7 +63,7 @@ export class Failover {
     this.state = 'waiting-for-sync';
     parts.pause.begin('failover', 'write');
     this.offset = parts.replication.offset;
-    parts.replication.askForAcknowledgements();
+    parts.replication.sendGetack();
   }
 
   /** As the log names it. */
@@ -81,21 +81,21 @@ export class Failover {
         return this.abort('Replica never caught up before timeout');
       }
       log.notice(`FAILOVER to ${this.targetName} time out exceeded, failing over.`);
-      return this.handOver(target);
+      return this.demoteTo(target);
     }
     const { replication } = this.parts;
     const candidates = target === null ? replication.replicas.all : [this.replicaAt(target)];
-    const synced = candidates.find((one) => one?.hasLoaded && one.acknowledged >= this.offset);
+    const synced = candidates.find((one) => one?.hasLoaded && one.ackOffset >= this.offset);
     if (synced === undefined) return;
     const { address, port } = replication.addressOf(synced);
     log.notice(`Failover target ${address}:${port} is synced, failing over.`);
-    this.handOver({ host: address, port });
+    this.demoteTo({ host: address, port });
   }
 
-  private handOver(target: PrimaryAddress): void {
+  private demoteTo(target: PrimaryAddress): void {
     this.options = { ...this.options, target };
     this.state = 'failover-in-progress';
-    this.parts.primaryLink.follow(target);
+    this.parts.primaryLink.setPrimary(target);
   }
 
   /** The target has answered whether it has taken over. */

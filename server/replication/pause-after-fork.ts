@@ -7,7 +7,7 @@
  */
 import type { LogWriter } from '../log/log.js';
 
-export class ProcessStop {
+export class PauseAfterFork {
   isWanted = false;
   private readonly log: LogWriter;
 

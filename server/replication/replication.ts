@@ -9,17 +9,17 @@ import { nextTick } from '../../datatypes/event-loop.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
-import { whyNotContinue } from '../../replication/partial-resync.js';
-import { History, type HistoryPlace } from '../../replication/replication-ids.js';
+import { whyFullResync } from '../../replication/partial-resync.js';
 import {
-  newTerms,
+  newReplconf,
+  type RdbTarget,
+  type Replconf,
   type Replica,
   Replicas,
   type ReplicasHost,
-  type ReplicaTerms,
-  type SyncWay,
 } from '../../replication/replicas.js';
-import { StreamLog } from '../../replication/replication-buffer.js';
+import { ReplicationBuffer } from '../../replication/replication-buffer.js';
+import { ReplicationIds, type ReplicationPosition } from '../../replication/replication-ids.js';
 import { StreamSink } from '../../replication/stream-sink.js';
 import type { Clients } from '../clients/clients.js';
 import type { Pause } from '../clients/pause.js';
@@ -30,11 +30,11 @@ import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
+import { PauseAfterFork } from './pause-after-fork.js';
 import { Feed } from './primary/feed.js';
-import { FullSync } from './primary/full-sync.js';
-import { PayloadLink } from './primary/rdb-transfer.js';
-import { ProcessStop } from './pause-after-fork.js';
-import { StreamClaims } from './primary/psync-waits.js';
+import { FullSyncSender } from './primary/full-sync.js';
+import { PsyncWaits } from './primary/psync-waits.js';
+import { RdbTransfer } from './primary/rdb-transfer.js';
 
 const TICK_MS = 1000;
 const COUNT_DIGITS = 4;
@@ -55,24 +55,24 @@ export interface ReplicationParts {
 
 export class Replication implements ReplicasHost {
   readonly replicas: Replicas;
-  readonly history: History;
+  readonly ids: ReplicationIds;
   /** The stream; null until the first replica comes, or this server is one. */
-  log: StreamLog | null = null;
+  buffer: ReplicationBuffer | null = null;
 
   /** Numbers of syncs since the start, for INFO. */
   readonly syncs = { full: 0, partial: 0, refused: 0 };
 
   private readonly context: ServerContext;
   private readonly parts: ReplicationParts;
-  private readonly terms = new Map<Client, ReplicaTerms>();
+  private readonly replconfs = new Map<Client, Replconf>();
   private readonly feeds = new Map<Client, Feed>();
-  readonly claims: StreamClaims;
-  readonly processStop: ProcessStop;
+  readonly psyncWaits: PsyncWaits;
+  readonly pauseAfterFork: PauseAfterFork;
   /** Writes what commands propagate into the log; null on a replica. */
   private sink: StreamSink | null = null;
   /** See `offset`. */
   private offsetBefore = 0;
-  private readonly fullSync: FullSync;
+  private readonly fullSync: FullSyncSender;
   private idsMade = 0;
   private pingedAtMs = 0;
   /** When the last replica left, on the scale of `Clock.elapsedMs`; -1 while there is one. */
@@ -80,24 +80,24 @@ export class Replication implements ReplicasHost {
   /** Feeds that begin with the next round: the replies of this one come before the stream. */
   private readonly starting: Feed[] = [];
   /** Whether a client waits for acknowledgements that replicas were not asked for yet. */
-  private isAskWanted = false;
+  private isGetackWanted = false;
 
   constructor(context: ServerContext, parts: ReplicationParts) {
     this.context = context;
     this.parts = parts;
     this.replicas = new Replicas(this);
-    this.claims = new StreamClaims(context);
-    this.processStop = new ProcessStop(context.log);
-    this.fullSync = new FullSync(context, parts, this);
-    this.history = new History(this.newId());
+    this.psyncWaits = new PsyncWaits(context);
+    this.pauseAfterFork = new PauseAfterFork(context.log);
+    this.fullSync = new FullSyncSender(context, parts, this);
+    this.ids = new ReplicationIds(this.newId());
     parts.clients.whenGone((client) => this.forget(client));
     for (const name of ['min-replicas-to-write', 'min-replicas-max-lag'] as const) {
       context.config.onChange(name, () => this.settingChanged());
     }
     context.config.onChange('repl-backlog-size', () => this.backlogResized());
-    this.replicas.count(context.clock.elapsedMs());
+    this.replicas.refreshGoodCount(context.clock.elapsedMs());
     context.cron.every('replicas', () => this.tick(), TICK_MS);
-    context.cron.every('slow replicas', () => this.closeSlowOnes());
+    context.cron.every('slow replicas', () => this.enforceOutputLimits());
   }
 
   get settings(): ConfigValues {
@@ -113,17 +113,17 @@ export class Replication implements ReplicasHost {
    * counts as one, as WAITAOF also needs to know where writes stand.
    */
   get offset(): number {
-    return this.log?.end ?? this.offsetBefore + this.parts.aof.writer.requestsReceived;
+    return this.buffer?.end ?? this.offsetBefore + this.parts.aof.writer.requestsReceived;
   }
 
   /** As `offset`, with what has come from the primary and was not applied yet. */
   get readOffset(): number {
-    return this.log?.written ?? 0;
+    return this.buffer?.written ?? 0;
   }
 
   /** Memory of the backlog, in bytes. */
   get backlogBytes(): number {
-    return this.log === null ? 0 : this.log.memoryBytes - this.log.surplusBytes;
+    return this.buffer === null ? 0 : this.buffer.memoryBytes - this.buffer.surplusBytes;
   }
 
   /** How many bytes of the stream a replica was not sent yet. */
@@ -133,7 +133,7 @@ export class Replication implements ReplicasHost {
 
   /** Memory of the stream that only slow replicas need, in bytes. */
   get surplusBytes(): number {
-    return this.log?.surplusBytes ?? 0;
+    return this.buffer?.surplusBytes ?? 0;
   }
 
   /** CONFIG RESETSTAT. */
@@ -142,25 +142,28 @@ export class Replication implements ReplicasHost {
   }
 
   /** Notes what a replica says of itself before it asks for the data. */
-  termsOf(client: Client): ReplicaTerms {
-    const terms = this.terms.get(client) ?? newTerms();
-    this.terms.set(client, terms);
-    return terms;
+  replconfOf(client: Client): Replconf {
+    const replconf = this.replconfs.get(client) ?? newReplconf();
+    this.replconfs.set(client, replconf);
+    return replconf;
   }
 
   /** The address under which a replica can be reached, as far as it is known. */
-  addressOf({ link, terms }: Replica): { readonly address: string; readonly port: number } {
-    const client = this.parts.clients.get(link);
-    return { address: terms.address || (client?.transport?.remoteIp ?? ''), port: terms.port };
+  addressOf({ clientId, replconf }: Replica): { readonly address: string; readonly port: number } {
+    const client = this.parts.clients.get(clientId);
+    return {
+      address: replconf.address || (client?.transport?.remoteIp ?? ''),
+      port: replconf.port,
+    };
   }
 
   /** A replica as the log names it: by the address at which it listens. */
   nameOf(client: Client): string {
-    const terms = this.terms.get(client);
-    const host = terms?.address || client.transport?.remoteIp;
+    const replconf = this.replconfs.get(client);
+    const host = replconf?.address || client.transport?.remoteIp;
     if (!host) return `client id #${client.id}`;
-    if (!terms?.port) return `${host}:<unknown-replica-port>`;
-    return host.includes(':') ? `[${host}]:${terms.port}` : `${host}:${terms.port}`;
+    if (!replconf?.port) return `${host}:<unknown-replica-port>`;
+    return host.includes(':') ? `[${host}]:${replconf.port}` : `${host}:${replconf.port}`;
   }
 
   /**
@@ -169,42 +172,42 @@ export class Replication implements ReplicasHost {
    * @param from - The number of the first byte that it lacks; bytes count from 1.
    * @returns The answer. Null if the client will get all data, which begins with the answer.
    */
-  follow(client: Client, id: string, from: number): string | null {
+  handlePsync(client: Client, id: string, from: number): string | null {
     const { clock, log } = this.context;
-    const terms = this.termsOf(client);
+    const replconf = this.replconfOf(client);
     const name = this.nameOf(client);
-    const reason = whyNotContinue(this, { id, offset: from - 1 }, name);
+    const reason = whyFullResync(this, { id, offset: from - 1 }, name);
     if (reason === null) {
       // The stream was not kept for a replica that took too long, but it may still be there.
-      if (!this.claims.has(terms.dataChannel)) terms.dataChannel = 0;
+      if (!this.psyncWaits.has(replconf.rdbClientId)) replconf.rdbClientId = 0;
       this.syncs.partial++;
       log.notice(
         `Partial resynchronization request from ${name} accepted. Sending ${this.offset - from + 1} bytes of backlog starting from offset ${from}.`,
       );
       client.isReplica = true;
-      this.replicas.continued(client.id, terms, from - 1, clock.elapsedMs());
-      this.claims.end(terms.dataChannel);
-      return terms.readsNewId ? `CONTINUE ${this.history.id}` : 'CONTINUE';
+      this.replicas.addForPartialResync(client.id, replconf, from - 1, clock.elapsedMs());
+      this.psyncWaits.end(replconf.rdbClientId);
+      return replconf.capaPsync2 ? `CONTINUE ${this.ids.id}` : 'CONTINUE';
     }
     log.notice(reason);
     if (id !== '?') this.syncs.refused++;
     const { dualChannelReplicationEnabled, replDisklessSync } = this.settings;
-    if (terms.splitsSync && dualChannelReplicationEnabled && replDisklessSync) {
+    if (replconf.capaDualChannel && dualChannelReplicationEnabled && replDisklessSync) {
       return 'DUALCHANNELSYNC';
     }
-    this.copyTo(client, false);
+    this.startFullSync(client, false);
     return null;
   }
 
-  /** The client becomes a replica that gets all data. @param isOld - Whether it asked by SYNC. */
-  copyTo(client: Client, isOld: boolean): void {
+  /** The client becomes a replica that gets all data. @param isPrePsync - Whether it asked by SYNC. */
+  startFullSync(client: Client, isPrePsync: boolean): void {
     const { clock, log } = this.context;
     this.syncs.full++;
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.gatherPackets();
-    this.begin();
-    this.replicas.asked(client.id, this.termsOf(client), isOld, clock.elapsedMs());
-    if (this.fullSync.isClosed) {
+    this.ensureBacklog();
+    this.replicas.addForFullSync(client.id, this.replconfOf(client), isPrePsync, clock.elapsedMs());
+    if (this.fullSync.isDiskless) {
       log.notice('Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC');
     }
     // The request must end before its client gets any data.
@@ -219,11 +222,11 @@ export class Replication implements ReplicasHost {
 
   /** Whether there are enough good replicas depends on settings, and on this server's role. */
   private settingChanged(): undefined {
-    this.replicas.count(this.context.clock.elapsedMs());
+    this.replicas.refreshGoodCount(this.context.clock.elapsedMs());
   }
 
   private backlogResized(): undefined {
-    this.log?.resized();
+    this.buffer?.resized();
   }
 
   /** Starts a full sync for the replicas that wait for one, if it is due. */
@@ -232,19 +235,19 @@ export class Replication implements ReplicasHost {
   }
 
   /** Asks all replicas how far they are. A replica cannot: its stream is that of its primary, byte for byte. */
-  askForAcknowledgements(): void {
-    this.isAskWanted = false;
-    if (this.isReplica || this.log === null) return;
+  sendGetack(): void {
+    this.isGetackWanted = false;
+    if (this.isReplica || this.buffer === null) return;
     this.appendControl(GETACK);
   }
 
   /** Asks at the end of this round, once for all who wait. In a pause the offset stands still, so it asks after that. */
-  askSoon(): void {
-    this.isAskWanted = this.feeds.size > 0;
+  sendGetackSoon(): void {
+    this.isGetackWanted = this.feeds.size > 0;
     this.parts.replies.flushSoon();
   }
 
-  private get mayAsk(): boolean {
+  private get maySendGetack(): boolean {
     return this.parts.pause.scope === null && !this.context.effects.isMidTransaction;
   }
 
@@ -257,7 +260,7 @@ export class Replication implements ReplicasHost {
   /** Adds a request to the stream that changes no data. Half of one would garble all that follows. */
   private appendControl(request: Uint8Array): void {
     try {
-      this.log?.append(request, 0, request.length);
+      this.buffer?.append(request, 0, request.length);
     } catch (error) {
       this.context.unexpected('in the replication stream', error);
       this.changeLost();
@@ -268,7 +271,7 @@ export class Replication implements ReplicasHost {
   /** Sends the stream to all replicas: before the replies of a round, so that nobody reads what is not on its way. */
   feedAll(): void {
     if (this.feeds.size === 0) return;
-    if (this.isAskWanted && this.mayAsk) this.askForAcknowledgements();
+    if (this.isGetackWanted && this.maySendGetack) this.sendGetack();
     for (const feed of this.feeds.values()) feed.send();
     if (this.starting.length === 0) return;
     for (const feed of this.starting.splice(0)) feed.isReady = true;
@@ -281,94 +284,95 @@ export class Replication implements ReplicasHost {
     this.context.log.warning(
       'A change may be missing in the replication stream: replicas start anew.',
     );
-    this.end();
+    this.freeBacklog();
   }
 
-  startSync(replicas: readonly Replica[], way: SyncWay, contents: RdbContents): void {
+  startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void {
     const { context, parts } = this;
-    const log = this.begin();
+    const buffer = this.ensureBacklog();
     if (!context.dataset.maySnapshot) return;
-    if (!this.fullSync.fits(contents, replicas)) return;
-    const links = replicas.flatMap(({ link }) => {
-      const client = parts.clients.get(link);
-      return client === undefined ? [] : [new PayloadLink(client, context)];
+    if (!this.fullSync.fitsRdbVersion(contents, replicas)) return;
+    const transfers = replicas.flatMap(({ clientId }) => {
+      const client = parts.clients.get(clientId);
+      return client === undefined ? [] : [new RdbTransfer(client, context)];
     });
     this.sink?.forgetDatabase();
-    const offset = log.end;
-    for (const { client } of links) this.announceData(client, log, offset);
+    const offset = buffer.end;
+    for (const { client } of transfers) this.announceFullResync(client, buffer, offset);
     parts.replies.flush();
-    this.replicas.syncBegan(replicas, way, offset);
-    this.fullSync.begin(links, way, contents);
+    this.replicas.syncBegan(replicas, target, offset);
+    this.fullSync.begin(transfers, target, contents);
   }
 
-  joinSync(replica: Replica, offset: number): void {
-    const { context, log, parts } = this;
-    const client = parts.clients.get(replica.link);
-    if (client === undefined || log === null) return;
+  joinBgsave(replica: Replica, offset: number): void {
+    const { context, buffer, parts } = this;
+    const client = parts.clients.get(replica.clientId);
+    if (client === undefined || buffer === null) return;
     context.log.notice('Waiting for end of BGSAVE for SYNC');
-    this.announceData(client, log, offset);
+    this.announceFullResync(client, buffer, offset);
     parts.replies.flush();
     this.replicas.syncBegan([replica], 'disk', offset);
-    this.fullSync.join(new PayloadLink(client, context));
+    this.fullSync.join(new RdbTransfer(client, context));
   }
 
   /** Tells a replica that all data comes, and at which offset the stream goes on behind it. The log keeps that. */
-  private announceData(client: Client, log: StreamLog, offset: number): void {
+  private announceFullResync(client: Client, buffer: ReplicationBuffer, offset: number): void {
     const { replies } = this.parts;
     const replica = this.replicas.get(client.id);
-    const newFeed = () => new Feed(client, log, offset, this.context.stats);
-    if (replica?.terms.isDataChannel) {
-      replies.outputOf(client).raw(Buffer.from(this.dataChannelHeader(client, offset)));
-      this.claims.add(newFeed(), this.nameOf(client), log.first === offset);
+    const newFeed = () => new Feed(client, buffer, offset, this.context.stats);
+    if (replica?.replconf.isRdbChannel) {
+      replies.outputOf(client).raw(Buffer.from(this.endOffsetLine(client, offset)));
+      this.psyncWaits.add(newFeed(), this.nameOf(client), buffer.first === offset);
       return;
     }
-    if (!replica?.terms.wantsDataOnly) this.feeds.set(client, newFeed());
-    if (replica?.isOld === false) {
-      replies.outputOf(client).simple(`FULLRESYNC ${this.history.id} ${offset}`);
+    if (!replica?.replconf.isRdbOnly) this.feeds.set(client, newFeed());
+    if (replica?.isPrePsync === false) {
+      replies.outputOf(client).simple(`FULLRESYNC ${this.ids.id} ${offset}`);
     }
   }
 
   /** Tells where the stream has to go on behind the data: over the replica's first connection. */
-  private dataChannelHeader(client: Client, offset: number): string {
-    const { context, history } = this;
+  private endOffsetLine(client: Client, offset: number): string {
+    const { context, ids } = this;
     const database = context.lifecycle.datasetExtras().replication?.database ?? 0;
     context.log.notice(
       `Dual channel replication: Sending to replica ${this.nameOf(client)} RDB end offset ${offset} and client-id ${client.id}`,
     );
-    return `$ENDOFF:${offset} ${history.id} ${database} ${client.id}\r\n`;
+    return `$ENDOFF:${offset} ${ids.id} ${database} ${client.id}\r\n`;
   }
 
   keepAlive(replica: Replica): void {
-    this.parts.clients.get(replica.link)?.transport?.send(LINE_FEED);
+    this.parts.clients.get(replica.clientId)?.transport?.send(LINE_FEED);
   }
 
   feed(replica: Replica, offset: number): void {
-    const client = this.parts.clients.get(replica.link);
-    if (client === undefined || this.log === null) return;
-    const gotAllData = this.feeds.has(client);
-    const feed = this.feeds.get(client) ?? new Feed(client, this.log, offset, this.context.stats);
+    const client = this.parts.clients.get(replica.clientId);
+    if (client === undefined || this.buffer === null) return;
+    const hadFullSync = this.feeds.has(client);
+    const feed =
+      this.feeds.get(client) ?? new Feed(client, this.buffer, offset, this.context.stats);
     this.feeds.set(client, feed);
     this.starting.push(feed);
-    if (gotAllData) this.loaded();
+    if (hadFullSync) this.loaded();
     this.parts.replies.flushSoon();
   }
 
   loaded(): void {
     // In a cluster, a replica at offset 0 counts as one without data: clients are not told of it.
-    if (this.log?.end === 0) this.ping();
+    if (this.buffer?.end === 0) this.ping();
   }
 
   drop(replica: Replica, reason: string): void {
     this.close(replica, (name) => `Disconnecting replica ${name}: ${reason}`);
   }
 
-  dropSilent(replica: Replica): void {
+  dropTimedOut(replica: Replica): void {
     const phase = replica.state === 'online' ? 'streaming' : 'full';
     this.close(replica, (name) => `Disconnecting timedout replica (${phase} sync): ${name}`);
   }
 
   private close(replica: Replica, warning: (name: string) => string): void {
-    const client = this.parts.clients.get(replica.link);
+    const client = this.parts.clients.get(replica.clientId);
     if (client === undefined) return;
     this.context.log.warning(warning(this.nameOf(client)));
     this.parts.clients.closeNow(client);
@@ -390,32 +394,32 @@ export class Replication implements ReplicasHost {
   }
 
   /** The place in the stream where the data stands now: a replica with a copy of the data goes on from here. */
-  placeForReplica(): HistoryPlace {
-    const { end } = this.begin();
+  positionForReplica(): ReplicationPosition {
+    const { end } = this.ensureBacklog();
     this.sink?.forgetDatabase();
-    return { id: this.history.id, offset: end };
+    return { id: this.ids.id, offset: end };
   }
 
   /** The stream of a primary begins, with a new history, when the first replica comes. */
-  private begin(): StreamLog {
-    if (this.log !== null) return this.log;
-    this.history.restart(this.newId());
-    const { id, secondId } = this.history;
+  private ensureBacklog(): ReplicationBuffer {
+    if (this.buffer !== null) return this.buffer;
+    this.ids.reset(this.newId());
+    const { id, secondId } = this.ids;
     this.context.log.notice(
       `Replication backlog created, my new replication IDs are '${id}' and '${secondId}'`,
     );
-    const log = this.openLog(this.offset);
-    this.attachSink(log);
-    return log;
+    const buffer = this.openBuffer(this.offset);
+    this.attachSink(buffer);
+    return buffer;
   }
 
-  private openLog(offset: number): StreamLog {
-    this.log = new StreamLog(offset, () => this.context.config.values.replBacklogSize);
-    return this.log;
+  private openBuffer(offset: number): ReplicationBuffer {
+    this.buffer = new ReplicationBuffer(offset, () => this.context.config.values.replBacklogSize);
+    return this.buffer;
   }
 
-  private attachSink(log: StreamLog): void {
-    const sink = new StreamSink(log, () => this.parts.replies.flushSoon());
+  private attachSink(buffer: ReplicationBuffer): void {
+    const sink = new StreamSink(buffer, () => this.parts.replies.flushSoon());
     this.context.effects.addSink(sink);
     this.sink = sink;
     this.pingedAtMs = this.context.clock.elapsedMs();
@@ -429,69 +433,69 @@ export class Replication implements ReplicasHost {
   /** This server has become a replica: what its commands propagate is in no stream any more. */
   becameReplica(): void {
     this.detachSink();
-    if (this.log === null) this.openLog(this.offset);
+    if (this.buffer === null) this.openBuffer(this.offset);
     this.settingChanged();
   }
 
   /** This server has become a primary: its own changes follow, as a new history. */
   becamePrimary(): void {
-    const log = this.log ?? this.openLog(this.offset);
-    log.dropHeldBack();
-    this.renameHistory(this.newId());
-    const { id, secondEnd, secondId } = this.history;
+    const buffer = this.buffer ?? this.openBuffer(this.offset);
+    buffer.dropUnapplied();
+    this.shiftId(this.newId());
+    const { id, secondOffset, secondId } = this.ids;
     this.context.log.notice(
-      `Setting secondary replication ID to ${secondId}, valid up to offset: ${secondEnd + 1}. New replication ID is ${id}`,
+      `Setting secondary replication ID to ${secondId}, valid up to offset: ${secondOffset + 1}. New replication ID is ${id}`,
     );
-    this.attachSink(log);
+    this.attachSink(buffer);
     this.aloneSinceMs = this.context.clock.elapsedMs();
     this.settingChanged();
   }
 
   /** Where the data stands now, for an RDB file; null without a stream. @param database - Selected by the primary. */
-  placeIn(database: number): { database: number; id: string; offset: number } | null {
-    const { history, isReplica, log, sink } = this;
-    if (log === null) return null;
+  positionIn(database: number): { database: number; id: string; offset: number } | null {
+    const { ids, isReplica, buffer, sink } = this;
+    if (buffer === null) return null;
     const selected = isReplica ? database : (sink?.selected ?? 0);
-    return { database: selected, id: history.id, offset: log.end };
+    return { database: selected, id: ids.id, offset: buffer.end };
   }
 
   /**
    * The server starts with data from this place in a stream. As a primary it begins a new history, in which replicas
    * can go on from there.
    */
-  resume({ id, offset }: HistoryPlace): void {
-    const { history, isReplica } = this;
-    history.restart(id);
-    const log = this.openLog(offset);
+  resume({ id, offset }: ReplicationPosition): void {
+    const { ids, isReplica } = this;
+    ids.reset(id);
+    const buffer = this.openBuffer(offset);
     if (isReplica) return;
-    history.rename(this.newId(), offset);
-    this.attachSink(log);
+    ids.shift(this.newId(), offset);
+    this.attachSink(buffer);
     this.aloneSinceMs = this.context.clock.elapsedMs();
   }
 
   /** The history goes on under another ID, which replicas learn when they connect again. */
-  renameHistory(id: string): void {
-    if (id === this.history.id) return;
-    this.history.rename(id, this.offset);
+  shiftId(id: string): void {
+    if (id === this.ids.id) return;
+    this.ids.shift(id, this.offset);
     this.dropReplicas('the replication ID has changed');
   }
 
   /** The stream has come to `count` bytes before what was added to the log: so much has not been applied. */
-  release(count: number): void {
-    this.log?.holdBack(count);
+  markApplied(count: number): void {
+    this.buffer?.setUnapplied(count);
     if (this.feeds.size > 0) this.parts.replies.flushSoon();
   }
 
   /** All data was replaced by that at a place of another history. */
-  adopt({ id, offset }: HistoryPlace): void {
-    this.history.restart(id);
-    this.openLog(offset);
+  adoptPosition({ id, offset }: ReplicationPosition): void {
+    this.ids.reset(id);
+    this.openBuffer(offset);
     this.dropReplicas('all data was replaced');
   }
 
   /** The data is no longer that of its place in the stream: nobody may go on from there, after a restart neither. */
-  leaveHistory(reason: string): void {
-    this.history.restart(this.newId());
+  resetIds(reason: string): void {
+    this.ids.reset(this.newId());
     this.dropReplicas(reason);
   }
 
@@ -500,25 +504,25 @@ export class Replication implements ReplicasHost {
   }
 
   /** Ends the stream. Replicas that are left connect again, and get all data. */
-  private end(): void {
-    if (this.log === null) return;
+  private freeBacklog(): void {
+    if (this.buffer === null) return;
     this.offsetBefore = this.offset - this.parts.aof.writer.requestsReceived;
     this.detachSink();
-    this.log = null;
+    this.buffer = null;
     // Changes from now on are in no stream, so this history must not be continued.
-    this.leaveHistory('the replication stream has ended');
+    this.resetIds('the replication stream has ended');
   }
 
   private forget(client: Client): void {
     const name = client.isReplica ? this.nameOf(client) : null;
-    this.terms.delete(client);
+    this.replconfs.delete(client);
     if (name === null) return;
     this.feeds.get(client)?.end();
     this.feeds.delete(client);
-    this.claims.connectionEnded(client.id);
+    this.psyncWaits.connectionEnded(client.id);
     this.replicas.closed(client.id);
-    this.replicas.count(this.context.clock.elapsedMs());
-    this.fullSync.endIfUseless();
+    this.replicas.refreshGoodCount(this.context.clock.elapsedMs());
+    this.fullSync.abortIfUnneeded();
     if (!this.parts.clients.isClosed) {
       this.context.log.notice(`Connection with replica ${name} lost.`);
     }
@@ -526,30 +530,30 @@ export class Replication implements ReplicasHost {
   }
 
   private tick(): void {
-    const { log } = this;
+    const { buffer } = this;
     const nowMs = this.context.clock.elapsedMs();
-    if (log === null) return this.replicas.count(nowMs);
+    if (buffer === null) return this.replicas.refreshGoodCount(nowMs);
     const { replPingReplicaPeriod } = this.settings;
     for (const replica of this.replicas.all) {
-      const { stats } = this.parts.clients.get(replica.link) ?? {};
+      const { stats } = this.parts.clients.get(replica.clientId) ?? {};
       const idleMs = this.context.dateMs - (stats?.lastInteractionAtMs ?? 0);
       this.replicas.heard(replica, nowMs - idleMs);
     }
     this.replicas.tick(nowMs);
     for (const replica of this.fullSync.stuckReplicas(this.settings.replTimeout * 1000)) {
-      this.dropSilent(replica);
+      this.dropTimedOut(replica);
     }
     this.fullSync.removeUnwantedFile();
     // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
     if (this.isReplica) return;
-    if (this.replicas.all.length === 0) return this.endIfUnused(nowMs);
+    if (this.replicas.all.length === 0) return this.freeBacklogIfUnused(nowMs);
     if (nowMs - this.pingedAtMs >= replPingReplicaPeriod * 1000) this.ping();
   }
 
-  private endIfUnused(nowMs: number): void {
+  private freeBacklogIfUnused(nowMs: number): void {
     const { replBacklogTtl } = this.settings;
     if (replBacklogTtl === 0 || nowMs - this.aloneSinceMs <= replBacklogTtl * 1000) return;
-    this.end();
+    this.freeBacklog();
     this.context.log.notice(
       `Replication backlog freed after ${replBacklogTtl} seconds without connected replicas.`,
     );
@@ -565,13 +569,13 @@ export class Replication implements ReplicasHost {
   }
 
   /** `client-output-buffer-limit replica`. */
-  private closeSlowOnes(): void {
-    if (this.log === null) return;
+  private enforceOutputLimits(): void {
+    if (this.buffer === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
     const dateMs = this.context.clock.now();
-    for (const feed of [...this.feeds.values(), ...this.claims.feeds]) {
-      if (!feed.isBeyond(clientOutputBufferLimit.replica, replBacklogSize, dateMs)) continue;
-      this.claims.end(feed.client.id);
+    for (const feed of [...this.feeds.values(), ...this.psyncWaits.feeds]) {
+      if (!feed.exceedsLimit(clientOutputBufferLimit.replica, replBacklogSize, dateMs)) continue;
+      this.psyncWaits.end(feed.client.id);
       this.parts.replies.limits.close(feed.client);
     }
   }

@@ -50,7 +50,7 @@ export class ShutdownWait {
       this.report(offset);
       return true;
     }
-    replication.askForAcknowledgements();
+    replication.sendGetack();
     pause.begin('shutdown', 'write');
     log.notice('Waiting for replicas before shutting down.');
     this.endsAtMs = clock.elapsedMs() + shutdownTimeout * 1000;
@@ -68,7 +68,7 @@ export class ShutdownWait {
   }
 
   private lagging(offset: number): readonly Replica[] {
-    return this.parts.replication.replicas.all.filter(({ acknowledged }) => acknowledged < offset);
+    return this.parts.replication.replicas.all.filter(({ ackOffset }) => ackOffset < offset);
   }
 
   private report(offset: number): void {
@@ -78,11 +78,11 @@ export class ShutdownWait {
     if (total === 0) return;
     const lagging = this.lagging(offset);
     for (const replica of lagging) {
-      const { acknowledged, heardAtMs, state } = replica;
+      const { ackOffset, heardAtMs, state } = replica;
       const { address, port } = replication.addressOf(replica);
       const lag = state === 'online' ? Math.floor((clock.elapsedMs() - heardAtMs) / 1000) : 0;
       log.notice(
-        `Lagging replica ${address}:${port} reported offset ${offset - acknowledged} behind master, lag=${lag}, state=${state}.`,
+        `Lagging replica ${address}:${port} reported offset ${offset - ackOffset} behind master, lag=${lag}, state=${state}.`,
       );
     }
     log.notice(`${total - lagging.length} of ${total} replicas are in sync when shutting down.`);

@@ -43,8 +43,8 @@ export class ScriptDemands implements Demands {
     return this.command.runsWhileLoading;
   }
 
-  get runsWhileLoadingBeside(): boolean {
-    return this.command.runsWhileLoadingBeside;
+  get runsWhileAsyncLoading(): boolean {
+    return this.command.runsWhileAsyncLoading;
   }
 
   get runsWhileStale(): boolean {

@@ -43,7 +43,7 @@ export interface ScriptLimitsParts {
   readonly redirects: Pick<Redirects, 'find' | 'isServedHere'> | null;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly replicaLimits: Pick<ReplicaLimits, 'isReadOnlyFor' | 'isStale'>;
-  readonly replication: { readonly replicas: { readonly isShort: boolean } };
+  readonly replication: { readonly replicas: { readonly lacksMinReplicas: boolean } };
 }
 
 export class ScriptLimits {
@@ -65,7 +65,9 @@ export class ScriptLimits {
     if (isStale && (flags & ScriptFlag.allowStale) === 0) return STALE_SCRIPT;
     if ((flags & ScriptFlag.noWrites) !== 0) return null;
     if (replicaLimits.isReadOnlyFor(client)) return READONLY_SCRIPT;
-    return this.refuseUnsaved(client) ?? (replication.replicas.isShort ? NO_REPLICAS : null);
+    return (
+      this.refuseUnsaved(client) ?? (replication.replicas.lacksMinReplicas ? NO_REPLICAS : null)
+    );
   }
 
   /** The error for a command that a script must not call now. After its first write, a script may go on writing. */
@@ -75,7 +77,7 @@ export class ScriptLimits {
     // What stands in the append-only file has happened.
     if (loadingReply !== null) return null;
     if (entry.isWrite && !hasWritten) {
-      if (replication.replicas.isShort) return NO_REPLICAS;
+      if (replication.replicas.lacksMinReplicas) return NO_REPLICAS;
       const unsaved = client.isPrimary ? null : gate.diskRefusal;
       if (unsaved !== null) return unsaved;
       if (replicaLimits.isReadOnlyFor(client)) return READONLY_REPLICA;

@@ -39,7 +39,7 @@ t.test('IDs cannot be predicted, unless createServer is given a seed', async (t)
   const changed = async (server: ValkeyServer) => {
     server.engine.context.random.reseed(5);
     await server.call('DEBUG', 'CHANGE-REPL-ID');
-    return server.engine.replication.history.id;
+    return server.engine.replication.ids.id;
   };
   const config = { 'enable-debug-command': 'yes' };
   const { server: seeded } = await startServer(t, { seed: 1, config });

@@ -6,7 +6,7 @@ import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
-import { Following } from '../../replication/handshake.js';
+import { ReplicaHandshake } from '../../replication/handshake.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
 import { Replication } from '../../server/replication/replication.js';
@@ -91,10 +91,10 @@ export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
     replace(Replication, () => ({ changeLost() {} })),
 
   'a broken dual-channel sync changes the selected database': () =>
-    replace(Following, (original) => ({
-      claimStream(position, client) {
+    replace(ReplicaHandshake, (original) => ({
+      psyncOnMainChannel(position, client) {
         this.host.parts.primaryStream.database = 0;
-        original.claimStream.call(this, position, client);
+        original.psyncOnMainChannel.call(this, position, client);
       },
     })),
 };

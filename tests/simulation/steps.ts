@@ -394,7 +394,7 @@ export class Steps {
       [context.keyspace.entries, 'create'],
       [context.effects.propagation, 'endRequest'],
       [aof.writer.buffer, 'beginPiece'],
-      [replication.log, 'newBlock'],
+      [replication.buffer, 'newBlock'],
       [context.keyspace.snapshot?.encoder, 'entry'],
     ]);
     if (!object || Object.hasOwn(object, method)) return;

@@ -227,14 +227,14 @@ export class World implements Site {
       void leader.send(['replicaof', 'no', 'one']);
     }
     for (const one of this.machines) {
-      const primary = one.server?.primaryLink.following.address;
+      const primary = one.server?.primaryLink.handshake.address;
       if (one === leader || primary?.host === leader.host) continue;
       void one.send(['replicaof', leader.host, PORT]);
     }
   }
 
   private primaryOf({ server }: Machine): Machine | undefined {
-    return this.machines.find(({ host }) => host === server.primaryLink.following.address?.host);
+    return this.machines.find(({ host }) => host === server.primaryLink.handshake.address?.host);
   }
 
   private whyUnsettled(): string | null {
@@ -251,7 +251,7 @@ export class World implements Site {
         'has no link': !primaryLink.isUp,
         lags:
           one.isReplica &&
-          (primary?.offset !== replication.offset || primary.history.id !== replication.history.id),
+          (primary?.offset !== replication.offset || primary.ids.id !== replication.ids.id),
         'moves slots': slotMigrations?.isExportingAny || slotMigrations?.isImportingAny,
         'is not in its role':
           cluster === null

@@ -13,10 +13,10 @@ import { encodeRequest } from '../../../protocol/request-writer.js';
 import type { Clients } from '../../clients/clients.js';
 import type { Client, SlotSource } from '../../clients/state/client.js';
 import { ReplyMode } from '../../clients/state/options.js';
-import type { ServerCluster } from '../cluster.js';
 import type { ServerContext } from '../../context/context.js';
 import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
 import { errorForLog } from '../../log/user-data.js';
+import type { ServerCluster } from '../cluster.js';
 import { type ImportState, type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
 
 export interface ImportParts {

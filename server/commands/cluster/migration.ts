@@ -14,9 +14,9 @@ import {
   unknownNodeName,
 } from '../../../protocol/refusals/slot-migration.js';
 import { block, integer, text, word } from '../../../protocol/spec.js';
-import type { ServerCall } from '../../server.js';
 import type { SlotMigrations } from '../../cluster/slot-migration/migrations.js';
 import type { SlotRanges } from '../../cluster/slot-migration/ranges.js';
+import type { ServerCall } from '../../server.js';
 import { ADMINISTRATION, inCluster, type NodeCommand, requesterOf } from './in-cluster.js';
 import { replyFields } from './reports.js';
 import { readSlotRanges } from './slot-ranges.js';

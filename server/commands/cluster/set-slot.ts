@@ -113,7 +113,7 @@ function readTimeout(call: ServerCall, from: number): number {
 /** The replicas that accept a replicated CLUSTER SETSLOT. */
 function replicasOf({ replication }: Server): readonly Replica[] {
   return replication.replicas.all.filter(
-    ({ state, terms }) => state === 'online' && terms.version >= MIN_SETSLOT_VERSION,
+    ({ state, replconf }) => state === 'online' && replconf.version >= MIN_SETSLOT_VERSION,
   );
 }
 
@@ -147,7 +147,7 @@ function replicateSetslot(
   blockedClients.blockUntilAcknowledged(call, {
     timeoutMs,
     isAcknowledged: () => {
-      const has = replicasOf(server).filter(({ acknowledged }) => acknowledged >= offset);
+      const has = replicasOf(server).filter(({ ackOffset }) => ackOffset >= offset);
       if (!hasBegun && has.length >= count) {
         hasBegun = true;
         inBackground(begin);

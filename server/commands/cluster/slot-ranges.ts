@@ -10,8 +10,8 @@ import {
   slotRangesOverlap,
   wrongSlotRange,
 } from '../../../protocol/refusals/slot-migration.js';
-import type { ServerCall } from '../../server.js';
 import { SlotRanges } from '../../cluster/slot-migration/ranges.js';
+import type { ServerCall } from '../../server.js';
 
 export interface NamedSlots {
   readonly ranges: SlotRanges;

@@ -14,9 +14,9 @@ import {
   SOURCE_IS_TARGET,
   SOURCE_IS_UNKNOWN,
 } from '../../../protocol/refusals/slot-migration.js';
-import type { ServerCall } from '../../server.js';
 import { SlotImport } from '../../cluster/slot-migration/import.js';
 import type { SlotMigrations } from '../../cluster/slot-migration/migrations.js';
+import type { ServerCall } from '../../server.js';
 import type { NodeCommand } from './in-cluster.js';
 import { type NamedSlots, readSlotRanges } from './slot-ranges.js';
 

@@ -153,7 +153,7 @@ function entryOfKey(call: ServerCall): Ref {
 function changeReplicationId(call: ServerCall): void {
   const { server } = call;
   server.context.log.notice('Changing replication IDs after receiving DEBUG change-repl-id');
-  server.replication.history.restart(server.context.secrets.hex(40));
+  server.replication.ids.reset(server.context.secrets.hex(40));
   call.reply.ok();
 }
 
@@ -266,12 +266,12 @@ function setSkipChecksums(call: ServerCall): void {
 function setPauseAfterFork(call: ServerCall): void {
   const { server } = call;
   if (server.crash === null) throw debugNotSupported(call.text(1));
-  server.replication.processStop.isWanted = isOn(call);
+  server.replication.pauseAfterFork.isWanted = isOn(call);
   call.reply.ok();
 }
 
 function setClaimTime(call: ServerCall): void {
-  call.server.replication.claims.graceSeconds = call.int(2);
+  call.server.replication.psyncWaits.graceSeconds = call.int(2);
   call.reply.ok();
 }
 

@@ -43,7 +43,8 @@ export async function settle(action: string, nodes: readonly ValkeyServer[]): Pr
     return disagreement(nodes) ?? nodes.flatMap(lagOf)[0] ?? null;
   };
   await waitUntil(action, obstacle, patienceOf(first));
-  for (const { engine } of nodes) engine.context.background.run(() => engine.redirects?.sendAway());
+  for (const { engine } of nodes)
+    engine.context.background.run(() => engine.redirects?.redirectAll());
   await loopIterations(2);
 }
 
@@ -65,7 +66,7 @@ export function disagreement(nodes: readonly ValkeyServer[]): string | null {
       const isWrong = ids.has(other.id) ? other.isPfailOrFail : !other.isFailed;
       if (isWrong) return `${name} does not know the state of the one at port ${other.ports.tcp}`;
     }
-    if (myself.isReplica && node.engine.primaryLink.following.state !== 'connected') {
+    if (myself.isReplica && node.engine.primaryLink.handshake.state !== 'connected') {
       const { last } = node.warnings;
       return `${name} has no link to its primary${last && ` (${last})`}`;
     }

@@ -29,7 +29,7 @@ function unknownAround(sentinel: ValkeyServer, primary: Primary): string[] {
     [...primary.replicas.values()].map((one) => [serverOf(sentinel, one), one]),
   );
   for (const other of sentinel.neighbours.filter((one) => reaches(sentinel, one))) {
-    const isLinked = other.engine.primaryLink.following.state === 'connected';
+    const isLinked = other.engine.primaryLink.handshake.state === 'connected';
     if (isLinked && primaryOf(other) === server.engine) {
       const replica = known.get(other);
       if (replica !== undefined && hasAnswered(other, replica, primary)) continue;

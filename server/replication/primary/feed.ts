@@ -1,5 +1,5 @@
 /** Sends the replication stream to one replica, from its place in the log on, as fast as the network takes it. */
-import type { Place, StreamLog } from '../../../replication/replication-buffer.js';
+import type { Cursor, ReplicationBuffer } from '../../../replication/replication-buffer.js';
 import { isBeyondLimit } from '../../clients/output-limits.js';
 import type { Client } from '../../clients/state/client.js';
 import type { OutputBufferLimit } from '../../config/parameters/composite.js';
@@ -10,9 +10,9 @@ const COPIED_BYTES = 64 * 1024;
 
 export class Feed {
   readonly client: Client;
-  private readonly log: StreamLog;
+  private readonly buffer: ReplicationBuffer;
   private readonly stats: Stats;
-  private readonly place: Place;
+  private readonly cursor: Cursor;
   /** Whether the network has not yet taken the last piece. */
   private isWaiting = false;
   /** Whether the replica is ready for the stream. Until then, the log only keeps it. */
@@ -21,46 +21,46 @@ export class Feed {
   softLimitSinceMs = 0;
 
   /** @param stats - Counts what is sent. */
-  constructor(client: Client, log: StreamLog, offset: number, stats: Stats) {
+  constructor(client: Client, buffer: ReplicationBuffer, offset: number, stats: Stats) {
     this.stats = stats;
     this.client = client;
-    this.log = log;
-    this.place = log.hold(offset);
+    this.buffer = buffer;
+    this.cursor = buffer.hold(offset);
   }
 
   /** Bytes of the stream that the replica was not sent. */
   get behindBytes(): number {
-    return this.log.end - this.place.offset;
+    return this.buffer.end - this.cursor.offset;
   }
 
   /** Whether too much waits. What fits in the backlog never is: else a replica could never continue. */
-  isBeyond(limit: OutputBufferLimit, backlogBytes: number, dateMs: number): boolean {
+  exceedsLimit(limit: OutputBufferLimit, backlogBytes: number, dateMs: number): boolean {
     const { behindBytes } = this;
     return isBeyondLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
   }
 
   /** Sends what is there. */
   send(): void {
-    const { client, log, place } = this;
+    const { client, buffer, cursor } = this;
     const { transport } = client;
     if (!this.isReady || this.isWaiting || client.closed || transport === null) return;
-    for (let piece = log.after(place); piece !== null; piece = log.after(place)) {
+    for (let piece = buffer.after(cursor); piece !== null; piece = buffer.after(cursor)) {
       const { bytes, start, end } = piece;
       const taken = transport.sendSome(bytes, start, end);
-      place.offset += taken;
+      cursor.offset += taken;
       client.stats.netOutputBytes += taken;
       this.stats.replicationOutputBytes += taken;
       if (taken === end - start) continue;
       this.sendCopy(bytes, start + taken, Math.min(start + taken + COPIED_BYTES, end));
       return;
     }
-    log.dropOldBlocks();
+    buffer.dropOldBlocks();
   }
 
   /** Hands a copy to the connection, and goes on when it has been taken. */
   private sendCopy(bytes: Uint8Array, start: number, end: number): void {
-    const { client, place } = this;
-    place.offset += end - start;
+    const { client, cursor } = this;
+    cursor.offset += end - start;
     client.stats.netOutputBytes += end - start;
     this.stats.replicationOutputBytes += end - start;
     this.isWaiting = true;
@@ -73,6 +73,6 @@ export class Feed {
 
   /** The replica is gone. */
   end(): void {
-    this.log.release(this.place);
+    this.buffer.release(this.cursor);
   }
 }

@@ -3,84 +3,84 @@
  */
 import { removeQuietly } from '../../../persistence/disk.js';
 import { OLDER_RDB_VERSION, type RdbContents } from '../../../persistence/rdb-encoder.js';
-import { MARK_BYTES } from '../../../replication/handshake.js';
-import type { Replica, Replicas, SyncWay } from '../../../replication/replicas.js';
+import { EOF_MARK_BYTES } from '../../../replication/handshake.js';
+import type { RdbTarget, Replica, Replicas } from '../../../replication/replicas.js';
 import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
+import type { PauseAfterFork } from '../pause-after-fork.js';
 import { deletesSyncFiles } from '../sync-files.js';
-import { ConnectionsTarget, type PayloadLink, sendFile } from './rdb-transfer.js';
-import type { ProcessStop } from '../pause-after-fork.js';
+import { DisklessTarget, type RdbTransfer, sendFile } from './rdb-transfer.js';
 
-export interface FullSyncParts {
+export interface FullSyncSenderParts {
   readonly clients: Clients;
   readonly rdbSave: RdbSave;
 }
 
 export interface FullSyncOwner {
-  readonly processStop: ProcessStop;
+  readonly pauseAfterFork: PauseAfterFork;
   readonly replicas: Replicas;
   nameOf(replica: Client): string;
 }
 
-export class FullSync {
+export class FullSyncSender {
   private readonly context: ServerContext;
-  private readonly parts: FullSyncParts;
+  private readonly parts: FullSyncSenderParts;
   private readonly replicas: Replicas;
-  private readonly processStop: ProcessStop;
+  private readonly pauseAfterFork: PauseAfterFork;
   private readonly nameOf: (replica: Client) => string;
   /** The connections for which a snapshot is being made. */
-  private links: PayloadLink[] = [];
+  private transfers: RdbTransfer[] = [];
   /** How the snapshot for them is used while it is made; null without one. */
-  private way: SyncWay | null = null;
+  private target: RdbTarget | null = null;
   /** The connections to which the RDB file is being sent. */
-  private readonly fileLinks = new Set<PayloadLink>();
+  private readonly fileTransfers = new Set<RdbTransfer>();
   /** Whether the RDB file was written for replicas, and it is not yet decided whether it stays. */
   private hasOwnFile = false;
 
-  constructor(context: ServerContext, parts: FullSyncParts, owner: FullSyncOwner) {
+  constructor(context: ServerContext, parts: FullSyncSenderParts, owner: FullSyncOwner) {
     this.context = context;
     this.parts = parts;
     this.replicas = owner.replicas;
-    this.processStop = owner.processStop;
+    this.pauseAfterFork = owner.pauseAfterFork;
     this.nameOf = (replica) => owner.nameOf(replica);
   }
 
   /** Starts the snapshot. `DatasetGate.maySnapshot` must hold. */
-  begin(links: PayloadLink[], way: SyncWay, contents: RdbContents): void {
+  begin(transfers: RdbTransfer[], target: RdbTarget, contents: RdbContents): void {
     const { context, parts, replicas } = this;
     const { rdbSave } = parts;
     // Others may join until the file is saved.
-    const served = () => links.flatMap(({ client }) => replicas.get(client.id) ?? []);
-    this.logStart(served(), way);
-    this.links = links;
-    this.way = way;
+    const served = () => transfers.flatMap(({ client }) => replicas.get(client.id) ?? []);
+    this.logStart(served(), target);
+    this.transfers = transfers;
+    this.target = target;
     const snapshotEnded = (isComplete: boolean) => {
-      this.links = [];
-      this.way = null;
+      this.transfers = [];
+      this.target = null;
       if (!isComplete) replicas.syncFailed(served());
     };
-    if (way === 'socket') {
-      const skipsChecksum = served().every(({ terms }) => terms.skipsChecksum);
+    if (target === 'socket') {
+      const skipsChecksum = served().every(({ replconf }) => replconf.capaSkipRdbChecksum);
       const how = skipsChecksum ? ' while skipping RDB checksum for this transfer' : '';
       context.log.notice(`Background RDB transfer started by pid ${process.pid} to replicas${how}`);
-      const { isWanted: stops } = this.processStop;
-      for (const link of links) link.blocks = stops;
-      const mark = context.secrets.hex(MARK_BYTES);
+      const { isWanted: stops } = this.pauseAfterFork;
+      for (const transfer of transfers) transfer.blocks = stops;
+      const eofMark = context.secrets.hex(EOF_MARK_BYTES);
       rdbSave.sendTo(
-        new ConnectionsTarget(links, mark),
+        new DisklessTarget(transfers, eofMark),
         { ...contents, skipsChecksum },
         (isSent) => {
           if (isSent) this.logTransfer();
           else context.log.warning('Background RDB transfer error');
           snapshotEnded(isSent);
-          if (isSent) for (const link of links) this.sent(link);
+          if (isSent) for (const transfer of transfers) this.sent(transfer);
         },
       );
       if (stops) rdbSave.hurry();
-      this.processStop.stopIfWanted();
+      this.pauseAfterFork.stopIfWanted();
       return;
     }
     const path = rdbSave.start((isSaved) => {
@@ -88,55 +88,57 @@ export class FullSync {
       if (!isSaved) return;
       this.hasOwnFile = true;
       replicas.fileSaved(served());
-      for (const link of links) void this.sendFile(path, link);
+      for (const transfer of transfers) void this.sendFile(path, transfer);
     }, contents);
-    this.processStop.stopIfWanted();
+    this.pauseAfterFork.stopIfWanted();
   }
 
-  private logStart(replicas: readonly Replica[], way: SyncWay): void {
-    const target = way === 'disk' ? 'disk' : 'replicas sockets';
-    const kind = replicas.some(({ terms }) => terms.isDataChannel) ? 'dual-channel' : 'normal sync';
-    this.context.log.notice(`Starting BGSAVE for SYNC with target: ${target} using: ${kind}`);
+  private logStart(replicas: readonly Replica[], target: RdbTarget): void {
+    const targetName = target === 'disk' ? 'disk' : 'replicas sockets';
+    const kind = replicas.some(({ replconf }) => replconf.isRdbChannel)
+      ? 'dual-channel'
+      : 'normal sync';
+    this.context.log.notice(`Starting BGSAVE for SYNC with target: ${targetName} using: ${kind}`);
   }
 
   /** Whether a snapshot goes straight to replicas: nobody can join them any more. */
-  get isClosed(): boolean {
-    return this.way === 'socket';
+  get isDiskless(): boolean {
+    return this.target === 'socket';
   }
 
   /** One more replica gets the RDB file that is being written. */
-  join(link: PayloadLink): void {
-    this.links.push(link);
+  join(transfer: RdbTransfer): void {
+    this.transfers.push(transfer);
   }
 
   /** Each replica gets the file at its own pace, and the next snapshot may begin meanwhile. */
-  private async sendFile(path: string, link: PayloadLink): Promise<void> {
-    this.fileLinks.add(link);
+  private async sendFile(path: string, transfer: RdbTransfer): Promise<void> {
+    this.fileTransfers.add(transfer);
     try {
-      await sendFile(path, link);
-      this.sent(link);
+      await sendFile(path, transfer);
+      this.sent(transfer);
     } catch (error) {
       this.context.unexpected('while the RDB file was sent to a replica', error);
-      this.parts.clients.closeNow(link.client);
+      this.parts.clients.closeNow(transfer.client);
     } finally {
-      this.fileLinks.delete(link);
+      this.fileTransfers.delete(transfer);
     }
   }
 
   /** The network has taken all data for a replica. */
-  private sent({ client }: PayloadLink): void {
+  private sent({ client }: RdbTransfer): void {
     const replica = this.replicas.get(client.id);
     if (replica === undefined) return;
-    this.replicas.dataSent(replica, this.context.clock.elapsedMs());
-    const { isDataChannel, wantsDataOnly } = replica.terms;
+    this.replicas.rdbSent(replica, this.context.clock.elapsedMs());
+    const { isRdbChannel, isRdbOnly } = replica.replconf;
     const name = this.nameOf(client);
     this.context.log.notice(
-      wantsDataOnly
+      isRdbOnly
         ? `RDB transfer completed, rdb only replica (${name}) should be disconnected asap`
         : `Synchronization with replica ${name} succeeded`,
     );
     // The second connection of a replica is closed by that one.
-    if (wantsDataOnly && !isDataChannel) client.transport?.end();
+    if (isRdbOnly && !isRdbChannel) client.transport?.end();
   }
 
   private get path(): string {
@@ -146,7 +148,7 @@ export class FullSync {
 
   /** `rdb-del-sync-files`: a server that keeps no data on disk deletes the file when its replicas have it. */
   removeUnwantedFile(): void {
-    if (!this.hasOwnFile || this.way === 'disk' || this.fileLinks.size > 0) return;
+    if (!this.hasOwnFile || this.target === 'disk' || this.fileTransfers.size > 0) return;
     this.hasOwnFile = false;
     const { config, disk, log } = this.context;
     if (!deletesSyncFiles(config.values)) return;
@@ -155,21 +157,21 @@ export class FullSync {
   }
 
   /** How many of the replicas that get all data are still connected. */
-  private get linkCount(): number {
-    return this.links.filter(({ client }) => this.replicas.get(client.id) !== undefined).length;
+  private get connectedCount(): number {
+    return this.transfers.filter(({ client }) => this.replicas.get(client.id) !== undefined).length;
   }
 
   private logTransfer(): void {
     this.context.log.notice(
-      `Diskless rdb transfer, done reading from pipe, ${this.linkCount} replicas still up.`,
+      `Diskless rdb transfer, done reading from pipe, ${this.connectedCount} replicas still up.`,
     );
   }
 
   /** Gives up the snapshot in progress if nobody is left who needs it: the next one can then begin. */
-  endIfUseless(): void {
-    if (this.way === null || this.linkCount > 0) return;
+  abortIfUnneeded(): void {
+    if (this.target === null || this.connectedCount > 0) return;
     const { config, log } = this.context;
-    if (this.way === 'socket') {
+    if (this.target === 'socket') {
       log.notice('Diskless rdb transfer, last replica dropped, killing fork child.');
     } else if (config.values.save.length > 0) return;
     else {
@@ -177,21 +179,21 @@ export class FullSync {
         'Background saving, persistence disabled, last replica dropped, killing fork child.',
       );
     }
-    this.way = null;
+    this.target = null;
     this.parts.rdbSave.abort();
   }
 
   /** Whether all data can be written in this RDB version. If not, the replicas wait, and the log says so once. */
-  fits({ parts, version }: RdbContents, replicas: readonly Replica[]): boolean {
+  fitsRdbVersion({ parts, version }: RdbContents, replicas: readonly Replica[]): boolean {
     const { clock, config, keyspace, log } = this.context;
     if (version !== OLDER_RDB_VERSION || parts !== 'all') return true;
     const database = keyspace.databases.find((one) => one.keysWithVolatileFields.size > 0);
     if (database === undefined) return true;
-    for (const { link } of this.replicas.syncRefused(replicas, clock.elapsedMs())) {
+    for (const { clientId } of this.replicas.syncRefused(replicas, clock.elapsedMs())) {
       const ref = database.keysWithVolatileFields.random(keyspace.random);
       const key = Buffer.from(keyspace.entries.key(ref)).toString('latin1');
       const shown = config.values.hideUserDataFromLog ? '' : ` '${key}'`;
-      const client = this.parts.clients.get(link);
+      const client = this.parts.clients.get(clientId);
       log.warning(
         `Can't store key${shown} (db ${database.id}) in RDB version ${version}, as its fields expire: replica ${client && this.nameOf(client)} waits`,
       );
@@ -202,7 +204,7 @@ export class FullSync {
   /** Replicas that have taken none of the data for `timeoutMs`: they would hold up the snapshot for ever. */
   stuckReplicas(timeoutMs: number): readonly Replica[] {
     const nowMs = this.context.clock.elapsedMs();
-    return [...this.links, ...this.fileLinks]
+    return [...this.transfers, ...this.fileTransfers]
       .filter(({ takenAtMs, unsentBytes }) => unsentBytes > 0 && nowMs - takenAtMs > timeoutMs)
       .flatMap(({ client }) => this.replicas.get(client.id) ?? []);
   }

@@ -7,7 +7,7 @@
 import type { ServerContext } from '../../context/context.js';
 import type { Feed } from './feed.js';
 
-export class StreamClaims {
+export class PsyncWaits {
   /** How long a replica may take to ask for the stream after its second connection has ended. */
   graceSeconds = 5;
   private readonly context: ServerContext;

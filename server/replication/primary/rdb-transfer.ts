@@ -12,7 +12,7 @@ const FULL_BYTES = 4 * 1024 * 1024;
 const FILE_PIECE_BYTES = 256 * 1024;
 
 /** Sends bytes to a client, and counts those that the network has not taken. */
-export class PayloadLink {
+export class RdbTransfer {
   readonly client: Client;
   unsentBytes = 0;
   /** Whether the process waits until the network has taken everything. */
@@ -75,37 +75,37 @@ function sendBlocking(transport: Transport, bytes: Uint8Array): number {
 }
 
 /** A snapshot that goes to several replicas at once. Its length is not known before, so a mark ends it. */
-export class ConnectionsTarget implements SnapshotTarget {
-  private readonly links: readonly PayloadLink[];
-  private readonly mark: Buffer;
+export class DisklessTarget implements SnapshotTarget {
+  private readonly transfers: readonly RdbTransfer[];
+  private readonly eofMark: Buffer;
 
-  /** @param mark - 40 characters that the data does not contain. */
-  constructor(links: readonly PayloadLink[], mark: string) {
-    this.links = links;
-    this.mark = Buffer.from(mark);
-    for (const link of links) link.send(Buffer.from(`$EOF:${mark}\r\n`));
+  /** @param eofMark - 40 characters that the data does not contain. */
+  constructor(transfers: readonly RdbTransfer[], eofMark: string) {
+    this.transfers = transfers;
+    this.eofMark = Buffer.from(eofMark);
+    for (const transfer of transfers) transfer.send(Buffer.from(`$EOF:${eofMark}\r\n`));
   }
 
   get isFull(): boolean {
-    return this.links.some(({ isOpen, unsentBytes }) => isOpen && unsentBytes >= FULL_BYTES);
+    return this.transfers.some(({ isOpen, unsentBytes }) => isOpen && unsentBytes >= FULL_BYTES);
   }
 
   whenReady(task: () => void): void {
     const check = () => {
       if (this.isFull) return;
-      for (const link of this.links) link.onSent = () => {};
+      for (const transfer of this.transfers) transfer.onSent = () => {};
       task();
     };
-    for (const link of this.links) link.onSent = check;
+    for (const transfer of this.transfers) transfer.onSent = check;
   }
 
   write(bytes: Uint8Array): void {
-    for (const link of this.links) link.send(bytes);
+    for (const transfer of this.transfers) transfer.send(bytes);
   }
 
   async commit(): Promise<void> {
-    for (const link of this.links) link.send(this.mark);
-    await Promise.all(this.links.map((link) => link.sent()));
+    for (const transfer of this.transfers) transfer.send(this.eofMark);
+    await Promise.all(this.transfers.map((transfer) => transfer.sent()));
   }
 
   discard(): void {}
@@ -116,19 +116,19 @@ export class ConnectionsTarget implements SnapshotTarget {
  *
  * @throws {Error} The error of the file system.
  */
-export async function sendFile(path: string, link: PayloadLink): Promise<void> {
+export async function sendFile(path: string, transfer: RdbTransfer): Promise<void> {
   const file = openSync(path, 'r');
   try {
     const { size } = fstatSync(file);
-    link.send(Buffer.from(`$${size}\r\n`));
-    for (let at = 0; at < size && link.isOpen; at += FILE_PIECE_BYTES) {
+    transfer.send(Buffer.from(`$${size}\r\n`));
+    for (let at = 0; at < size && transfer.isOpen; at += FILE_PIECE_BYTES) {
       if (at > 0) await loopIterations(1);
       const piece = Buffer.allocUnsafe(Math.min(FILE_PIECE_BYTES, size - at));
       if (readFully(file, piece, 0, piece.length, at) < piece.length) {
         throw new Error(`The RDB file ends before byte ${size}`);
       }
-      link.send(piece);
-      await link.sent();
+      transfer.send(piece);
+      await transfer.sent();
     }
   } finally {
     closeSync(file);

@@ -2,20 +2,20 @@
 import { dirname } from 'node:path';
 import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { type DataHeader, MARK_BYTES } from '../../../replication/handshake.js';
+import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import { filePath, newTemporaryName } from '../../config/file-path.js';
-import { deletesSyncFiles } from '../sync-files.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import type { DataLoad } from './rdb-receiver.js';
+import { deletesSyncFiles } from '../sync-files.js';
+import type { RdbReceiver } from './rdb-receiver.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
 
-export class FileLoad implements DataLoad {
+export class DiskLoad implements RdbReceiver {
   readonly path: string;
   private readonly context: ServerContext;
   private readonly loading: Loading;
-  private readonly header: DataHeader;
+  private readonly header: BulkHeader;
   private readonly temporaryPath: string;
   private readonly file: DiskFile;
   private writtenBytes = 0;
@@ -24,7 +24,7 @@ export class FileLoad implements DataLoad {
   /** Whether the old data is gone, at least in part. */
   private hasReplaced = false;
 
-  constructor(context: ServerContext, loading: Loading, header: DataHeader) {
+  constructor(context: ServerContext, loading: Loading, header: BulkHeader) {
     this.context = context;
     this.loading = loading;
     this.header = header;
@@ -38,7 +38,7 @@ export class FileLoad implements DataLoad {
   }
 
   take(bytes: Buffer): Buffer | null {
-    const { size, mark } = this.header;
+    const { size, eofMark } = this.header;
     const ofData = size < 0 ? bytes.length : Math.min(bytes.length, size - this.writtenBytes);
     this.attempt(
       'Write error or short write writing to the DB dump file needed for PRIMARY <-> REPLICA synchronization',
@@ -48,15 +48,15 @@ export class FileLoad implements DataLoad {
     if (size >= 0) return this.writtenBytes < size ? null : bytes.subarray(ofData);
     // Nothing follows the mark before this server has acknowledged the data.
     this.tail = (
-      this.tail + bytes.toString('latin1', Math.max(0, bytes.length - MARK_BYTES))
-    ).slice(-MARK_BYTES);
-    return this.tail === mark ? Buffer.alloc(0) : null;
+      this.tail + bytes.toString('latin1', Math.max(0, bytes.length - EOF_MARK_BYTES))
+    ).slice(-EOF_MARK_BYTES);
+    return this.tail === eofMark ? Buffer.alloc(0) : null;
   }
 
   async prepare(): Promise<void> {
     const { context, file, header } = this;
     try {
-      if (header.size < 0) file.truncate(this.writtenBytes - MARK_BYTES);
+      if (header.size < 0) file.truncate(this.writtenBytes - EOF_MARK_BYTES);
       await file.syncAsync();
       file.close();
     } catch (error) {

@@ -3,20 +3,20 @@
  */
 import { Database } from '../../../datatypes/keyspace/database.js';
 import { RdbFailure, type RdbLoader } from '../../../persistence/rdb-load.js';
-import { type DataHeader, MARK_BYTES } from '../../../replication/handshake.js';
+import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import type { ServerContext } from '../../context/context.js';
 import { type LoadedData, LoadFailure, type Loading } from '../../persistence/loading.js';
-import type { DataLoad, SyncOptions } from './rdb-receiver.js';
+import type { RdbReceiver, SyncOptions } from './rdb-receiver.js';
 
-export class DirectLoad implements DataLoad {
+export class DisklessLoad implements RdbReceiver {
   readonly path = null;
   private readonly context: ServerContext;
   private readonly loading: Loading;
-  private readonly header: DataHeader;
+  private readonly header: BulkHeader;
   private readonly options: SyncOptions;
   private readonly loader: RdbLoader;
   /** The new data, if it is loaded beside the old. */
-  private readonly beside: LoadedData | undefined;
+  private readonly tempData: LoadedData | undefined;
   /** Bytes taken in, those behind the data too. */
   private takenBytes = 0;
   private keysWaitedFor = 0;
@@ -25,29 +25,29 @@ export class DirectLoad implements DataLoad {
   /** What follows the data. */
   private rest: Buffer = Buffer.alloc(0);
 
-  constructor(context: ServerContext, loading: Loading, header: DataHeader, options: SyncOptions) {
+  constructor(context: ServerContext, loading: Loading, header: BulkHeader, options: SyncOptions) {
     this.context = context;
     this.loading = loading;
     this.header = header;
     this.options = options;
     const { keyspace, log } = context;
-    const isBeside = context.config.values.replDisklessLoad === 'swapdb';
-    if (isBeside) {
+    const isSwapDb = context.config.values.replDisklessLoad === 'swapdb';
+    if (isSwapDb) {
       const databases = keyspace.databases.map(({ id }) => new Database(keyspace, id));
-      this.beside = { databases, functionLibraries: [] };
+      this.tempData = { databases, functionLibraries: [] };
     } else context.dataset.beginReplace();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     // Clients can go on with the old data only if it is an earlier state of the new.
     loading.begin(
       Math.max(0, header.size),
-      isBeside && options.isSameHistory ? 'async' : 'blocking',
+      isSwapDb && options.isSameHistory ? 'async' : 'blocking',
     );
     this.loader = loading.makeLoader({
-      empties: !isBeside,
+      empties: !isSwapDb,
       replaces: false,
       dropsExpired: false,
       mayLackChecksum: header.size < 0 && context.config.values.tlsReplication,
-      ...(this.beside && { beside: this.beside }),
+      ...(this.tempData && { tempData: this.tempData }),
     });
   }
 
@@ -94,12 +94,12 @@ export class DirectLoad implements DataLoad {
 
   /** The data ended with the mark: what follows it is the stream. */
   private afterMark(): Buffer | null {
-    if (this.rest.length < MARK_BYTES) return null;
-    if (this.rest.toString('latin1', 0, MARK_BYTES) !== this.header.mark) {
+    if (this.rest.length < EOF_MARK_BYTES) return null;
+    if (this.rest.toString('latin1', 0, EOF_MARK_BYTES) !== this.header.eofMark) {
       this.context.log.warning('Replication stream EOF marker is broken');
       throw new LoadFailure(false);
     }
-    return this.rest.subarray(MARK_BYTES);
+    return this.rest.subarray(EOF_MARK_BYTES);
   }
 
   private afterSize(): Buffer | null {
@@ -110,22 +110,22 @@ export class DirectLoad implements DataLoad {
   async prepare(): Promise<void> {}
 
   async finish(): Promise<void> {
-    const { beside, context, loading } = this;
+    const { tempData, context, loading } = this;
     loading.summarize(this.loader);
-    if (beside !== undefined) {
+    if (tempData !== undefined) {
       context.dataset.beginReplace();
-      const refused = loading.replaceFunctions(beside.functionLibraries);
+      const refused = loading.replaceFunctions(tempData.functionLibraries);
       if (refused !== null) {
         context.log.warning(`Failed loading library, ${refused}`);
         throw new LoadFailure(false);
       }
       context.log.notice('PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB');
-      this.exchange(beside.databases);
+      this.swapIn(tempData.databases);
       context.log.notice('PRIMARY <-> REPLICA sync: Discarding old DB in background');
     }
   }
 
-  private exchange(databases: readonly Database[]): void {
+  private swapIn(databases: readonly Database[]): void {
     const { effects, keyspace } = this.context;
     effects.flushed(keyspace.databases, 0);
     for (const [i, database] of keyspace.databases.entries()) {
@@ -150,11 +150,11 @@ export class DirectLoad implements DataLoad {
   }
 
   discard(): void {
-    const { beside, context, loader, loading } = this;
+    const { tempData, context, loader, loading } = this;
     const { log } = context;
     this.logShortRead();
-    if (beside !== undefined) {
-      for (const database of beside.databases) database.clearLater();
+    if (tempData !== undefined) {
+      for (const database of tempData.databases) database.clearLater();
       log.notice('PRIMARY <-> REPLICA sync: Discarding temporary DB in background');
     } else if (loader.hasStarted) {
       log.notice('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');

@@ -5,13 +5,13 @@
  * can also be loaded while it comes. Meanwhile the append-only file is off. It begins anew with the new data.
  */
 import { sleep, type Timer } from '../../../datatypes/clock.js';
-import type { DataHeader } from '../../../replication/handshake.js';
+import type { BulkHeader } from '../../../replication/handshake.js';
 import type { ServerContext } from '../../context/context.js';
 import type { Aof } from '../../persistence/aof.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import type { DataLoad, SyncOptions } from './rdb-receiver.js';
-import { DirectLoad } from './diskless-load.js';
-import { FileLoad } from './disk-load.js';
+import { DiskLoad } from './disk-load.js';
+import { DisklessLoad } from './diskless-load.js';
+import type { RdbReceiver, SyncOptions } from './rdb-receiver.js';
 
 const KEEP_ALIVE_MS = 1000;
 /** How often to ask the gate again whether the dataset may be replaced. */
@@ -29,33 +29,33 @@ export interface SyncOwner extends SyncOptions {
   ended(succeeded: boolean): void;
 }
 
-export interface DataSyncParts {
+export interface FullSyncReceiverParts {
   readonly aof: Aof;
   readonly loading: Loading;
 }
 
 /** A sync under way. `load` is null until its first bytes are here. */
 interface Sync {
-  readonly header: DataHeader;
+  readonly header: BulkHeader;
   /** Whether the data is loaded while it comes. */
-  readonly isDirect: boolean;
+  readonly isDiskless: boolean;
   readonly owner: SyncOwner;
-  load: DataLoad | null;
+  load: RdbReceiver | null;
 }
 
 const NO_BYTES = Buffer.alloc(0);
 
-export class DataSync {
+export class FullSyncReceiver {
   /** Bytes of the data that have come. */
   receivedBytes = 0;
   private readonly context: ServerContext;
-  private readonly parts: DataSyncParts;
+  private readonly parts: FullSyncReceiverParts;
   private sync: Sync | null = null;
   private timer: Timer | null = null;
   /** Whether all data has come, and is put in place: the link is not needed for that. */
   isFinishing = false;
 
-  constructor(context: ServerContext, parts: DataSyncParts) {
+  constructor(context: ServerContext, parts: FullSyncReceiverParts) {
     this.context = context;
     this.parts = parts;
   }
@@ -71,19 +71,19 @@ export class DataSync {
   }
 
   /** The next bytes from the primary are data: `receive` takes them. */
-  begin(header: DataHeader, owner: SyncOwner): void {
+  begin(header: BulkHeader, owner: SyncOwner): void {
     const { log } = this.context;
     const source =
       header.size < 0 ? 'streamed RDB from primary with EOF' : `${header.size} bytes from primary`;
-    const isDirect = this.isDirect();
-    const target = isDirect ? 'to parser' : 'to disk';
+    const isDiskless = this.isDiskless();
+    const target = isDiskless ? 'to parser' : 'to disk';
     log.notice(`PRIMARY <-> REPLICA sync: receiving ${source} ${target}`);
     this.receivedBytes = 0;
-    this.sync = { header, owner, isDirect, load: null };
+    this.sync = { header, owner, isDiskless, load: null };
   }
 
   /** Whether data that came now would be loaded while it comes. */
-  isDirect(): boolean {
+  isDiskless(): boolean {
     const { config, keyspace } = this.context;
     const { replDisklessLoad } = config.values;
     if (replDisklessLoad === 'on-empty-db') return keyspace.size === 0;
@@ -109,15 +109,15 @@ export class DataSync {
     }
   }
 
-  private open({ header, isDirect, owner }: Sync): DataLoad {
+  private open({ header, isDiskless, owner }: Sync): RdbReceiver {
     const { context, parts } = this;
     // While a script is halfway or the server is stopping, the data waits in a file.
-    return isDirect && context.dataset.isSettled
-      ? new DirectLoad(context, parts.loading, header, owner)
-      : new FileLoad(context, parts.loading, header);
+    return isDiskless && context.dataset.isSettled
+      ? new DisklessLoad(context, parts.loading, header, owner)
+      : new DiskLoad(context, parts.loading, header);
   }
 
-  private async finish(sync: Sync, load: DataLoad): Promise<void> {
+  private async finish(sync: Sync, load: RdbReceiver): Promise<void> {
     const { clock, dataset, log } = this.context;
     this.isFinishing = true;
     sync.owner.pause();

@@ -1,14 +1,18 @@
 /** What a replica refuses to its clients. The gate and scripts ask. On a primary nothing is refused. */
 
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
-import { MASTERDOWN, READONLY_REPLICA, redirectTo } from '../../../protocol/refusals/replication.js';
+import {
+  MASTERDOWN,
+  READONLY_REPLICA,
+  redirectTo,
+} from '../../../protocol/refusals/replication.js';
 import type { Client } from '../../clients/state/client.js';
 import { CAPABILITY_REDIRECT } from '../../clients/state/identity.js';
 import type { Demands } from '../../command-table/demands.js';
 import type { ServerContext } from '../../context/context.js';
 
 export interface ReplicaLimitsParts {
-  readonly primaryLink: { readonly isUp: boolean; readonly isHandingOver: boolean };
+  readonly primaryLink: { readonly isUp: boolean; readonly isFailoverInProgress: boolean };
 }
 
 export class ReplicaLimits {
@@ -43,7 +47,7 @@ export class ReplicaLimits {
 
   /** Whether the request has to wait: the server to which its client would be sent is just taking over. */
   holds(client: Client, demands: Demands): boolean {
-    return this.parts.primaryLink.isHandingOver && this.redirect(client, demands) !== null;
+    return this.parts.primaryLink.isFailoverInProgress && this.redirect(client, demands) !== null;
   }
 
   /** The error that sends a client to the primary; null for one that does not want that. */

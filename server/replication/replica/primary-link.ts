@@ -9,25 +9,25 @@ import { nextIteration } from '../../../datatypes/event-loop.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { encodeWords } from '../../../protocol/request-writer.js';
 import {
-  type DataHeader,
-  Following,
-  type FollowingHost,
-  type Introduction,
+  type BulkHeader,
+  type HandshakeHost,
   type PrimaryAddress,
-  readDataHeader,
+  ReplicaHandshake,
+  type ReplicaIdentity,
+  readBulkHeader,
 } from '../../../replication/handshake.js';
-import type { HistoryPlace } from '../../../replication/replication-ids.js';
+import type { ReplicationPosition } from '../../../replication/replication-ids.js';
 import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import type { ServerContext } from '../../context/context.js';
 import { VERSION } from '../../context/version.js';
 import type { Loading } from '../../persistence/loading.js';
-import { DataChannel } from './rdb-channel.js';
-import type { DataSync } from './full-sync.js';
 import { LineInput } from '../line-input.js';
-import type { PrimaryStream } from './primary-stream.js';
 import type { Replication } from '../replication.js';
+import type { FullSyncReceiver } from './full-sync.js';
+import type { PrimaryStream } from './primary-stream.js';
+import { RdbChannel } from './rdb-channel.js';
 
 const TICK_MS = 1000;
 /** No line of the dialogue is longer. */
@@ -37,26 +37,26 @@ export interface PrimaryLinkParts {
   readonly clients: Clients;
   readonly primaryStream: PrimaryStream;
   readonly replication: Replication;
-  readonly dataSync: DataSync;
-  readonly loading: Pick<Loading, 'place'>;
+  readonly fullSync: FullSyncReceiver;
+  readonly loading: Pick<Loading, 'position'>;
   /** The rest is made later than this. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
   readonly cluster: { readonly state: { readonly myself: { readonly id: string } } } | null;
   readonly listener: {
     portFor(isSecure: boolean): number;
     readonly connections: {
-      servePrimary(socket: net.Socket, early: Buffer, database: number): Client;
+      servePrimary(socket: net.Socket, pendingStream: Buffer, database: number): Client;
     };
   };
 }
 
 /** A place in the stream, and the database that is selected there. */
-interface DatabasePlace extends HistoryPlace {
+interface DatabasePosition extends ReplicationPosition {
   readonly database: number;
 }
 
-export class PrimaryLink implements FollowingHost {
-  readonly following = new Following(this);
+export class PrimaryLink implements HandshakeHost {
+  readonly handshake = new ReplicaHandshake(this);
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryLinkParts;
@@ -64,16 +64,16 @@ export class PrimaryLink implements FollowingHost {
   private socket: net.Socket | null = null;
   private readonly input = new LineInput();
   /** The connection for the data in a sync over two channels. */
-  private dataChannel: DataChannel | null = null;
+  private rdbChannel: RdbChannel | null = null;
   /** What the primary has sent of the stream before the client was made; null before the stream. */
-  private early: Buffer[] | null = null;
-  earlyBytes = 0;
-  /** The most that `earlyBytes` has been. */
-  mostKeptBytes = 0;
+  private pendingStream: Buffer[] | null = null;
+  pendingBytes = 0;
+  /** The most that `pendingBytes` has been. */
+  peakPendingBytes = 0;
   /** Whether the data came over a second connection, and was loaded before the primary let the stream go on. */
-  private waitsForStream = false;
+  private waitsForPsync = false;
   /** Whether this server's data is that of its place in the stream. */
-  private hasPlace = false;
+  private hasCachedPrimary = false;
 
   constructor(context: ServerContext, parts: PrimaryLinkParts) {
     this.context = context;
@@ -86,13 +86,13 @@ export class PrimaryLink implements FollowingHost {
 
   private tick(): void {
     // While the data is put in place nothing is read, so silence says nothing about the primary.
-    if (this.parts.dataSync.isFinishing) this.heard();
-    this.following.tick(this.nowMs);
+    if (this.parts.fullSync.isFinishing) this.heard();
+    this.handshake.tick(this.nowMs);
   }
 
   /** Something came from the primary. */
   heard(): void {
-    this.following.heardAtMs = this.nowMs;
+    this.handshake.heardAtMs = this.nowMs;
   }
 
   private get nowMs(): number {
@@ -105,15 +105,15 @@ export class PrimaryLink implements FollowingHost {
 
   /** Whether the stream comes, or this server has no primary. */
   get isUp(): boolean {
-    const { state } = this.following;
+    const { state } = this.handshake;
     return state === 'none' || state === 'connected';
   }
 
   /** The server starts with data from this place in a stream. */
-  resume(place: DatabasePlace): void {
-    this.parts.replication.resume(place);
-    this.hasPlace = this.context.isReplica;
-    this.parts.primaryStream.database = place.database;
+  resume(position: DatabasePosition): void {
+    this.parts.replication.resume(position);
+    this.hasCachedPrimary = this.context.isReplica;
+    this.parts.primaryStream.database = position.database;
   }
 
   /** Called when the data of this server was loaded: it may be a replica by its settings. */
@@ -123,7 +123,7 @@ export class PrimaryLink implements FollowingHost {
   }
 
   /** REPLICAOF host port. */
-  follow(address: PrimaryAddress): void {
+  setPrimary(address: PrimaryAddress): void {
     this.context.dataset.changeRole(() => {
       if (!this.context.isReplica) this.demote();
       this.begin(address);
@@ -133,7 +133,7 @@ export class PrimaryLink implements FollowingHost {
   /** What a primary has is a place in its own history, from which another one may go on. */
   private demote(): void {
     const { effects, log } = this.context;
-    this.hasPlace = true;
+    this.hasCachedPrimary = true;
     log.notice(
       'Before turning into a replica, using my own primary parameters to synthesize a cached primary: I may be able to synchronize with the new primary with just a partial transfer.',
     );
@@ -141,7 +141,7 @@ export class PrimaryLink implements FollowingHost {
     const { dirty, hasPendingWrites } = effects;
     effects.afterUnit(() => {
       if (hasPendingWrites || effects.dirty !== dirty)
-        this.losePlace('a transaction was not replicated');
+        this.discardCachedPrimary('a transaction was not replicated');
     });
   }
 
@@ -151,7 +151,7 @@ export class PrimaryLink implements FollowingHost {
     context.config.override('replicaof', `${address.host} ${address.port}`);
     parts.replication.becameReplica();
     context.lifecycle.roleChanged();
-    this.following.follow(address, this.nowMs);
+    this.handshake.setPrimary(address, this.nowMs);
   }
 
   /** REPLICAOF NO ONE: this server is a primary from now on. */
@@ -162,46 +162,47 @@ export class PrimaryLink implements FollowingHost {
   private becomePrimary(): void {
     const { context, parts } = this;
     if (!context.isReplica) return;
-    this.following.stop(this.nowMs);
-    this.following.downSinceMs = -1;
+    this.handshake.stop(this.nowMs);
+    this.handshake.downSinceMs = -1;
     this.disconnect();
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();
-    parts.dataSync.restartAof();
+    parts.fullSync.restartAof();
     context.lifecycle.roleChanged();
   }
 
   /** Ends the link for good: the server closes. */
   stop(): void {
-    this.following.stop(this.nowMs);
+    this.handshake.stop(this.nowMs);
     this.disconnect();
   }
 
-  get place(): HistoryPlace | null {
+  get position(): ReplicationPosition | null {
     const { replication } = this.parts;
-    return this.hasPlace ? { id: replication.history.id, offset: replication.offset } : null;
+    return this.hasCachedPrimary ? { id: replication.ids.id, offset: replication.offset } : null;
   }
 
   /** See `Lifecycle.propagationFailed`. On a replica, the change may be half of one of the primary's. */
   changeLost(): void {
-    if (this.parts.clients.serving?.isPrimary) this.resync('a write of the primary failed');
+    if (this.parts.clients.serving?.isPrimary)
+      this.forceFullResync('a write of the primary failed');
   }
 
   /** The data differs from the primary's: drops the link, and asks for a full resync. */
-  resync(reason: string): void {
-    if (!this.hasPlace) return;
+  forceFullResync(reason: string): void {
+    if (!this.hasCachedPrimary) return;
     this.warning(`A full resynchronization is needed: ${reason}.`);
-    this.losePlace(reason);
-    this.following.fail(this.nowMs);
+    this.discardCachedPrimary(reason);
+    this.handshake.fail(this.nowMs);
   }
 
   /** The data is no longer that of its position in the stream. */
-  losePlace(reason: string): void {
-    this.hasPlace = false;
-    this.parts.replication.leaveHistory(reason);
+  discardCachedPrimary(reason: string): void {
+    this.hasCachedPrimary = false;
+    this.parts.replication.resetIds(reason);
   }
 
-  introduce(): Introduction {
+  identify(): ReplicaIdentity {
     const { primaryauth, primaryuser, replicaAnnounceIp, replicaAnnouncePort } = this.settings;
     return {
       user: primaryuser,
@@ -213,11 +214,11 @@ export class PrimaryLink implements FollowingHost {
     };
   }
 
-  get isHandingOver(): boolean {
+  get isFailoverInProgress(): boolean {
     return this.parts.failover.state === 'failover-in-progress';
   }
 
-  handedOver(succeeded: boolean): void {
+  failoverAnswered(succeeded: boolean): void {
     this.parts.failover.answered(succeeded);
   }
 
@@ -237,7 +238,7 @@ export class PrimaryLink implements FollowingHost {
     const socket = network.connect(
       address,
       this.settings.tlsReplication,
-      ifCurrent('after the link to the primary opened', () => this.following.opened(this.nowMs)),
+      ifCurrent('after the link to the primary opened', () => this.handshake.opened(this.nowMs)),
     );
     this.socket = socket;
     socket.on('data', (bytes: Buffer) => {
@@ -246,13 +247,13 @@ export class PrimaryLink implements FollowingHost {
     socket.on('error', (error) => {
       if (this.socket !== socket) return;
       const what =
-        this.following.state === 'sync'
+        this.handshake.state === 'sync'
           ? 'I/O error trying to sync with PRIMARY'
           : 'Error condition on socket for SYNC';
       this.warning(`${what}: ${systemErrorText(error)}`);
     });
     socket.on('end', () => {
-      if (this.socket !== socket || this.following.state !== 'handshake') return;
+      if (this.socket !== socket || this.handshake.state !== 'handshake') return;
       this.warning(
         'The primary closed the connection during the handshake: check its log, and whether tls-replication fits its port.',
       );
@@ -272,7 +273,7 @@ export class PrimaryLink implements FollowingHost {
     const { client } = this.parts.primaryStream;
     this.forgetLink();
     if (socket !== null) {
-      this.parts.dataSync.cancel();
+      this.parts.fullSync.cancel();
       socket.destroy();
     }
     if (client !== null) this.parts.clients.closeNow(client);
@@ -283,116 +284,116 @@ export class PrimaryLink implements FollowingHost {
     this.socket = null;
     this.input.take();
     // What was kept is freed by the garbage collector, in the background.
-    this.context.keyspace.lazyFree.freedObjects += this.early?.length ?? 0;
-    this.early = null;
-    this.earlyBytes = 0;
-    this.waitsForStream = false;
-    this.dataChannel?.close();
-    this.dataChannel = null;
+    this.context.keyspace.lazyFree.freedObjects += this.pendingStream?.length ?? 0;
+    this.pendingStream = null;
+    this.pendingBytes = 0;
+    this.waitsForPsync = false;
+    this.rdbChannel?.close();
+    this.rdbChannel = null;
   }
 
   /** The link is gone, and not because this server wanted it. */
   private lost(): void {
-    if (this.parts.dataSync.isFinishing) return;
+    if (this.parts.fullSync.isFinishing) return;
     this.disconnect();
-    this.following.closed(this.nowMs);
+    this.handshake.closed(this.nowMs);
   }
 
   private receive(socket: net.Socket, bytes: Buffer): void {
     const { input } = this;
-    const { dataSync } = this.parts;
+    const { fullSync } = this.parts;
     this.heard();
     input.add(bytes);
     while (input.size > 0 && this.socket === socket) {
-      if (this.early !== null) return this.keepEarly(socket, input.take());
-      if (dataSync.isReceiving && this.dataChannel === null) {
-        input.add(dataSync.receive(input.take()));
+      if (this.pendingStream !== null) return this.bufferStream(socket, input.take());
+      if (fullSync.isReceiving && this.rdbChannel === null) {
+        input.add(fullSync.receive(input.take()));
         continue;
       }
       const line = input.line();
       if (line === null) {
-        if (input.size > MAX_LINE) this.following.fail(this.nowMs);
+        if (input.size > MAX_LINE) this.handshake.fail(this.nowMs);
         return;
       }
-      this.following.line(line, this.nowMs);
+      this.handshake.line(line, this.nowMs);
     }
   }
 
   /** Keeps what comes of the stream before the data is loaded. What does not fit in stays with the primary. */
-  private keepEarly(socket: net.Socket, bytes: Buffer): void {
-    this.early?.push(bytes);
-    this.earlyBytes += bytes.length;
-    this.mostKeptBytes = Math.max(this.mostKeptBytes, this.earlyBytes);
+  private bufferStream(socket: net.Socket, bytes: Buffer): void {
+    this.pendingStream?.push(bytes);
+    this.pendingBytes += bytes.length;
+    this.peakPendingBytes = Math.max(this.peakPendingBytes, this.pendingBytes);
     const { hardBytes } = this.settings.clientOutputBufferLimit.replica;
-    if (hardBytes === 0 || this.earlyBytes <= hardBytes || socket.isPaused()) return;
+    if (hardBytes === 0 || this.pendingBytes <= hardBytes || socket.isPaused()) return;
     socket.pause();
     this.notice(
       `Dual channel replication: Replication buffer limit reached (${hardBytes} bytes), stopping buffering. Further accumulation will occur on primary side.`,
     );
   }
 
-  get splitsSync(): boolean {
+  get isDualChannelEnabled(): boolean {
     return this.settings.dualChannelReplicationEnabled;
   }
 
   get skipsChecksum(): boolean {
-    return this.settings.tlsReplication && this.parts.dataSync.isDirect();
+    return this.settings.tlsReplication && this.parts.fullSync.isDiskless();
   }
 
-  beforeClaim(): void {
-    this.parts.replication.processStop.stopIfWanted();
+  beforeMainChannelPsync(): void {
+    this.parts.replication.pauseAfterFork.stopIfWanted();
   }
 
-  openDataChannel(address: PrimaryAddress): void {
+  openRdbChannel(address: PrimaryAddress): void {
     const { network } = this.context;
     const ifCurrent = (work: () => void) => {
-      if (this.dataChannel !== channel) return;
+      if (this.rdbChannel !== channel) return;
       this.context.attempt('in a sync over two channels', work);
     };
-    let place: DatabasePlace | null = null;
-    const channel = new DataChannel(
+    let position: DatabasePosition | null = null;
+    const channel = new RdbChannel(
       (opened) => network.connect(address, this.settings.tlsReplication, opened),
-      this.introduce(),
+      this.identify(),
       {
         began: (start, database, client) =>
           ifCurrent(() => {
-            place = { ...start, database };
-            this.following.claimStream(start, client);
+            position = { ...start, database };
+            this.handshake.psyncOnMainChannel(start, client);
           }),
         header: (line) => {
-          const header = readDataHeader(line);
-          if (header === null || place === null) return false;
-          this.beginSync(place, header, channel.socket);
+          const header = readBulkHeader(line);
+          if (header === null || position === null) return false;
+          this.beginSync(position, header, channel.socket);
           return true;
         },
         heard: () => ifCurrent(() => this.heard()),
-        data: (bytes) => ifCurrent(() => void this.parts.dataSync.receive(bytes)),
+        data: (bytes) => ifCurrent(() => void this.parts.fullSync.receive(bytes)),
         failed: (reason) =>
           ifCurrent(() => {
-            if (this.parts.dataSync.isFinishing) return;
+            if (this.parts.fullSync.isFinishing) return;
             this.warning(`Dual channel replication: Dual channel sync failed with error ${reason}`);
-            this.following.fail(this.nowMs);
+            this.handshake.fail(this.nowMs);
           }),
       },
     );
-    this.dataChannel = channel;
+    this.rdbChannel = channel;
   }
 
-  receiveData(place: HistoryPlace, header: DataHeader): void {
-    if (this.socket !== null) this.beginSync(place, header, this.socket);
+  receiveRdb(position: ReplicationPosition, header: BulkHeader): void {
+    if (this.socket !== null) this.beginSync(position, header, this.socket);
   }
 
   /** @param source - The connection that the data comes from. */
   private beginSync(
-    place: HistoryPlace & { readonly database?: number },
-    header: DataHeader,
+    position: ReplicationPosition & { readonly database?: number },
+    header: BulkHeader,
     source: net.Socket,
   ): void {
-    const { dataSync, loading, primaryStream, replication } = this.parts;
+    const { fullSync, loading, primaryStream, replication } = this.parts;
     const { socket } = this;
     if (socket === null) return;
-    dataSync.begin(header, {
-      isSameHistory: this.hasPlace && replication.history.id === place.id,
+    fullSync.begin(header, {
+      isSameHistory: this.hasCachedPrimary && replication.ids.id === position.id,
       pause: () => source.pause(),
       delay: (ms) => {
         source.pause();
@@ -400,34 +401,34 @@ export class PrimaryLink implements FollowingHost {
       },
       keepAlive: () => socket.write('\n'),
       received: () => {
-        if (source === socket) this.early = [];
+        if (source === socket) this.pendingStream = [];
       },
       ended: (succeeded) => {
-        if (!succeeded) return this.following.loadFailed(this.nowMs);
-        replication.adopt(place);
+        if (!succeeded) return this.handshake.loadFailed(this.nowMs);
+        replication.adoptPosition(position);
         // Only now: a sync that breaks off leaves the old position, with its database.
-        primaryStream.database = place.database ?? loading.place.database;
-        this.hasPlace = true;
-        this.dataChannel?.close();
-        this.dataChannel = null;
+        primaryStream.database = position.database ?? loading.position.database;
+        this.hasCachedPrimary = true;
+        this.rdbChannel?.close();
+        this.rdbChannel = null;
         if (socket.destroyed) this.lost();
         // Over two channels, the primary may not have answered yet where the stream goes on.
-        else if (this.early === null) this.waitsForStream = true;
+        else if (this.pendingStream === null) this.waitsForPsync = true;
         else this.beginStream(socket);
       },
     });
   }
 
-  goOn(id: string): void {
+  continueStream(id: string): void {
     const { socket } = this;
     if (socket === null) return;
-    this.early = [];
-    if (this.dataChannel !== null) return;
-    if (this.waitsForStream) {
-      this.waitsForStream = false;
+    this.pendingStream = [];
+    if (this.rdbChannel !== null) return;
+    if (this.waitsForPsync) {
+      this.waitsForPsync = false;
       this.context.log.debug('Dual channel replication: Psync established after rdb load');
     }
-    this.parts.replication.renameHistory(id);
+    this.parts.replication.shiftId(id);
     this.beginStream(socket);
   }
 
@@ -437,15 +438,15 @@ export class PrimaryLink implements FollowingHost {
     nextIteration(() => {
       if (this.socket !== socket) return;
       this.context.attempt('when the stream of the primary began', () => {
-        const early = Buffer.concat(this.early ?? []);
+        const pendingStream = Buffer.concat(this.pendingStream ?? []);
         this.socket = null;
-        this.early = null;
-        this.earlyBytes = 0;
-        this.following.streamBegan(this.nowMs);
+        this.pendingStream = null;
+        this.pendingBytes = 0;
+        this.handshake.streamBegan(this.nowMs);
         const { primaryStream } = this.parts;
         const client = this.parts.listener.connections.servePrimary(
           socket,
-          early,
+          pendingStream,
           primaryStream.database,
         );
         if (client.closed) return this.lost();

@@ -33,7 +33,7 @@ export interface PrimaryStreamParts {
   readonly replication: Replication;
   readonly aof: Pick<Aof, 'syncedOffset'>;
   /** Made later than this. */
-  readonly primaryLink: { heard(): void; resync(reason: string): void };
+  readonly primaryLink: { heard(): void; forceFullResync(reason: string): void };
 }
 
 export class PrimaryStream {
@@ -47,7 +47,7 @@ export class PrimaryStream {
   /** The database that was selected when the stream ended, or where the data was taken. */
   private selected = 0;
   /** Whether the primary waits for an acknowledgement. */
-  private isAsked = false;
+  private isAckWanted = false;
 
   constructor(context: ServerContext, parts: PrimaryStreamParts) {
     this.context = context;
@@ -77,20 +77,20 @@ export class PrimaryStream {
   get position(): FileMetadata['replication'] {
     const { clients, replication } = this.parts;
     // The offset moves only at the end of the primary's turn.
-    return clients.serving?.isPrimary ? null : replication.placeIn(this.database);
+    return clients.serving?.isPrimary ? null : replication.positionIn(this.database);
   }
 
   /** The stream ends. What came and did not run is dropped. */
   end(): void {
     this.selected = this.database;
     this.client = null;
-    this.parts.replication.log?.dropHeldBack();
+    this.parts.replication.buffer?.dropUnapplied();
   }
 
   /** The primary is about to be served. @param bytes - What it has sent: `bytes[0, end)`. */
   received(bytes: Uint8Array, end: number): void {
     this.parts.primaryLink.heard();
-    this.parts.replication.log?.prepare(bytes, 0, end);
+    this.parts.replication.buffer?.appendUnapplied(bytes, 0, end);
   }
 
   /** A turn of the primary begins: for its requests, no key has expired. */
@@ -104,11 +104,11 @@ export class PrimaryStream {
     this.parts.expiryPolicy.obey(false);
     if (closed) return;
     if (closing && input.parser.error !== null) {
-      return this.parts.primaryLink.resync('the stream is malformed');
+      return this.parts.primaryLink.forceFullResync('the stream is malformed');
     }
-    this.parts.replication.release(input.unservedBytes + (transaction?.openBytes ?? 0));
-    if (!this.isAsked) return;
-    this.isAsked = false;
+    this.parts.replication.markApplied(input.unservedBytes + (transaction?.openBytes ?? 0));
+    if (!this.isAckWanted) return;
+    this.isAckWanted = false;
     this.acknowledge();
   }
 
@@ -130,7 +130,7 @@ export class PrimaryStream {
     const { propagationErrorBehavior, replicaReadOnly } = config.values;
     if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) {
       if (OWN_FAULTS.includes(error))
-        this.parts.primaryLink.resync('a request of the primary failed');
+        this.parts.primaryLink.forceFullResync('a request of the primary failed');
       return;
     }
     log.warning(
@@ -142,18 +142,18 @@ export class PrimaryStream {
   /** Shows the end of what came from the primary. */
   private logLatestBytes(): void {
     const { config, log } = this.context;
-    const stream = this.parts.replication.log;
-    if (stream === null) return;
+    const buffer = this.parts.replication.buffer;
+    if (buffer === null) return;
     log.notice(
       config.values.hideUserDataFromLog
         ? 'hide-user-data-from-log is on, skip logging backlog content to avoid spilling user data.'
-        : `Latest backlog is: '${quoted(stream.latest(SHOWN_BYTES).toString('latin1'))}'`,
+        : `Latest backlog is: '${quoted(buffer.latest(SHOWN_BYTES).toString('latin1'))}'`,
     );
   }
 
   /** The primary asks how much has been applied. Its request is part of that, so the answer is sent after this turn. */
   acknowledgeSoon(): void {
-    this.isAsked = true;
+    this.isAckWanted = true;
   }
 
   /** Tells the primary how much of the stream has been applied here. */

@@ -6,15 +6,15 @@
  */
 import type net from 'node:net';
 import { encodeWords } from '../../../protocol/request-writer.js';
-import { type Introduction, loginRequests } from '../../../replication/handshake.js';
-import type { HistoryPlace } from '../../../replication/replication-ids.js';
+import { authRequests, type ReplicaIdentity } from '../../../replication/handshake.js';
+import type { ReplicationPosition } from '../../../replication/replication-ids.js';
 import { LineInput } from '../line-input.js';
 
 const MAX_LINE = 1024;
 
-export interface DataChannelEvents {
+export interface RdbChannelEvents {
   /** The data is about to come. @param client - The ID of this connection's client at the primary. */
-  began(place: HistoryPlace, database: number, client: number): void;
+  began(position: ReplicationPosition, database: number, client: number): void;
   /** The line before the data. What follows is given to `data`. */
   header(line: string): boolean;
   data(bytes: Buffer): void;
@@ -24,9 +24,9 @@ export interface DataChannelEvents {
   failed(reason: string): void;
 }
 
-export class DataChannel {
+export class RdbChannel {
   readonly socket: net.Socket;
-  private readonly events: DataChannelEvents;
+  private readonly events: RdbChannelEvents;
   private readonly input = new LineInput();
   private step: 'replies' | 'header' | 'data' = 'replies';
   private repliesLeft = 0;
@@ -34,11 +34,11 @@ export class DataChannel {
   /** @param connect - Opens the connection, and calls its argument when it can be used. */
   constructor(
     connect: (opened: () => void) => net.Socket,
-    introduction: Introduction,
-    events: DataChannelEvents,
+    identity: ReplicaIdentity,
+    events: RdbChannelEvents,
   ) {
     this.events = events;
-    this.socket = connect(() => this.introduce(introduction));
+    this.socket = connect(() => this.sendReplconf(identity));
     this.socket.on('data', (bytes: Buffer) => this.receive(bytes));
     this.socket.on('error', () => {});
     this.socket.on('close', () => events.failed('the connection was closed'));
@@ -49,9 +49,9 @@ export class DataChannel {
     this.socket.destroy();
   }
 
-  private introduce(introduction: Introduction): void {
-    const { address, port, version } = introduction;
-    const requests = loginRequests(introduction);
+  private sendReplconf(identity: ReplicaIdentity): void {
+    const { address, port, version } = identity;
+    const requests = authRequests(identity);
     requests.push([
       ...['REPLCONF', 'capa', 'eof', 'rdb-only', '1', 'rdb-channel', '1'],
       ...['listening-port', `${port}`, 'version', version],

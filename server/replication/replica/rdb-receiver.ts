@@ -8,7 +8,7 @@ export interface SyncOptions {
 }
 
 /** One way to load the data. All methods but `discard` throw `LoadFailure`; the reason is logged. */
-export interface DataLoad {
+export interface RdbReceiver {
   /** Takes in data. Returns what follows behind its end, and null while there is more to come. */
   take(bytes: Buffer): Buffer | null;
   /** The RDB file that has the data and nothing else; null without one. */

@@ -9,7 +9,7 @@ import type { Clients } from '../../clients/clients.js';
 import type { ServerContext } from '../../context/context.js';
 import type { KeyListener } from '../../context/key-changes.js';
 
-export class OwnExpiry implements KeyListener {
+export class WritableReplicaExpiry implements KeyListener {
   readonly keys = new KeyTable<TableKey>();
   private readonly context: ServerContext;
   private readonly clients: Pick<Clients, 'executing'>;

@@ -118,10 +118,10 @@ t.test('DEBUG PROTOCOL and ERROR return the requested reply', async (t) => {
 t.test('DEBUG CHANGE-REPL-ID, PAUSE-CRON and SET-ACTIVE-EXPIRE take effect', async (t) => {
   const { call, server } = await startServer(t, ALLOWED);
   const { cron, keyspace } = server.engine.context;
-  const { history } = server.engine.replication;
-  const { id } = history;
+  const { ids } = server.engine.replication;
+  const { id } = ids;
   await call('DEBUG', 'CHANGE-REPL-ID');
-  t.not(history.id, id);
+  t.not(ids.id, id);
   await call('DEBUG', 'PAUSE-CRON', '1');
   await call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
   t.equal(cron.paused, true);

@@ -57,7 +57,7 @@ function openParts(reasons: Partial<GateParts> = {}): GateParts {
     expiryPolicy: { varies: false },
     rdbSave: { refusesWrites: false },
     aof: { diskError: null },
-    replication: { replicas: { isShort: false } },
+    replication: { replicas: { lacksMinReplicas: false } },
     replicaLimits: {
       isStale: false,
       redirects: () => false,
@@ -98,7 +98,7 @@ t.test(
     const refusal = (name: string) => gate.refuse(client, entryOf(name), Request.of([name, 'k']));
     t.equal(refusal('read'), null);
     t.match(refusal('write')?.message, /^MISCONF .*No space left on device/);
-    t.equal(gate.isWideOpen(client), false);
+    t.equal(gate.allowsFastPath(client), false);
     context.busy = BUSY_WITH_SCRIPT;
     t.equal(refusal('read'), BUSY_WITH_SCRIPT);
   },
@@ -119,7 +119,7 @@ function startExecutor(t: Test) {
     replicaLimits: { holds: () => false, isReadOnlyFor: () => false },
     primaryStream: { holds: () => false, requestFailed() {} },
     replication: { refuseReply() {} },
-    access: { isLimited: () => false, isSure: () => true, refuseQueued: () => null },
+    access: { isLimited: () => false, allowsAtOnce: () => true, refuseQueued: () => null },
     maxmemory: { hasRoomFor: () => true },
     pause: { scope: null, held: new HeldClients(clients), holds: () => false },
     expiryPolicy: { varies: false, choose() {} },

@@ -66,7 +66,7 @@ for (const garbage of ['*1\r\n?\r\n', 'half of a value\r\n']) {
     const primary = await startPrimary(t);
     const replica = await startReplica(t, primary);
     const logged = recordLog(replica);
-    primary.server.engine.replication.log?.append(Buffer.from(garbage), 0, garbage.length);
+    primary.server.engine.replication.buffer?.append(Buffer.from(garbage), 0, garbage.length);
     await primary.call('SET', 'a', 1);
     await primary.clock.advance(3000);
     t.equal(await replica.call('GET', 'a'), '1');

@@ -347,7 +347,7 @@ t.test('a stream that begins while a slow script runs waits for its end', async 
   const { port } = primary.address() as AddressInfo;
   await replica.call('REPLICAOF', '127.0.0.1', port);
   const script = replica.client().call('EVAL', 'while true do end', 0);
-  await untilReply(async () => replica.engine.primaryLink.following.state, /connected/);
+  await untilReply(async () => replica.engine.primaryLink.handshake.state, /connected/);
   t.equal(await other.call('SCRIPT', 'KILL'), 'OK');
   await t.rejects(script, /Script killed/);
   await untilReply(() => other.call('GET', 'a'), /1/);

@@ -172,7 +172,7 @@ t.test('replicas are asked once in a round, behind the writes of all who wait', 
 t.test('FAILOVER does not choose a replica that still loads the data', async (t) => {
   const dual = { 'dual-channel-replication-enabled': 'yes' };
   const primary = await startPrimary(t, { ...dual, 'rdb-key-save-delay': 1_000_000 });
-  primary.server.engine.replication.placeForReplica();
+  primary.server.engine.replication.positionForReplica();
   await primary.call('MSET', 'a', 1, 'b', 2, 'c', 3);
   const replica = await startBeside(t, primary, dual);
   await follow(replica, primary);
@@ -218,7 +218,7 @@ t.test('REPLCONF, PSYNC and WAIT check their arguments as the real server does',
 
 t.test('a bad acknowledgement has no reply, and PSYNC takes an ID in capitals', async (t) => {
   const { port, server } = await startListening(t);
-  const { id, offset } = server.engine.replication.placeForReplica();
+  const { id, offset } = server.engine.replication.positionForReplica();
   const socket = net.connect(port, '127.0.0.1');
   t.teardown(() => socket.destroy());
   socket.write(`REPLCONF ACK x\r\nPSYNC ${id.toUpperCase()} ${offset + 1}\r\n`);

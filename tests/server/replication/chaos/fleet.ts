@@ -213,7 +213,7 @@ export class Fleet {
   /** A server becomes the primary whatever the old one says. */
   private async promote(next: Running, isComplete: boolean): Promise<void> {
     if (next === this.primary) return;
-    const hasData = next.server.engine.primaryLink.place !== null;
+    const hasData = next.server.engine.primaryLink.position !== null;
     if (!(await ask(next, 'REPLICAOF', 'NO', 'ONE'))) return;
     const expected = [...this.safe].filter(([, holders]) => hasData && holders.has(next));
     this.primaryIs(
@@ -268,7 +268,7 @@ export class Fleet {
     const { engine, network } = upper.server;
     for (let next: typeof engine | null = lower.server.engine; next !== null; ) {
       if (next === engine) return true;
-      const address: Address | null = next.primaryLink.following.address;
+      const address: Address | null = next.primaryLink.handshake.address;
       next = address && network.serverAt(address);
     }
     return false;
@@ -384,9 +384,9 @@ function hasMark({ server }: Running, name: string): boolean {
 }
 
 async function stateOf({ server }: Running): Promise<string> {
-  const { history, offset } = server.engine.replication;
+  const { ids, offset } = server.engine.replication;
   const digest = await server.call('DEBUG', 'DIGEST').catch(String);
-  return `${digest} at ${history.id}:${offset}`;
+  return `${digest} at ${ids.id}:${offset}`;
 }
 
 /** Runs a command that may be refused: while data is loaded, or without enough replicas. @returns Whether it ran. */
