@@ -175,7 +175,7 @@ export abstract class Call extends RequestArguments {
     else effects.dirty += changes;
   }
 
-  /** As `changed`, but without notifying WATCH and client-side caching, as the real server does for some commands. */
+  /** As `changed`, but without notifying WATCH and client-side caching, as Valkey does for some commands. */
   countAndNotify(i: number, eventClass: EventClass, event: string, changes = 1): void {
     const { effects } = this;
     effects.dirty += changes;

@@ -1,34 +1,155 @@
 /**
  * Large sorted sets: a Dict from member to score, and a tree ordered by score, then member.
  *
- * The Dict answers ZSCORE in O(1), the tree finds ranges and ranks in O(log n). Both always have the same elements,
- * except while the result of ZUNION and the like is built: its members go to the Dict first, and `buildTree` sorts
- * them.
+ * The Dict answers ZSCORE in O(1), the tree finds ranges and ranks in O(log n). Both have the same elements, except
+ * while the result of ZUNION and the like is built: the methods with `Dict` in their names change only the Dict, and
+ * `buildTree` then sorts its members.
+ *
+ * The state is that of the Dict, a word with the memory of the elements in units of 16 bytes, and that of the tree.
  */
-import type { Ref } from '../store/arena.js';
-import { type CollectionMemory, filled } from '../store/collection.js';
+import { NONE, type Ref } from '../store/arena.js';
+import { Collection, type CollectionMemory, filled } from '../store/collection.js';
+import { Dict } from '../store/dict.js';
+import { DICT_STATE_WORDS } from '../store/dict-directory.js';
 import { orderByScore } from '../store/encodings/score-order.js';
 import { ScoreTree } from '../store/encodings/score-tree.js';
 import { SCORE_TREE_STATE_WORDS } from '../store/encodings/score-tree-nodes.js';
-import { SCORED_DICT_STATE_WORDS, ScoredDict } from './scored-dict.js';
+import { SCORED_ELEMENT_LAYOUT, ScoredElements } from '../store/encodings/scored-elements.js';
+import type { FrozenDict } from '../store/frozen-dict.js';
+import type { HashFunction } from '../store/hash-function.js';
 import type { MemberTest, MemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
+
+/** Words of the state. */
+const ELEMENT_MEMORY = DICT_STATE_WORDS;
+const TREE_STATE = ELEMENT_MEMORY + 1;
 
 /** Leaves of the tree freed in one slice: about a thousand elements. */
 const LEAVES_PER_SLICE = 20;
 
-export class LargeSortedSet extends ScoredDict implements SortedSet {
+export class LargeSortedSet extends Collection implements SortedSet {
+  private readonly hash: HashFunction;
+  private readonly elements: ScoredElements;
+  private readonly dict: Dict;
+  /** The array with the state, and the index of its first word. */
+  private state: Int32Array = new Int32Array(TREE_STATE);
+  private at = 0;
+  /** The hash that `find` looked up, and the element it found. */
+  private foundHash = 0;
+  private found: Ref = NONE;
   private readonly tree: ScoreTree;
   private readonly memory: CollectionMemory;
 
   constructor(memory: CollectionMemory) {
-    super(memory, SCORE_TREE_STATE_WORDS);
+    const { arena, hash } = memory;
+    super(arena, TREE_STATE + SCORE_TREE_STATE_WORDS);
+    this.hash = hash;
+    this.elements = new ScoredElements(arena);
+    this.dict = new Dict(arena, SCORED_ELEMENT_LAYOUT, hash);
     this.memory = memory;
-    this.tree = new ScoreTree(memory.arena);
+    this.tree = new ScoreTree(arena);
   }
 
-  protected override openState(words: Int32Array, at: number): void {
-    super.openState(words, at);
-    this.tree.open(words, at + SCORED_DICT_STATE_WORDS);
+  protected openState(words: Int32Array, at: number): void {
+    this.state = words;
+    this.at = at;
+    this.dict.open(words, at);
+    this.tree.open(words, at + TREE_STATE);
+  }
+
+  override get table(): Dict {
+    return this.dict;
+  }
+
+  get size(): number {
+    return this.dict.size;
+  }
+
+  /** Memory of the elements in the arena, in bytes. */
+  get elementBytes(): number {
+    return ((this.state[this.at + ELEMENT_MEMORY] as number) >>> 0) * 16;
+  }
+
+  private addElementBytes(change: number): void {
+    this.state[this.at + ELEMENT_MEMORY] = (this.elementBytes + change) / 16;
+  }
+
+  /** Creates an element of this set. */
+  private createElement(bytes: Uint8Array, start: number, end: number, score: number): Ref {
+    const element = this.elements.create(bytes, start, end, score);
+    this.addElementBytes(this.elements.capacity(element));
+    return element;
+  }
+
+  /** The score of member `bytes[start, end)`; NaN when it does not exist. */
+  find(bytes: Uint8Array, start: number, end: number): number {
+    this.foundHash = this.hash.hash(bytes, start, end);
+    this.found = this.dict.find(this.foundHash, bytes, start, end);
+    return this.found === NONE ? NaN : this.elements.score(this.found);
+  }
+
+  /** Adds a member that `find` has just not found. */
+  addToDict(bytes: Uint8Array, start: number, end: number, score: number): void {
+    this.found = this.createElement(bytes, start, end, score);
+    try {
+      this.dict.insert(this.foundHash, this.found);
+    } catch (error) {
+      this.release(this.found);
+      throw error;
+    }
+  }
+
+  /** Changes the score of the member that `find` has just found. */
+  rescoreInDict(score: number): void {
+    this.elements.setScore(this.found, score);
+  }
+
+  /** Removes the member that `find` has just found. */
+  removeFromDict(): void {
+    this.dict.remove(this.foundHash, this.found);
+    this.release(this.found);
+  }
+
+  /** Reserves room for `count` members in an empty set. */
+  reserve(count: number): this {
+    this.dict.reserve(count);
+    return this;
+  }
+
+  /** As `Dict.scan`, with members. */
+  scan(cursor: number, count: number, visit: MemberVisitor): number {
+    const { elements } = this;
+    return this.dict.scan(cursor, count, (element) => {
+      const page = elements.page(element);
+      const start = elements.start(element);
+      visit(page, start, elements.end(element), elements.score(element), element);
+    });
+  }
+
+  /** The length of the longest member, in bytes. */
+  longest(): number {
+    let longest = 0;
+    this.dict.forEach((element) => {
+      longest = Math.max(longest, this.elements.length(element));
+    });
+    return longest;
+  }
+
+  /** A snapshot of the elements, as blocks for `show`. */
+  freeze(): FrozenDict {
+    return this.dict.freeze((element) => this.arena.release(element));
+  }
+
+  /** Visits the member in a block. */
+  show(element: Ref, visit: MemberVisitor): void {
+    const { elements } = this;
+    const page = elements.page(element);
+    const score = elements.score(element);
+    visit(page, elements.start(element), elements.end(element), score, element);
+  }
+
+  private release(element: Ref): void {
+    this.addElementBytes(-this.elements.capacity(element));
+    this.arena.release(element);
   }
 
   insert(bytes: Uint8Array, start: number, end: number, score: number): void {

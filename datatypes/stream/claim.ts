@@ -33,9 +33,9 @@ import type { Stream } from './value.js';
 /** Pending entries that XAUTOCLAIM examines for each that it may return. */
 const ATTEMPTS_PER_ENTRY = 10;
 const AUTOCLAIM_COUNT = 100;
-/** The largest COUNT that the real server accepts: that many IDs of 16 bytes fit its address space. */
+/** The largest COUNT that Valkey accepts: that many IDs of 16 bytes fit its address space. */
 const MAX_COUNT = 2n ** 63n / 16n - 1n;
-/** From this COUNT on, the real server fails to allocate the memory for the IDs. */
+/** From this COUNT on, Valkey fails to allocate the memory for the IDs. */
 const TOO_LARGE_COUNT = 2 ** 43;
 
 interface Claim {
@@ -152,7 +152,7 @@ export const xautoclaim = command(
     summary: 'Gives entries that have been pending for long to another consumer.',
   },
   (call) => {
-    // Like the real server, which counts a keyspace hit or miss before it checks the other arguments.
+    // Like Valkey, which counts a keyspace hit or miss before it checks the other arguments.
     const ref = call.readToChange(1);
     const minIdleMs = readIdle(call, 'XAUTOCLAIM');
     const { id, pendingPlace: place } = scratchOf(call);
@@ -231,7 +231,11 @@ function readIdle(call: Call, name: string): number {
 function readOptions(call: Call, from: number): ClaimOptions {
   const nowMs = call.clock.now();
   const options: ClaimOptions = {
-    ...{ deliveredAtMs: nowMs, deliveries: null, force: false, justIds: false, lastId: null },
+    deliveredAtMs: nowMs,
+    deliveries: null,
+    force: false,
+    justIds: false,
+    lastId: null,
   };
   const invalid = (option: string): Refusal => invalidClaimArgument(`${option} option`, 'XCLAIM');
   for (let i = from; i < call.argc; i++) {

@@ -231,14 +231,14 @@ function readAfter(
     return true;
   }
   if (!after.parseStrict(buffer, start, call.end(i))) throw INVALID_STREAM_ID;
-  // As in the real server, the greatest ID means `>`.
+  // As in Valkey, the greatest ID means `>`.
   return group !== null && after.isMax;
 }
 
 /** Replies with the entries of one stream. Returns false, without a reply, when there are none. */
 function serve(call: Call, request: ReadRequest, source: Source): boolean {
   const { stream, group, after } = source;
-  // The real server looks the key up a second time here, which counts as another keyspace hit or miss.
+  // Valkey looks the key up a second time here, which counts as another keyspace hit or miss.
   call.read(source.keyAt);
   if (stream === null) return false;
   const { reply } = call;

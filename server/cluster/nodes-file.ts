@@ -84,11 +84,11 @@ export class NodesFile {
   /**
    * Saves the state as it is when the current event has been handled. Saves that are asked for meanwhile become one.
    *
-   * @param safety - What work that is given to `whenSafe` from now on waits for.
+   * @param durability - What work that is given to `whenSafe` from now on waits for.
    */
-  save(safety: Durability): void {
+  save(durability: Durability): void {
     this.hasChanges = true;
-    this.saveSoon(safety);
+    this.saveSoon(durability);
   }
 
   /**
@@ -101,9 +101,9 @@ export class NodesFile {
     this.saveSoon('synced');
   }
 
-  private saveSoon(safety: Durability): void {
-    if (safety !== 'none') this.awaited = this.begun + 1;
-    if (safety === 'synced') this.synced = this.begun + 1;
+  private saveSoon(durability: Durability): void {
+    if (durability !== 'none') this.awaited = this.begun + 1;
+    if (durability === 'synced') this.synced = this.begun + 1;
     this.isWanted = true;
     if (this.isSaving) return;
     this.isSaving = true;

@@ -147,7 +147,10 @@ t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`
     pools: {
       ...COMMON_POOLS,
       channel: oneOf('news:a', 'channel', 'b'),
-      ...{ db: DATABASE, index: DATABASE, index1: DATABASE, index2: DATABASE },
+      db: DATABASE,
+      index: DATABASE,
+      index1: DATABASE,
+      index2: DATABASE,
       // Not `1x`: the order in which the real server finds keys differs then.
       numkeys: oneOf('1', '2', '3', '0', 'x'),
     },

@@ -1,4 +1,5 @@
 /** Listpack elements whose back length has two forms, between this server and every version of Valkey and Redis. */
+
 import t from 'tap';
 import {
   backLengthBytes,
@@ -9,6 +10,7 @@ import { expectsPadding, padded, unpadded } from '../../persistence/rdb/back-len
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { createServer } from '../../server/index.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { IS_LONG_RUN } from '../helpers/long-run.js';
 import { FIRST_REPLICA_VERSION, findRealVersions, startReference } from '../helpers/reference.js';
 import { folder } from '../helpers/replicas.js';
 import { refusalOf, startServer } from '../helpers/server.js';
@@ -37,7 +39,7 @@ function listpackOf(lengths: readonly number[], isPadded: (index: number) => boo
 }
 
 t.test('the forms convert into each other at every boundary', async (t) => {
-  for (const length of BOUNDARIES) {
+  for (const length of IS_LONG_RUN ? BOUNDARIES : [SHORT, LONG]) {
     const own = listpackOf([5000, length, 5000], () => false);
     const other = listpackOf([5000, length, 5000], (i) => i === 1);
     t.ok(other.equals(padded(own)), `${length} is padded`);
