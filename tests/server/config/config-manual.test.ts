@@ -29,7 +29,7 @@ t.test('valkey.conf lists each parameter with its default', async (t) => {
 
 t.test('docs/compatibility.md lists the parameters without effect', async (t) => {
   const lines = linesOf('docs/compatibility.md');
-  const start = lines.indexOf('## Parameters accepted without effect yet');
+  const start = lines.indexOf('## Parameters without effect');
   const end = lines.findIndex((line, i) => i > start && line.startsWith('## '));
   const section = lines.slice(start, end === -1 ? undefined : end);
   const listed = section.filter((line) => /^(?:- |\s+)`/.test(line)).join(' ');
