@@ -22,6 +22,11 @@ __expect() {
   done
 }
 
+# The nodes of --shards are outside the page's process group, and save when their supervisor is killed. So supervisors
+# are stopped in order: nothing may write to the folder while it is removed.
+__supervisors=()
+trap 'for __pid in "${__supervisors[@]}"; do kill "$__pid" 2>/dev/null && wait "$__pid"; done' EXIT
+
 # Starts a server in the background, and waits until it is ready or has ended well.
 __serve() {
   local log end=$((SECONDS + 90)) ready='Ready to accept connections|Sentinel ID is' port=()
@@ -31,6 +36,7 @@ __serve() {
     port=(--port "$__default_port")
   fi
   "$@" "${port[@]}" >"$log" 2>&1 &
+  if [[ $ready == 'Ready: ' ]]; then __supervisors+=($!); fi
   until grep -qE "$ready" "$log"; do
     if ! kill -0 $! 2>/dev/null; then
       wait $! || __fail "$*: exit code $?" "$log"
