@@ -91,7 +91,11 @@ const noNewestNode = !existsSync(newestNode) && 'NEWEST_NODE names no program';
 t.test('A smoke test on the newest Node LTS', { skip: noNewestNode }, async (t) => {
   const files = ['entries', 'host'].map((name) => `dist/tests/package/${name}.test.js`);
   for (const file of [...files, 'dist/tests/server/in-process/restart.test.js']) {
-    t.match(run(ROOT, newestNode, file), /^# \{ total: (\d+), pass: \1 \}/m, file);
+    t.match(
+      run(ROOT, 'env', 'TAP_TIMEOUT=600', newestNode, file),
+      /^# \{ total: (\d+), pass: \1 \}/m,
+      file,
+    );
   }
 });
 

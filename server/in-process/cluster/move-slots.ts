@@ -90,7 +90,10 @@ async function moveSlot(
     }
   }
   await setSlot(to, 'NODE', to);
-  await setSlot(from, 'NODE', to);
+  await setSlot(from, 'NODE', to).catch((error) => {
+    // The source has heard of it on the bus already. If that was its last slot, it is a replica now, and refuses.
+    if (clusterOf(from).state.slots.ownerOf(slot)?.id !== idOf(to)) throw error;
+  });
 }
 
 /** Moves a batch of keys. @returns How many have left the source. */

@@ -14,6 +14,7 @@ import type { RequestArgument } from '../../../protocol/request-writer.js';
 import { checkData } from '../load.js';
 import type { LocalNetwork } from '../network/local-network.js';
 import type { PlainData, PlainValue } from '../plain-values.js';
+import { withoutSyncDelay } from '../replica.js';
 import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
 import type { DataOptions, ValkeyServer } from '../valkey-server.js';
 import { waitUntil } from '../wait.js';
@@ -227,8 +228,11 @@ export class ValkeyCluster<C extends Clock = Clock> {
       for (let slot = first; slot <= last; slot++) chosen.add(slot);
     }
     const move = this.lastMove.then(async () => {
-      await moveSlots(this.router.open, chosen, to);
-      await settle('move slots', this.router.open);
+      // A primary that loses its last slot becomes a replica of the target, by a full sync.
+      await withoutSyncDelay([to.engine], async () => {
+        await moveSlots(this.router.open, chosen, to);
+        await settle('move slots', this.router.open);
+      });
     });
     this.lastMove = move.catch(() => {});
     await move;

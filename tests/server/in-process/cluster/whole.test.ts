@@ -3,6 +3,7 @@ import t from 'tap';
 import { createCluster, expiring } from 'valkey-ts';
 import { Cluster } from 'valkey-ts/ioredis';
 import { kept, startCluster } from '../../../helpers/library.js';
+import { LONG_RUN_ONLY } from '../../../helpers/long-run.js';
 
 const KEYS = [...'abcdefgh'];
 const DATA = Object.fromEntries(KEYS.map((key) => [key, key]));
@@ -110,6 +111,17 @@ t.test('moveSlots moves several slots with keys of any kind', async (t) => {
   t.same(cluster.replicasOf(first)[0].dump(), first.dump());
   t.equal(await cluster.call('DBSIZE'), 5);
 });
+
+t.test(
+  'moveSlots can empty a shard, whose nodes then replicate the target',
+  LONG_RUN_ONLY,
+  async (t) => {
+    const cluster = await startCluster(t, { replicas: 1, data: DATA });
+    const [first] = cluster.nodes;
+    await cluster.moveSlots([[5461, 10_922]], first);
+    t.same([cluster.dump(), cluster.replicasOf(first).length], [DATA, 3]);
+  },
+);
 
 const HANDOVERS = {
   moveSlots: (cluster) => cluster.moveSlots(['a'], cluster.nodes[0]),
