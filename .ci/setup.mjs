@@ -5,8 +5,10 @@
 //   setup.mjs package  npm's `prepare`: it runs for `npm pack`, for an install from git, and after `npm install` here
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import { removeLinkToClone } from './global-link.mjs';
 
 const goal = process.argv[2];
+if (goal === 'package') removeLinkToClone();
 
 const packagesIn = (path) =>
   existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')).packages : {};

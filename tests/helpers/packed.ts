@@ -28,7 +28,9 @@ export function run(cwd: string, program: string, ...args: string[]): string {
     const options = { cwd, env: USER_ENV, stdio: 'pipe', timeout: HANGS_AFTER_MS } as const;
     return execFileSync(program, args, options).toString();
   } catch (error) {
-    throw new Error(`${error.message}\n${error.stdout}`);
+    throw new Error(
+      `${error.message}\n${error.stdout}\nIt ended with ${error.signal ?? error.status}`,
+    );
   }
 }
 

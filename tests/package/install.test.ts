@@ -32,10 +32,14 @@ function freshClone(t: Test): string {
   for (const file of files.filter((one) => one !== '' && existsSync(join(ROOT, one)))) {
     cpSync(join(ROOT, file), join(folder, file));
   }
+  commitAll(folder);
+  return folder;
+}
+
+function commitAll(folder: string): void {
   run(folder, 'git', 'init', '-q');
   run(folder, 'git', 'add', '.');
   run(folder, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm.');
-  return folder;
 }
 
 const noGit = !existsSync(join(ROOT, '.git')) && 'this is no git repository';
@@ -104,3 +108,20 @@ const noActionlint =
 t.test('The workflow for hosted CI passes actionlint', { skip: noActionlint }, async (t) => {
   t.equal(run(ROOT, 'actionlint', '.github/workflows/ci.yml'), '');
 });
+
+// With a small package of the same name: the build is that of an install from git, and takes a minute.
+t.test(
+  'npm install --global from git leaves no link to its clone',
+  { skip: LONG_RUN_ONLY.skip || noGit },
+  async (t) => {
+    const [small, project] = [emptyProject(t), emptyProject(t)];
+    cpSync(join(ROOT, '.ci/global-link.mjs'), join(small, 'global-link.mjs'));
+    const prepare = `node -e "import('./global-link.mjs').then((one) => one.removeLinkToClone())"`;
+    const manifest = { name: 'valkey-ts', version: '0.1.0', bin: 'main.js', scripts: { prepare } };
+    writeFileSync(join(small, 'package.json'), JSON.stringify(manifest));
+    writeFileSync(join(small, 'main.js'), "#!/usr/bin/env node\nconsole.log('runs');");
+    commitAll(small);
+    run(project, 'npm', 'install', '--global', '--prefix', project, `git+file://${small}`);
+    t.equal(run(project, join(project, 'bin/valkey-ts')), 'runs\n');
+  },
+);
