@@ -62,12 +62,10 @@ for (const preamble of ['yes', 'no']) {
     await changeDuring(primary, 'aof_rewrite_in_progress');
     primary.change(100);
     const digest = await digestOf(primary);
-    await primary.server.close();
-    const limits = { 'json.max-path-limit': 1, 'bf.bloom-memory-usage-limit': 1 };
-    t.equal(
-      await digestOf(await startWithModules(t, { config: { ...config, ...limits } })),
-      digest,
-    );
+    const limits = ['json.max-path-limit', 1, 'bf.bloom-memory-usage-limit', 1];
+    await primary.call('CONFIG', 'SET', ...limits);
+    await primary.call('DEBUG', 'LOADAOF');
+    t.equal(await digestOf(primary), digest);
   });
 }
 
