@@ -18,7 +18,7 @@ import { Tls } from '../../server/tls/tls.js';
 import { type Contents, contentsOf } from '../helpers/contents.js';
 import { SkewedClock, Timeline } from './clock.js';
 import { SimulatedDisk } from './disk.js';
-import { DRAWN } from './settings.js';
+import type { DRAWN } from './settings.js';
 
 export const PORT = 6379;
 export const BUS_PORT = 16_379;
@@ -38,6 +38,9 @@ export interface Site {
   readonly timeline: Timeline;
   readonly network: LocalNetwork;
   readonly folder: string;
+  readonly hasModules: boolean;
+  /** The settings that are drawn at random. */
+  readonly drawn: typeof DRAWN;
   note(line: string): void;
   fault(text: string): void;
   mayLose(reason: string): void;
@@ -126,7 +129,7 @@ export class Machine {
       },
     });
     this.server = server;
-    loadModules(server);
+    if (site.hasModules) loadModules(server);
     this.hasLackedMemory = false;
     this.network.member.engine = server;
     const { facts } = server.rdbSave;
@@ -167,7 +170,7 @@ export class Machine {
     const { server } = this;
     if (server === null) return;
     const { config } = server.context;
-    for (const name of Object.keys(DRAWN)) this.settings[name] = config.text(name);
+    for (const name of Object.keys(this.site.drawn)) this.settings[name] = config.text(name);
     if (server.cluster === null) this.settings.replicaof = config.values.replicaof || 'no one';
     this.server = null;
     this.isReady = false;
@@ -227,7 +230,7 @@ export class Machine {
       seed: 1,
       commands: TABLE.copy(),
     });
-    loadModules(server);
+    if (this.site.hasModules) loadModules(server);
     try {
       await server.lifecycle.startFromDisk();
       if (warnings.some((line) => ALARMING.test(line))) throw new Error('a request failed');

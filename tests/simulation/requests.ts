@@ -45,6 +45,7 @@ export function writeSpecs(commands: readonly Command[]): CommandSpec[] {
 }
 
 export interface Surroundings {
+  readonly hasModules?: boolean;
   /** The date, in ms since 1970. */
   now(): number;
   /** A reply of DUMP, or of FUNCTION DUMP, as a byte string. */
@@ -57,7 +58,7 @@ export class Requests {
   private readonly random: Random;
   private readonly specs: readonly CommandSpec[];
   private readonly surroundings: Surroundings;
-  /** The share of requests for JSON and Bloom, whose specs describe no arguments. Half of the runs have none. */
+  /** The share of requests for JSON and Bloom, whose specs describe no arguments. */
   private readonly moduleShare: number;
   private spec: CommandSpec;
 
@@ -66,12 +67,12 @@ export class Requests {
     this.specs = specs;
     this.surroundings = surroundings;
     this.spec = specs[0];
-    this.moduleShare = this.pick([0, 0, 0.2, 0.6]);
+    this.moduleShare = surroundings.hasModules ? this.pick([0.2, 0.6]) : 0;
   }
 
   next(given?: CommandSpec): Words {
     const { random } = this;
-    if (given === undefined && random.unit() < this.moduleShare) {
+    if (given === undefined && this.choosesModule()) {
       if (random.int(3) === 0) return bloomRequest(random, () => this.key('bloom'));
       return jsonRequest(random, () => this.key('json'));
     }
@@ -84,7 +85,7 @@ export class Requests {
 
   /** Makes a value, often a large one, for the other commands to work on. */
   fill(): Words[] {
-    if (this.random.unit() < this.moduleShare) {
+    if (this.choosesModule()) {
       const [a, list] = [jsonText(this.random, 2), jsonText(this.random, 2)];
       return [['json.set', this.key('json'), '$', `{"a":${a},"list":[${list}],"n":1,"text":""}`]];
     }
@@ -134,6 +135,10 @@ export class Requests {
     const isAny = kind === 'generic' || this.random.int(20) === 0;
     const name = `${this.tag}${isAny ? this.pick(kinds) : kind}${this.random.int(2)}`;
     return this.random.int(12) === 0 ? name.padEnd(this.pick(KEY_LENGTHS), '.') : name;
+  }
+
+  private choosesModule(): boolean {
+    return this.moduleShare > 0 && this.random.unit() < this.moduleShare;
   }
 
   private pick<T>(values: readonly T[]): T {

@@ -37,6 +37,11 @@ export const DRAWN: Readonly<Record<string, readonly string[]>> = {
   'maxmemory-policy': ['noeviction', 'volatile-lru', 'volatile-lfu', 'volatile-ttl'],
   maxmemory: ['0', '0', '0', '0', '1500kb'],
   activedefrag: YES_NO,
+};
+
+/** Those of a run with the modules JSON and Bloom. */
+export const DRAWN_WITH_MODULES: typeof DRAWN = {
+  ...DRAWN,
   'json.max-path-limit': ['128', '128', '3'],
   'json.max-document-size': ['0', '0', '2000'],
   'bf.bloom-capacity': ['2', '100'],
@@ -66,7 +71,7 @@ export const CLUSTER = {
   'cluster-require-full-coverage': 'no',
 };
 
-export function drawSettings(random: Random): Record<string, string> {
-  const drawn = Object.entries(DRAWN).map(([name, values]) => [name, oneOf(random, values)]);
+export function drawSettings(random: Random, from: typeof DRAWN): Record<string, string> {
+  const drawn = Object.entries(from).map(([name, values]) => [name, oneOf(random, values)]);
   return { ...FIXED, ...Object.fromEntries(drawn) };
 }

@@ -80,6 +80,7 @@ export class Steps {
       ...[1, 2, 3].flatMap(() => SPECS.filter(({ group }) => groups.includes(group))),
     ];
     this.requests = new Requests(this.random, specs, {
+      hasModules: world.hasModules,
       now: () => this.target.clock.now(),
       payload: (ofFunctions) => {
         const { server } = this.target;

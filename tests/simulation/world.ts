@@ -22,7 +22,7 @@ import { oneOf } from '../helpers/seeded.js';
 import { SkewedClock, Timeline } from './clock.js';
 import { LEDGER_DATABASE, LEDGER_KEYS, Ledger } from './ledger.js';
 import { BUS_PORT, Machine, PORT, type Site } from './machine.js';
-import { CLUSTER, DRAWN, drawSettings } from './settings.js';
+import { CLUSTER, DRAWN, DRAWN_WITH_MODULES, drawSettings } from './settings.js';
 
 /** Linux keeps the files of this folder in memory. */
 const FOLDER = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
@@ -62,7 +62,13 @@ export class World implements Site {
   private readonly expectations: { machine: Machine; kind: 'aof' | 'rdb'; contents: Contents }[] =
     [];
 
+  /** Whether the servers have JSON and Bloom: every fourth seed. */
+  readonly hasModules: boolean;
+  readonly drawn: typeof DRAWN;
+
   constructor(seed: number) {
+    this.hasModules = seed % 4 === 3;
+    this.drawn = this.hasModules ? DRAWN_WITH_MODULES : DRAWN;
     const random = new Random(seed);
     this.random = random;
     this.isCluster = random.int(3) === 0;
@@ -71,7 +77,7 @@ export class World implements Site {
       new Machine(
         this,
         name,
-        { ...drawSettings(random), ...more },
+        { ...drawSettings(random, this.drawn), ...more },
         oneOf(random, [0, 0, -300, 3000]),
       );
     this.machines = Array.from({ length: count }, (_, i) =>
@@ -296,8 +302,8 @@ export class World implements Site {
 
   /** CONFIG SET of one of the drawn settings. */
   changeSetting(machine: Machine): void {
-    const name = oneOf(this.random, Object.keys(DRAWN));
-    const value = oneOf(this.random, DRAWN[name]);
+    const name = oneOf(this.random, Object.keys(this.drawn));
+    const value = oneOf(this.random, this.drawn[name]);
     this.note(`${machine.name} config set ${name} ${value}`);
     void machine.send(['config', 'set', name, value]);
   }
