@@ -13,8 +13,8 @@ import { contentsOf, differenceOf } from './contents.js';
 const YEAR_MS = 365 * 86_400_000;
 /** Tests of memory and size write more than is worth keeping twice. */
 const MAX_BYTES = 32 * 1024 * 1024;
-/** These change data without propagating that, by design. */
-const UNPROPAGATED = /^(populate|reload|loadaof)$/i;
+/** By design, these change data without propagating it, or propagate what did not happen. */
+const UNPROPAGATED = /^(populate|reload|loadaof|replicate)$/i;
 
 class Recorder implements PropagationSink {
   readonly destination = Destination.replicas;
