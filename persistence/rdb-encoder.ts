@@ -32,9 +32,9 @@ export const ALL_CONTENTS: RdbContents = { version: RDB_VERSION, parts: 'all' };
 /** Valkey 7.2 to 8.1 read this version. It has no hashes whose fields expire. */
 export const OLDER_RDB_VERSION = 11;
 
-/** Hash slots that are on their way to this server: their keys are in the data, but clients do not see them. */
+/** The slots of an unfinished slot import: their keys are in the dataset, but hidden from clients. */
 export interface ImportedSlots {
-  /** The name of the move. */
+  /** The name of the migration job. */
   readonly name: string;
   readonly ranges: readonly (readonly [first: number, last: number])[];
 }
@@ -54,7 +54,7 @@ export interface FileMetadata {
     readonly id: string;
     readonly offset: number;
   } | null;
-  /** Slots of a cluster on the move, in a file for replicas: see `cluster/format/open-slots.ts`. */
+  /** The migrating and importing slots, in a file for replicas: see `cluster/format/open-slots.ts`. */
   readonly openSlots: string;
   readonly access: AccessField;
   readonly contents: RdbContents;

@@ -44,7 +44,7 @@ export interface LoadListener {
   auxField(name: string, value: Uint8Array): void;
   /** A function library. Returns why it cannot be loaded, or null. */
   functionLibrary(code: Uint8Array): string | null;
-  /** These slots are on their way to the server that wrote the file. */
+  /** The server that wrote the file was importing these slots. */
   importedSlots?(slots: ImportedSlots): void;
   /** An expired key was skipped. It is valid during the call. */
   expiredKey?(database: Database, key: Uint8Array): void;

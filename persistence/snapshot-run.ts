@@ -3,8 +3,8 @@ import { type Clock, NO_PAUSE, type Timer } from '../datatypes/clock.js';
 import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
 import type { Snapshot } from './snapshot.js';
 
-/** A slice is half as long as the pause before it, within these limits: so a busy server gets on too. ms. */
-const SHORTEST_SLICE_MS = 0.5;
+/** A slice is half as long as the pause before it, so that a snapshot progresses under load too. The limits, in ms. */
+const MIN_SLICE_MS = 0.5;
 const MAX_SLICE_MS = 1;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
 const SLICE_STEPS = 4096;
@@ -61,7 +61,9 @@ export class SnapshotRun {
     this.snapshot.abandon();
   }
 
-  /** Writes on at once, for up to `ms`. If the sink is full before, or keys are to be delayed, it goes on in slices. */
+  /**
+   * Writes synchronously for up to `ms`. If the sink fills up, or `rdb-key-save-delay` is set, it continues in slices.
+   */
   hurry(ms = Number.POSITIVE_INFINITY): void {
     const { clock } = this.parts;
     const untilMs = clock.elapsedMs() + ms;
@@ -97,10 +99,10 @@ export class SnapshotRun {
     this.steps = 0;
     const nowMs = clock.elapsedMs();
     const wantedMs = (nowMs - this.untilMs) / 2;
-    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(SHORTEST_SLICE_MS, wantedMs));
+    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(MIN_SLICE_MS, wantedMs));
     if (this.step(this.isSliceOver)) return;
     if (sink.isFull && sink.whenReady !== undefined) {
-      // Asked again and again, a connection that takes nothing would keep a manual clock from advancing.
+      // No polling: with a stalled connection, that would keep a manual clock from advancing.
       sink.whenReady(() => {
         if (!this.isStopped) this.scheduleSlice(0);
       });

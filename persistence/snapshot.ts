@@ -71,7 +71,7 @@ const KEYS_AT_ONCE = 16;
 const CHECKSUM_BYTES = 8;
 const NOTHING = new Uint8Array(0);
 /** Delays add up to at least this before there is a pause, in ms. */
-const SHORTEST_PAUSE_MS = 1;
+const MIN_PAUSE_MS = 1;
 
 /** The scan of one database's table, as it was at the start. */
 interface TableWalk {
@@ -208,7 +208,7 @@ export class Snapshot implements SnapshotGuard {
     while (!this.done) {
       if (this.isInBackground && this.sink.isFull) return false;
       this.delayKeys();
-      if (this.pauseMs >= SHORTEST_PAUSE_MS) return false;
+      if (this.pauseMs >= MIN_PAUSE_MS) return false;
       if (this.current !== null) this.continueLargeValue(this.current);
       else if (this.largeValues.length > 0)
         this.beginLargeValue(this.largeValues.shift() as LargeValue);

@@ -1,5 +1,6 @@
 /**
- * A replica's side of replication: the dialogue with the primary, from the first PING to the stream.
+ * A replica's state machine: PING, AUTH, REPLCONF and PSYNC, until the replication stream begins. Valkey:
+ * syncWithPrimary.
  *
  * This part does no I/O. It is told what happened, and asks its host to act. A link that fails is opened again: at once
  * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so one that cannot be loaded
@@ -21,23 +22,23 @@ export interface PrimaryAddress {
   readonly port: number;
 }
 
-/** Length of the mark that ends data whose size is not known before. */
+/** Length of the EOF mark that ends a diskless RDB transfer. */
 export const EOF_MARK_BYTES = 40;
 
-/** The data that follows: so many bytes, or as many as come before a mark. */
+/** The line before an RDB transfer: `$<size>`, or `$EOF:<mark>` if it is diskless. */
 export interface BulkHeader {
-  /** -1 when it is not known before. */
+  /** In bytes; -1 when the transfer ends with `eofMark`. */
   readonly size: number;
   readonly eofMark: string;
 }
 
-/** What a replica says of itself. */
+/** What a replica sends with AUTH and REPLCONF. */
 export interface ReplicaIdentity {
   readonly user: string;
-  /** Empty when the primary wants none. */
+  /** `primaryauth`; no AUTH is sent if it is empty. */
   readonly password: string;
   readonly port: number;
-  /** The address under which it wants to be known; empty for that of the connection. */
+  /** `replica-announce-ip`; empty for the address of the connection. */
   readonly address: string;
   readonly version: string;
   /** This server's ID in the cluster; empty without one. */
@@ -47,34 +48,34 @@ export interface ReplicaIdentity {
 export interface HandshakeHost {
   readonly settings: { readonly replTimeout: number };
   identify(): ReplicaIdentity;
-  /** The place in the stream from which this server could go on; null when it needs all data. */
+  /** The replication ID and offset to send with PSYNC; null when only a full sync will do. */
   readonly position: ReplicationPosition | null;
-  /** Whether the server at the other end is asked to take over the role of a primary. */
+  /** Whether FAILOVER is under way: then `PSYNC ... FAILOVER` promotes the server at the other end. */
   readonly isFailoverInProgress: boolean;
-  /** It has answered that request. */
+  /** The target of FAILOVER has answered PSYNC. */
   failoverAnswered(succeeded: boolean): void;
   /** Opens a link. `opened`, `line` and `closed` tell what becomes of it. */
   connect(address: PrimaryAddress): void;
   /** Closes the link. `closed` is not called. */
   disconnect(): void;
   send(requests: readonly (readonly string[])[]): void;
-  /** Whether to offer the primary a second connection for the data. */
+  /** Whether to announce `capa dual-channel`. */
   readonly isDualChannelEnabled: boolean;
-  /** Whether data that comes with a mark needs no checksum: it is loaded straight from a connection with TLS. */
+  /** Whether to announce `capa skip-rdb-checksum`: the RDB is loaded straight from a TLS connection. */
   readonly skipsChecksum: boolean;
-  /** The primary sends the data over a second connection, which is to be opened. */
+  /** The primary replied +DUALCHANNELSYNC: opens the connection for the RDB. */
   openRdbChannel(address: PrimaryAddress): void;
-  /** Called before the stream is asked for whose data comes over a second connection. */
+  /** Called in a dual-channel sync, before PSYNC is sent on the main channel. */
   beforeMainChannelPsync(): void;
-  /** What comes next is the stream, from `place` on. @param id - The ID that the history has from now on. */
+  /** The primary replied +CONTINUE: the stream follows. @param id - The replication ID from now on. */
   continueStream(id: string): void;
-  /** What comes next is all data; after it the stream, from this place on. */
+  /** The primary replied +FULLRESYNC: the RDB follows, and then the stream from `position` on. */
   receiveRdb(position: ReplicationPosition, header: BulkHeader): void;
   notice(text: string): void;
   warning(text: string): void;
 }
 
-/** The request by which a replica logs in; none without a password. */
+/** The AUTH request; none without a password. */
 export function authRequests({ password, user }: ReplicaIdentity): string[][] {
   if (password === '') return [];
   return [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
@@ -84,7 +85,7 @@ const MAX_BACKOFF_MS = 30_000;
 /** More reconnections than these between two ticks wait for the next. */
 const MAX_RECONNECTS_PER_TICK = 10;
 
-/** Reads one line of the primary. Returns false when the link is of no use. */
+/** Handles one reply of the primary. Returns false if the handshake has failed. */
 type LineReader = (line: string) => boolean;
 
 export class ReplicaHandshake {
@@ -92,15 +93,15 @@ export class ReplicaHandshake {
   address: PrimaryAddress | null = null;
   /** When anything last came from the primary, on the scale of `Clock.elapsedMs`. */
   heardAtMs = 0;
-  /** Since when there has been no link that works; -1 when there was none since this server became a replica. */
+  /** When the link went down; -1 if it has not been up since this server became a replica. */
   downSinceMs = -1;
 
   private readonly host: HandshakeHost;
-  /** What the next lines are replies to. */
+  /** Handlers for the outstanding replies, in order. */
   private readonly expected: LineReader[] = [];
-  /** The place where the stream will begin after the data. */
+  /** The replication ID and offset of +FULLRESYNC. */
   private fullResyncPosition: ReplicationPosition | null = null;
-  /** The place from which the primary was asked to go on; null for all data. */
+  /** The position that was sent with PSYNC; null for `PSYNC ? -1`. */
   private psyncPosition: ReplicationPosition | null = null;
   /** Full syncs in a row that could not be loaded, and when the next may begin. */
   private failedLoads = 0;
@@ -111,7 +112,7 @@ export class ReplicaHandshake {
     this.host = host;
   }
 
-  /** Becomes a replica of this primary, or of another one than before. */
+  /** Connects to this primary, and leaves any earlier one. */
   setPrimary(address: PrimaryAddress, nowMs: number): void {
     this.stop(nowMs);
     this.address = address;
@@ -121,7 +122,7 @@ export class ReplicaHandshake {
     this.connect(nowMs);
   }
 
-  /** Is no replica any more. */
+  /** Closes the link, and forgets the primary. */
   stop(nowMs: number): void {
     if (this.state === 'none') return;
     if (this.state === 'connected') this.downSinceMs = nowMs;
@@ -158,7 +159,7 @@ export class ReplicaHandshake {
       this.host.notice('Connection with primary lost.');
     }
     this.state = 'connect';
-    // A primary that could answer is likely to be there again at once.
+    // After a dropped link the primary is probably still up: try a partial resync at once.
     if (state !== 'connected' || this.host.position === null) return;
     if (this.reconnects++ < MAX_RECONNECTS_PER_TICK) this.connect(nowMs, 'Reconnecting');
   }
@@ -171,21 +172,21 @@ export class ReplicaHandshake {
     this.fail(nowMs);
   }
 
-  /** All data is loaded, or the primary lets this server go on: the stream follows. */
+  /** The RDB is loaded, or a partial resync was accepted: the link is up. */
   streamBegan(nowMs: number): void {
     this.state = 'connected';
     this.failedLoads = 0;
     this.heardAtMs = nowMs;
   }
 
-  /** Gives up the link, to open it again. */
+  /** Closes the link, to reconnect. Valkey: cancelReplicationHandshake. */
   fail(nowMs: number): void {
     if (this.state === 'none' || this.state === 'connect') return;
     this.host.disconnect();
     this.closed(nowMs);
   }
 
-  /** A line of the dialogue, without its end. An empty one only says that the primary is there. */
+  /** A line from the primary, without CRLF. An empty one is a keep-alive. */
   line(text: string, nowMs: number): void {
     this.heardAtMs = nowMs;
     if (text === '') return;
@@ -222,7 +223,7 @@ export class ReplicaHandshake {
     return true;
   };
 
-  /** Says in one write who this is, and asks for the stream once the last reply is here. */
+  /** Pipelines AUTH and all REPLCONF requests, and sends PSYNC after the last reply. */
   private sendReplconf(): void {
     const identity = this.host.identify();
     const { address, nodeId, port, version } = identity;
@@ -255,18 +256,22 @@ export class ReplicaHandshake {
     this.ask(requests, [...replies, (line) => last(line) && this.sendPsync()]);
   }
 
-  /** The second connection begins to send the data: asks for the stream behind it. @param client - Its ID there. */
+  /**
+   * Dual-channel sync: requests the stream that follows the RDB.
+   *
+   * @param client - The client ID of the RDB channel on the primary.
+   */
   psyncOnMainChannel(position: ReplicationPosition, client: number): void {
     this.state = 'sync';
     this.psyncPosition = position;
-    // PSYNC is refused while there are replies to be sent.
+    // A primary refuses PSYNC from a client with pending output, so wait for the reply to REPLCONF.
     const thenPsync = (line: string) => {
       if (line[0] === '-') return false;
       this.host.beforeMainChannelPsync();
       this.ask([['PSYNC', position.id, `${position.offset + 1}`]], [readContinue]);
       return true;
     };
-    // Without the stream from there on, the data is of no use.
+    // Only +CONTINUE will do: the RDB is useless without the stream that follows it.
     const readContinue = (line: string) =>
       line.startsWith('+CONTINUE') && this.readPsyncReply(line);
     this.ask([['REPLCONF', 'set-rdb-client-id', `${client}`]], [thenPsync]);
@@ -288,10 +293,10 @@ export class ReplicaHandshake {
     return true;
   }
 
-  /** The answer to PSYNC. */
+  /** Valkey: replicaProcessPsyncReply. */
   private readonly readPsyncReply: LineReader = (line) => {
     const isAccepted = this.handlePsyncReply(line);
-    // A refused handover makes this server a primary, which has no link.
+    // If the target refuses, FAILOVER is aborted: this server is a primary again, and the link is closed.
     if (this.host.isFailoverInProgress) this.host.failoverAnswered(isAccepted);
     return isAccepted;
   };
@@ -329,7 +334,7 @@ export class ReplicaHandshake {
     return false;
   }
 
-  /** The line before the data. */
+  /** The line before the RDB. */
   private readonly readHeader: LineReader = (line) => {
     const { host, fullResyncPosition } = this;
     const header = readBulkHeader(line);

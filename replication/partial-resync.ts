@@ -1,17 +1,17 @@
-/** Whether a replica can continue in the replication stream, or needs all data. */
+/** Decides between a partial and a full resync. Valkey: primaryTryPartialResynchronization. */
 
 import type { ReplicationBuffer } from './replication-buffer.js';
 import type { ReplicationIds, ReplicationPosition } from './replication-ids.js';
 
-/** What a server has of the stream. */
+/** The part of the replication stream that a primary can serve. */
 export interface ReplicationHistory {
   readonly ids: ReplicationIds;
   readonly buffer: Pick<ReplicationBuffer, 'end' | 'first'> | null;
 }
 
 /**
- * Why the stream has not all that a replica at this place lacks, for the log; null if it has. As in PSYNC, bytes count
- * from 1 there.
+ * Returns the log line that says why PSYNC needs a full resync, or null if the backlog covers it. The line counts bytes
+ * from 1, as PSYNC does.
  */
 export function whyFullResync(
   { ids, buffer }: ReplicationHistory,

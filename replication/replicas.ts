@@ -1,7 +1,7 @@
 /**
- * The replicas of a primary: what each of them said of itself, how far its sync is, and what it has acknowledged.
+ * The replicas of a primary: their REPLCONF options, the state of their sync, and their acknowledged offsets.
  *
- * This part does no I/O. It is told what happened, with the number of the connection, and asks its host to act.
+ * This part does no I/O. It is told what happened, with the replica's client ID, and asks its host to act.
  */
 
 import { expectsPadding } from '../persistence/rdb/back-lengths.js';
@@ -9,45 +9,54 @@ import { ALL_CONTENTS, OLDER_RDB_VERSION, type RdbContents } from '../persistenc
 
 const MAX_RETRY_MS = 60_000;
 
-/** What a replica told with REPLCONF before it asked for the data. */
+/** What a replica announced with REPLCONF before PSYNC. */
 export interface Replconf {
-  /** The port on which it listens; 0 if it did not say. */
+  /** `listening-port`; 0 if it was not sent. */
   port: number;
-  /** The address under which it wants to be known; empty for that of the connection. */
+  /** `ip-address`; empty for the address of the connection. */
   address: string;
-  /** Whether it can read a payload of unknown length, which ends with a mark. */
+  /** It can read a diskless transfer, which ends with an EOF mark. */
   capaEof: boolean;
-  /** Whether it understands a new replication ID in the reply to PSYNC. */
+  /** It understands a new replication ID in +CONTINUE. */
   capaPsync2: boolean;
-  /** Whether it needs no checksum of data that comes straight over its connection, as that has TLS. */
+  /** It needs no checksum in a diskless transfer. Granted over TLS only. */
   capaSkipRdbChecksum: boolean;
-  /** Whether it wants the data only, and not the stream. */
+  /** `rdb-only`: it wants the RDB, and no replication stream. */
   isRdbOnly: boolean;
-  /** The server's version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it told none, as those before 8.0. */
+  /** Its version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it was not sent, as before 8.0. */
   version: number;
-  /** Whether it can get the data over a second connection, and the stream meanwhile over the first. */
+  /** It can receive the RDB on a second connection, and the stream meanwhile on the main channel. */
   capaDualChannel: boolean;
-  /** Whether this is that second connection. */
+  /** `rdb-channel`: this is that second connection. */
   isRdbChannel: boolean;
-  /** On the first connection, the ID of the client of the second; 0 before there is one. */
+  /** `set-rdb-client-id`: on the main channel, the client ID of the RDB channel; otherwise 0. */
   rdbClientId: number;
-  /** Its ID in the cluster; empty if it did not say. */
+  /** `set-cluster-node-id`; empty if it was not sent. */
   nodeId: string;
-  /** Which parts of the data it wants. */
+  /** `rdb-filter-only`: which parts of the dataset it wants. */
   parts: RdbContents['parts'];
 }
 
 export function newReplconf(): Replconf {
   return {
-    ...{ port: 0, address: '', capaEof: false, capaPsync2: false, isRdbOnly: false },
-    ...{ version: 0, parts: 'all', capaDualChannel: false, isRdbChannel: false, rdbClientId: 0 },
-    ...{ nodeId: '', capaSkipRdbChecksum: false },
+    port: 0,
+    address: '',
+    capaEof: false,
+    capaPsync2: false,
+    isRdbOnly: false,
+    version: 0,
+    parts: 'all',
+    capaDualChannel: false,
+    isRdbChannel: false,
+    rdbClientId: 0,
+    nodeId: '',
+    capaSkipRdbChecksum: false,
   };
 }
 
 const FIRST_WITH_NEW_RDB = 0x09_00_00;
 
-/** What to send to a replica. One that cannot read a mark gets the RDB file, which always has the newest version. */
+/** The RDB for a replica. Without `capa eof` it gets the file on disk, which always has the newest RDB version. */
 function contentsFor({ parts, capaEof, version, isRdbOnly }: Replconf): RdbContents {
   const needsOlderRdb = capaEof && version < FIRST_WITH_NEW_RDB;
   // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes.
@@ -78,30 +87,32 @@ export type ReplicaState =
 export interface Replica {
   readonly clientId: number;
   readonly replconf: Replconf;
-  /** Whether it asked with SYNC, and expects no line before the data. */
+  /** Whether it sent SYNC: it then expects no +FULLRESYNC, and sends no REPLCONF ACK. */
   readonly isPrePsync: boolean;
   state: ReplicaState;
-  /** When it came, on the scale of `Clock.elapsedMs`. */
+  /** When it asked to sync, on the scale of `Clock.elapsedMs`. */
   readonly sinceMs: number;
-  /** How it gets the data of a snapshot that has begun; null before. */
+  /** The target of the BGSAVE that serves it; null until one has begun. */
   rdbTarget: RdbTarget | null;
-  /** How often the data could not be sent, as it did not fit in the RDB version; and when to try again. */
+  /** How often the dataset could not be written in its RDB version, and when to try again. */
   refusals: number;
   retryAtMs: number;
   /** When it was last heard of. */
   heardAtMs: number;
-  /** Whether it has told that it has all data. Before that, it may still be loading what it was sent. */
+  /** Whether it is known to have the dataset. Until its first REPLCONF ACK, it may still be loading the RDB. */
   hasLoaded: boolean;
-  /** The offset up to which it has the stream, and up to which it has it on disk. */
+  /** The offsets of REPLCONF ACK and FACK: applied, and fsynced to its AOF. */
   ackOffset: number;
   aofAckOffset: number;
-  /** The offset at which the stream begins for it, after the data. */
+  /** The offset of its RDB, at which its stream begins. */
   fullResyncOffset: number;
-  /** Whether the stream begins only after its first acknowledgement: until then it reads all as data. */
+  /**
+   * After a diskless transfer the stream waits for the first ACK: the replica looks for the EOF mark at the very end.
+   */
   startsStreamOnAck: boolean;
 }
 
-/** How the data goes to replicas: by the RDB file, or straight to their connections. */
+/** Where a BGSAVE for replicas writes: to the RDB file, or straight to their sockets (diskless). */
 export type RdbTarget = 'disk' | 'socket';
 
 export interface ReplicasSettings {
@@ -115,21 +126,21 @@ export interface ReplicasSettings {
 
 export interface ReplicasHost {
   readonly settings: ReplicasSettings;
-  /** Whether this server has a primary itself: then clients do not write here, so replicas are not counted. */
+  /** Whether this server is a replica itself: then `min-replicas-to-write` does not apply. */
   readonly isReplica: boolean;
   /** Starts a snapshot for these replicas. If it cannot begin now, they are left waiting. */
   startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void;
-  /** Has a replica take part in the snapshot to a file that began for others at this offset of the stream. */
+  /** Attaches a replica to the running BGSAVE to disk, which began at `offset`. */
   joinBgsave(replica: Replica, offset: number): void;
   /** Sends a line feed, so that the replica knows that the link is alive. */
   keepAlive(replica: Replica): void;
   /** Sends the stream from `offset` on, and what will follow. */
   feed(replica: Replica, offset: number): void;
-  /** A replica has all data, and is sent the stream. */
+  /** A replica has finished its full sync. */
   loaded(): void;
   /** Closes the connection. */
   drop(replica: Replica, reason: string): void;
-  /** The same for a replica that was silent for too long. */
+  /** Closes the connection after `repl-timeout`. */
   dropTimedOut(replica: Replica): void;
 }
 
@@ -151,7 +162,7 @@ export class Replicas {
     return this.byClientId.get(clientId);
   }
 
-  /** Replicas that have the stream, and were heard of lately. */
+  /** How many replicas are online, with a lag within `min-replicas-max-lag`. */
   goodCount(nowMs: number): number {
     // The lag counts in whole seconds: replicas acknowledge once a second, so a limit of 1 must leave room for that.
     const tooLongMs = (this.host.settings.minReplicasMaxLag + 1) * 1000;
@@ -160,17 +171,17 @@ export class Replicas {
     ).length;
   }
 
-  /** Works out `isShort` again. To be called when the settings have changed. */
+  /** Updates `lacksMinReplicas`. Also to be called when the settings change. Valkey: refreshGoodReplicasCount. */
   refreshGoodCount(nowMs: number): void {
     const { minReplicasMaxLag, minReplicasToWrite } = this.host.settings;
-    const isAsked = !this.host.isReplica && minReplicasToWrite > 0 && minReplicasMaxLag > 0;
-    this.lacksMinReplicas = isAsked && this.goodCount(nowMs) < minReplicasToWrite;
+    const isEnforced = !this.host.isReplica && minReplicasToWrite > 0 && minReplicasMaxLag > 0;
+    this.lacksMinReplicas = isEnforced && this.goodCount(nowMs) < minReplicasToWrite;
   }
 
-  /** A replica continues in the stream. */
+  /** PSYNC was answered with +CONTINUE. */
   addForPartialResync(clientId: number, replconf: Replconf, offset: number, nowMs: number): void {
     const replica = this.add(clientId, replconf, false, nowMs);
-    // While it loads the data from the other connection, it only keeps the stream.
+    // In a dual-channel sync it only buffers the stream until the RDB is loaded.
     replica.state = replconf.rdbClientId === 0 ? 'online' : 'bg_transfer';
     replica.hasLoaded = replica.state === 'online';
     if (replica.hasLoaded) replica.ackOffset = offset;
@@ -178,22 +189,27 @@ export class Replicas {
     this.host.feed(replica, offset);
   }
 
-  /** A replica needs all data. */
+  /** The replica waits for a BGSAVE: see `startIfDue`. */
   addForFullSync(clientId: number, replconf: Replconf, isPrePsync: boolean, nowMs: number): void {
     this.add(clientId, replconf, isPrePsync, nowMs);
   }
 
   private add(clientId: number, replconf: Replconf, isPrePsync: boolean, nowMs: number): Replica {
     const replica: Replica = {
-      ...{ clientId, replconf, isPrePsync, state: 'wait_bgsave', sinceMs: nowMs, heardAtMs: nowMs },
-      ...{
-        hasLoaded: false,
-        ackOffset: 0,
-        aofAckOffset: 0,
-        startsStreamOnAck: false,
-        fullResyncOffset: 0,
-      },
-      ...{ rdbTarget: null, refusals: 0, retryAtMs: 0 },
+      clientId,
+      replconf,
+      isPrePsync,
+      state: 'wait_bgsave',
+      sinceMs: nowMs,
+      heardAtMs: nowMs,
+      hasLoaded: false,
+      ackOffset: 0,
+      aofAckOffset: 0,
+      startsStreamOnAck: false,
+      fullResyncOffset: 0,
+      rdbTarget: null,
+      refusals: 0,
+      retryAtMs: 0,
     };
     this.byClientId.set(clientId, replica);
     return replica;
@@ -209,7 +225,7 @@ export class Replicas {
   }
 
   /**
-   * The data does not fit in the RDB version of these replicas: they wait, each time twice as long, up to a minute.
+   * The dataset cannot be written in the RDB version of these replicas: retries with a backoff of up to a minute.
    *
    * @returns Those for whom it is the first time.
    */
@@ -226,7 +242,7 @@ export class Replicas {
     for (const replica of replicas) replica.state = 'send_bulk';
   }
 
-  /** A replica was sent all data. */
+  /** The whole RDB has been sent to a replica. */
   rdbSent(replica: Replica, nowMs: number): void {
     if (this.byClientId.get(replica.clientId) !== replica) return;
     replica.heardAtMs = nowMs;
@@ -247,7 +263,7 @@ export class Replicas {
     }
   }
 
-  /** @param aofAckOffset - The offset that the replica has on disk; -1 if it did not say. */
+  /** REPLCONF ACK. @param aofAckOffset - The offset of FACK; -1 if it was not sent. */
   acknowledged(clientId: number, offset: number, aofAckOffset: number, nowMs: number): void {
     const replica = this.byClientId.get(clientId);
     if (replica === undefined) return;
@@ -265,7 +281,7 @@ export class Replicas {
     this.host.feed(replica, replica.fullResyncOffset);
   }
 
-  /** Something came from a replica. While it loads the data, it sends line feeds to show that it is there. */
+  /** The replica has sent something. While it loads the RDB, it sends line feeds as keep-alives. */
   heard(replica: Replica, atMs: number): void {
     replica.heardAtMs = Math.max(replica.heardAtMs, atMs);
   }
@@ -280,7 +296,7 @@ export class Replicas {
     for (const replica of this.byClientId.values()) {
       const isWaiting = replica.state === 'wait_bgsave' && replica.rdbTarget !== 'socket';
       if (isWaiting) this.host.keepAlive(replica);
-      // Who asked by SYNC never acknowledges anything. While data is sent, the host sees whether it is taken.
+      // A replica that sent SYNC never acknowledges. During a transfer, the host watches for a stalled socket.
       const acknowledges = replica.state === 'online' && !replica.isPrePsync;
       if (acknowledges && nowMs - replica.heardAtMs > timeoutMs) this.host.dropTimedOut(replica);
     }
@@ -289,8 +305,8 @@ export class Replicas {
   }
 
   /**
-   * Has replicas that come while a file is written for others wait for that. It has all data, and the log keeps what
-   * follows as long as one of the others is there who wants that.
+   * Attaches waiting replicas to a running BGSAVE to disk. They also need the stream since it began, which is kept only
+   * if a replica that it serves is not `rdb-only`.
    */
   private joinDiskSave(): void {
     const waiting = this.all.filter(({ state }) => state === 'wait_bgsave');
@@ -307,7 +323,10 @@ export class Replicas {
     }
   }
 
-  /** Starts a snapshot for the replicas that wait, unless more may come. */
+  /**
+   * Starts a BGSAVE for waiting replicas; a diskless one only after `repl-diskless-sync-delay`, so that more can share
+   * it. Valkey: shouldStartChildReplication.
+   */
   startIfDue(nowMs: number): void {
     this.joinDiskSave();
     const ready = this.all.filter(
@@ -321,7 +340,7 @@ export class Replicas {
     const { replDisklessSync, replDisklessSyncDelay, replDisklessSyncMaxReplicas } =
       this.host.settings;
     const able = waiting.filter(({ replconf }) => replconf.capaEof);
-    // The RDB file has all data, in the newest version.
+    // The file on disk is never filtered, and always has the newest RDB version.
     const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
     if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
       this.host.startBgsave(waiting, 'disk', contents);

@@ -1,12 +1,12 @@
 /**
- * The replication stream: every byte of it stands in memory once. The backlog is its last part, and each replica is a
- * place in it.
+ * The replication buffer, which the backlog and all replicas share: each byte of the stream is in memory once. The
+ * backlog is its tail, and each replica is a cursor in it. Valkey: feedReplicationBuffer.
  *
- * A replica keeps the bytes that its primary sends, unchanged. It adds them as they come, and releases them to its own
- * replicas once it has applied them.
+ * A replica stores the bytes of its primary unchanged. It appends them as they arrive, but its own replicas see them
+ * only once they are applied.
  *
- * The stream is kept in blocks. A block goes when it is older than the backlog's size and no place needs it any more,
- * so a slow replica keeps the backlog longer. Its memory is then used for the next block.
+ * The buffer is a list of blocks. A block is dropped when it is beyond `repl-backlog-size` and no cursor needs it, so a
+ * slow replica extends the backlog. Its memory is reused for the next block.
  */
 import { Copier } from '../protocol/bytes/byte-views.js';
 
@@ -18,7 +18,7 @@ interface Block {
   next: Block | null;
 }
 
-/** Where a replica is in the stream: the log keeps everything from `offset` on for it. */
+/** A replica's position in the buffer, which keeps everything from `offset` on for it. */
 export class Cursor {
   offset: number;
   /** The block that holds `offset`. */
@@ -30,7 +30,7 @@ export class Cursor {
   }
 }
 
-/** Bytes of the stream in place, not copied: valid until the place moves on. */
+/** A view into a block: valid until the cursor moves on. */
 export interface Piece {
   readonly bytes: Uint8Array;
   readonly start: number;
@@ -47,17 +47,17 @@ export class ReplicationBuffer {
   private readonly copier = new Copier();
   private oldest: Block;
   private newest: Block;
-  /** Bytes at the end that are not released: they are not yet part of the stream. */
+  /** Bytes at the end that came from the primary and are not applied yet: they do not count for the offset. */
   private unappliedBytes = 0;
-  /** The memory of a block that has gone. */
+  /** The memory of a dropped block, for reuse. */
   private spare: Uint8Array | null = null;
   /** Memory of all blocks, in bytes. */
   memoryBytes = 0;
-  /** The first block that the backlog needs, as far as was looked, and the memory of those before it in bytes. */
+  /** The cache of `surplusBytes`: the first block of the backlog, and the memory of the blocks before it. */
   private readonly backlog: { first: Block; bytesBefore: number };
 
   /**
-   * @param offset - How many bytes the stream has had so far. They are not in this log.
+   * ↵ @param offset - The replication offset at which the buffer begins.
    * @param backlogBytes - Returns `repl-backlog-size`.
    */
   constructor(offset: number, backlogBytes: () => number) {
@@ -73,12 +73,12 @@ export class ReplicationBuffer {
     return this.oldest.start;
   }
 
-  /** The offset behind the last byte: the length of the whole stream. */
+  /** The replication offset: the length of the whole stream. */
   get end(): number {
     return this.written - this.unappliedBytes;
   }
 
-  /** As `end`, with what is not released. */
+  /** As `end`, including unapplied bytes. */
   get written(): number {
     return this.newest.start + this.newest.used;
   }
@@ -106,25 +106,25 @@ export class ReplicationBuffer {
     }
   }
 
-  /** As `append`, but the bytes are part of the stream only after `release`. */
+  /** As `append`, but the bytes count only once `setUnapplied` says that they are applied. */
   appendUnapplied(bytes: Uint8Array, start: number, end: number): void {
-    // First, as `append` drops blocks that are far behind the end of the stream.
+    // Counted before `append`, which trims the backlog relative to `end`.
     const applied = this.end;
     this.unappliedBytes += end - start;
     try {
       this.append(bytes, start, end);
     } finally {
-      // Without memory, only a part was added.
+      // If an allocation failed, only a part was appended.
       this.unappliedBytes = this.written - applied;
     }
   }
 
-  /** Releases what `prepare` added, but for the last `count` bytes. */
+  /** Marks all but the last `count` bytes as applied. */
   setUnapplied(count: number): void {
     this.unappliedBytes = count;
   }
 
-  /** Drops what was not released. */
+  /** Drops the unapplied bytes: after a partial resync the primary sends them again. */
   dropUnapplied(): void {
     const { end } = this;
     while (this.newest.start > end) {
@@ -152,7 +152,7 @@ export class ReplicationBuffer {
     this.dropOldBlocks();
   }
 
-  /** What follows a place, as far as it stands in one piece; null at the end of the stream. */
+  /** The next contiguous bytes after a cursor; null at the end of the stream. */
   after(cursor: Cursor): Piece | null {
     let { block } = cursor;
     if (cursor.offset === block.start + block.used && block.next !== null) block = block.next;
@@ -162,7 +162,7 @@ export class ReplicationBuffer {
     return start >= end ? null : { bytes: block.bytes, start, end };
   }
 
-  /** A copy of the last `count` bytes, released or not, as far as they are kept. */
+  /** A copy of the last `count` bytes, applied or not, as far as they are kept. */
   latest(count: number): Buffer {
     const from = this.written - count;
     const pieces: Uint8Array[] = [];
@@ -172,7 +172,7 @@ export class ReplicationBuffer {
     return Buffer.concat(pieces);
   }
 
-  /** `repl-backlog-size` has changed: a smaller backlog needs smaller blocks from now on, as only whole ones go. */
+  /** `repl-backlog-size` has changed. Starts a block of the new size, as only whole blocks can be dropped. */
   resized(): void {
     this.backlog.first = this.oldest;
     this.backlog.bytesBefore = 0;
@@ -195,7 +195,7 @@ export class ReplicationBuffer {
     return { start, bytes, used: 0, next: null };
   }
 
-  /** Drops what is older than the backlog, and what no place needs any more. */
+  /** Trims the backlog, except for blocks that a cursor needs. Valkey: incrementalTrimReplicationBacklog. */
   dropOldBlocks(): void {
     const keptFrom = this.end - this.backlogBytes();
     for (let { oldest } = this; oldest.next !== null; oldest = this.oldest) {

@@ -1,15 +1,15 @@
 /**
- * The history of changes that the data comes from, by its name: a random replication ID.
+ * The replication IDs of a server: `master_replid` and `master_replid2` in INFO.
  *
- * Servers with the same ID have the same bytes at the same offset of the replication stream. A replica that becomes a
- * primary begins a new history. It keeps the old ID as its second one, so that other replicas of the old primary can go
- * on with the new one.
+ * An ID names a history of writes: servers with the same ID have the same bytes at the same offset of the replication
+ * stream. A promoted replica takes a new ID, and keeps the old one as its second, so that the other replicas of the old
+ * primary get a partial resync from it.
  */
 
-/** Stands for no ID: what INFO shows. */
+/** What INFO shows for an unset ID. */
 export const NO_ID = '0'.repeat(40);
 
-/** A place in a history: so many bytes of its stream have been applied. */
+/** A replication ID, and how many bytes of its stream have been applied. */
 export interface ReplicationPosition {
   readonly id: string;
   readonly offset: number;
@@ -18,30 +18,30 @@ export interface ReplicationPosition {
 export class ReplicationIds {
   /** 40 hexadecimal digits. */
   id: string;
-  /** The ID of the history before this one. */
+  /** The ID before the last `shift`. */
   secondId = NO_ID;
-  /** The offset at which the second history became this one; -1 without one. */
+  /** The offset up to which `secondId` is valid; -1 without one. */
   secondOffset = -1;
 
   constructor(id: string) {
     this.id = id;
   }
 
-  /** Begins another history, which has nothing to do with earlier ones. */
+  /** Starts an unrelated history. Valkey: changeReplicationId and clearReplicationId2. */
   reset(id: string): void {
     this.id = id;
     this.secondId = NO_ID;
     this.secondOffset = -1;
   }
 
-  /** Goes on under another ID, from `offset` on. The history up to there keeps its ID as the second one. */
+  /** Continues under a new ID; the old one stays valid up to `offset`. Valkey: shiftReplicationId. */
   shift(id: string, offset: number): void {
     this.secondId = this.id;
     this.secondOffset = offset;
     this.id = id;
   }
 
-  /** Whether the data of a server at this place is an earlier state of the data here. */
+  /** Whether the dataset at this position is an earlier state of this server's dataset. */
   includes({ id, offset }: ReplicationPosition): boolean {
     return id === this.id || (id === this.secondId && offset <= this.secondOffset);
   }

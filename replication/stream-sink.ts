@@ -22,7 +22,7 @@ export class StreamSink implements PropagationSink {
     return Math.max(0, this.database);
   }
 
-  /** Has the next request select its database again: a new replica begins here. */
+  /** Forces a SELECT before the next request, because a new replica's stream begins here. */
   forgetDatabase(): void {
     this.database = UNKNOWN;
   }

@@ -56,7 +56,7 @@ export class ServerLifecycle implements Lifecycle {
     blockedClients.unitEnded();
   }
 
-  /** Every copy of the dataset is made anew: nobody knows what it lacks. */
+  /** It is unknown what the AOF and the replicas lack, so the AOF is rewritten and replicas get a full resync. */
   propagationFailed(): void {
     const { aof, primaryLink, replication, slotMigrations } = this.server;
     aof.changeLost();

@@ -1,9 +1,9 @@
 /**
- * The last line of an append-only file that was closed in order: it tells where the data stands in the replication
- * stream, so that after a restart nobody needs a full sync.
+ * The `#REPL` annotation that ends an AOF after a clean shutdown. It records the replication ID and offset, so that a
+ * restart needs only a partial resync.
  *
- * It begins with #, so all readers skip it. It counts only while it is the last line, and stands where it was written:
- * a file that goes on, or whose end somebody has changed, has other data.
+ * Other readers skip it, like any line that begins with #. It is valid only as the last line, and at the file offset
+ * that it names: otherwise the file was appended to or edited, and holds other data.
  */
 import type { FileMetadata } from '../rdb-encoder.js';
 
@@ -16,7 +16,7 @@ export function positionLine({ database, id, offset }: StreamPosition, fileOffse
   return `#REPL:${id}:${offset}:${Math.max(0, database)}:${fileOffset}\r\n`;
 }
 
-/** Returns null if the line is another one, or stood elsewhere. */
+/** Returns null if the line is no `#REPL` annotation, or was written at another file offset. */
 export function readPositionLine(line: string, fileOffset: number): StreamPosition | null {
   const [id = '', offset, database, writtenAt] = POSITION_LINE.exec(line)?.slice(1) ?? [];
   if (Number(writtenAt) !== fileOffset) return null;

@@ -48,7 +48,7 @@ export interface AofWriterHost {
   synced(): void;
 }
 
-/** The server must exit, as it could not keep what it promised to clients. The message is for the log. */
+/** The server must exit, as it cannot keep the guarantee of `appendfsync always`. The message is for the log. */
 export class AofFatalError extends Error {}
 
 /** With this many bytes buffered, they are written before the iteration ends. */
@@ -110,7 +110,7 @@ export class AofWriter implements PropagationSink {
 
   /** The replication offset up to which all changes are on disk. */
   get syncedOffset(): number {
-    // The offset also grows by what is for replicas only.
+    // The offset also advances by requests that go to replicas only, such as PING and PUBLISH.
     return this.isIdle ? this.host.offset() : this.offsetSynced;
   }
 
@@ -254,7 +254,7 @@ export class AofWriter implements PropagationSink {
     if (!this.isSynced || this.syncError !== null) this.syncIfDue(file);
   }
 
-  /** Ends the file with the place of its data in the replication stream. Nothing may be buffered. */
+  /** Appends the `#REPL` annotation with the replication ID and offset. Nothing may be buffered. */
   endWith(position: StreamPosition): void {
     const { file, fileBytes } = this;
     if (file === null || this.buffer.used > 0) return;

@@ -1,4 +1,4 @@
-/** Changes users, and closes the connections of clients that may not stay. */
+/** Changes ACL users, and disconnects clients that have lost their user or a subscribed channel. */
 
 import { allowsChannel } from '../acl/patterns.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';

@@ -88,14 +88,14 @@ export class Authentication {
     limits.authenticated = login.isAuthenticated;
   }
 
-  /** Clients that are logged in stay so. Whether others may work depends on the default user. */
+  /** Authenticated clients stay so. Whether the others need AUTH depends on the default user. */
   defaultUserChanged(): void {
     for (const { limits, login } of this.parts.clients.values()) {
       limits.authenticated = login.isAuthenticated || this.admitsAll;
     }
   }
 
-  /** Whether clients may work without logging in. */
+  /** Whether clients may run commands without AUTH. */
   private get admitsAll(): boolean {
     const { isOn, needsNoPassword } = this.parts.acl.users.default;
     return isOn && needsNoPassword;

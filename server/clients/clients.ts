@@ -8,7 +8,7 @@ import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
 import { memoryOf } from './state/memory.js';
 import type { Transport } from './state/transport.js';
 
-/** Parts that hold memory on behalf of a client. They are made later than this. */
+/** Parts that hold memory on behalf of a client. They are constructed after this one. */
 export interface ClientsParts {
   readonly executor: { argumentBytesOf(client: Client): number };
   readonly replication: { unsentBytesFor(replica: Client): number };
@@ -17,7 +17,7 @@ export interface ClientsParts {
 export class Clients {
   /** The client whose turn it is: its replies are written to `reply`. */
   serving: Client | null = null;
-  /** The client whose command runs, with all that the command brings about. */
+  /** The client whose command runs, including that command's side effects. Valkey: `server.executing_client`. */
   executing: Client | null = null;
   readonly reply: ReplyWriter;
   readonly replyBuffers = new ReplyBuffers();
@@ -121,8 +121,8 @@ export class Clients {
     for (const listener of this.departureListeners) listener(client);
   }
 
-  /** Closes a client after an error outside of its requests: nobody knows which replies it got. */
-  breakOff(client: Client, error: unknown): void {
+  /** Closes a client after an exception outside of its requests, as it is unknown which replies it got. */
+  closeAfterError(client: Client, error: unknown): void {
     this.context.unexpected('while a client was served', error);
     this.context.attempt('while a client was closed', () => this.closeNow(client));
   }
@@ -147,7 +147,7 @@ export class Clients {
     return this.replyBuffers.divide(client, waitingBytes);
   }
 
-  /** What CLIENT LIST shows of a client beside what the client knows itself. */
+  /** The fields of CLIENT LIST that other parts of the server hold. */
   usageOf(client: Client): ClientUsage {
     const streamBytes = client.isReplica ? this.parts.replication.unsentBytesFor(client) : 0;
     return {

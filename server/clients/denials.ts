@@ -1,4 +1,4 @@
-/** Notes what clients were denied: in ACL LOG, and in the counters of INFO. */
+/** Records ACL denials: in ACL LOG, and in the counters of INFO. */
 
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { DenialContext, DenialLog } from '../acl/denial-log.js';

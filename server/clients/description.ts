@@ -38,7 +38,7 @@ export function clientFlags(client: Client): string {
   return flags === '' ? 'N' : flags;
 }
 
-/** The letters of what a client says it can do. */
+/** The `capa` field: a letter for each CLIENT CAPA. */
 export function clientCapabilities(client: Client): string {
   return client.identity.capabilities & CAPABILITY_REDIRECT ? 'r' : '';
 }
@@ -48,7 +48,7 @@ export function secondsBetween(atMs: number, nowMs: number): number {
   return Math.floor(nowMs / 1000) - Math.floor(atMs / 1000);
 }
 
-/** What the line of a client shows beside what the client knows itself. */
+/** The fields of a client's line that other parts of the server hold. */
 export interface ClientUsage {
   /** The date, in ms since 1970. */
   readonly nowMs: number;
@@ -133,7 +133,7 @@ function libraryPart({ libraryName, libraryVersion }: ClientIdentity): string {
   return `lib-name=${untilZero(libraryName)} lib-ver=${untilZero(libraryVersion)}`;
 }
 
-/** Whether a name breaks no line of CLIENT LIST, which ends it at a zero byte: no blanks, nothing beyond ASCII. */
+/** Whether a name is safe in CLIENT LIST: no blanks and nothing beyond ASCII, up to its first zero byte. */
 export function isFitForLine(name: string): boolean {
   return /^[!-~]*$/.test(untilZero(name));
 }

@@ -1,5 +1,6 @@
 /**
- * `maxmemory-clients`: closes the clients with the largest buffers when those of all clients take too much.
+ * `maxmemory-clients`: closes the clients with the largest buffers when all clients together exceed it. Valkey:
+ * evictClients.
  *
  * Memory is noted at the end of each turn. Before any client is closed, all of them are counted anew. Clients with
  * CLIENT NO-EVICT count but stay: when only such clients are left, the cron looks again.
@@ -9,15 +10,15 @@ import type { Clients } from './clients.js';
 import type { Client } from './state/client.js';
 
 /** A lower limit would keep all clients out. */
-const LEAST_LIMIT_BYTES = 128 * 1024;
+const MIN_LIMIT_BYTES = 128 * 1024;
 const PERIOD_MS = 100;
 
 export class ClientEviction {
   private readonly context: ServerContext;
   private readonly clients: Clients;
-  /** The last look found the limit exceeded, and no client that may be closed. */
-  private isHelpless = false;
-  /** Nothing was noted while there was no limit. */
+  /** The last check found the limit exceeded, and no evictable client. */
+  private hasNoEvictable = false;
+  /** Whether all clients must be recounted: their memory is not tracked while there is no limit. */
   private mustCount = true;
 
   constructor(context: ServerContext, clients: Clients) {
@@ -38,13 +39,13 @@ export class ClientEviction {
   /** Closes clients when their noted memory exceeds the limit. */
   check(): void {
     if (!this.isOn) return;
-    const isExceeded = !this.isHelpless && this.clients.notedBytes >= this.limitBytes;
+    const isExceeded = !this.hasNoEvictable && this.clients.notedBytes >= this.limitBytes;
     if (this.mustCount || isExceeded) this.evict();
   }
 
-  /** As `check`, even when the last look found no client that may be closed. */
+  /** As `check`, even when the last one found no evictable client. */
   private checkAgain(): void {
-    this.isHelpless = false;
+    this.hasNoEvictable = false;
     this.check();
   }
 
@@ -52,7 +53,7 @@ export class ClientEviction {
   private evict(): void {
     const { clients, limitBytes } = this;
     const { log, stats } = this.context;
-    this.isHelpless = false;
+    this.hasNoEvictable = false;
     this.mustCount = false;
     if (clients.countMemory() < limitBytes) return;
     for (const client of this.largestFirst()) {
@@ -61,7 +62,7 @@ export class ClientEviction {
       clients.closeNow(client);
       if (clients.notedBytes < limitBytes) return;
     }
-    this.isHelpless = true;
+    this.hasNoEvictable = true;
     log.warning('Over client maxmemory after evicting all evictable clients');
   }
 
@@ -70,7 +71,7 @@ export class ClientEviction {
     const { maxmemory, maxmemoryClients } = this.context.config.values;
     const { amount, unit } = maxmemoryClients;
     const bytes = unit === 'percent' ? Math.floor((maxmemory * amount) / 100) : amount;
-    return bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(bytes, LEAST_LIMIT_BYTES);
+    return bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(bytes, MIN_LIMIT_BYTES);
   }
 
   private largestFirst(): Client[] {

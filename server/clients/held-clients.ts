@@ -26,7 +26,7 @@ export class HeldClients {
     this.held.add(client);
   }
 
-  /** Lets all of them go on. */
+  /** Resumes all held clients. */
   release(): void {
     const released = [...this.held];
     this.held.clear();

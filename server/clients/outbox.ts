@@ -1,9 +1,10 @@
 /**
- * Replies on their way to sockets: those of one round of the event loop are sent together at its end.
+ * Replies pending for sockets: those of one iteration of the event loop are written together at its end. Valkey:
+ * handleClientsWithPendingWrites.
  *
- * A client is woken by its reply. A client that is awake already reads the next one without being woken again, so it
- * costs less to run all requests before the first write. Replies stay in the writer's buffer, where they were made;
- * pushes stay in their client's own buffer.
+ * A reply wakes the client's process, and one that is already awake reads the next reply without another wake-up. So it
+ * is cheaper to run all requests before the first write. Replies stay in the shared writer's buffer; pushes stay in
+ * their client's own buffer.
  */
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { ReplyKeeper } from '../../protocol/reply-buffer.js';
@@ -14,7 +15,7 @@ import type { Client } from './state/client.js';
 const FULL_BYTES = 48 * 1024;
 
 export interface OutboxListener {
-  /** The network did not take at once all that a client was sent. */
+  /** A write was partial: the client has pending output. */
   unsent(client: Client): void;
   /** Sending to a client failed. */
   failed(client: Client, error: unknown): void;
@@ -44,7 +45,7 @@ export class Outbox implements ReplyKeeper {
     return this.waitingBytes >= FULL_BYTES;
   }
 
-  /** Takes a client's replies, which stay where they are. False when they do not stand in one piece. */
+  /** Queues a client's replies without copying them. Returns false when they are not contiguous. */
   take(client: Client, replies: ReplyWriter): boolean {
     if (!replies.handOver(this)) return false;
     this.clients.push(client);

@@ -1,11 +1,11 @@
-/** `client-output-buffer-limit`: closes clients that do not fetch their replies. */
+/** `client-output-buffer-limit`: closes clients that do not read their replies. */
 import type { OutputBufferLimit, OutputBufferLimits } from '../config/parameters/composite.js';
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import { type Client, INTERNAL_CLIENT_ID } from './state/client.js';
 
 /** For clients that never authenticated: nothing beyond the reply buffer. */
-const STRANGER_LIMIT: OutputBufferLimit = { hardBytes: 1024, softBytes: 0, softSeconds: 0 };
+const UNAUTHENTICATED_LIMIT: OutputBufferLimit = { hardBytes: 1024, softBytes: 0, softSeconds: 0 };
 
 export class OutputLimits {
   private readonly context: ServerContext;
@@ -29,10 +29,11 @@ export class OutputLimits {
       return;
     }
     const bytes = this.clients.waitingOutput(client).listedBytes;
-    if (isBeyondLimit(limit, bytes, client.output, this.context.dateMs)) this.close(client, isCron);
+    if (exceedsOutputLimit(limit, bytes, client.output, this.context.dateMs))
+      this.close(client, isCron);
   }
 
-  /** Closes a client for whom too much waits. @param isCron - See `check`. */
+  /** Closes a client that has exceeded its output limit. @param isCron - See `check`. */
   close(client: Client, isCron = false): void {
     const { log, stats } = this.context;
     stats.outputBufferLimitDisconnections++;
@@ -45,11 +46,12 @@ export class OutputLimits {
 }
 
 /**
- * Whether too many bytes wait: at once at the hard limit; at the soft limit when that lasted for the seconds it allows.
+ * Whether pending output is beyond the hard limit, or has been beyond the soft limit for its seconds. Valkey:
+ * checkClientOutputBufferLimits.
  *
- * @param waiting - Keeps the date at which the soft limit was reached, from call to call; 0 while it is not.
+ * @param waiting - Keeps the time at which the soft limit was reached, from call to call; 0 while it is not.
  */
-export function isBeyondLimit(
+export function exceedsOutputLimit(
   { hardBytes, softBytes, softSeconds }: OutputBufferLimit,
   bytes: number,
   waiting: { softLimitSinceMs: number },
@@ -67,7 +69,7 @@ export function isBeyondLimit(
 
 /** Null for no limit: for a primary, whose replies are its own replication stream, and for the server's own clients. */
 function limitFor(limits: OutputBufferLimits, client: Client): OutputBufferLimit | null {
-  if (!client.limits.authenticated && !client.login.wasAuthenticated) return STRANGER_LIMIT;
+  if (!client.limits.authenticated && !client.login.wasAuthenticated) return UNAUTHENTICATED_LIMIT;
   const { kind } = client;
   if (kind === 'primary' || client.id === INTERNAL_CLIENT_ID) return null;
   const limit = limits[kind];

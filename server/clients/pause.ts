@@ -2,7 +2,7 @@
  * Pauses: for some time all requests are held, or only those that may write. CLIENT PAUSE begins one, as do SHUTDOWN
  * and FAILOVER, which wait for replicas, and MIGRATE, which waits for another server.
  *
- * Meanwhile no key is deleted by itself: expired keys are hidden, and nothing is evicted.
+ * Meanwhile the server deletes no keys of its own accord: expired keys are hidden, and nothing is evicted.
  */
 import type { Timer } from '../../datatypes/clock.js';
 import type { Request } from '../../protocol/request.js';
@@ -93,7 +93,7 @@ export class Pause {
     this.timer = null;
   }
 
-  /** Works out the scope again, and when to do so next. */
+  /** Recomputes the scope, and sets the timer for the next pause to end. Valkey: updatePausedActions. */
   private update(): void {
     this.stop();
     const before = this.scope;
@@ -102,14 +102,14 @@ export class Pause {
     if (this.scope === null) {
       if (before !== null) this.context.lifecycle.pauseChanged(false);
     } else this.startTimer();
-    // Those that are still to wait are held again.
+    // Clients that the new scope covers are held again.
     if (before !== this.scope && before !== null && this.scope !== 'all') this.held.release();
   }
 
   /** Whether the client's request has to wait; if so, the client is held. */
   holds(client: Client, entry: CommandEntry, request: Request): boolean {
     if (this.scope === null || client.id === INTERNAL_CLIENT_ID) return false;
-    // Replicas only tell how far they are.
+    // Replicas are exempt: FAILOVER and SHUTDOWN wait for their REPLCONF ACK.
     if (client.isReplica) return false;
     if (this.scope === 'write' && !this.holdsDuringWritePause(client, entry, request)) return false;
     client.stats.lastCommand = entry.command;
@@ -118,8 +118,8 @@ export class Pause {
   }
 
   /**
-   * MIGRATE has a command open while it waits. It also holds what could leave another command open or begin a snapshot:
-   * transactions, scripts, and commands that administer the server.
+   * MIGRATE is suspended while it waits, so its pause also holds what could suspend another command or begin a
+   * snapshot: transactions, scripts, and commands that administer the server.
    */
   private holdsDuringWritePause(client: Client, entry: CommandEntry, request: Request): boolean {
     if (demandsOf(client, entry, request).mayReplicate) {

@@ -40,5 +40,5 @@ export abstract class ProcessTransport implements Transport {
 
   resumeReading(): void {}
 
-  gatherPackets(): void {}
+  disableNoDelay(): void {}
 }

@@ -31,7 +31,7 @@ export class Replies {
     this.limits = new OutputLimits(context, clients);
     this.outbox = new Outbox(context.stats, {
       unsent: (client) => this.noteUnsent(client),
-      failed: (client, error) => clients.breakOff(client, error),
+      failed: (client, error) => clients.closeAfterError(client, error),
       pushed: (client) => this.releasePushes(client),
     });
     clients.reply.onPartAdded = () => this.limitReply();
@@ -79,7 +79,7 @@ export class Replies {
   withCurrentClient(client: Client, work: () => void): void {
     const { clients } = this;
     const outer = clients.serving;
-    // Replies that the outer client does not want are taken back later, from where they stand: they cannot be sent now.
+    // Under CLIENT REPLY OFF or SKIP, the outer client's replies are rewound later, so they must not be sent now.
     const isUnwanted = outer !== null && outer.options.replyMode !== ReplyMode.on;
     if (outer === client || isUnwanted) return work();
     if (outer?.transport && !outer.closed) this.send(outer, outer.transport);
@@ -89,7 +89,7 @@ export class Replies {
     try {
       work();
     } catch (error) {
-      clients.breakOff(client, error);
+      clients.closeAfterError(client, error);
     }
     clients.serving = outer;
     this.end(client);
@@ -107,7 +107,7 @@ export class Replies {
     return this.outbox.holdsPushes;
   }
 
-  /** The network did not take at once all that a client was sent: it may be beyond its output limit. */
+  /** A write was partial: checks the client's output limit. */
   noteUnsent(client: Client): void {
     if (this.context.config.values.maxmemoryClients.amount !== 0) this.clients.noteMemory(client);
     this.limits.check(client);
@@ -119,7 +119,7 @@ export class Replies {
     this.flushInside();
   }
 
-  /** Sends everything at the end of this round of the event loop. */
+  /** Sends everything at the end of this iteration of the event loop. */
   flushSoon(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
@@ -129,12 +129,14 @@ export class Replies {
     });
   }
 
-  /** Sends now what is waiting for the end of this round. */
+  /** Sends now what is waiting for the end of this iteration. */
   flushEarly(): void {
     if (this.isScheduled) this.tryToFlush();
   }
 
-  /** Runs `work`, in which several clients are served, and sends everything at its end: that needs no other round. */
+  /**
+   * Runs `work`, in which several clients are served, and sends everything at its end: no further iteration is needed.
+   */
   flushAfter(work: () => void): void {
     const { isScheduled } = this;
     this.isScheduled = true;
@@ -156,7 +158,7 @@ export class Replies {
       try {
         this.flushPushesTo(client, client.transport);
       } catch (error) {
-        this.clients.breakOff(client, error);
+        this.clients.closeAfterError(client, error);
       }
     }
   }
@@ -192,13 +194,15 @@ export class Replies {
     if (transport.unsentBytes > 0) this.limits.check(client);
   }
 
-  /** Sends the replies written so far, or has the outbox keep them until the end of the round. False without any. */
+  /**
+   * Sends the replies written so far, or has the outbox keep them until the end of the iteration. False without any.
+   */
   private send(client: Client, transport: Transport): boolean {
     const { reply } = this.clients;
     const bytes = reply.pendingBytes;
     if (bytes === 0) return false;
     if (client.isPrimary) {
-      // It wants no replies, and would take them for requests.
+      // The primary expects no replies, and would parse them as requests.
       reply.discard();
       return false;
     }

@@ -57,13 +57,13 @@ export class ReplyBuffers {
     return { bufferedBytes, listedBlocks, listedBytes: listedBlocks * REPLY_BLOCK_MEMORY };
   }
 
-  /** Sets back what CONFIG RESETSTAT sets back. */
+  /** CONFIG RESETSTAT. */
   resetStats(): void {
     this.shrinks = 0;
     this.expands = 0;
   }
 
-  /** Fits the size of a client's buffer to its last replies. Called about once a second. */
+  /** Resizes a client's buffer by its recent peak, about once a second. Valkey: clientsCronResizeOutputBuffer. */
   adapt(output: ClientOutput, nowMs: number): void {
     if (!this.resizing) return;
     const { bufferBytes, peakBytes, peakAtMs } = output;

@@ -1,4 +1,4 @@
-/** Clients that go on with requests that had to wait, in this order, once no other client is being served. */
+/** Unblocked clients with pending requests, which run in this order between turns. Valkey: processUnblockedClients. */
 
 import Denque from 'denque';
 import type { Lifecycle } from '../context/lifecycle.js';

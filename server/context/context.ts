@@ -106,7 +106,7 @@ export class ServerContext {
     return busy === null ? clock.now() : Math.floor(clock.nowMicros() / 1000);
   }
 
-  /** Moves the time of keys on, but not during a slow script. @returns `Clock.elapsedMs`. */
+  /** Updates the cached time by which keys expire, except during a slow script. @returns `Clock.elapsedMs`. */
   refreshClock(): number {
     return this.busy === null ? this.clock.refresh() : this.clock.elapsedMs();
   }
@@ -116,15 +116,15 @@ export class ServerContext {
     return this.config.values.replicaof !== '';
   }
 
-  /** Whether lines of level verbose are written: some are long to make. */
+  /** Whether lines of level verbose are written: some are costly to format. */
   get logsVerbose(): boolean {
     const { loglevel } = this.config.values;
     return loglevel === 'verbose' || loglevel === 'debug';
   }
 
   /**
-   * Logs and counts an error that nobody foresaw. The caller goes on: an error in one client's request, or in one
-   * timer, must not end what others need.
+   * Logs and counts an unexpected exception. The caller goes on: an error in one client's request, or in one timer,
+   * must not end what others need.
    *
    * @param where - Where it happened: `in a request`.
    */

@@ -1,5 +1,5 @@
 /**
- * The cron: tasks that run `hz` times a second, such as expiry, save points and looking after clients.
+ * The cron: tasks that run `hz` times a second, such as expiry, save points and client timeouts. Valkey: serverCron.
  *
  * Each part adds its own tasks. They run by the server's clock, so a test that moves the clock runs them.
  */
@@ -88,7 +88,7 @@ export class Cron {
     stats.countTurn(usec, 0);
   }
 
-  /** Brings `hz` into its limits. CONFIG GET then shows the limit. */
+  /** Clamps `hz` to its range. CONFIG GET then shows the clamped value. */
   private hzChanged(): undefined {
     const { config } = this.context;
     const hz = Math.min(HIGHEST_HZ, Math.max(LOWEST_HZ, config.values.hz));

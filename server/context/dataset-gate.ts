@@ -76,7 +76,7 @@ export class DatasetGate {
     return this.phase === 'serving' && !this.context.effects.isMidTransaction;
   }
 
-  /** The data of the start is loaded, or there is none. */
+  /** The initial load has finished, or there was nothing to load. */
   started(): void {
     this.isStarted = true;
   }
@@ -142,7 +142,11 @@ export class DatasetGate {
     return this.isStarted && !this.isStopping && !this.context.effects.isMidTransaction;
   }
 
-  /** A full sync is about to replace the dataset: ends all that describes the old one. @throws {Error} Unless `mayReplace`. */
+  /**
+   * A full sync is about to replace the dataset: stops the AOF and any snapshot, and discards the cached primary.
+   *
+   * @throws {Error} Unless `mayReplace`.
+   */
   beginReplace(): void {
     this.require(this.mayReplace, 'replace the dataset');
     this.context.lifecycle.beforeDatasetReplaced();

@@ -44,9 +44,9 @@ export interface Lifecycle {
   datasetExtras(): DatasetExtras;
   /** A full sync is about to replace the dataset. */
   beforeDatasetReplaced(): void;
-  /** The header of an RDB file was accepted whose keys take the place of the present ones. */
+  /** The header of an RDB file was accepted, and its keys are about to replace the dataset. */
   beforeRdbLoaded(): void;
-  /** The data of the start stands at this position in a replication stream. */
+  /** The file loaded at the start has recorded this replication ID and offset. */
   positionLoaded(position: NonNullable<FileMetadata['replication']>): void;
   /** A primary's RDB file names the slots that are migrating or importing. */
   openSlotsLoaded(text: string): void;

@@ -106,7 +106,8 @@ export class SystemNetwork implements Network {
 }
 
 /**
- * Connects from the address `source`. If that is not possible, the system chooses one: a wrong setting cuts nobody off.
+ * Connects from the address `source`. If that is not possible, the system chooses one: a wrong `bind-source-addr` does
+ * not prevent connections.
  */
 function sourceFor(host: string, source: string): { localAddress?: string; family?: 4 | 6 } {
   const family = net.isIP(source);
@@ -118,7 +119,7 @@ function sourceFor(host: string, source: string): { localAddress?: string; famil
   return { localAddress: source, family };
 }
 
-/** The host that the peer is to show a certificate for. An IP address is not sent. */
+/** The name for SNI, which must not be an IP address. */
 function nameOf(host: string): { readonly servername?: string } {
   return net.isIP(host) ? {} : { servername: host };
 }

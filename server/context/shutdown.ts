@@ -28,7 +28,7 @@ export interface ShutdownContext {
 export class Shutdown {
   /** Remove what the process has left in the system, e.g. its PID file. Their order does not matter. */
   readonly cleanups: (() => void)[] = [];
-  /** What ends, for the log. */
+  /** The name of the server in the log. */
   subject: 'Sentinel' | 'Valkey' = 'Valkey';
 
   private readonly context: ShutdownContext;

@@ -1,4 +1,4 @@
-/** Whether a client's user has the rights that a request needs. What is denied is noted in ACL LOG. */
+/** The ACL check of a request. Denials are recorded in ACL LOG. Valkey: ACLCheckAllPerm. */
 import {
   explainDenial,
   NO_CHANNEL_PERMISSION,
@@ -25,14 +25,14 @@ export class Access {
     this.denials = denials;
   }
 
-  /** Whether the client's user lacks any right. */
+  /** Whether the client's user has any ACL restriction. */
   isLimited({ login: { user } }: Client): boolean {
     return user !== null && !user.isUnlimited;
   }
 
   /**
-   * Whether it can be seen at once that the client has all rights. When this is false, `refuse` gives the answer. The
-   * number of arguments must be right.
+   * A quick check for the fast path. True if the request is certainly permitted; otherwise `refuse` decides. The arity
+   * must have been checked.
    */
   allowsAtOnce({ login: { user } }: Client, entry: CommandEntry, request: Request): boolean {
     return user === null || user.isUnlimited || this.permissions.allowsAtOnce(user, entry, request);
@@ -51,13 +51,13 @@ export class Access {
     return REFUSALS[denial.reason];
   }
 
-  /** As `refuse`, for a request of a transaction at EXEC: the rights may have changed since it was queued. */
+  /** As `refuse`, for a request of a transaction at EXEC: the ACL rules may have changed since it was queued. */
   refuseQueued(client: Client, entry: CommandEntry, request: Request): Refusal | null {
     const denial = this.deny(client, entry, request, 'multi');
     return denial === null ? null : noLongerPermitted(LOST_RIGHTS[denial.reason]);
   }
 
-  /** Whether the client may run a request. What is denied is not noted. */
+  /** Whether the client may run a request. A denial is not recorded in ACL LOG. */
   allows({ db, login: { user } }: Client, entry: CommandEntry, request: Request): boolean {
     if (user === null || user.isUnlimited) return true;
     return this.permissions.findDenial(user, entry, request, db.id) === null;

@@ -38,7 +38,7 @@ export class Acknowledgements {
 
   /** Counts the servers that have all writes before this replication offset. */
   count(offset: number): AcknowledgementCounts {
-    // Without a first acknowledgement, a replica does not even have what was written before there was a stream.
+    // Until its first ACK a replica may still be loading, and does not count even for offset 0.
     const online = this.replication.replicas.all.filter(
       ({ hasLoaded, state }) => hasLoaded && state === 'online',
     );
@@ -49,7 +49,7 @@ export class Acknowledgements {
     };
   }
 
-  /** Asks the replicas how far they are: a client waits for them. */
+  /** Has REPLCONF GETACK sent, because a client waits. */
   ask(): void {
     this.replication.sendGetackSoon();
   }

@@ -1,10 +1,11 @@
 /**
  * Blocked clients: they wait for keys (BLPOP, XREAD BLOCK ...), or for acknowledgements of what they wrote (WAIT).
  *
- * Each key has a queue of blocked requests, in order of arrival. A key that changes is noted. At the end of the command
- * or transaction, the noted keys are served in that order: the first request is rerun, as if it came now, then the
+ * Each key has a queue of blocked requests, in order of arrival. A key that changes is marked as ready. At the end of
+ * the execution unit, the ready keys are served in that order: the first request is rerun, as if it came now, then the
  * next one, as long as the key has what they wait for. A request that finds nothing again is blocked again, behind the
- * others. A rerun request may change keys that others wait for, so this goes on until no key is noted.
+ * others. A rerun request may change keys that others wait for, so this goes on until no key is ready. Valkey:
+ * handleClientsBlockedOnKeys.
  *
  * A blocked client costs nothing but memory. There is one timer for all, and a change of a key costs one look-up while
  * any client waits for keys, and none otherwise. A client that leaves a queue early is only marked as dead, so
@@ -150,15 +151,15 @@ export class BlockedClients implements DatabaseListener {
   }
 
   /**
-   * This server has become a replica: what clients wait for may never come here.
+   * This server has become a replica: unblocks clients with an error. Valkey: disconnectOrRedirectAllBlockedClients.
    *
-   * @param redirect - The error that sends a client to another server; null if it is not to be sent there.
+   * @param redirect - Returns the MOVED or REDIRECT error for a client; null to disconnect it instead.
    */
   disconnectAll(redirect: (blocked: BlockedRequest) => Refusal | null): void {
     for (const client of this.clients.values()) {
       const { waiting: blocked } = client;
       if (blocked === null || (client.options.readonlyMode && !blocked.entry.isWrite)) continue;
-      // Who changes roles in a cluster waits for the end of the change itself.
+      // A CLUSTER command that causes the role change waits for its completion.
       if (blocked.entry.command.spec.group === 'cluster') continue;
       const redirected = blocked.isAcknowledged === null ? redirect(blocked) : null;
       const error = redirected ?? UNBLOCKED_BY_ROLE;
@@ -171,7 +172,11 @@ export class BlockedClients implements DatabaseListener {
     }
   }
 
-  /** The slots of a cluster have changed. @param refuse - The error for a client that waits for keys here in vain. */
+  /**
+   * Unblocks the clients whose keys this node no longer serves. Valkey: clusterRedirectBlockedClientIfNeeded.
+   *
+   * @param refuse - Returns the MOVED or CLUSTERDOWN error for a client; null if it may keep waiting.
+   */
   redirectAll(refuse: (blocked: BlockedRequest) => Refusal | null): void {
     for (const { waiting: blocked } of this.clients.values()) {
       const error = blocked?.isAcknowledged === null ? refuse(blocked) : null;

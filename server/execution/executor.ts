@@ -1,4 +1,7 @@
-/** Runs requests: through the gate, then the command itself, then all that counts, times and reports it. */
+/**
+ * Runs requests: the gate's checks, the command, then statistics, MONITOR and propagation. Valkey: processCommand and
+ * call.
+ */
 import type { Command } from '../../datatypes/command/command.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
@@ -39,9 +42,14 @@ import { SHORT_REQUEST_BYTES, Timing } from './timing.js';
 import type { UnitTime } from './unit-time.js';
 import type { WatchedKeys } from './watched-keys.js';
 
-/** Codes of errors that tell a client where to send its request instead, or that no server has its keys now. */
+/** Errors that redirect a client, or say that the cluster cannot serve its keys now. */
 const REDIRECTION_CODES: ReadonlySet<string> = new Set([
-  ...['REDIRECT', 'MOVED', 'ASK', 'TRYAGAIN', 'CROSSSLOT', 'CLUSTERDOWN'],
+  'REDIRECT',
+  'MOVED',
+  'ASK',
+  'TRYAGAIN',
+  'CROSSSLOT',
+  'CLUSTERDOWN',
 ]);
 
 export interface ExecutorParts {
@@ -70,7 +78,7 @@ export interface ExecutorParts {
 export class Executor implements CommandRunner {
   readonly timing: Timing;
   readonly suspended: SuspendedCommands;
-  /** Gets all requests in place of `execute`; null when no test watches. */
+  /** Gets all requests in place of `execute`; set only by the test API. */
   interceptor: Interceptor | null = null;
   running: CommandEntry | null = null;
 
@@ -86,13 +94,13 @@ export class Executor implements CommandRunner {
   private readonly call: ClientCall;
   private readonly rerunCall: ClientCall;
   private readonly queuedCall: ClientCall;
-  /** The client whose next command need not pass the gate in this turn, if it takes the fast path; else null. */
+  /** The client for which `Gate.allowsFastPath` has held in this turn; null after any request that passed the gate. */
   private fastPathClient: Client | null = null;
-  /** Whether each command of that client must be checked: its user's rights, the slot of its key, `maxmemory`. */
+  /** Whether each command of that client still needs a check of ACL, its key's slot, or `maxmemory`. */
   private isLimited = false;
   /** Whether that client may only read. */
   private isReadOnly = false;
-  /** The count of error replies up to which they are attributed: EXEC does not fail when one of its commands does. */
+  /** How many error replies are already counted for some command: EXEC does not fail when one of its commands does. */
   private attributedErrors = 0;
 
   constructor(context: ServerContext, parts: ExecutorParts) {
@@ -126,7 +134,7 @@ export class Executor implements CommandRunner {
     this.timing.endTurn();
   }
 
-  /** Runs a request. An error that nobody foresaw gets an error reply, is logged and counted. */
+  /** Runs a request. An unexpected exception is logged and counted, and the client gets an error reply. */
   serve(client: Client, request: Request, entry = this.parts.commands.resolve(request)): void {
     const { reply } = this.clients;
     const sentBytes = client.stats.netOutputBytes;
@@ -290,7 +298,7 @@ export class Executor implements CommandRunner {
     const { pause, replicaLimits } = this.parts;
     const { reply } = call;
     reply.resp = client.resp;
-    // The replica that asks for the stream gets an answer, but no other command's reply has a place there.
+    // Read before the command, so that PSYNC gets its reply. After that, a reply would corrupt the replication stream.
     const { isReplica } = client;
     const wantsReply = client.options.replyMode === ReplyMode.on && !isReplica;
     const unwantedFrom = wantsReply ? null : reply.defer();
@@ -351,7 +359,7 @@ export class Executor implements CommandRunner {
     if (transaction?.isOpen) transaction.abort();
     if (!entry?.isExec) return replies.error(client, refused);
     watchedKeys.endTransaction(client);
-    // The client goes elsewhere, and does not ask why the transaction was dropped.
+    // A redirection is sent as it is, not wrapped in EXECABORT, so that the client can follow it.
     replies.error(
       client,
       REDIRECTION_CODES.has(refused.code) ? refused : transactionRefused(refused),
@@ -377,7 +385,7 @@ export class Executor implements CommandRunner {
   }
 
   /**
-   * Runs a command that may run, and counts and times it.
+   * Runs a command that has passed the gate, and counts and times it.
    *
    * Nothing is thrown once it has begun: what a command did stays done, is propagated and has its reply, even if what
    * follows fails.
@@ -427,7 +435,7 @@ export class Executor implements CommandRunner {
     effects.end(call.request, dirtyBefore);
   }
 
-  /** Shows a command that ran to MONITOR. */
+  /** Sends a command that has run to all MONITOR clients. */
   private feedMonitors(call: ClientCall, entry: CommandEntry): void {
     const { monitors } = this.parts;
     if (monitors.count > 0 && !entry.isHiddenFromMonitors && call.blocked === null) {
@@ -474,7 +482,7 @@ export class Executor implements CommandRunner {
     if (executing?.mustObey) this.reportDivergence(executing, reply.lastError, entry.fullName);
   }
 
-  /** A request failed that had run on another server. */
+  /** A request of the primary, or of the source of a slot migration, has failed here. */
   private reportDivergence(client: Client, error: Refusal, command: string): void {
     (client.slotSource ?? this.parts.primaryStream).requestFailed(error, command);
   }
@@ -507,7 +515,7 @@ export class Executor implements CommandRunner {
     this.parts.accounting.record(call, entry, usec, replyBytes);
   }
 
-  /** A command threw. When it was no refusal, the error is all of its reply. */
+  /** A command threw. Unless it was a `Refusal`, its partial reply is dropped, and an internal error sent instead. */
   private failed(call: ClientCall, entry: CommandEntry, error: unknown, replyStart: number): void {
     if (error instanceof Refusal) {
       call.reply.error(error);
@@ -544,7 +552,7 @@ export class Executor implements CommandRunner {
     if (this.pushes.isWaiting) this.pushes.release(client);
   }
 
-  /** No command runs any more, however the last request ended. */
+  /** Resets the state of the running command, however the last request ended. */
   abandonTurn(): void {
     this.running = null;
     this.clients.executing = null;

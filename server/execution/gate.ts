@@ -1,4 +1,4 @@
-/** The gate: whether a request may run now. All reasons against it stand here, in the order of the real server. */
+/** The gate: all checks of whether a request may run now, in the order of Valkey's processCommand. */
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { KEYS_FROM_MONITOR, NOAUTH, notWhileSubscribed } from '../../protocol/refusals/clients.js';
 import { commandNotAllowed, notInTransaction } from '../../protocol/refusals/commands.js';
@@ -52,7 +52,7 @@ export interface GateParts {
   readonly tracking: Pick<Tracking, 'clientCount' | 'limit'>;
 }
 
-/** A debugger's session on the data itself: other clients have to wait for its end. */
+/** A synchronous Lua debugging session: other clients wait until it ends. */
 export interface ExclusiveSession {
   /** Whether the client's request has to wait; if so, the client is held. */
   holds(client: Client): boolean;
@@ -118,8 +118,8 @@ export class Gate {
 
   /**
    * Whether a command that takes the fast path (`CommandEntry.takesFastPath`) may run without `refuse`, and no other
-   * part has to know of it. Such commands change none of this: the next one of the same turn need not ask again.
-   * Rights, slots and `maxmemory` differ from request to request: the caller checks those.
+   * part has to know of it. Such commands change none of this: the next one of the same turn need not ask again. ACL,
+   * slots and `maxmemory` differ from request to request: the caller checks those.
    */
   allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
@@ -142,7 +142,10 @@ export class Gate {
     return dataset.isAsyncLoading && !demands.runsWhileAsyncLoading;
   }
 
-  /** A change that cannot be saved is refused, unless the primary has made it already. */
+  /**
+   * MISCONF: writes are refused after a disk error, except those of the primary. Valkey:
+   * writeCommandsDeniedByDiskError.
+   */
   private refuseUnsaved(client: Client, entry: CommandEntry, demands: Demands): Refusal | null {
     const refusal = this.diskRefusal;
     if (refusal === null) return null;
@@ -164,7 +167,7 @@ export class Gate {
     return rdbSaveFailed(name === 'redis' ? 'Redis' : 'Valkey');
   }
 
-  /** `replica-ignore-disk-write-errors`: whether a replica goes on without its disk, or ends. */
+  /** `replica-ignore-disk-write-errors`: whether a replica applies writes that it cannot persist, or exits. */
   private applyUnsaved(entry: CommandEntry): void {
     const { clock, config, log, shutdown } = this.context;
     if (!config.values.replicaIgnoreDiskWriteErrors && entry.isWrite) {
@@ -178,7 +181,7 @@ export class Gate {
     log.warning('Replica is applying a command even though it is unable to write to disk.');
   }
 
-  /** A request that names no command: perhaps not even meant for this server. */
+  /** An unknown command. If it looks like HTTP, the connection is closed. */
   private refuseUnknown(client: Client, request: Request): Refusal {
     if (isHttp(request)) {
       this.logAttack(client.transport?.remoteAddress ?? '');
@@ -208,7 +211,7 @@ export class Gate {
   }
 }
 
-/** A web browser was made to talk to this server: requests of HTTP begin like that, and no command. */
+/** Cross-protocol scripting: no command is named `POST` or `Host:`, but lines of an HTTP request begin so. */
 function isHttp(request: Request): boolean {
   const start = request.starts[0] as number;
   const end = request.ends[0] as number;

@@ -1,8 +1,8 @@
 /**
- * Commands left unfinished: a slow script and the EXEC around it, or MIGRATE and the script or EXEC around it.
+ * Suspended commands: a slow script and the EXEC around it, or MIGRATE and the script or EXEC around it.
  *
- * The event loop goes on while they wait, and other clients are served. The commands stay open until the innermost has
- * ended: then they are counted and timed, and their unit of effects ends. Only one request at a time can be unfinished.
+ * The event loop goes on while they wait, and other clients are served. When the innermost has ended, they are counted
+ * and timed, and their execution unit ends. Only one request at a time can be suspended.
  */
 import { INTERNAL_ERROR } from '../../protocol/refusals/common.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
@@ -51,7 +51,7 @@ export interface SuspendedParts {
 }
 
 export class SuspendedCommands {
-  /** Whether the running commands are being left: from `suspend` until all of them have returned. */
+  /** Whether the stack is unwinding: from `suspend` until all running commands have returned. */
   isSuspending = false;
 
   private readonly context: ServerContext;
@@ -70,13 +70,13 @@ export class SuspendedCommands {
     this.runner = runner;
   }
 
-  /** The command that runs is left unfinished: so are the commands around it. */
+  /** Suspends the running command, and with it the commands around it. */
   suspend(): void {
     if (!this.isSuspending) this.addedCount = 0;
     this.isSuspending = true;
   }
 
-  /** Keeps a command that is being left. */
+  /** Saves the state of a command while the stack unwinds. */
   add(call: ClientCall, entry: CommandEntry, start: CallStart): void {
     const kept = this.parts.makeCall(call.client, call.isFromScript ? call.reply : undefined);
     kept.isFromScript = call.isFromScript;
@@ -144,7 +144,7 @@ export class SuspendedCommands {
     this.runner.running = left.outer;
   }
 
-  /** A command that fails by an error that nobody foresaw has ended too. */
+  /** An unexpected exception also ends the command, with an error reply. */
   private hasEnded(proceed: () => boolean): boolean {
     try {
       return proceed();

@@ -1,9 +1,8 @@
 /**
- * The time that TIME replies with.
+ * The reply of TIME.
  *
- * All commands of a script or transaction get the same: when it began. But once a script is so slow that other clients
- * are served meanwhile, the time goes on for it. Otherwise a script that waits by TIME would never end. For keys, time
- * stands still all through.
+ * Within a script or transaction it is frozen at their start. Once a script is busy, so that other clients are served,
+ * it advances again: otherwise a script that polls TIME would never end. For expiry, time stays frozen throughout.
  */
 import type { ServerContext } from '../context/context.js';
 

@@ -103,7 +103,7 @@ export class WatchedKeys implements KeyListener {
     for (const item of this.table.itemsIn(other)) this.exchanged(item, one);
   }
 
-  /** A key's database got the contents of another; `former` has what it had. */
+  /** SWAPDB has changed the contents of the key's database; `former` now has the old ones. */
   private exchanged(item: WatchedKey, former: Database): void {
     const wasThere = this.entryOf(item, former) !== NONE;
     const isThere = this.entryOf(item) !== NONE;
@@ -116,7 +116,7 @@ export class WatchedKeys implements KeyListener {
     }
   }
 
-  /** A key changed: the client's transaction will fail, so it need not watch any more. */
+  /** A watched key has changed: EXEC will fail, so the client need not watch any more. Valkey: touchWatchedKey. */
   private touch(client: Client): void {
     markDirty(client);
     this.unwatchAll(client);

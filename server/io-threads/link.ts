@@ -41,8 +41,8 @@ export const ToThread = {
   destroy: 3,
   pauseReading: 4,
   resumeReading: 5,
-  /** See `Transport.gatherPackets`. */
-  gatherPackets: 6,
+  /** See `Transport.disableNoDelay`. */
+  disableNoDelay: 6,
   /** Have the system look whether the peer is there. With the number of seconds as a text. */
   keepAlive: 7,
   /** The last message about a closed connection: the thread may use the number for another one. */

@@ -86,7 +86,7 @@ export class ThreadConnection {
     if (kind === ToThread.confirm) this.confirm();
     else if (kind === ToThread.end) transport?.end();
     else if (kind === ToThread.destroy) socket?.destroy();
-    else if (kind === ToThread.gatherPackets) transport?.gatherPackets();
+    else if (kind === ToThread.disableNoDelay) transport?.disableNoDelay();
     else if (kind === ToThread.keepAlive) {
       socket?.setKeepAlive(true, Number(bytes.toString('latin1', start, end)) * 1000);
     } else if (kind === ToThread.pauseReading) {

@@ -180,8 +180,8 @@ export class ThreadTransport implements ThreadedConnection {
     this.parts.events.closed(this);
   }
 
-  gatherPackets(): void {
-    this.tell(ToThread.gatherPackets);
+  disableNoDelay(): void {
+    this.tell(ToThread.disableNoDelay);
   }
 
   keepAlive(seconds: number): void {

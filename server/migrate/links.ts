@@ -1,9 +1,9 @@
-/** The connections of MIGRATE to other servers. They stay open for a while, as the next key often goes the same way. */
+/** MIGRATE's cache of connections, which stay open for ten seconds after use. Valkey: migrateGetSocket. */
 import type net from 'node:net';
 import type { ServerContext } from '../context/context.js';
 import { MigrateLink } from './link.js';
 
-/** Connections that are kept at most, and for how long without use. */
+/** The size of the cache, and how long an idle connection stays in it. */
 const MAX_LINKS = 64;
 const KEPT_MS = 10_000;
 const CHECK_MS = 1000;

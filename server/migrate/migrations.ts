@@ -1,9 +1,9 @@
 /**
- * MIGRATE: sends keys to another server, and deletes those that it has accepted.
+ * MIGRATE: sends keys to the target with RESTORE, and deletes those that it has accepted. Valkey: migrateCommand.
  *
- * The real server stands still until the other one has answered. Here the event loop goes on. The command stays open
- * meanwhile, with the transaction or script around it: see `SuspendedCommands`. A pause sees to it that no key changes.
- * Reads go on, except during a transaction or script, whose first half nobody may see: then all requests wait.
+ * Valkey blocks until the target has replied. Here the event loop goes on, and the command is suspended, with the
+ * transaction or script around it: see `SuspendedCommands`. A write pause keeps the keys unchanged. Within a
+ * transaction or script reads are paused too, as they would see half of it.
  */
 import { EventClass } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
@@ -32,18 +32,18 @@ export interface MigrateOptions {
   readonly port: string;
   /** The database on the other server. */
   readonly database: bigint;
-  /** How long the other server may neither take nor send anything. */
+  /** The timeout for any single read or write. */
   readonly timeoutMs: number;
   /** COPY: the keys stay here too. */
   readonly keepsKeys: boolean;
   readonly replaces: boolean;
   /** The arguments of AUTH: a password, or a user and a password; none to send no AUTH. */
   readonly credentials: readonly Uint8Array[];
-  /** Those of the request that exist. */
+  /** The keys of the request that exist. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** How it went. */
+/** The result of a transfer. */
 interface Outcome {
   /** The keys that the other server has accepted. */
   readonly accepted: readonly Uint8Array[];
@@ -90,7 +90,7 @@ export class Migrations {
     });
   }
 
-  /** The server closes: what is under way never ends. */
+  /** The server closes: a pending MIGRATE is never resumed. */
   stop(): void {
     this.isStopped = true;
     this.links.closeAll();
@@ -98,7 +98,7 @@ export class Migrations {
 
   private async run(order: MigrateOptions, db: Database): Promise<Outcome> {
     try {
-      // The other server may only have closed a connection that was open for long: so there is a second try.
+      // The target may have closed a cached connection, so a failure is retried once.
       return (
         (await this.send(order, db, true)) ?? (await this.send(order, db, false)) ?? UNREACHABLE
       );
@@ -156,7 +156,7 @@ export class Migrations {
   private end(client: Client, finish: (call: ClientCall) => void): void {
     const { executor, pause, scripts, turns } = this.parts;
     turns.runFor(client, () => {
-      // Others go on after this turn.
+      // Paused clients resume after this turn.
       pause.end('migrate');
       executor.suspended.resume(client, (call) => {
         finish(call);

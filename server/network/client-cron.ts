@@ -1,4 +1,4 @@
-/** Looks after each client once a second: closes idle ones, checks soft output limits, fits buffers, notes memory. */
+/** Visits each client once a second: idle timeout, soft output limit, buffer sizes and memory. Valkey: clientsCron. */
 
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
@@ -7,8 +7,8 @@ import type { ServerContext } from '../context/context.js';
 import { HIGHEST_HZ } from '../context/cron.js';
 import { RecentPeak } from '../metrics/recent-peak.js';
 
-/** Fewer clients are not worth a tick. */
-const FEWEST_PER_TICK = 5;
+/** The minimum number of clients that a tick visits. */
+const MIN_CLIENTS_PER_TICK = 5;
 const MAX_PER_TICK = 200;
 const IDLE_BEFORE_SHRINK_MS = 2000;
 
@@ -30,17 +30,17 @@ export class ClientCron {
     context.cron.every('clients', () => this.checkSome(context.cron.hz));
   }
 
-  /** For INFO: how often a second the real server would look after clients, so as to have at most 200 at a time. */
+  /** For INFO: the rate at which Valkey would visit clients, so as to have at most 200 per tick. */
   get hz(): number {
     let { hz } = this.context.cron;
     while (this.clients.size / hz > MAX_PER_TICK && hz < HIGHEST_HZ) hz *= 2;
     return Math.min(hz, HIGHEST_HZ);
   }
 
-  /** Looks after so many clients that each comes up once a second, when called `hz` times a second. */
+  /** Visits enough clients that each comes up once a second, when called `hz` times a second. */
   private checkSome(hz: number): void {
     const { size } = this.clients;
-    const count = Math.max(Math.min(FEWEST_PER_TICK, size), Math.ceil(size / hz));
+    const count = Math.max(Math.min(MIN_CLIENTS_PER_TICK, size), Math.ceil(size / hz));
     for (let i = 0; i < count; i++) {
       const client = this.next();
       if (client !== null) this.check(client);

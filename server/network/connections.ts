@@ -18,7 +18,7 @@ import { TlsTransport } from './tls-transport.js';
 import type { Turns } from './turns.js';
 
 const READ_BUFFER_BYTES = 64 * 1024;
-/** Who comes to a Unix socket comes from this machine. */
+/** Clients of a Unix socket count as local. */
 const LOCAL = '127.0.0.1';
 /** The most that TLS puts into one record, and so into one `data` event. */
 const TLS_RECORD_BYTES = 16 * 1024;
@@ -28,11 +28,11 @@ export interface ThreadedConnection extends Transport {
   /** Null with TLS before the end of the handshake, and when nobody was let in. */
   client: Client | null;
   readonly remotePort: number;
-  /** Has the system ask a silent peer every so often whether it is still there. */
+  /** Turns on TCP keep-alive with this interval. */
   keepAlive(seconds: number): void;
 }
 
-/** What the owner of such connections says of them. */
+/** The events that the I/O threads report for their connections. */
 export interface ThreadedConnectionEvents {
   accepted(connection: ThreadedConnection): void;
   /** The handshake of TLS is done. @param names - In the certificate of the peer. */
@@ -44,8 +44,8 @@ export interface ThreadedConnectionEvents {
   /** @param reason - For the log. */
   failed(connection: ThreadedConnection, reason: string): void;
   /**
-   * The connection is closed, or will be as soon as the last replies are written: who has got those may count on it that
-   * the client is gone.
+   * The connection is closed, or will be once its last replies are written. A peer that has read those may rely on the
+   * client being gone.
    */
   closed(connection: ThreadedConnection): void;
 }
@@ -58,7 +58,7 @@ export interface ConnectionsParts {
 }
 
 export class Connections {
-  /** Looks after connections that other threads have accepted. */
+  /** Handles the events of connections that I/O threads have accepted. */
   readonly inThreads: ThreadedConnectionEvents = {
     accepted: (connection) => this.attempt(connection, () => this.acceptInThread(connection)),
     secured: (connection, names) =>
@@ -129,7 +129,7 @@ export class Connections {
     );
   }
 
-  /** Closes the connections of those who are not clients yet. */
+  /** Closes the connections that are still in their TLS handshake. */
   closeHandshakes(): void {
     for (const accepted of this.handshakes) {
       this.handshakes.delete(accepted);
@@ -138,7 +138,7 @@ export class Connections {
   }
 
   private admitSecure(socket: TLSSocket): void {
-    const refused = this.refuseStranger(socket.remoteAddress);
+    const refused = this.refuseByProtectedMode(socket.remoteAddress);
     if (refused === null) this.serveSecure(socket);
     else this.refuse(socket, refused);
   }
@@ -164,11 +164,11 @@ export class Connections {
 
   /** Returns the error for a client that is not let in, otherwise null. */
   private refuseClient(ip: string | undefined): Refusal | null {
-    return this.isFull ? MAX_CLIENTS : this.refuseStranger(ip);
+    return this.isFull ? MAX_CLIENTS : this.refuseByProtectedMode(ip);
   }
 
   /** Protected mode: returns the error for a client from elsewhere, otherwise null. */
-  private refuseStranger(ip = ''): Refusal | null {
+  private refuseByProtectedMode(ip = ''): Refusal | null {
     const { protectedMode } = this.context.config.values;
     if (!protectedMode || !this.parts.authentication.needsNoPassword) return null;
     return isLoopback(ip) ? null : PROTECTED_MODE;
@@ -180,7 +180,7 @@ export class Connections {
     accepted.end(refused.bytes, () => accepted.destroy());
   }
 
-  /** Before the handshake of TLS the client could not read why. */
+  /** Closes without an error reply, which the peer could not read before the TLS handshake. */
   private refuseHandshake(accepted: { destroy(): void }): void {
     this.context.stats.rejectedConnections++;
     accepted.destroy();
@@ -196,10 +196,10 @@ export class Connections {
   /**
    * Serves this server's primary over a connection that this server opened.
    *
-   * @param early - What it has sent already.
+   * @param buffered - What it has sent already.
    * @param database - The one that is selected.
    */
-  servePrimary(socket: net.Socket, early: Buffer, database: number): Client {
+  servePrimary(socket: net.Socket, buffered: Buffer, database: number): Client {
     const rest = socket.read() as Buffer | null;
     socket.removeAllListeners();
     const isSecure = 'encrypted' in socket;
@@ -213,7 +213,7 @@ export class Connections {
     client.limits.isStream = true;
     client.limits.maxBulkBytes = Number.MAX_SAFE_INTEGER;
     const { turns } = this.parts;
-    for (const bytes of [early, rest]) {
+    for (const bytes of [buffered, rest]) {
       if (bytes?.length) turns.receive(client, bytes, bytes.length);
     }
     return client;
@@ -229,7 +229,7 @@ export class Connections {
     const client = clients.connect(connection);
     connection.client = client;
     this.countUntilClosed(socket);
-    this.follow(socket, client);
+    this.watchSocket(socket, client);
     return client;
   }
 
@@ -247,7 +247,7 @@ export class Connections {
       const readsOn = turns.roundRobin.readsOn(client, bytes.length >= TLS_RECORD_BYTES);
       if (!readsOn) socket.pause();
     });
-    this.follow(socket, client);
+    this.watchSocket(socket, client);
     return client;
   }
 
@@ -260,8 +260,8 @@ export class Connections {
     log.verbose(`TLS: Auto-authenticated client as ${user}`);
   }
 
-  /** Looks after a client's connection to its end. */
-  private follow(socket: net.Socket, client: Client): void {
+  /** Handles the events of a client's socket until it closes. */
+  private watchSocket(socket: net.Socket, client: Client): void {
     socket.on('end', () => this.ended(client));
     socket.on('error', (error) => this.failed(client, tlsErrorText(error)));
     socket.on('close', () => this.forget(client));
@@ -314,7 +314,7 @@ export class Connections {
 
   private admitInThread(connection: ThreadedConnection, names: UserNames): void {
     if (!this.handshakes.delete(connection)) return;
-    const refused = this.refuseStranger(connection.remoteIp);
+    const refused = this.refuseByProtectedMode(connection.remoteIp);
     if (refused !== null) return this.refuseInThread(connection, refused);
     const client = this.parts.clients.connect(connection);
     connection.client = client;

@@ -1,5 +1,6 @@
 /**
- * From bytes to requests: what a client sends is parsed, and its requests are run one by one.
+ * From bytes to requests: what a client sends is parsed, and its requests are run one by one. Valkey:
+ * processInputBuffer.
  *
  * Whole requests run straight from the read buffer. Only a request that is not whole, or has to wait, is copied to the
  * client's own buffer.

@@ -14,7 +14,7 @@ import { addressOf, systemError } from '../context/network.js';
 import { Connections, type ConnectionsParts } from './connections.js';
 
 /** Accepted by every system, and reduced to the system's own limit. */
-const HIGHEST_BACKLOG = 32_767;
+const MAX_BACKLOG = 32_767;
 
 /** An address to listen on. */
 export interface ListeningAddress {
@@ -114,7 +114,7 @@ export class Listener {
     }
   }
 
-  /** Accepts connections again on one of `tcpSockets` that only other threads have listened on, and do no more. */
+  /** Takes back one of `tcpSockets` after the I/O threads have stopped listening on it. */
   reopen(one: ListeningSocket): void {
     try {
       one.server = this.serve(one);
@@ -127,12 +127,12 @@ export class Listener {
   }
 
   /**
-   * The number of connections that may wait to be accepted. Node accepts only one per round of the event loop, so more
-   * of them wait than in the real server. The default is therefore the system's limit.
+   * The number of connections that may wait to be accepted. Node accepts only one per iteration of the event loop, so
+   * more of them wait than in the real server. The default is therefore the system's limit.
    */
   get backlog(): number {
     const { config } = this.context;
-    return config.isDefault('tcp-backlog') ? HIGHEST_BACKLOG : config.values.tcpBacklog;
+    return config.isDefault('tcp-backlog') ? MAX_BACKLOG : config.values.tcpBacklog;
   }
 
   /** The port at which clients reach this server, with TLS or without; 0 if there is none. */

@@ -20,7 +20,9 @@ export interface BindAddress {
 
 /** Codes of errors for an address, or a family of addresses, that this machine does not have. */
 export const UNAVAILABLE_ADDRESS_CODES = [
-  ...['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'],
+  'EADDRNOTAVAIL',
+  'EAFNOSUPPORT',
+  'EPROTONOSUPPORT',
   // In Deno an IPv6 socket accepts IPv4 too, so `::` is already in use when `*` was bound before.
   ...('deno' in process.versions ? ['EADDRINUSE'] : []),
 ];

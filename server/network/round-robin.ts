@@ -3,7 +3,7 @@
  *
  * A client may send megabytes of requests, and Node reads up to 2 MB from one socket before it looks at the next. So a
  * client's turn is over after some requests. The rest waits in the client's buffer, and its socket is not read, until
- * the other clients have had their turn: in the next round of the event loop. As on the real server, which reads 16 KB
+ * the other clients have had their turn: in the next iteration of the event loop. As on the real server, which reads 16 KB
  * in a turn, no turn ends before that: shorter pipelines run as a whole.
  *
  * Clients inside the process do not take turns: their callers wait until all is done.
@@ -18,7 +18,7 @@ import type { Timing } from '../execution/timing.js';
 const TURN_BYTES = 16 * 1024;
 const TURN_REQUESTS = 400;
 const TURN_MS = 1;
-/** The most that is read of a primary that has to wait. */
+/** How much of the primary's stream is buffered while the primary is held. */
 const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 export interface RoundRobinParts {
@@ -36,7 +36,7 @@ export class RoundRobin {
   private requestsLeft = 0;
   /** On the scale of `Clock.elapsedMs`. */
   private endsAtMs = 0;
-  /** Connections that had come when the last turns began, and rounds since then that brought more. */
+  /** The count of connections when the last turns began, and the iterations since then that accepted more. */
   private connectionsBefore = 0;
   private roundsForConnections = 0;
   /** The client whose socket had more than one read takes: the next read belongs to the same turn. */
@@ -55,7 +55,7 @@ export class RoundRobin {
     this.readOnFor = null;
     this.bytesLeft = TURN_BYTES;
     this.requestsLeft = TURN_REQUESTS;
-    // The executor may have looked at the clock long ago.
+    // The executor's last reading of the clock may be old.
     this.endsAtMs = this.context.clock.elapsedMs() + TURN_MS;
   }
 
@@ -71,7 +71,7 @@ export class RoundRobin {
     return this.requestsLeft <= 0 || this.parts.executor.timing.lastReadMs >= this.endsAtMs;
   }
 
-  /** Lets a client go on in the next round. */
+  /** Lets a client go on in the next iteration. */
   postpone(client: Client): void {
     if (client.input.awaitsTurn) return;
     client.input.awaitsTurn = true;
@@ -89,7 +89,7 @@ export class RoundRobin {
    * @param hasMore - Whether there was more to read than the last read took.
    */
   readsOn(client: Client, hasMore: boolean): boolean {
-    // A primary has no limit for its input. While it has to wait, the rest stays with it: see `PrimaryStream`.
+    // A primary has no query buffer limit, so stop reading while it is held. `PrimaryStream` resumes.
     if (client.isPrimary && client.paused && client.input.end > MAX_HELD_BYTES) return false;
     if (hasMore && this.isOver) this.postpone(client);
     this.readOnFor = hasMore ? client : null;
@@ -97,10 +97,10 @@ export class RoundRobin {
   }
 
   /**
-   * Whether clients are connecting: they go first. Node accepts one in a round, the real server up to
-   * `max-new-connections-per-cycle`. So as many rounds may pass before the next turns begin.
+   * Whether to accept more connections before the next turns. Node accepts one per iteration and Valkey up to
+   * `max-new-connections-per-cycle`, so that many iterations may pass.
    */
-  private letsMoreIn(): boolean {
+  private acceptsMoreFirst(): boolean {
     const { config, stats } = this.context;
     const hasNew = stats.connectionsReceived !== this.connectionsBefore;
     this.connectionsBefore = stats.connectionsReceived;
@@ -111,9 +111,9 @@ export class RoundRobin {
   }
 
   private next(): void {
-    // Replies of the last round are sent before the next turns begin.
+    // Replies of the last iteration are sent before the next turns begin.
     this.flush();
-    if (this.letsMoreIn()) return this.schedule();
+    if (this.acceptsMoreFirst()) return this.schedule();
     const clients = this.waiting;
     this.waiting = [];
     for (const client of clients) {
@@ -129,7 +129,7 @@ export class RoundRobin {
   }
 
   /**
-   * The client has ended its side: its last requests run now, and their replies are sent before Node ends the other.
+   * The client has half-closed: its last requests run now, and their replies are sent before Node closes the socket.
    */
   finish(client: Client): void {
     while (client.input.awaitsTurn && !client.closed) this.runNextTurn(client);

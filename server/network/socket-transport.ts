@@ -72,7 +72,7 @@ export class SocketTransport implements Transport {
     this.socket.uncork();
   }
 
-  gatherPackets(): void {
+  disableNoDelay(): void {
     this.socket.setNoDelay(false);
   }
 

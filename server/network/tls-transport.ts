@@ -5,8 +5,8 @@ export class TlsTransport extends SocketTransport {
   override readonly isSecure = true;
 
   /**
-   * Node reports only in the next round of the event loop that it has written. So that the server's reply buffer need
-   * not wait for it, replies are copied: next to encrypting them, that costs nothing.
+   * Node reports only in the next iteration of the event loop that it has written. So that the server's reply buffer
+   * need not wait for it, replies are copied: next to encrypting them, that costs nothing.
    */
   override send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const isWaiting = this.unsentBytes > 0;

@@ -1,7 +1,7 @@
 /**
  * Turns: a client is served from `begin` to `end`, whatever event brought its requests.
  *
- * In a turn requests run one by one. At its end the replies are sent, and clients go on that the turn has unblocked.
+ * In a turn requests run one by one. At its end the replies are sent, and the clients that it has unblocked resume.
  */
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Request } from '../../protocol/request.js';
@@ -73,7 +73,7 @@ export class Turns {
       this.input.receive(client, bytes, end, start);
       this.end(client);
     } catch (error) {
-      this.breakOff(client, error);
+      this.closeAfterError(client, error);
     }
   }
 
@@ -84,7 +84,7 @@ export class Turns {
       this.input.run(client, request, entry);
       this.end(client);
     } catch (error) {
-      this.breakOff(client, error);
+      this.closeAfterError(client, error);
     }
   }
 
@@ -96,7 +96,7 @@ export class Turns {
       work();
       this.end(client);
     } catch (error) {
-      this.breakOff(client, error);
+      this.closeAfterError(client, error);
     }
   }
 
@@ -138,16 +138,16 @@ export class Turns {
   }
 
   /** A turn failed outside of its requests: its client is closed. */
-  private breakOff(client: Client, error: unknown): void {
+  private closeAfterError(client: Client, error: unknown): void {
     this.clients.serving = null;
     if (client.mustObey) (client.slotSource ?? this.parts.primaryStream).endTurn(client);
     this.keyspace.forgetHashes();
     this.executor.abandonTurn();
-    this.clients.breakOff(client, error);
+    this.clients.closeAfterError(client, error);
     this.clients.reply.discard();
   }
 
-  /** Lets unblocked clients go on, unless a turn or background work is under way: then its end does. */
+  /** Resumes unblocked clients, unless a turn or background work is running: that resumes them when it ends. */
   resumeIfIdle(): void {
     if (!this.isServing && !this.context.background.isRunning) this.resumeAll();
   }

@@ -56,7 +56,7 @@ export class AofLoader {
   private transaction: Request[] | null = null;
   /** The requests of the running transaction that have not run yet, in reverse order. */
   private rest: Request[] = [];
-  /** Where the data stands in the replication stream; null when the files do not tell. */
+  /** The replication ID and offset of the loaded data; null unless the last file ends with a `#REPL` annotation. */
   position: StreamPosition | null = null;
   /** The number of error replies before the running request. */
   private errorsBefore = 0;
@@ -255,7 +255,7 @@ export class AofLoader {
   private readEnd({ annotationBefore, fileBytes, offset }: AofReader, name: string): void {
     this.position =
       annotationBefore && readPositionLine(annotationBefore.text, annotationBefore.offset);
-    // To half an annotation, the next request would be added.
+    // Cut off half an annotation, or the next request would be appended to it.
     if (offset < fileBytes) this.cut(name, offset);
   }
 

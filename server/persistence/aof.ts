@@ -155,7 +155,7 @@ export class Aof {
     return true;
   }
 
-  /** The server starts without an AOF: says so where the files on disk do not fit `appendonly`. */
+  /** No AOF was loaded at the start: warns if the files on disk do not match `appendonly`. */
   noteStartFromRdb(hasRdb: boolean): void {
     const { config, log } = this.context;
     const { appendonly, dbfilename } = config.values;
@@ -350,15 +350,15 @@ export class Aof {
     return REFUSED;
   }
 
-  /** All data is about to be replaced: the files are of no use until `resume`. */
+  /** A full sync is about to replace the dataset: turns the AOF off until `resume`. */
   suspend(): void {
     if (this.state !== 'off') this.turnOff();
   }
 
   /**
-   * Begins anew with the data as it is now, unless the file is on or not wanted.
+   * Restarts the AOF from the current dataset, if `appendonly` is set and it is off. Valkey: restartAOFAfterSYNC.
    *
-   * @param rdbPath - An RDB file of just this data: it becomes the base. Without one, a rewrite makes the base.
+   * @param rdbPath - An RDB file of exactly this dataset, to reuse as the base. Without one, a rewrite makes the base.
    */
   resume(rdbPath: string | null = null): void {
     const { appendonly, aofUseRdbPreamble } = this.context.config.values;
@@ -497,7 +497,7 @@ export class Aof {
     );
   }
 
-  /** The server ends: notes where the data stands in the replication stream, so that it can go on from there. */
+  /** At shutdown: appends the replication ID and offset, so that a partial resync is possible after the restart. */
   writePosition(): void {
     this.flush();
     const { writeError, syncError } = this.writer;

@@ -34,11 +34,11 @@ export interface LoadRules {
   readonly dropsExpired: boolean;
   /** Whether the primary was told that it may leave out the checksum. */
   readonly mayLackChecksum?: boolean;
-  /** Where the data goes, in place of the server's databases and function libraries. */
+  /** `repl-diskless-load swapdb`: where the data goes, in place of the server's databases and function libraries. */
   readonly tempData?: LoadedData;
 }
 
-/** Data that was loaded beside that of the server. */
+/** A dataset that is loaded while the server still has its old one. */
 export interface LoadedData {
   readonly databases: readonly Database[];
   /** The source of each function library. */
@@ -70,7 +70,7 @@ export class Loading {
   loadedBytes = 0;
   /** Memory that the server which wrote the file was using, in bytes. */
   rdbUsedMemory = 0;
-  /** Where the data stands in the replication stream, if the file tells: 0 and an empty ID if it does not. */
+  /** The auxiliary fields `repl-stream-db`, `repl-id` and `repl-offset`: 0 and an empty ID if the file has none. */
   position = { database: 0, id: '', offset: 0 };
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
@@ -78,7 +78,7 @@ export class Loading {
 
   private readonly context: ServerContext;
   private readonly parts: LoadingParts;
-  /** Changes when a load ends. One that finds another number after a pause was cancelled meanwhile. */
+  /** Incremented when a load ends. A load that finds it changed after a pause has been cancelled. */
   private generation = 0;
   /** Whether the server starts with this data. */
   private isStarting = false;
@@ -161,7 +161,7 @@ export class Loading {
     if (generation !== this.generation) throw new LoadFailure(false);
   }
 
-  /** Has a load in slices give up before its next slice. It then touches nothing any more. */
+  /** Cancels a sliced load: it throws before its next slice, and changes nothing more. */
   cancel(): void {
     this.generation++;
   }

@@ -1,8 +1,8 @@
 /**
- * FAILOVER: this primary hands its role to one of its replicas, and then follows it.
+ * FAILOVER: this primary swaps roles with one of its replicas. Valkey: updateFailoverStatus.
  *
- * Writes are held until a replica has all of them. Then this server asks it for the stream, with a word that makes it a
- * primary. Since both have the same data, neither needs a full sync.
+ * Writes are paused until a replica has acknowledged all of them. Then this server becomes its replica, and sends
+ * `PSYNC ... FAILOVER`, which promotes it. Both have the same offset, so neither needs a full sync.
  */
 
 import type { PrimaryAddress } from '../../replication/handshake.js';
@@ -20,7 +20,7 @@ export interface FailoverOptions {
   readonly target: PrimaryAddress | null;
   /** How long to wait for a replica; 0 means for ever. */
   readonly timeoutMs: number;
-  /** Whether the target takes over after that time even if it lacks writes. */
+  /** FORCE: after the timeout, the target is promoted even if it lags. */
   readonly isForced: boolean;
 }
 
@@ -106,7 +106,7 @@ export class Failover {
     this.context.lifecycle.failoverCompleted();
   }
 
-  /** Gives up: this server is the primary again, or still. */
+  /** Aborts the failover: this server stays a primary, or becomes one again. Valkey: abortFailover. */
   abort(reason: string): void {
     this.context.log.notice(`FAILOVER to ${this.targetName} aborted: ${reason}`);
     if (this.state === 'failover-in-progress') this.parts.primaryLink.promote();

@@ -1,4 +1,4 @@
-/** The input of a connection that begins with lines: takes them off one by one, and then whatever follows. */
+/** Buffers the input of a connection that begins with lines, and may continue with binary data. */
 const LF = 0x0a;
 const CR = 0x0d;
 const NO_BYTES = Buffer.alloc(0);

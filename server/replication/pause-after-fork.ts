@@ -1,9 +1,8 @@
 /**
- * DEBUG PAUSE-AFTER-FORK: stops the whole process in the middle of a full sync, until it gets the signal SIGCONT. So
- * tests bring about rare orders of events.
+ * DEBUG PAUSE-AFTER-FORK: stops the process in the middle of a full sync until SIGCONT, so that tests can force races.
  *
- * A primary stops when it has sent all data, which in the real server another process does meanwhile. A replica stops
- * before it asks for the stream, while the data comes over a second connection.
+ * A primary stops after it has sent the RDB, because in Valkey the child would go on sending. A replica stops in a
+ * dual-channel sync, before it sends PSYNC on the main channel.
  */
 import type { LogWriter } from '../log/log.js';
 
@@ -15,7 +14,7 @@ export class PauseAfterFork {
     this.log = log;
   }
 
-  /** Stops here, if that is wanted. */
+  /** Sends SIGSTOP to this process, if the DEBUG command has asked for it. */
   stopIfWanted(): void {
     if (!this.isWanted) return;
     this.log.notice('Process is about to stop.');

@@ -1,8 +1,8 @@
 /**
- * The replication stream of this server, and its replicas: carries out what `Replicas` decides.
+ * This server's replication IDs, offset and backlog, and the I/O for its replicas that `Replicas` asks for.
  *
  * On a primary the stream is what commands propagate. On a replica it is what came from the primary: see
- * primary-link.ts.
+ * replica/primary-stream.ts.
  */
 
 import { nextTick } from '../../datatypes/event-loop.js';
@@ -48,7 +48,7 @@ export interface ReplicationParts {
   readonly pause: Pick<Pause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
-  /** These two are made later than this. */
+  /** These two are constructed after this part. */
   readonly failover: { readonly state: string };
   readonly cluster: { readonly isHandingOver: boolean } | null;
 }
@@ -56,7 +56,7 @@ export interface ReplicationParts {
 export class Replication implements ReplicasHost {
   readonly replicas: Replicas;
   readonly ids: ReplicationIds;
-  /** The stream; null until the first replica comes, or this server is one. */
+  /** The backlog and the replicas' output; null until the first replica connects, or this server becomes one. */
   buffer: ReplicationBuffer | null = null;
 
   /** Numbers of syncs since the start, for INFO. */
@@ -68,7 +68,7 @@ export class Replication implements ReplicasHost {
   private readonly feeds = new Map<Client, Feed>();
   readonly psyncWaits: PsyncWaits;
   readonly pauseAfterFork: PauseAfterFork;
-  /** Writes what commands propagate into the log; null on a replica. */
+  /** Writes what commands propagate into the buffer; null on a replica. */
   private sink: StreamSink | null = null;
   /** See `offset`. */
   private offsetBefore = 0;
@@ -77,9 +77,9 @@ export class Replication implements ReplicasHost {
   private pingedAtMs = 0;
   /** When the last replica left, on the scale of `Clock.elapsedMs`; -1 while there is one. */
   private aloneSinceMs = -1;
-  /** Feeds that begin with the next round: the replies of this one come before the stream. */
+  /** Feeds that start with the next flush: +CONTINUE must be sent before the stream. */
   private readonly starting: Feed[] = [];
-  /** Whether a client waits for acknowledgements that replicas were not asked for yet. */
+  /** Whether a client in WAIT or WAITAOF needs a REPLCONF GETACK to be sent. */
   private isGetackWanted = false;
 
   constructor(context: ServerContext, parts: ReplicationParts) {
@@ -109,8 +109,8 @@ export class Replication implements ReplicasHost {
   }
 
   /**
-   * The replication offset: the length of the stream, in bytes. Without a stream, each request in the append-only file
-   * counts as one, as WAITAOF also needs to know where writes stand.
+   * The replication offset: the length of the stream, in bytes. Without a backlog, each request written to the AOF
+   * counts as one, because WAITAOF needs an offset too.
    */
   get offset(): number {
     return this.buffer?.end ?? this.offsetBefore + this.parts.aof.writer.requestsReceived;
@@ -141,7 +141,7 @@ export class Replication implements ReplicasHost {
     Object.assign(this.syncs, { full: 0, partial: 0, refused: 0 });
   }
 
-  /** Notes what a replica says of itself before it asks for the data. */
+  /** The REPLCONF options of a client, created on first use. */
   replconfOf(client: Client): Replconf {
     const replconf = this.replconfs.get(client) ?? newReplconf();
     this.replconfs.set(client, replconf);
@@ -167,10 +167,10 @@ export class Replication implements ReplicasHost {
   }
 
   /**
-   * PSYNC: the client becomes a replica, and continues if the stream has all that it lacks.
+   * PSYNC: starts a partial resync if the backlog covers it, else a full sync. Valkey: syncCommand.
    *
-   * @param from - The number of the first byte that it lacks; bytes count from 1.
-   * @returns The answer. Null if the client will get all data, which begins with the answer.
+   * @param from - The first byte that the replica lacks, counted from 1.
+   * @returns The status reply. Null for a full sync: +FULLRESYNC is sent when its snapshot begins.
    */
   handlePsync(client: Client, id: string, from: number): string | null {
     const { clock, log } = this.context;
@@ -178,7 +178,7 @@ export class Replication implements ReplicasHost {
     const name = this.nameOf(client);
     const reason = whyFullResync(this, { id, offset: from - 1 }, name);
     if (reason === null) {
-      // The stream was not kept for a replica that took too long, but it may still be there.
+      // The grace period of its RDB channel is over, yet the backlog covers it: treat it as a plain partial resync.
       if (!this.psyncWaits.has(replconf.rdbClientId)) replconf.rdbClientId = 0;
       this.syncs.partial++;
       log.notice(
@@ -199,22 +199,22 @@ export class Replication implements ReplicasHost {
     return null;
   }
 
-  /** The client becomes a replica that gets all data. @param isPrePsync - Whether it asked by SYNC. */
+  /** Makes the client a replica that waits for a BGSAVE. @param isPrePsync - Whether it sent SYNC. */
   startFullSync(client: Client, isPrePsync: boolean): void {
     const { clock, log } = this.context;
     this.syncs.full++;
     client.isReplica = true;
-    if (this.settings.replDisableTcpNodelay) client.transport?.gatherPackets();
+    if (this.settings.replDisableTcpNodelay) client.transport?.disableNoDelay();
     this.ensureBacklog();
     this.replicas.addForFullSync(client.id, this.replconfOf(client), isPrePsync, clock.elapsedMs());
     if (this.fullSync.isDiskless) {
       log.notice('Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC');
     }
-    // The request must end before its client gets any data.
+    // The request must end before the RDB is sent to its client.
     nextTick(() => this.context.attempt('while replicas were served', () => this.startSyncs()));
   }
 
-  /** 40 hexadecimal digits. The last ones count, because a test may restart the random numbers. */
+  /** A new replication ID. Its last digits are a counter, so that it is unique even if a test reseeds the generator. */
   private newId(): string {
     const count = (this.idsMade++).toString(16).padStart(COUNT_DIGITS, '0');
     return this.context.secrets.hex(40).slice(0, -COUNT_DIGITS) + count.slice(-COUNT_DIGITS);
@@ -234,14 +234,17 @@ export class Replication implements ReplicasHost {
     if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.clock.elapsedMs());
   }
 
-  /** Asks all replicas how far they are. A replica cannot: its stream is that of its primary, byte for byte. */
+  /** Sends REPLCONF GETACK to all replicas. A replica cannot: its stream is that of its primary, byte for byte. */
   sendGetack(): void {
     this.isGetackWanted = false;
     if (this.isReplica || this.buffer === null) return;
     this.appendControl(GETACK);
   }
 
-  /** Asks at the end of this round, once for all who wait. In a pause the offset stands still, so it asks after that. */
+  /**
+   * Sends one GETACK for all waiting clients before the server sleeps; not during a pause, when the offset must stand
+   * still.
+   */
   sendGetackSoon(): void {
     this.isGetackWanted = this.feeds.size > 0;
     this.parts.replies.flushSoon();
@@ -251,13 +254,16 @@ export class Replication implements ReplicasHost {
     return this.parts.pause.scope === null && !this.context.effects.isMidTransaction;
   }
 
-  /** Sends a request to all replicas at once, which changes no data. */
+  /** Sends a request that changes no data to all replicas, at once. */
   tellReplicas(request: readonly string[]): void {
     this.appendControl(encodeRequest(request));
     this.feedAll();
   }
 
-  /** Adds a request to the stream that changes no data. Half of one would garble all that follows. */
+  /**
+   * Appends a request that changes no data. If that fails, the backlog is freed: half a request would corrupt the
+   * stream.
+   */
   private appendControl(request: Uint8Array): void {
     try {
       this.buffer?.append(request, 0, request.length);
@@ -268,7 +274,10 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  /** Sends the stream to all replicas: before the replies of a round, so that nobody reads what is not on its way. */
+  /**
+   * Writes the stream to all replicas. Runs before replies are sent, so that a client sees no write before it is on its
+   * way.
+   */
   feedAll(): void {
     if (this.feeds.size === 0) return;
     if (this.isGetackWanted && this.maySendGetack) this.sendGetack();
@@ -278,7 +287,7 @@ export class Replication implements ReplicasHost {
     this.parts.replies.flushSoon();
   }
 
-  /** A change is not in the stream: replicas cannot go on from here. */
+  /** See `Lifecycle.propagationFailed`. Frees the backlog, which forces a full resync of all replicas. */
   changeLost(): void {
     if (this.sink === null) return;
     this.context.log.warning(
@@ -315,7 +324,10 @@ export class Replication implements ReplicasHost {
     this.fullSync.join(new RdbTransfer(client, context));
   }
 
-  /** Tells a replica that all data comes, and at which offset the stream goes on behind it. The log keeps that. */
+  /**
+   * Sends +FULLRESYNC or `$ENDOFF`, and holds the stream from `offset` on. Valkey:
+   * replicationSetupReplicaForFullResync.
+   */
   private announceFullResync(client: Client, buffer: ReplicationBuffer, offset: number): void {
     const { replies } = this.parts;
     const replica = this.replicas.get(client.id);
@@ -331,7 +343,7 @@ export class Replication implements ReplicasHost {
     }
   }
 
-  /** Tells where the stream has to go on behind the data: over the replica's first connection. */
+  /** `$ENDOFF` tells an RDB channel from where to send PSYNC on the main channel. */
   private endOffsetLine(client: Client, offset: number): string {
     const { context, ids } = this;
     const database = context.lifecycle.datasetExtras().replication?.database ?? 0;
@@ -358,7 +370,7 @@ export class Replication implements ReplicasHost {
   }
 
   loaded(): void {
-    // In a cluster, a replica at offset 0 counts as one without data: clients are not told of it.
+    // A PING moves the offset: CLUSTER SLOTS leaves out replicas at offset 0, as having no data.
     if (this.buffer?.end === 0) this.ping();
   }
 
@@ -378,7 +390,7 @@ export class Replication implements ReplicasHost {
     this.parts.clients.closeNow(client);
   }
 
-  /** A replica sent a command that has a reply: it takes itself for another client, and is disconnected. */
+  /** Disconnects a replica that sent a command with a reply, which would corrupt its replication stream. */
   refuseReply(client: Client, command: string, error: Refusal | null): void {
     const { log, stats } = this.context;
     const { clients } = this.parts;
@@ -393,14 +405,14 @@ export class Replication implements ReplicasHost {
     clients.closeNow(client);
   }
 
-  /** The place in the stream where the data stands now: a replica with a copy of the data goes on from here. */
+  /** The current position, from which a replica with a copy of the dataset gets a partial resync. */
   positionForReplica(): ReplicationPosition {
     const { end } = this.ensureBacklog();
     this.sink?.forgetDatabase();
     return { id: this.ids.id, offset: end };
   }
 
-  /** The stream of a primary begins, with a new history, when the first replica comes. */
+  /** Creates the backlog for the first replica, with a new ID: earlier writes were in no stream. */
   private ensureBacklog(): ReplicationBuffer {
     if (this.buffer !== null) return this.buffer;
     this.ids.reset(this.newId());
@@ -430,14 +442,14 @@ export class Replication implements ReplicasHost {
     this.sink = null;
   }
 
-  /** This server has become a replica: what its commands propagate is in no stream any more. */
+  /** From now on only the primary's bytes enter the stream, not what commands propagate here. */
   becameReplica(): void {
     this.detachSink();
     if (this.buffer === null) this.openBuffer(this.offset);
     this.settingChanged();
   }
 
-  /** This server has become a primary: its own changes follow, as a new history. */
+  /** From now on this server's own writes enter the stream, under a new replication ID. */
   becamePrimary(): void {
     const buffer = this.buffer ?? this.openBuffer(this.offset);
     buffer.dropUnapplied();
@@ -451,7 +463,7 @@ export class Replication implements ReplicasHost {
     this.settingChanged();
   }
 
-  /** Where the data stands now, for an RDB file; null without a stream. @param database - Selected by the primary. */
+  /** The position to record in an RDB file; null without a backlog. @param database - Selected by the primary. */
   positionIn(database: number): { database: number; id: string; offset: number } | null {
     const { ids, isReplica, buffer, sink } = this;
     if (buffer === null) return null;
@@ -460,8 +472,8 @@ export class Replication implements ReplicasHost {
   }
 
   /**
-   * The server starts with data from this place in a stream. As a primary it begins a new history, in which replicas
-   * can go on from there.
+   * The dataset loaded at the start stands at this position. A primary takes a new ID and keeps this one as its second,
+   * so that its replicas get a partial resync.
    */
   resume({ id, offset }: ReplicationPosition): void {
     const { ids, isReplica } = this;
@@ -473,27 +485,27 @@ export class Replication implements ReplicasHost {
     this.aloneSinceMs = this.context.clock.elapsedMs();
   }
 
-  /** The history goes on under another ID, which replicas learn when they connect again. */
+  /** Continues under a new replication ID. Replicas are disconnected, to learn it with their next PSYNC. */
   shiftId(id: string): void {
     if (id === this.ids.id) return;
     this.ids.shift(id, this.offset);
     this.dropReplicas('the replication ID has changed');
   }
 
-  /** The stream has come to `count` bytes before what was added to the log: so much has not been applied. */
+  /** Advances a replica's offset: all that came from the primary is applied, but for the last `count` bytes. */
   markApplied(count: number): void {
     this.buffer?.setUnapplied(count);
     if (this.feeds.size > 0) this.parts.replies.flushSoon();
   }
 
-  /** All data was replaced by that at a place of another history. */
+  /** After a full sync: takes the primary's ID and offset, with an empty backlog. */
   adoptPosition({ id, offset }: ReplicationPosition): void {
     this.ids.reset(id);
     this.openBuffer(offset);
     this.dropReplicas('all data was replaced');
   }
 
-  /** The data is no longer that of its place in the stream: nobody may go on from there, after a restart neither. */
+  /** The dataset no longer matches its offset: a new ID prevents any partial resync, even after a restart. */
   resetIds(reason: string): void {
     this.ids.reset(this.newId());
     this.dropReplicas(reason);
@@ -503,13 +515,13 @@ export class Replication implements ReplicasHost {
     for (const replica of this.replicas.all) this.drop(replica, reason);
   }
 
-  /** Ends the stream. Replicas that are left connect again, and get all data. */
+  /** Remaining replicas are disconnected, and need a full resync. Valkey: freeReplicationBacklog. */
   private freeBacklog(): void {
     if (this.buffer === null) return;
     this.offsetBefore = this.offset - this.parts.aof.writer.requestsReceived;
     this.detachSink();
     this.buffer = null;
-    // Changes from now on are in no stream, so this history must not be continued.
+    // Further writes are in no stream, so PSYNC must not accept the old ID.
     this.resetIds('the replication stream has ended');
   }
 
@@ -544,7 +556,7 @@ export class Replication implements ReplicasHost {
       this.dropTimedOut(replica);
     }
     this.fullSync.removeUnwantedFile();
-    // A replica keeps its place in the stream, and passes on what its primary sends, and nothing else.
+    // A replica never frees its backlog, and adds no PING to its primary's stream.
     if (this.isReplica) return;
     if (this.replicas.all.length === 0) return this.freeBacklogIfUnused(nowMs);
     if (nowMs - this.pingedAtMs >= replPingReplicaPeriod * 1000) this.ping();

@@ -1,4 +1,6 @@
-/** SHUTDOWN waits until all replicas have the whole stream, for up to `shutdown-timeout`. Meanwhile nobody writes. */
+/**
+ * SHUTDOWN pauses writes, and waits up to `shutdown-timeout` for all replicas to catch up. Valkey: isReadyToShutdown.
+ */
 import type { Timer } from '../../datatypes/clock.js';
 import type { Replica } from '../../replication/replicas.js';
 import type { Pause } from '../clients/pause.js';
@@ -43,7 +45,7 @@ export class ShutdownWait {
     const { clock, config, log } = this.context;
     const { pause, replication } = this.parts;
     const { shutdownTimeout } = config.values;
-    // Without what is sent below to ask the replicas.
+    // Read before GETACK, which advances it.
     const { offset } = replication;
     this.offset = offset;
     if (options.has('now') || shutdownTimeout === 0 || this.lagging(offset).length === 0) {

@@ -6,7 +6,7 @@
  */
 import { grantSlots, takeSlots } from '../../cluster/administration.js';
 import { broadcastPong } from '../../cluster/gossip.js';
-import { SHORTEST_GRANT_MS } from '../../server/cluster/slot-migration/job.js';
+import { MIN_GRANT_MS } from '../../server/cluster/slot-migration/job.js';
 import type { ModelNode } from './model-node.js';
 import type { World } from './world.js';
 
@@ -35,10 +35,10 @@ export function moveAtomically(world: World, target: ModelNode, slot: number): v
   world.note(`slot ${slot} moves from ${source.ip} to ${target.ip}`);
   const move = { source, target, slot };
   source.process.do((cluster) => cluster.change((state) => grantSlots(state, [slot], targetThere)));
-  const takesMs = world.random.int(2 * SHORTEST_GRANT_MS);
+  const takesMs = world.random.int(2 * MIN_GRANT_MS);
   const { process } = target;
   world.time.after(takesMs, () => {
-    if (takesMs <= SHORTEST_GRANT_MS && target.process === process) take(world, move);
+    if (takesMs <= MIN_GRANT_MS && target.process === process) take(world, move);
   });
   waitForNews(world, move);
 }

@@ -48,7 +48,7 @@ export class BlockedQueue extends TableKey {
   unblockOnNoKey = 0;
   /** Whether the key changed and its requests have not been looked at since. */
   isReady = false;
-  /** Whether its requests are being rerun: their places must not change meanwhile. */
+  /** Whether its requests are being rerun: their indexes must not change meanwhile. */
   isServed = false;
 
   private requests = new Denque<BlockedRequest>();

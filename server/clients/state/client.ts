@@ -22,12 +22,12 @@ export const INTERNAL_CLIENT_ID = 0;
 /** SCRIPT DEBUG: whether scripts are debugged on a copy of the data (YES) or on the data itself (SYNC). */
 export type DebugMode = 'copy' | 'sync';
 
-/** Another node that sends the keys of some slots, with CLUSTER MIGRATESLOTS. */
+/** The source node of a slot migration (CLUSTER MIGRATESLOTS), as a client of the target. */
 export interface SlotSource {
   /** A turn of it begins, or ends. */
   beginTurn(): void;
   endTurn(): void;
-  /** A request failed, which it did not do there: the data would differ. */
+  /** A request failed that succeeded on the source: the data would diverge. */
   requestFailed(error: Refusal, command: string): void;
 }
 
@@ -48,15 +48,15 @@ export class Client {
   db: Database;
   resp: RespVersion = 2;
   isMonitor = false;
-  /** Whether it is a replica: it has asked for the data or the stream. */
+  /** Whether it is a replica: it has sent SYNC or PSYNC. */
   isReplica = false;
   /** Whether it is this server's primary: its requests have run there, so none of them is refused. */
   isPrimary = false;
-  /** Set while it sends the keys of slots that are moving here. */
+  /** Set while it is the source of a slot import. */
   slotSource: SlotSource | null = null;
-  /** Whether it gets slots from this server. */
+  /** Whether it stands for the target of a slot export. */
   isSlotTarget = false;
-  /** Whether its requests have run on another server: this server's primary, or a source of slots. */
+  /** Whether it is this server's primary, or the source of a slot import. Valkey: mustObeyClient. */
   mustObey = false;
   /** Subscribed channels and patterns; null without any. */
   subscriptions: Subscriptions | null = null;

@@ -1,4 +1,4 @@
-/** What a client says of itself: CLIENT SETNAME, CLIENT SETINFO and CLIENT CAPA. */
+/** What a client sets with CLIENT SETNAME, CLIENT SETINFO and CLIENT CAPA. */
 
 /** Bits of `ClientIdentity.capabilities`. */
 export const CAPABILITY_REDIRECT = 1;

@@ -1,4 +1,4 @@
-/** The input of a client: bytes that it sent and that are not parsed yet. */
+/** A client's query buffer: bytes that it sent and that are not parsed yet. */
 
 import type { Request } from '../../../protocol/request.js';
 import { RequestParser } from '../../../protocol/request-parser.js';
@@ -85,8 +85,8 @@ export class ClientInput {
   }
 
   /**
-   * Gives back room that is not needed: all that is free when the client is idle, else what is much more than the last
-   * requests took.
+   * Frees unused capacity: all of it when the client is idle, else what far exceeds its recent requests. Valkey:
+   * clientsCronResizeQueryBuffer.
    */
   shrink(isIdle: boolean): void {
     const { bytes, end } = this;

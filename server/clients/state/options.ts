@@ -1,4 +1,4 @@
-/** What a client has chosen for its connection. RESET takes all of it back. */
+/** The modes of a connection. RESET restores their defaults. */
 
 /** CLIENT REPLY. After CLIENT REPLY SKIP the mode is `skipNext`, and during the next command `skip`. */
 export const ReplyMode = { on: 0, off: 1, skipNext: 2, skip: 3 } as const;
@@ -14,6 +14,6 @@ export class ClientOptions {
   isImportSource = false;
   /** READONLY. */
   readonlyMode = false;
-  /** ASKING: the next command, or the whole transaction that it begins, may use slots that are on their way here. */
+  /** ASKING: the next command, or the whole transaction that it begins, may use importing slots. */
   isAsking = false;
 }

@@ -1,4 +1,4 @@
-/** What is counted and noted of a client, mostly for CLIENT LIST. */
+/** A client's statistics, mostly for CLIENT LIST. */
 import type { Command } from '../../../datatypes/command/command.js';
 
 export class ClientStats {

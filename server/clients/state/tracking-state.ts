@@ -1,4 +1,4 @@
-/** Client-side caching as one client asked for it. */
+/** One client's state of CLIENT TRACKING (client-side caching). */
 
 import type { Client } from './client.js';
 import type { Named, SortedNames } from './sorted-names.js';
@@ -16,7 +16,7 @@ export interface TrackingOptions {
 export interface TrackingState extends TrackingOptions {
   /** The prefixes of the BCAST mode; none is the beginning of another. They stay when tracking is turned on again. */
   readonly prefixes: SortedNames<Prefix>;
-  /** Whether the client that should get the messages was gone when the last one was sent. */
+  /** Whether the REDIRECT target was gone when the last invalidation was sent. */
   isBroken: boolean;
   /** Whether CLIENT CACHING was called for the next command. */
   cachingChosen: boolean;

@@ -19,8 +19,8 @@ export interface Transport extends ReplySink {
   readonly socketPath: string;
   /** Sends what the network takes at once of `bytes[start, end)`. Returns how many bytes those are. */
   sendSome(bytes: Uint8Array, start: number, end: number): number;
-  /** Lets the system gather small writes into fewer packets, which arrive up to 40 ms later. */
-  gatherPackets(): void;
+  /** Turns TCP_NODELAY off, for `repl-disable-tcp-nodelay`: fewer packets, which arrive up to 40 ms later. */
+  disableNoDelay(): void;
   /** Closes at once. Unsent bytes are lost. */
   destroy(): void;
   /** Closes when everything is sent. */

@@ -1,4 +1,4 @@
-/** Picks those requests out of what is propagated that change keys of some slots. */
+/** Filters the propagated requests for those that write to the migrating slots. */
 
 import { RequestArguments } from '../../../datatypes/command/arguments.js';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';
@@ -29,7 +29,7 @@ export class ChangeFeed implements PropagationSink {
   private readonly parser = new RequestParser();
   private readonly request = new Request();
   private readonly args = new Arguments();
-  /** The database that the other node has selected; -1 when that is not known. */
+  /** The database that the target has selected; -1 when that is not known. */
   private selected = -1;
 
   constructor(parts: ChangeFeedParts) {
@@ -38,7 +38,7 @@ export class ChangeFeed implements PropagationSink {
   }
 
   write(database: number, bytes: Uint8Array, start: number, end: number): void {
-    // MULTI and EXEC belong to no database. The other node shows nothing of the slots until it has everything.
+    // MULTI and EXEC are dropped: the target hides the slots until it has everything, so atomicity is kept.
     if (database < 0) return;
     const { parser, parts, request } = this;
     parser.rewind(start);

@@ -1,9 +1,9 @@
 /**
- * Moves slots away: the source's part.
+ * The source's side of an atomic slot migration.
  *
- * The target gets a snapshot of the slots, as requests, and all changes since. Once it has nearly everything, writes to
- * these slots wait here. The target gets the last changes, and leave to take the slots. When it says on the bus that it
- * has them, clients that waited are sent there.
+ * The target gets a snapshot of the slots, as requests, and then a stream of their changes. When it has nearly caught
+ * up, writes to these slots are paused here. The target gets the last changes, and FAILOVER-GRANTED. Once it claims the
+ * slots on the cluster bus, the paused clients are redirected there.
  */
 
 import type net from 'node:net';
@@ -25,16 +25,16 @@ import type { SnapshotJob } from '../../context/dataset-gate.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { ServerCluster } from '../cluster.js';
 import { ChangeFeed } from './change-feed.js';
-import { type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
+import { type JobEnd, MIN_GRANT_MS, type SlotJob } from './job.js';
 import { ExportLink } from './link.js';
 import { TargetTransport } from './target-client.js';
 
-/** Writes wait for at most so many times `cluster-manual-failover-timeout`. */
+/** The write pause lasts at most this multiple of `cluster-manual-failover-timeout`. */
 const PAUSE_FACTOR = 2;
-/** A target that was so often found near enough gets the slots. */
+/** After this many ticks in a row with little lag, writes are paused anyway: see `pauseIfNearlyDone`. */
 const NEAR_TICKS = 10;
-/** So long before that ends, other nodes are asked whether the target has taken them. ms. */
-const NEWS_MS = 1000;
+/** This long before the pause ends, a PONG is broadcast to learn who owns the slots. ms. */
+const OWNER_PROBE_MS = 1000;
 
 export interface ExportParts {
   readonly clients: Pick<Clients, 'connect' | 'forget'>;
@@ -48,7 +48,7 @@ export interface ExportParts {
   readonly ended: (job: SlotExport) => void;
 }
 
-/** Writes keys as requests, and after the last one that this was the last. */
+/** Writes keys as requests, followed by SNAPSHOT-EOF. */
 class SlotEncoder extends AofEncoder {
   override head(): void {}
 
@@ -67,12 +67,12 @@ export class SlotExport implements SnapshotJob {
   private client: Client | null = null;
   private feed: ChangeFeed | null = null;
   private run: SnapshotRun | null = null;
-  /** Until when writes to the slots wait, on the scale of `Clock.elapsedMs`; 0: they do not. */
+  /** The end of the write pause, on the scale of `Clock.elapsedMs`; 0 without one. */
   private pausedUntilMs = 0;
-  /** How often in a row hardly anything was left to send. */
+  /** Ticks in a row in which less was left to send than was sent since the tick before. */
   private nearTicks = 0;
-  /** Whether others were asked who has the slots now. */
-  private hasAsked = false;
+  /** Whether the PONG of `awaitNewOwner` was broadcast. */
+  private hasProbed = false;
 
   constructor(context: ServerContext, parts: ExportParts, job: SlotJob) {
     this.context = context;
@@ -80,7 +80,7 @@ export class SlotExport implements SnapshotJob {
     this.job = job;
   }
 
-  /** The one in progress. */
+  /** The snapshot in progress; null without one. */
   get snapshot(): Snapshot | null {
     return this.run?.snapshot ?? null;
   }
@@ -90,7 +90,7 @@ export class SlotExport implements SnapshotJob {
     return this.run !== null;
   }
 
-  /** The target cannot get all data. */
+  /** Fails the job, because the target would lack data. */
   abort(): void {
     this.fail('Failed to perform snapshot');
   }
@@ -235,7 +235,7 @@ export class SlotExport implements SnapshotJob {
     link.sendChanges();
   }
 
-  /** The target gets a change. If it is too slow for all that changes, the move fails. */
+  /** Queues a write for the target. Beyond the hard output limit of replicas, the migration fails. */
   private addChange(bytes: Uint8Array): void {
     const { config, log } = this.context;
     const { hardBytes } = config.values.clientOutputBufferLimit.replica;
@@ -253,10 +253,10 @@ export class SlotExport implements SnapshotJob {
   }
 
   /**
-   * Makes writes to the slots wait once no more is left to send than `slot-migration-max-failover-repl-bytes`.
+   * Pauses writes to the slots once the target lags by no more than `slot-migration-max-failover-repl-bytes`.
    *
-   * Under a steady load that may never be so. After a second in which the target was always so near that the rest would
-   * be gone in 100 ms, that is enough.
+   * Under a steady load that may never happen. So it is also enough if, for a second, the lag was never more than what
+   * is sent in 100 ms.
    */
   private pauseIfNearlyDone(): void {
     const { context, job, link, parts } = this;
@@ -293,8 +293,8 @@ export class SlotExport implements SnapshotJob {
     const { job, link } = this;
     if (job.state !== 'failover-paused') return this.fail('Unexpected state machine transition');
     if (this.isPauseOver) return this.fail('Unpaused before failover completed');
-    this.pauseFor(SHORTEST_GRANT_MS);
-    // Once the target has the slots, their keys are deleted here, but not there.
+    this.pauseFor(MIN_GRANT_MS);
+    // When the target owns the slots, their keys are deleted here. Those deletions must not reach it.
     this.stopFeed();
     const { state } = this.parts.cluster;
     grantSlots(state, job.ranges, state.nodes.get(job.nodes?.target ?? '') ?? null);
@@ -307,7 +307,7 @@ export class SlotExport implements SnapshotJob {
     this.feed = null;
   }
 
-  /** Does what is due. Called ten times a second. @param isSecond - Whether a second has passed. */
+  /** Checks timeouts, and advances the job. Called every 100 ms. @param isSecond - Whether an ACK is due. */
   tick(isSecond: boolean): void {
     const { context, job } = this;
     const silentSeconds = context.clock.now() / 1000 - job.acknowledgedAtSeconds;
@@ -319,15 +319,15 @@ export class SlotExport implements SnapshotJob {
     else if (job.state === 'waiting-to-pause') this.pauseIfNearlyDone();
     else if (job.state === 'failover-paused' && this.isPauseOver) {
       return this.fail('Timed out before streaming completed');
-    } else if (job.state === 'failover-granted') this.waitForNews();
+    } else if (job.state === 'failover-granted') this.awaitNewOwner();
     if (isSecond && SENDS_ACK.has(job.state)) this.link?.send('CLUSTER', 'SYNCSLOTS', 'ACK');
   }
 
-  /** The target may have taken the slots. Until this node knows, writes to them wait. */
-  private waitForNews(): void {
-    if (!this.hasAsked && this.pauseLeftMs < NEWS_MS) {
-      this.hasAsked = true;
-      // It names the slots as those of this node. Whoever knows that they are not says so.
+  /** The target may already own the slots: writes stay paused until this node learns of it, or the pause ends. */
+  private awaitNewOwner(): void {
+    if (!this.hasProbed && this.pauseLeftMs < OWNER_PROBE_MS) {
+      this.hasProbed = true;
+      // The PONG claims the slots for this node: any node that knows a newer owner replies with UPDATE.
       this.parts.cluster.now.change(broadcastPong);
     }
     if (!this.isPauseOver) return;
@@ -351,7 +351,7 @@ export class SlotExport implements SnapshotJob {
 
   private lost(): void {
     if (this.client !== null) this.parts.clients.forget(this.client);
-    // When the target may take the slots, it may have done so.
+    // After FAILOVER-GRANTED the target may own the slots, so a lost connection does not fail the job.
     if (this.job.isOver || this.job.state === 'failover-granted') return;
     this.context.log.notice(`Slot migration ${this.job} connection lost`);
     this.fail(
@@ -380,7 +380,7 @@ export class SlotExport implements SnapshotJob {
   }
 }
 
-/** The states in which the target is told once a second that this node is there. */
+/** The states in which the target is sent an ACK each second. */
 const SENDS_ACK: ReadonlySet<string> = new Set([
   'waiting-to-snapshot',
   'replicating',

@@ -1,8 +1,8 @@
 /**
- * Takes slots from another node: the target's part.
+ * The target's side of an atomic slot migration.
  *
- * The source is a client whose requests are obeyed like those of a primary. Until the slots belong to this node, their
- * keys are hidden. If the move fails, they are deleted.
+ * The source is a client whose requests are obeyed like those of a primary. Until this node owns the slots, their keys
+ * are hidden. If the migration fails, they are deleted.
  */
 
 import { takeSlots } from '../../../cluster/administration.js';
@@ -17,7 +17,7 @@ import type { ServerContext } from '../../context/context.js';
 import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
 import { errorForLog } from '../../log/user-data.js';
 import type { ServerCluster } from '../cluster.js';
-import { type ImportState, type JobEnd, SHORTEST_GRANT_MS, type SlotJob } from './job.js';
+import { type ImportState, type JobEnd, MIN_GRANT_MS, type SlotJob } from './job.js';
 
 export interface ImportParts {
   readonly cluster: ServerCluster;
@@ -38,7 +38,7 @@ const EXPECTED = {
   'failover-granted': 'failover-requested',
 } as const satisfies Record<string, ImportState>;
 
-/** What the source says about the move. */
+/** The CLUSTER SYNCSLOTS subcommands by which the source advances the job. */
 export type SourceMessage = keyof typeof EXPECTED;
 
 export class SlotImport implements SlotSource {
@@ -48,7 +48,7 @@ export class SlotImport implements SlotSource {
   private readonly parts: ImportParts;
   /** The source; null on a replica, which gets the keys from its primary, and when the move is over. */
   private client: Client | null;
-  /** When the source last sent something, on the scale of `Clock.elapsedMs`, and when it was asked for the slots. */
+  /** When the source last sent something, and when REQUEST-FAILOVER was sent; on the scale of `Clock.elapsedMs`. */
   private heardAtMs: number;
   private askedAtMs = 0;
 
@@ -61,7 +61,7 @@ export class SlotImport implements SlotSource {
     if (client === null) return;
     client.slotSource = this;
     client.mustObey = true;
-    // The reply to ESTABLISH is written before this counts.
+    // The reply to ESTABLISH is still sent: this takes effect after it.
     client.options.replyMode = ReplyMode.off;
   }
 
@@ -100,7 +100,8 @@ export class SlotImport implements SlotSource {
     const { job } = this;
     if (job.state !== EXPECTED[message]) return this.fail('Unexpected state machine transition');
     if (message === 'snapshot-eof') {
-      // The real server believes so, whatever the snapshot selected last. As a target it would write changes elsewhere.
+      // A Valkey source assumes database 0 here, whatever the snapshot selected last. A Valkey target would misplace
+      // its writes.
       if (this.client !== null) this.client.db = this.context.keyspace.databases[0] as Database;
       this.context.log.notice(
         `Slot migration ${job} successfully received slot snapshot. Beginning incremental stream...`,
@@ -111,8 +112,8 @@ export class SlotImport implements SlotSource {
       this.send('REQUEST-FAILOVER');
       this.askedAtMs = this.heardAtMs;
       job.moveTo('failover-requested');
-    } else if (this.heardAtMs - this.askedAtMs > SHORTEST_GRANT_MS) {
-      // It was on its way for so long that the source may have gone on to serve writes.
+    } else if (this.heardAtMs - this.askedAtMs > MIN_GRANT_MS) {
+      // The grant was delayed so long that the source may have ended its write pause.
       this.fail('The source granted the slots too long ago');
     } else {
       job.moveTo('failover-granted');
@@ -134,7 +135,7 @@ export class SlotImport implements SlotSource {
     this.end('success', '');
   }
 
-  /** Does what is due. Called ten times a second. @param isSecond - Whether a second has passed. */
+  /** Checks the timeout, and advances the job. Called every 100 ms. @param isSecond - Whether an ACK is due. */
   tick(isSecond: boolean): void {
     const { context, job } = this;
     if (!job.isInProgress || this.client === null) return;
@@ -153,7 +154,7 @@ export class SlotImport implements SlotSource {
     const { myself, slots } = this.parts.cluster.state;
     if (!job.isInProgress) return;
     if (myself.isReplica) return this.followPrimary();
-    // Nobody knows the source any more: the move was under way before this node became a primary, or started.
+    // The import has no source: it began before this node was promoted, or restarted.
     if (job.nodes === null) {
       const isNew = this.parts.cluster.state.isInWritableDelay;
       return this.fail(isNew ? 'Process restarted' : 'A failover occurred during slot import');
@@ -168,7 +169,7 @@ export class SlotImport implements SlotSource {
     );
   }
 
-  /** This node has become a replica: how the move ends is up to its primary. */
+  /** This node has become a replica: its primary decides how the import ends. */
   private followPrimary(): void {
     if (this.job.state === 'occurring-on-primary') return;
     this.job.moveTo('occurring-on-primary');

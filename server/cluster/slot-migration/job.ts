@@ -1,10 +1,10 @@
-/** The move of some slots with their keys, as CLUSTER GETSLOTMIGRATIONS shows it. */
+/** The state of one slot migration, as CLUSTER GETSLOTMIGRATIONS shows it. */
 
 import type { ServerContext } from '../../context/context.js';
 import type { SlotRanges } from './ranges.js';
 
-/** Once the target may take the slots, the source holds writes back at least for this time, in ms. */
-export const SHORTEST_GRANT_MS = 2000;
+/** After FAILOVER-GRANTED, the source pauses writes for at least this long, in ms. */
+export const MIN_GRANT_MS = 2000;
 
 /** How a job ends. */
 export type JobEnd = 'success' | 'cancelled' | 'failed';
@@ -50,12 +50,12 @@ export class SlotJob implements JobParts {
   nodes: JobParts['nodes'];
   readonly otherName: string;
   state: JobState;
-  /** Why it ended, in words; empty: there is nothing to say. */
+  /** Why it failed; otherwise empty. */
   message = '';
   /** All times are in seconds since 1970. */
   readonly createdAtSeconds: number;
   updatedAtSeconds: number;
-  /** When the other node last said that it is there. */
+  /** When the other node last sent an ACK. */
   acknowledgedAtSeconds: number;
   /** Bytes that the snapshot wrote early because commands were about to change them. */
   copyOnWriteBytes = 0;

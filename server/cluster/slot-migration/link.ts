@@ -1,8 +1,8 @@
 /**
- * The source's connection to the node that gets its slots.
+ * The source's connection to the target of a slot migration.
  *
- * Snapshot and changes share it. Changes wait here until the snapshot is sent, and as long as the network takes
- * nothing: so it is known how much the other node still lacks.
+ * Snapshot and changes share it. Changes are queued here until the snapshot is sent, and while the socket is full, so
+ * that the target's lag is known.
  */
 import type net from 'node:net';
 import { BufferPool } from '../../../persistence/durable-file.js';
@@ -42,7 +42,7 @@ export class ExportLink implements SnapshotSink {
     socket.on('data', (bytes: Buffer) => {
       this.input.add(bytes);
       for (let line = this.input.line(); line !== null; line = this.input.line()) {
-        // Of an array of words, only the words count.
+        // Skips the RESP headers of arrays and bulk strings.
         if (line !== '' && line[0] !== '*' && line[0] !== '$') received(line);
       }
     });

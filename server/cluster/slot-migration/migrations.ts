@@ -1,8 +1,8 @@
 /**
- * All moves of slots from and to this node: CLUSTER MIGRATESLOTS begins them, and CLUSTER GETSLOTMIGRATIONS lists them.
+ * Atomic slot migrations from and to this node: CLUSTER MIGRATESLOTS starts them, CLUSTER GETSLOTMIGRATIONS lists them.
  *
- * `SlotExport` and `SlotImport` each know one move. This knows what concerns all of them: the list, the clock, changes
- * in the cluster, and how long writes wait.
+ * `SlotExport` and `SlotImport` each run one job. This class has what they share: the list of jobs, the timer, changes
+ * of the cluster, and the write pause.
  */
 
 import type { ClusterNode } from '../../../cluster/node.js';
@@ -44,12 +44,12 @@ function memoryOf(all: ReadonlyMap<SlotJob, { readonly memoryBytes: number }>): 
 export class SlotMigrations {
   /** The latest first. */
   jobs: readonly SlotJob[] = [];
-  /** DEBUG SLOTMIGRATION: keeps a move from its last steps, on the source or on the target. */
+  /** DEBUG SLOTMIGRATION: holds jobs before the write pause on the source, or before the takeover on the target. */
   readonly debug = { preventsPause: false, preventsFailover: false };
 
   private readonly context: ServerContext;
   private readonly parts: SlotMigrationsParts;
-  /** Those that are not over. */
+  /** The unfinished jobs. */
   private readonly exports = new Map<SlotJob, SlotExport>();
   private readonly imports = new Map<SlotJob, SlotImport>();
   private ticks = 0;
@@ -73,12 +73,12 @@ export class SlotMigrations {
     return memoryOf(this.exports);
   }
 
-  /** The slots that are on their way here, to be written into files. */
+  /** The unfinished imports, to be recorded in RDB and AOF files. */
   get importedSlots(): readonly ImportedSlots[] {
     return [...this.imports.keys()].map(({ name, ranges }) => ({ name, ranges: ranges.ranges }));
   }
 
-  /** A file has keys of slots that were on their way to this server, or are to its primary. */
+  /** A loaded file records an unfinished import, of this server or of its primary. */
   importLoaded({ name, ranges }: ImportedSlots): void {
     if (this.jobs.some((job) => job.name === name)) return;
     this.establish(name, new SlotRanges(ranges), null, null);
@@ -116,7 +116,7 @@ export class SlotMigrations {
   }
 
   /**
-   * Begins to move slots to other nodes. All may begin: the caller has checked that.
+   * Starts an export for each target. The caller has validated them.
    *
    * @param askedBy - For the log.
    */
@@ -151,7 +151,7 @@ export class SlotMigrations {
     }
   }
 
-  /** Ends all moves away from this node. Returns whether there were any. */
+  /** CLUSTER CANCELSLOTMIGRATIONS: cancels all exports. Returns whether there were any. */
   cancel(): boolean {
     const all = [...this.exports.values()];
     for (const one of all) one.end('cancelled', '');
@@ -159,7 +159,7 @@ export class SlotMigrations {
   }
 
   /**
-   * Slots begin to move here.
+   * CLUSTER SYNCSLOTS ESTABLISH: starts an import.
    *
    * @param source - The node that they come from; null on a replica, and when the append-only file is loaded.
    * @param client - That node's connection, or null likewise.
@@ -209,21 +209,21 @@ export class SlotMigrations {
     effects.propagateBefore(database, [...words, ...message]);
   }
 
-  /** This server's primary, its append-only file or an administrator says how a move to here has ended. */
+  /** CLUSTER SYNCSLOTS FINISH, from the primary, the AOF or an administrator: ends an import. */
   finish(name: string, state: JobEnd, message: string): void {
     const one = [...this.imports.values()].find(({ job }) => job.name === name);
-    // Who only follows a move has been told to delete its keys.
+    // A replica, or an AOF being loaded, has already got the deletions of the keys.
     if (state === 'failed' && one?.job.nodes) one.fail(message);
     else one?.end(state, message);
   }
 
-  /** All data is replaced by a file's, or that of a primary: it tells by itself which slots are on the move. */
+  /** An RDB is about to replace the dataset. It records its own imports. */
   dropImports(): void {
     for (const one of this.imports.values()) one.end('failed', 'A new RDB is being loaded');
     this.jobs = this.jobs.filter(({ isOver }) => !isOver);
   }
 
-  /** FLUSHALL or FLUSHDB: it is simpler to begin again than to tell the other node. */
+  /** FLUSHALL or FLUSHDB fails all jobs: the flush is not forwarded to the other node. */
   private flushed(): void {
     for (const one of this.exports.values()) one.fail('Data was flushed');
     if (this.context.isReplica) return;
@@ -243,20 +243,23 @@ export class SlotMigrations {
     if (this.jobs.length > most) this.shortenLog(this.jobs.length - most);
   }
 
-  /** Forgets the oldest moves that are over. */
+  /** Drops the oldest finished jobs: `cluster-slot-migration-log-max-len`. */
   private shortenLog(count: number): void {
     const old = this.jobs.filter(({ isOver }) => isOver).slice(-count);
     this.jobs = this.jobs.filter((job) => !old.includes(job));
   }
 
-  /** Lets writes go on if no move needs them to wait any more. */
+  /** Ends the write pause, unless another export still needs it. */
   private endPause(): void {
     const { pause } = this.parts;
     if ([...this.exports.values()].some(({ isPausing }) => isPausing)) pause.held.release();
     else pause.end('slots');
   }
 
-  /** Whether a request that writes must wait for the end of a move. Scripts may write to keys that they do not name. */
+  /**
+   * Whether a request that writes must wait for the end of a migration. Scripts may write to keys that they do not
+   * name.
+   */
   mustWait(client: Client, entry: CommandEntry, request: Request): boolean {
     const queue = entry.isExec ? (client.transaction?.queue ?? []) : [{ entry, request }];
     if (queue.some((one) => one.entry.runsScript)) return true;

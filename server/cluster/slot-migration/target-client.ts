@@ -1,6 +1,4 @@
-/**
- * Shows the connection to a node that gets slots among the clients: CLIENT LIST names it, and CLIENT KILL closes it.
- */
+/** Represents the connection to a migration's target as a client, for CLIENT LIST and CLIENT KILL. */
 import type net from 'node:net';
 import { ProcessTransport } from '../../clients/process-transport.js';
 import type { ExportLink } from './link.js';

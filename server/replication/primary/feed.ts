@@ -1,11 +1,13 @@
-/** Sends the replication stream to one replica, from its place in the log on, as fast as the network takes it. */
+/**
+ * Sends the replication stream to one replica, from its cursor in the shared buffer, as fast as the socket takes it.
+ */
 import type { Cursor, ReplicationBuffer } from '../../../replication/replication-buffer.js';
-import { isBeyondLimit } from '../../clients/output-limits.js';
+import { exceedsOutputLimit } from '../../clients/output-limits.js';
 import type { Client } from '../../clients/state/client.js';
 import type { OutputBufferLimit } from '../../config/parameters/composite.js';
 import type { Stats } from '../../metrics/stats.js';
 
-/** What the network does not take at once is copied in pieces of this size, so that the log may go on. */
+/** What the socket does not take at once is copied in pieces of this size, as blocks of the buffer are reused. */
 const COPIED_BYTES = 64 * 1024;
 
 export class Feed {
@@ -15,9 +17,9 @@ export class Feed {
   private readonly cursor: Cursor;
   /** Whether the network has not yet taken the last piece. */
   private isWaiting = false;
-  /** Whether the replica is ready for the stream. Until then, the log only keeps it. */
+  /** Whether the replica is ready for the stream. Until then, the buffer only keeps it. */
   isReady = false;
-  /** See `isBeyondLimit`. */
+  /** See `exceedsOutputLimit`. */
   softLimitSinceMs = 0;
 
   /** @param stats - Counts what is sent. */
@@ -28,18 +30,21 @@ export class Feed {
     this.cursor = buffer.hold(offset);
   }
 
-  /** Bytes of the stream that the replica was not sent. */
+  /** Bytes of the stream not yet sent to the replica. */
   get behindBytes(): number {
     return this.buffer.end - this.cursor.offset;
   }
 
-  /** Whether too much waits. What fits in the backlog never is: else a replica could never continue. */
+  /**
+   * Whether the replica exceeds its output limit. Lag within the backlog is exempt, or a partial resync would be cut
+   * off.
+   */
   exceedsLimit(limit: OutputBufferLimit, backlogBytes: number, dateMs: number): boolean {
     const { behindBytes } = this;
-    return isBeyondLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
+    return exceedsOutputLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
   }
 
-  /** Sends what is there. */
+  /** Writes until the replica has caught up or the socket is full. */
   send(): void {
     const { client, buffer, cursor } = this;
     const { transport } = client;
@@ -57,7 +62,7 @@ export class Feed {
     buffer.dropOldBlocks();
   }
 
-  /** Hands a copy to the connection, and goes on when it has been taken. */
+  /** Queues a copy on the connection, and resumes when it is written. */
   private sendCopy(bytes: Uint8Array, start: number, end: number): void {
     const { client, cursor } = this;
     cursor.offset += end - start;

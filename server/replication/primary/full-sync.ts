@@ -1,5 +1,6 @@
 /**
- * Sends all data to replicas that wait for it: a snapshot goes straight to their connections, or through the RDB file.
+ * The primary's side of a full sync: a snapshot goes straight to the replicas' sockets (diskless), or to the RDB file
+ * and from there to each replica. Valkey: startBgsaveForReplication.
  */
 import { removeQuietly } from '../../../persistence/disk.js';
 import { OLDER_RDB_VERSION, type RdbContents } from '../../../persistence/rdb-encoder.js';
@@ -31,13 +32,13 @@ export class FullSyncSender {
   private readonly replicas: Replicas;
   private readonly pauseAfterFork: PauseAfterFork;
   private readonly nameOf: (replica: Client) => string;
-  /** The connections for which a snapshot is being made. */
+  /** The transfers that the running snapshot serves. */
   private transfers: RdbTransfer[] = [];
-  /** How the snapshot for them is used while it is made; null without one. */
+  /** Where the running snapshot is written; null without one. */
   private target: RdbTarget | null = null;
-  /** The connections to which the RDB file is being sent. */
+  /** The transfers that are sending the RDB file. */
   private readonly fileTransfers = new Set<RdbTransfer>();
-  /** Whether the RDB file was written for replicas, and it is not yet decided whether it stays. */
+  /** Whether the RDB file was written for replicas, and `removeUnwantedFile` has yet to consider it. */
   private hasOwnFile = false;
 
   constructor(context: ServerContext, parts: FullSyncSenderParts, owner: FullSyncOwner) {
@@ -101,7 +102,7 @@ export class FullSyncSender {
     this.context.log.notice(`Starting BGSAVE for SYNC with target: ${targetName} using: ${kind}`);
   }
 
-  /** Whether a snapshot goes straight to replicas: nobody can join them any more. */
+  /** Whether a diskless transfer is running, which no further replica can join. */
   get isDiskless(): boolean {
     return this.target === 'socket';
   }
@@ -125,7 +126,7 @@ export class FullSyncSender {
     }
   }
 
-  /** The network has taken all data for a replica. */
+  /** The whole RDB is written to a replica's socket. */
   private sent({ client }: RdbTransfer): void {
     const replica = this.replicas.get(client.id);
     if (replica === undefined) return;
@@ -137,7 +138,7 @@ export class FullSyncSender {
         ? `RDB transfer completed, rdb only replica (${name}) should be disconnected asap`
         : `Synchronization with replica ${name} succeeded`,
     );
-    // The second connection of a replica is closed by that one.
+    // An RDB channel is closed by the replica.
     if (isRdbOnly && !isRdbChannel) client.transport?.end();
   }
 
@@ -156,7 +157,7 @@ export class FullSyncSender {
     removeQuietly(disk, this.path);
   }
 
-  /** How many of the replicas that get all data are still connected. */
+  /** How many replicas of the running snapshot are still connected. */
   private get connectedCount(): number {
     return this.transfers.filter(({ client }) => this.replicas.get(client.id) !== undefined).length;
   }
@@ -167,7 +168,7 @@ export class FullSyncSender {
     );
   }
 
-  /** Gives up the snapshot in progress if nobody is left who needs it: the next one can then begin. */
+  /** Aborts the snapshot when its last replica has gone, unless save points have a use for the file. */
   abortIfUnneeded(): void {
     if (this.target === null || this.connectedCount > 0) return;
     const { config, log } = this.context;
@@ -183,7 +184,10 @@ export class FullSyncSender {
     this.parts.rdbSave.abort();
   }
 
-  /** Whether all data can be written in this RDB version. If not, the replicas wait, and the log says so once. */
+  /**
+   * Whether the dataset can be written in this RDB version: the older one has no TTLs of hash fields. If not, the
+   * replicas wait, and the log says so once.
+   */
   fitsRdbVersion({ parts, version }: RdbContents, replicas: readonly Replica[]): boolean {
     const { clock, config, keyspace, log } = this.context;
     if (version !== OLDER_RDB_VERSION || parts !== 'all') return true;
@@ -201,7 +205,7 @@ export class FullSyncSender {
     return false;
   }
 
-  /** Replicas that have taken none of the data for `timeoutMs`: they would hold up the snapshot for ever. */
+  /** Replicas whose socket has accepted nothing for `timeoutMs`: they would stall the snapshot for ever. */
   stuckReplicas(timeoutMs: number): readonly Replica[] {
     const nowMs = this.context.clock.elapsedMs();
     return [...this.transfers, ...this.fileTransfers]

@@ -1,17 +1,17 @@
 /**
- * Replicas that get all data over a second connection (`dual-channel-replication-enabled`): the log keeps the stream
- * for them, until they ask for it over their first connection.
+ * Dual-channel sync, on the primary: holds the stream from the offset of a replica's RDB, until its main channel sends
+ * PSYNC. Valkey: addRdbReplicaToPsyncWait.
  *
- * When the second connection has ended, they have some seconds left for that.
+ * After the RDB channel has closed, the replica has a grace period for that.
  */
 import type { ServerContext } from '../../context/context.js';
 import type { Feed } from './feed.js';
 
 export class PsyncWaits {
-  /** How long a replica may take to ask for the stream after its second connection has ended. */
+  /** How long a replica may take to send PSYNC after its RDB channel has closed. */
   graceSeconds = 5;
   private readonly context: ServerContext;
-  /** Where the stream goes on for each replica, by the ID of its second connection's client. */
+  /** The feed that holds the stream for each replica, by the client ID of its RDB channel. */
   private readonly byClient = new Map<number, Feed>();
 
   constructor(context: ServerContext) {
@@ -30,7 +30,7 @@ export class PsyncWaits {
     return this.byClient.has(client);
   }
 
-  /** The replica of this name is about to get all data. @param isFirst - Whether the log is still empty. */
+  /** The RDB transfer to this replica begins. @param isFirst - Whether the backlog is still empty. */
   add(feed: Feed, name: string, isFirst: boolean): void {
     const { client } = feed;
     this.byClient.set(client.id, feed);
@@ -39,13 +39,13 @@ export class PsyncWaits {
     if (isFirst) this.debug(`Attach replica rdb client ${client.id} to repl buf block`);
   }
 
-  /** The replica has asked for the stream, or never will: the log need not keep it here any more. */
+  /** The replica has sent PSYNC, or never will: releases its hold on the buffer. */
   end(client: number): void {
     this.byClient.get(client)?.end();
     this.byClient.delete(client);
   }
 
-  /** The second connection has ended. */
+  /** The RDB channel has closed: starts the grace period. */
   connectionEnded(client: number): void {
     if (!this.has(client)) return;
     const { clock, log } = this.context;

@@ -1,4 +1,4 @@
-/** Sends all data to replicas: straight from the snapshot, or from the RDB file. */
+/** Sends an RDB to replicas: straight from the snapshot (diskless), or from the file. */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { blockThread, loopIterations } from '../../../datatypes/event-loop.js';
 import { readFully } from '../../../persistence/disk.js';
@@ -11,11 +11,11 @@ import type { ServerContext } from '../../context/context.js';
 const FULL_BYTES = 4 * 1024 * 1024;
 const FILE_PIECE_BYTES = 256 * 1024;
 
-/** Sends bytes to a client, and counts those that the network has not taken. */
+/** Sends an RDB to one replica, and counts the bytes that its socket has not accepted yet. */
 export class RdbTransfer {
   readonly client: Client;
   unsentBytes = 0;
-  /** Whether the process waits until the network has taken everything. */
+  /** Whether `send` blocks the process until the socket has accepted everything: for `PauseAfterFork`. */
   blocks = false;
   /** When the network last took something, on the scale of `Clock.elapsedMs`. */
   takenAtMs: number;
@@ -62,7 +62,7 @@ export class RdbTransfer {
   }
 }
 
-/** Sends as much as the network takes without a pause of a second. Returns how many bytes those are. */
+/** Writes until the socket has stalled for a second. Returns the number of bytes written. */
 function sendBlocking(transport: Transport, bytes: Uint8Array): number {
   let taken = 0;
   for (let pauses = 0; taken < bytes.length && pauses < 100; pauses++) {
@@ -74,7 +74,7 @@ function sendBlocking(transport: Transport, bytes: Uint8Array): number {
   return taken;
 }
 
-/** A snapshot that goes to several replicas at once. Its length is not known before, so a mark ends it. */
+/** A diskless transfer to several replicas at once. Its size is not known in advance, so an EOF mark ends it. */
 export class DisklessTarget implements SnapshotTarget {
   private readonly transfers: readonly RdbTransfer[];
   private readonly eofMark: Buffer;

@@ -1,4 +1,4 @@
-/** Writes the data of a full sync to the RDB file, and loads that. */
+/** Writes the primary's RDB to a temporary file, renames that to `dbfilename`, and loads it. */
 import { dirname } from 'node:path';
 import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
@@ -19,7 +19,7 @@ export class DiskLoad implements RdbReceiver {
   private readonly temporaryPath: string;
   private readonly file: DiskFile;
   private writtenBytes = 0;
-  /** The last bytes that came: perhaps the mark. */
+  /** The last bytes received, to find the EOF mark. */
   private tail = '';
   /** Whether the old data is gone, at least in part. */
   private hasReplaced = false;
@@ -46,7 +46,7 @@ export class DiskLoad implements RdbReceiver {
     );
     this.writtenBytes += ofData;
     if (size >= 0) return this.writtenBytes < size ? null : bytes.subarray(ofData);
-    // Nothing follows the mark before this server has acknowledged the data.
+    // The primary sends nothing after the EOF mark until this server's first REPLCONF ACK.
     this.tail = (
       this.tail + bytes.toString('latin1', Math.max(0, bytes.length - EOF_MARK_BYTES))
     ).slice(-EOF_MARK_BYTES);

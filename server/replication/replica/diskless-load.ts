@@ -1,5 +1,6 @@
 /**
- * Loads the data of a full sync while it comes: in place of the old data, or beside it (`repl-diskless-load swapdb`).
+ * `repl-diskless-load`: parses the primary's RDB straight from the socket. It replaces the dataset as it arrives, or
+ * with `swapdb` goes into temporary databases that are swapped in at the end. Valkey: replicaLoadPrimaryRDBFromSocket.
  */
 import { Database } from '../../../datatypes/keyspace/database.js';
 import { RdbFailure, type RdbLoader } from '../../../persistence/rdb-load.js';
@@ -15,14 +16,14 @@ export class DisklessLoad implements RdbReceiver {
   private readonly header: BulkHeader;
   private readonly options: SyncOptions;
   private readonly loader: RdbLoader;
-  /** The new data, if it is loaded beside the old. */
+  /** With `swapdb`, the temporary databases and function libraries. */
   private readonly tempData: LoadedData | undefined;
-  /** Bytes taken in, those behind the data too. */
+  /** Bytes received, including those after the RDB. */
   private takenBytes = 0;
   private keysWaitedFor = 0;
-  /** Whether the data was damaged, which is logged. */
+  /** Whether the RDB was corrupt; that is already logged. */
   private isDamaged = false;
-  /** What follows the data. */
+  /** The bytes after the RDB. */
   private rest: Buffer = Buffer.alloc(0);
 
   constructor(context: ServerContext, loading: Loading, header: BulkHeader, options: SyncOptions) {
@@ -37,7 +38,7 @@ export class DisklessLoad implements RdbReceiver {
       this.tempData = { databases, functionLibraries: [] };
     } else context.dataset.beginReplace();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
-    // Clients can go on with the old data only if it is an earlier state of the new.
+    // Async loading serves reads from the old dataset, which is safe only if that is an earlier state of the new.
     loading.begin(
       Math.max(0, header.size),
       isSwapDb && options.isSameHistory ? 'async' : 'blocking',
@@ -71,7 +72,7 @@ export class DisklessLoad implements RdbReceiver {
     this.options.delay(ms);
   }
 
-  /** Loads `bytes[0, end)`; what is behind belongs to the stream. */
+  /** Loads `bytes[0, end)`; the rest belongs to the stream. */
   private load(bytes: Buffer, end: number): void {
     const { loader, loading } = this;
     let at = 0;
@@ -92,7 +93,7 @@ export class DisklessLoad implements RdbReceiver {
     if (loader.isDone) this.rest = Buffer.concat([loader.rest, bytes.subarray(at)]);
   }
 
-  /** The data ended with the mark: what follows it is the stream. */
+  /** Checks the EOF mark after the RDB. Returns the bytes of the stream behind it; null while it is incomplete. */
   private afterMark(): Buffer | null {
     if (this.rest.length < EOF_MARK_BYTES) return null;
     if (this.rest.toString('latin1', 0, EOF_MARK_BYTES) !== this.header.eofMark) {
@@ -136,7 +137,7 @@ export class DisklessLoad implements RdbReceiver {
     }
   }
 
-  /** The connection ended within the data: the log says where. */
+  /** Logs where in the RDB the connection ended. */
   private logShortRead(): void {
     if (this.isDamaged || this.loader.isDone) return;
     try {

@@ -1,8 +1,8 @@
 /**
- * A full sync: receives all data of the primary, and replaces the data of this server by it.
+ * The replica's side of a full sync: receives the primary's RDB, and replaces the dataset with it.
  *
- * `repl-diskless-load` says how. By default the data goes to a file first, which is then loaded like any RDB file. It
- * can also be loaded while it comes. Meanwhile the append-only file is off. It begins anew with the new data.
+ * By default the RDB is written to disk and then loaded; with `repl-diskless-load` it is parsed from the socket. The
+ * AOF is off during the load, and restarts with the new dataset as its base.
  */
 import { sleep, type Timer } from '../../../datatypes/clock.js';
 import type { BulkHeader } from '../../../replication/handshake.js';
@@ -17,13 +17,13 @@ const KEEP_ALIVE_MS = 1000;
 /** How often to ask the gate again whether the dataset may be replaced. */
 const GATE_CHECK_MS = 100;
 
-/** What the owner of the connection does for a sync, and is told. */
+/** What a sync needs from the link to the primary, and reports to it. */
 export interface SyncOwner extends SyncOptions {
   /** Stops reading from the primary. */
   pause(): void;
   /** Lets the primary know that this server is still there. */
   keepAlive(): void;
-  /** All data has come: what follows is the stream. */
+  /** The transfer is complete: further bytes are the replication stream. */
   received(): void;
   /** The sync is over. */
   ended(succeeded: boolean): void;
@@ -37,7 +37,7 @@ export interface FullSyncReceiverParts {
 /** A sync under way. `load` is null until its first bytes are here. */
 interface Sync {
   readonly header: BulkHeader;
-  /** Whether the data is loaded while it comes. */
+  /** Whether the RDB is parsed straight from the socket. */
   readonly isDiskless: boolean;
   readonly owner: SyncOwner;
   load: RdbReceiver | null;
@@ -46,13 +46,13 @@ interface Sync {
 const NO_BYTES = Buffer.alloc(0);
 
 export class FullSyncReceiver {
-  /** Bytes of the data that have come. */
+  /** Bytes of the RDB received so far. */
   receivedBytes = 0;
   private readonly context: ServerContext;
   private readonly parts: FullSyncReceiverParts;
   private sync: Sync | null = null;
   private timer: Timer | null = null;
-  /** Whether all data has come, and is put in place: the link is not needed for that. */
+  /** Whether the transfer is complete and the load is being finished, which does not need the link. */
   isFinishing = false;
 
   constructor(context: ServerContext, parts: FullSyncReceiverParts) {
@@ -60,17 +60,17 @@ export class FullSyncReceiver {
     this.parts = parts;
   }
 
-  /** Size of the data in bytes: -1 when it is not known, 0 without a sync. */
+  /** Size of the RDB in bytes: -1 when it is not known, 0 without a sync. */
   get totalBytes(): number {
     return this.sync?.header.size ?? 0;
   }
 
-  /** Whether the next bytes from the primary are data. */
+  /** Whether the next bytes from the primary belong to the RDB. */
   get isReceiving(): boolean {
     return this.sync !== null && !this.isFinishing;
   }
 
-  /** The next bytes from the primary are data: `receive` takes them. */
+  /** The RDB follows: its bytes go to `receive`. */
   begin(header: BulkHeader, owner: SyncOwner): void {
     const { log } = this.context;
     const source =
@@ -82,7 +82,7 @@ export class FullSyncReceiver {
     this.sync = { header, owner, isDiskless, load: null };
   }
 
-  /** Whether data that came now would be loaded while it comes. */
+  /** Whether a sync that began now would be a diskless load. Valkey: useDisklessLoad. */
   isDiskless(): boolean {
     const { config, keyspace } = this.context;
     const { replDisklessLoad } = config.values;
@@ -90,7 +90,7 @@ export class FullSyncReceiver {
     return replDisklessLoad !== 'disabled';
   }
 
-  /** Takes in bytes of the data. Returns those behind it. */
+  /** Consumes bytes of the RDB. Returns the bytes after its end. */
   receive(bytes: Buffer): Buffer {
     const { sync } = this;
     if (sync === null) return bytes;
@@ -111,7 +111,7 @@ export class FullSyncReceiver {
 
   private open({ header, isDiskless, owner }: Sync): RdbReceiver {
     const { context, parts } = this;
-    // While a script is halfway or the server is stopping, the data waits in a file.
+    // While a script is suspended or the server is stopping, the dataset must not change: fall back to disk.
     return isDiskless && context.dataset.isSettled
       ? new DisklessLoad(context, parts.loading, header, owner)
       : new DiskLoad(context, parts.loading, header);
@@ -136,7 +136,7 @@ export class FullSyncReceiver {
       this.context.effects.dirty++;
       sync.owner.ended(true);
       log.notice('PRIMARY <-> REPLICA sync: Finished with success');
-      // Before the stream goes on: the file has the data up to here.
+      // Before any of the stream is applied, so that the RDB can serve as the AOF's base.
       this.parts.aof.resume(load.path);
     } catch (error) {
       this.fail(sync, error);
@@ -151,11 +151,11 @@ export class FullSyncReceiver {
     sync.owner.ended(false);
   }
 
-  /** The link is gone, or is to go: gives up the sync, if there is one. */
+  /** Cancels the sync, if there is one, because the link is closed. */
   cancel(): void {
     const { sync } = this;
     this.end();
-    // Data that is loaded while it comes is lost with the link.
+    // A diskless load fails with its link.
     if (sync?.load?.path === null) this.logFailure('socket');
     if (!sync?.load) return;
     sync.load.discard();

@@ -1,4 +1,4 @@
-/** What a replica refuses to its clients. The gate and scripts ask. On a primary nothing is refused. */
+/** What a replica refuses to its clients: READONLY, MASTERDOWN and REDIRECT. Asked by the gate and by scripts. */
 
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import {
@@ -31,13 +31,13 @@ export class ReplicaLimits {
     );
   }
 
-  /** Whether the data may be old, and clients are not to see it. */
+  /** Whether the link is down, and `replica-serve-stale-data` is off. */
   get isStale(): boolean {
     const { config, isReplica } = this.context;
     return isReplica && !config.values.replicaServeStaleData && !this.parts.primaryLink.isUp;
   }
 
-  /** Whether a client wants to be sent to the primary. */
+  /** Whether this is a replica, and the client has sent CLIENT CAPA REDIRECT. */
   redirects(client: Client): boolean {
     const { config, isReplica } = this.context;
     // In a cluster, clients are sent to the node that has the slot.
@@ -45,17 +45,17 @@ export class ReplicaLimits {
     return (client.identity.capabilities & CAPABILITY_REDIRECT) !== 0;
   }
 
-  /** Whether the request has to wait: the server to which its client would be sent is just taking over. */
+  /** Whether a request that would get REDIRECT must wait, because the target of FAILOVER is not yet the primary. */
   holds(client: Client, demands: Demands): boolean {
     return this.parts.primaryLink.isFailoverInProgress && this.redirect(client, demands) !== null;
   }
 
-  /** The error that sends a client to the primary; null for one that does not want that. */
+  /** The REDIRECT error; null unless `redirects`. */
   redirection(client: Client): Refusal | null {
     return this.redirects(client) ? redirectTo(this.context.config.values.replicaof) : null;
   }
 
-  /** As `redirection`, for a request: only those that read or write keys are sent away. */
+  /** As `redirection`, for a request: only those that read or write keys are redirected. */
   redirect(client: Client, demands: Demands): Refusal | null {
     if (!this.redirects(client)) return null;
     const reads = demands.isRead && !client.options.readonlyMode;

@@ -1,8 +1,8 @@
 /**
- * The link of a replica to its primary: carries out what `Following` decides.
+ * A replica's link to its primary: does the I/O that `ReplicaHandshake` asks for.
  *
- * It begins as a dialogue in lines. Then all data may follow, which `DataSync` loads. What comes after that is the
- * replication stream, which `PrimaryStream` runs.
+ * After the handshake an RDB may follow, which `FullSyncReceiver` loads. Then the connection becomes a client, whose
+ * requests are the replication stream: see `PrimaryStream`.
  */
 import type net from 'node:net';
 import { nextIteration } from '../../../datatypes/event-loop.js';
@@ -30,7 +30,7 @@ import type { PrimaryStream } from './primary-stream.js';
 import { RdbChannel } from './rdb-channel.js';
 
 const TICK_MS = 1000;
-/** No line of the dialogue is longer. */
+/** The limit for a line of the handshake. */
 const MAX_LINE = 1024;
 
 export interface PrimaryLinkParts {
@@ -39,7 +39,7 @@ export interface PrimaryLinkParts {
   readonly replication: Replication;
   readonly fullSync: FullSyncReceiver;
   readonly loading: Pick<Loading, 'position'>;
-  /** The rest is made later than this. */
+  /** The remaining parts are constructed after this one. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
   readonly cluster: { readonly state: { readonly myself: { readonly id: string } } } | null;
   readonly listener: {
@@ -50,7 +50,7 @@ export interface PrimaryLinkParts {
   };
 }
 
-/** A place in the stream, and the database that is selected there. */
+/** A position in the stream, and the database that is selected there. */
 interface DatabasePosition extends ReplicationPosition {
   readonly database: number;
 }
@@ -63,16 +63,16 @@ export class PrimaryLink implements HandshakeHost {
   /** The connection until the stream begins; then the client of `PrimaryStream` has it. */
   private socket: net.Socket | null = null;
   private readonly input = new LineInput();
-  /** The connection for the data in a sync over two channels. */
+  /** The second connection of a dual-channel sync. */
   private rdbChannel: RdbChannel | null = null;
-  /** What the primary has sent of the stream before the client was made; null before the stream. */
+  /** The stream that arrived before its client exists, e.g. during a dual-channel load; null before the stream. */
   private pendingStream: Buffer[] | null = null;
   pendingBytes = 0;
-  /** The most that `pendingBytes` has been. */
+  /** The peak of `pendingBytes`. */
   peakPendingBytes = 0;
-  /** Whether the data came over a second connection, and was loaded before the primary let the stream go on. */
+  /** Dual-channel sync: whether the RDB is loaded, and +CONTINUE is still outstanding. */
   private waitsForPsync = false;
-  /** Whether this server's data is that of its place in the stream. */
+  /** Whether the dataset matches the replication ID and offset, so that a partial resync may be tried. */
   private hasCachedPrimary = false;
 
   constructor(context: ServerContext, parts: PrimaryLinkParts) {
@@ -85,7 +85,7 @@ export class PrimaryLink implements HandshakeHost {
   }
 
   private tick(): void {
-    // While the data is put in place nothing is read, so silence says nothing about the primary.
+    // Nothing is read while the RDB is loaded, so that time must not count towards `repl-timeout`.
     if (this.parts.fullSync.isFinishing) this.heard();
     this.handshake.tick(this.nowMs);
   }
@@ -103,26 +103,26 @@ export class PrimaryLink implements HandshakeHost {
     return this.context.config.values;
   }
 
-  /** Whether the stream comes, or this server has no primary. */
+  /** Whether the link is up, or this server is a primary. */
   get isUp(): boolean {
     const { state } = this.handshake;
     return state === 'none' || state === 'connected';
   }
 
-  /** The server starts with data from this place in a stream. */
+  /** The dataset loaded at the start stands at this position: allows a partial resync from there. */
   resume(position: DatabasePosition): void {
     this.parts.replication.resume(position);
     this.hasCachedPrimary = this.context.isReplica;
     this.parts.primaryStream.database = position.database;
   }
 
-  /** Called when the data of this server was loaded: it may be a replica by its settings. */
+  /** Connects to the primary of `replicaof`, if it is set. Called once the dataset is loaded. */
   start(): void {
     const address = addressIn(this.settings.replicaof);
     if (address !== null) this.begin(address);
   }
 
-  /** REPLICAOF host port. */
+  /** REPLICAOF host port. Valkey: replicationSetPrimary. */
   setPrimary(address: PrimaryAddress): void {
     this.context.dataset.changeRole(() => {
       if (!this.context.isReplica) this.demote();
@@ -130,14 +130,14 @@ export class PrimaryLink implements HandshakeHost {
     });
   }
 
-  /** What a primary has is a place in its own history, from which another one may go on. */
+  /** Keeps the own ID and offset for a partial resync. Valkey: replicationCachePrimaryUsingMyself. */
   private demote(): void {
     const { effects, log } = this.context;
     this.hasCachedPrimary = true;
     log.notice(
       'Before turning into a replica, using my own primary parameters to synthesize a cached primary: I may be able to synchronize with the new primary with just a partial transfer.',
     );
-    // The writes of a transaction around REPLICAOF are in no stream.
+    // Writes of a transaction around REPLICAOF never reach the stream, so the offset would not account for them.
     const { dirty, hasPendingWrites } = effects;
     effects.afterUnit(() => {
       if (hasPendingWrites || effects.dirty !== dirty)
@@ -154,7 +154,7 @@ export class PrimaryLink implements HandshakeHost {
     this.handshake.setPrimary(address, this.nowMs);
   }
 
-  /** REPLICAOF NO ONE: this server is a primary from now on. */
+  /** REPLICAOF NO ONE. Valkey: replicationUnsetPrimary. */
   promote(): void {
     this.context.dataset.changeRole(() => this.becomePrimary());
   }
@@ -182,7 +182,7 @@ export class PrimaryLink implements HandshakeHost {
     return this.hasCachedPrimary ? { id: replication.ids.id, offset: replication.offset } : null;
   }
 
-  /** See `Lifecycle.propagationFailed`. On a replica, the change may be half of one of the primary's. */
+  /** See `Lifecycle.propagationFailed`. On a replica, a write of the primary may have been applied in part. */
   changeLost(): void {
     if (this.parts.clients.serving?.isPrimary)
       this.forceFullResync('a write of the primary failed');
@@ -196,7 +196,7 @@ export class PrimaryLink implements HandshakeHost {
     this.handshake.fail(this.nowMs);
   }
 
-  /** The data is no longer that of its position in the stream. */
+  /** The dataset no longer matches its replication ID and offset. Valkey: replicationDiscardCachedPrimary. */
   discardCachedPrimary(reason: string): void {
     this.hasCachedPrimary = false;
     this.parts.replication.resetIds(reason);
@@ -283,7 +283,7 @@ export class PrimaryLink implements HandshakeHost {
     this.parts.primaryStream.end();
     this.socket = null;
     this.input.take();
-    // What was kept is freed by the garbage collector, in the background.
+    // Counted as lazily freed: the garbage collector frees the buffered stream.
     this.context.keyspace.lazyFree.freedObjects += this.pendingStream?.length ?? 0;
     this.pendingStream = null;
     this.pendingBytes = 0;
@@ -292,7 +292,7 @@ export class PrimaryLink implements HandshakeHost {
     this.rdbChannel = null;
   }
 
-  /** The link is gone, and not because this server wanted it. */
+  /** The link was closed by the primary or the network. */
   private lost(): void {
     if (this.parts.fullSync.isFinishing) return;
     this.disconnect();
@@ -319,7 +319,10 @@ export class PrimaryLink implements HandshakeHost {
     }
   }
 
-  /** Keeps what comes of the stream before the data is loaded. What does not fit in stays with the primary. */
+  /**
+   * Buffers the stream until the RDB is loaded. Beyond the replica output limit it stops reading, and the primary
+   * buffers.
+   */
   private bufferStream(socket: net.Socket, bytes: Buffer): void {
     this.pendingStream?.push(bytes);
     this.pendingBytes += bytes.length;
@@ -383,7 +386,7 @@ export class PrimaryLink implements HandshakeHost {
     if (this.socket !== null) this.beginSync(position, header, this.socket);
   }
 
-  /** @param source - The connection that the data comes from. */
+  /** @param source - The connection that carries the RDB. */
   private beginSync(
     position: ReplicationPosition & { readonly database?: number },
     header: BulkHeader,
@@ -412,7 +415,7 @@ export class PrimaryLink implements HandshakeHost {
         this.rdbChannel?.close();
         this.rdbChannel = null;
         if (socket.destroyed) this.lost();
-        // Over two channels, the primary may not have answered yet where the stream goes on.
+        // In a dual-channel sync, +CONTINUE may still be outstanding.
         else if (this.pendingStream === null) this.waitsForPsync = true;
         else this.beginStream(socket);
       },
@@ -432,7 +435,9 @@ export class PrimaryLink implements HandshakeHost {
     this.beginStream(socket);
   }
 
-  /** The connection becomes that of a client, in a turn of its own: it may be read just now. */
+  /**
+   * Turns the connection into the primary's client. That waits one iteration, as this may run in its `data` handler.
+   */
   private beginStream(socket: net.Socket): void {
     socket.pause();
     nextIteration(() => {

@@ -1,9 +1,9 @@
 /**
- * The replication stream as it comes from the primary: requests, which run as those of a client that every part must
- * obey.
+ * Applies the primary's replication stream: its requests run as those of a client with `mustObey`.
  *
- * What has run goes unchanged into this server's own stream, so that offsets agree along a chain of replicas. A request
- * that is not whole, and a transaction without its EXEC, wait: after a cut they come again.
+ * Applied bytes go unchanged into this server's replication buffer, so that offsets agree along a chain of replicas. An
+ * incomplete request, or a transaction without its EXEC, does not count for the offset: a partial resync sends it
+ * again.
  */
 
 import type { FileMetadata } from '../../../persistence/rdb-encoder.js';
@@ -24,7 +24,7 @@ const TICK_MS = 1000;
 /** How much of the stream the log shows after an error. */
 const SHOWN_BYTES = 256;
 
-/** Errors that come from this server's limits: the request was right, and a full resync can mend the difference. */
+/** Errors that come from this server's limits: the request was valid, and a full resync can repair the divergence. */
 const OWN_FAULTS: readonly Refusal[] = [DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY];
 
 export interface PrimaryStreamParts {
@@ -32,7 +32,7 @@ export interface PrimaryStreamParts {
   readonly expiryPolicy: Pick<ExpiryPolicy, 'obey'>;
   readonly replication: Replication;
   readonly aof: Pick<Aof, 'syncedOffset'>;
-  /** Made later than this. */
+  /** Constructed after this part. */
   readonly primaryLink: { heard(): void; forceFullResync(reason: string): void };
 }
 
@@ -44,9 +44,9 @@ export class PrimaryStream {
   private readonly parts: PrimaryStreamParts;
   /** The primary, while it waits for the end of a slow script. */
   private readonly held: HeldClients;
-  /** The database that was selected when the stream ended, or where the data was taken. */
+  /** The selected database while there is no client: that of the last stream, or of the RDB. */
   private selected = 0;
-  /** Whether the primary waits for an acknowledgement. */
+  /** Whether REPLCONF GETACK is still to be answered. */
   private isAckWanted = false;
 
   constructor(context: ServerContext, parts: PrimaryStreamParts) {
@@ -59,7 +59,7 @@ export class PrimaryStream {
 
   private tick(): void {
     if (this.held.size > 0 && this.context.busy === null) this.held.release();
-    // It is not read while it waits with much input.
+    // Reading was stopped if much input piled up while it was held.
     if (this.client?.paused === false) this.client.transport?.resumeReading();
     this.acknowledge();
   }
@@ -80,7 +80,7 @@ export class PrimaryStream {
     return clients.serving?.isPrimary ? null : replication.positionIn(this.database);
   }
 
-  /** The stream ends. What came and did not run is dropped. */
+  /** The link is closed: drops what was received but not applied. */
   end(): void {
     this.selected = this.database;
     this.client = null;
@@ -98,7 +98,7 @@ export class PrimaryStream {
     this.parts.expiryPolicy.obey(true);
   }
 
-  /** A turn of the primary has ended. What it has run is now part of this server's own stream. */
+  /** A turn of the primary has ended: the offset advances by what it has applied. */
   endTurn(primary: Client): void {
     const { closed, closing, input, transaction } = primary;
     this.parts.expiryPolicy.obey(false);
@@ -119,7 +119,7 @@ export class PrimaryStream {
     return true;
   }
 
-  /** A request of the primary failed, which it did not do there: the data differs. */
+  /** A request failed that succeeded on the primary: the datasets diverge. See `propagation-error-behavior`. */
   requestFailed(error: Refusal, command: string): void {
     const { config, log, shutdown, stats } = this.context;
     log.warning(
@@ -139,7 +139,7 @@ export class PrimaryStream {
     shutdown.end(1);
   }
 
-  /** Shows the end of what came from the primary. */
+  /** Logs the end of the backlog. Valkey: showLatestBacklog. */
   private logLatestBytes(): void {
     const { config, log } = this.context;
     const buffer = this.parts.replication.buffer;
@@ -151,12 +151,12 @@ export class PrimaryStream {
     );
   }
 
-  /** The primary asks how much has been applied. Its request is part of that, so the answer is sent after this turn. */
+  /** REPLCONF GETACK. The offset must include this very request, so the ACK is sent at the end of the turn. */
   acknowledgeSoon(): void {
     this.isAckWanted = true;
   }
 
-  /** Tells the primary how much of the stream has been applied here. */
+  /** Sends REPLCONF ACK, with FACK if the AOF is on. Valkey: replicationSendAck. */
   acknowledge(): void {
     const { transport } = this.client ?? {};
     if (!transport) return;
@@ -164,7 +164,9 @@ export class PrimaryStream {
     const synced = aof.syncedOffset;
     transport.send(
       encodeRequest([
-        ...['REPLCONF', 'ACK', replication.offset],
+        'REPLCONF',
+        'ACK',
+        replication.offset,
         ...(synced < 0 ? [] : ['FACK', synced]),
       ]),
     );

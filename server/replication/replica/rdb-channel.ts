@@ -1,8 +1,9 @@
 /**
- * The second connection of a full sync over two channels (`dual-channel-replication-enabled`): it brings the data,
- * while the stream already comes over the first.
+ * The RDB channel of a dual-channel sync (`dual-channel-replication-enabled`): a second connection that carries the
+ * RDB, while the stream already arrives on the main channel. Valkey: dualChannelFullSyncWithPrimary.
  *
- * It begins with a line that tells where in the stream the data stands, and which client this connection is there.
+ * After REPLCONF and SYNC the primary sends `$ENDOFF`, with the RDB's position in the stream and this channel's client
+ * ID.
  */
 import type net from 'node:net';
 import { encodeWords } from '../../../protocol/request-writer.js';
@@ -13,14 +14,14 @@ import { LineInput } from '../line-input.js';
 const MAX_LINE = 1024;
 
 export interface RdbChannelEvents {
-  /** The data is about to come. @param client - The ID of this connection's client at the primary. */
+  /** `$ENDOFF` has arrived. @param client - The client ID of this channel on the primary. */
   began(position: ReplicationPosition, database: number, client: number): void;
-  /** The line before the data. What follows is given to `data`. */
+  /** The line before the RDB, whose bytes go to `data`. Returns whether it is valid. */
   header(line: string): boolean;
   data(bytes: Buffer): void;
   /** Something came, if only an empty line. */
   heard(): void;
-  /** The connection is gone, or of no use. */
+  /** The connection was closed, or the handshake has failed. */
   failed(reason: string): void;
 }
 
@@ -53,8 +54,17 @@ export class RdbChannel {
     const { address, port, version } = identity;
     const requests = authRequests(identity);
     requests.push([
-      ...['REPLCONF', 'capa', 'eof', 'rdb-only', '1', 'rdb-channel', '1'],
-      ...['listening-port', `${port}`, 'version', version],
+      'REPLCONF',
+      'capa',
+      'eof',
+      'rdb-only',
+      '1',
+      'rdb-channel',
+      '1',
+      'listening-port',
+      `${port}`,
+      'version',
+      version,
       ...(address === '' ? [] : ['ip-address', address]),
     ]);
     this.repliesLeft = requests.length;
@@ -83,7 +93,7 @@ export class RdbChannel {
   private read(line: string): boolean {
     if (this.repliesLeft > 0) {
       this.repliesLeft--;
-      // SYNC is refused while there are replies to be sent.
+      // A primary refuses SYNC from a client with pending output, so it follows the last reply.
       if (this.repliesLeft === 0) this.socket.write('SYNC\r\n');
       return line[0] === '+';
     }

@@ -1,22 +1,24 @@
-/** What the ways to load the data of a full sync have in common. */
+/** What a disk-based and a diskless load of the primary's RDB have in common. */
 
 export interface SyncOptions {
-  /** Whether the data of this server is an earlier state of the new data. */
+  /** Whether the primary has this server's replication ID, so that the old dataset is an earlier state of the new. */
   readonly isSameHistory: boolean;
-  /** Lets no more data come for so many ms. */
+  /** Stops reading from the primary for `ms`. */
   delay(ms: number): void;
 }
 
-/** One way to load the data. All methods but `discard` throw `LoadFailure`; the reason is logged. */
+/** Receives and loads one RDB. All methods but `discard` throw `LoadFailure`; the reason is logged. */
 export interface RdbReceiver {
-  /** Takes in data. Returns what follows behind its end, and null while there is more to come. */
+  /** Consumes bytes of the transfer. Returns the bytes after its end, or null while it is incomplete. */
   take(bytes: Buffer): Buffer | null;
-  /** The RDB file that has the data and nothing else; null without one. */
+  /** The path of the received RDB file; null in a diskless load. */
   readonly path: string | null;
-  /** Called when all data has come. Does what takes time and changes nothing: the sync may be given up meanwhile. */
+  /**
+   * Called after the transfer, for slow work that leaves the dataset alone (fsync): the sync may still be cancelled.
+   */
   prepare(): Promise<void>;
   /** Called after `prepare`. Resolves when the data is in place; the caller then ends the load. */
   finish(): Promise<void>;
-  /** Gives up what was received, and leaves no half of it behind. */
+  /** Deletes the temporary file and any half-loaded data. */
   discard(): void;
 }

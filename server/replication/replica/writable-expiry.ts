@@ -1,6 +1,6 @@
 /**
- * Keys to which clients of a writable replica gave an expire time. The primary does not know them, so this server
- * deletes them itself when their time has come. All other keys are left to the primary.
+ * Expires the keys to which clients of a writable replica gave a TTL. The primary does not know them, so it will never
+ * send a DEL. All other keys are left to the primary. Valkey: expireReplicaKeys.
  */
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import { KeyTable, TableKey } from '../../../datatypes/keyspace/key-table.js';
@@ -27,7 +27,7 @@ export class WritableReplicaExpiry implements KeyListener {
     const { config, effects, isReplica } = this.context;
     const isOn = isReplica && !config.values.replicaReadOnly;
     if (isOn && !this.isOn) effects.addKeyListener(this);
-    // Keys that were noted are still nobody else's.
+    // The keys tracked so far stay in the table: no primary will expire them.
     if (!isOn && this.isOn) effects.removeKeyListener(this);
     this.isOn = isOn;
   }
