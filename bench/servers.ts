@@ -22,7 +22,7 @@ export interface Contestant {
   readonly isWatched?: boolean;
 }
 
-/** The programs of the real server. Throws when they are not installed. */
+/** The programs of Valkey. Throws when they are not installed. */
 export function reference(): Reference {
   const found = findReference();
   if (found) return found;

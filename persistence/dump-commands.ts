@@ -186,7 +186,7 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
     expireAtMs: atMs,
     access: accessOf(call, options),
   };
-  // As in the real server, a truncated value may continue into the footer.
+  // As in Valkey, a truncated value may continue into the footer.
   const reader = keyspace.singleton(RdbReader).point(payload, 1, payload.length);
   const ref = read === undefined ? NONE : read(keyspace, reader, target);
   if (ref === NONE) {

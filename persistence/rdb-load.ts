@@ -390,7 +390,7 @@ export class RdbLoader {
       this.emptyKeys++;
       listener.emptyKey(key.subarray(keyStart, keyEnd));
     } else if (ref === NONE) {
-      // Like the real server, reports a value that fails for no known reason as a truncated file.
+      // Like Valkey, reports a value that fails for no known reason as a truncated file.
       if (reader.missingBytes > 0 || (reader.failed && reader.reason === null)) return;
       throw this.damagedValue(type, key.subarray(keyStart, keyEnd));
     } else if (dropsExpired && facts.expireAtMs !== NEVER && facts.expireAtMs < nowMs) {

@@ -7,7 +7,7 @@ import { toInteger } from './machine/numbers.js';
 import { Table } from './machine/table.js';
 import type { LuaValue } from './machine/values.js';
 
-/** Slots of the Lua stack that nested tables may use in the real server, which limits their depth. */
+/** Slots of the Lua stack that nested tables may use in Valkey, which limits their depth. */
 const MAX_SLOTS = 7995;
 const ARRAY_SLOTS = 1;
 const MAP_SLOTS = 3;
@@ -24,7 +24,7 @@ function oneLine(text: string): string {
 interface OpenTable {
   readonly table: Table;
   readonly kind: 'array' | 'map' | 'set';
-  /** Slots of the real server's Lua stack used by this table and those around it. */
+  /** Slots of Valkey's Lua stack used by this table and those around it. */
   readonly slots: number;
   /** Number of elements left. */
   left: number;

@@ -17,7 +17,7 @@ export type AofRead = (typeof AofRead)[keyof typeof AofRead];
 const CHUNK_BYTES = 512 * 1024;
 /** Length of the longest line with a count or a length, in bytes. */
 const MAX_LINE_BYTES = 128;
-/** Size of the longest argument, as in the real server. In bytes. */
+/** Size of the longest argument, as in Valkey. In bytes. */
 const MAX_ARGUMENT_BYTES = 2 ** 32;
 
 const STAR = 42;

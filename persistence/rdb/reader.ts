@@ -119,7 +119,7 @@ export class RdbReader {
   }
 
   /**
-   * Reads a length up to 2^53. A byte that announces an encoded string has no place here. The real server takes its low
+   * Reads a length up to 2^53. A byte that announces an encoded string has no place here. Valkey takes its low
    * six bits for the length then, and so does this.
    */
   length(): number {

@@ -190,7 +190,7 @@ function readZiplist(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadat
 }
 
 /**
- * Makes an entry of a listpack of pairs, or frees it when it is invalid. As in the real server, only the number of
+ * Makes an entry of a listpack of pairs, or frees it when it is invalid. As in Valkey, only the number of
  * fields decides whether it stays a listpack, not their length.
  */
 function entryOfPairs(keyspace: Keyspace, listpack: Listpack, metadata: KeyMetadata): Ref {

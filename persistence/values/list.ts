@@ -177,7 +177,7 @@ function readZiplistPart(keyspace: Keyspace, list: Quicklist, reader: RdbReader)
   return true;
 }
 
-/** As in the real server, the elements of the oldest encoding are distributed to nodes again. */
+/** As in Valkey, the elements of the oldest encoding are distributed to nodes again. */
 function readZiplistElements(keyspace: Keyspace, list: Quicklist, reader: RdbReader): boolean {
   const ziplist = reader.string();
   const block = ziplist === null ? NONE : listpackOfZiplist(keyspace.arena, ziplist);
@@ -227,7 +227,7 @@ function listReader(readPart: PartReader): ValueReader {
     readList(keyspace, reader, metadata, readPart, reader.length(), true);
 }
 
-/** As in the real server, a list that was one ziplist stays a quicklist, however small it is. */
+/** As in Valkey, a list that was one ziplist stays a quicklist, however small it is. */
 function readZiplistList(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
   return readList(keyspace, reader, metadata, readZiplistElements, 1, false);
 }

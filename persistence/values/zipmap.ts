@@ -16,7 +16,7 @@ export function readZipmap(bytes: Uint8Array): Uint8Array[] | null {
     const headBytes = (isLong ? 5 : 1) + (isValue ? 1 : 0);
     if (at + headBytes > length - 1 || bytes[at] === END) return null;
     const size = isLong ? view.getUint32(at + 1, true) : (bytes[at] as number);
-    // The real server, too, refuses a short length in the long form.
+    // Valkey, too, refuses a short length in the long form.
     if (isLong && size < LONG_LENGTH) return null;
     // The length of a value is followed by the number of unused bytes after it.
     const unused = isValue ? (bytes[at + headBytes - 1] as number) : 0;

@@ -24,7 +24,7 @@ import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import { Closure, type LuaValue, type NativeBody, NativeFunction } from '../machine/values.js';
 
-/** Maximum number of values on the stack of a library function in the real server. */
+/** Maximum number of values on the stack of a library function in Valkey. */
 export const MAX_STACK = 8000;
 
 const TWO_63 = 2 ** 63;
@@ -124,7 +124,7 @@ export function optionalInt(thread: Thread, i: number, otherwise: number): numbe
 /**
  * Returns the table if scripts may change it.
  *
- * @throws {LuaError} When it is read-only. As in the real server, the message has no position.
+ * @throws {LuaError} When it is read-only. As in Valkey, the message has no position.
  */
 export function writable(thread: Thread, table: Table): Table {
   if (table.readonly) throw failure(thread, 'Attempt to modify a readonly table');

@@ -190,12 +190,12 @@ export class Tokenizer {
     return new Token(foreign ? code | FOREIGN : code, '');
   }
 
-  /** Whether there is another dot. As in the real server, NUL counts as one. */
+  /** Whether there is another dot. As in Valkey, NUL counts as one. */
   private isDotAgain(ahead: number): boolean {
     return this.code(ahead) === DOT || this.code(ahead) === NUL;
   }
 
-  /** Reads a number. As in the real server, a NUL counts as an `e` or a sign, and ends the number's text. */
+  /** Reads a number. As in Valkey, a NUL counts as an `e` or a sign, and ends the number's text. */
   private readNumber(): Token {
     const start = this.at;
     this.pass(DIGITS);

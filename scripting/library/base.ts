@@ -32,7 +32,7 @@ import {
 import { INSECURE } from './insecure-api.js';
 import { loaders } from './load.js';
 
-/** Maximum number of arguments and results of `unpack` together: the size of the Lua stack in the real server. */
+/** Maximum number of arguments and results of `unpack` together: the size of the Lua stack in Valkey. */
 const MAX_UNPACKED = 8000;
 
 function address(of: number): string {
@@ -121,7 +121,7 @@ function caught(value: LuaValue): LuaValue {
 }
 
 const pcall: NativeBody = (thread) => {
-  // As in the real server, `true` is called when there is no function.
+  // As in Valkey, `true` is called when there is no function.
   if (thread.argc === 0) thread.push(true);
   // The results replace the function, after `true`.
   return thread.callThen(thread.base, -1, pcallDone, pcallFailed);

@@ -1,4 +1,4 @@
-/** The library `math`, with the random numbers of the real server. */
+/** The library `math`, with the random numbers of Valkey. */
 
 import { argumentError, checkInt, checkNumber, fail, register } from '../auxiliary/arguments.js';
 import type { Machine } from '../machine/machine.js';
@@ -95,7 +95,7 @@ function randomFunctions(random: ScriptRandom): Record<'random' | 'randomseed', 
       const low = argc === 1 ? 1 : first;
       const high = argc === 1 ? first : checkInt(thread, 2);
       if (low > high) throw argumentError(thread, argc, 'interval is empty');
-      // The real server uses a C `int` here, which overflows for intervals of more than half of its range.
+      // Valkey uses a C `int` here, which overflows for intervals of more than half of its range.
       const count = argc === 1 ? high : (high - low + 1) | 0;
       return thread.answer(Math.floor(r * count) + low);
     },

@@ -2,7 +2,7 @@
  * `cmsgpack.unpack`, `unpack_one` and `unpack_limit`.
  *
  * Nested tables are kept on a stack of our own, since a message may nest thousands of them. The limits are those of
- * the real server's Lua stack, counted in values.
+ * Valkey's Lua stack, counted in values.
  */
 
 import {
@@ -59,7 +59,7 @@ class Unpacker {
   private readonly thread: Thread;
   private readonly text: string;
   private readonly filling: Filling[] = [];
-  /** Number of values on the Lua stack in the real server. A list keeps its next index there, a map its key. */
+  /** Number of values on the Lua stack in Valkey. A list keeps its next index there, a map its key. */
   private used: number;
 
   constructor(thread: Thread, text: string, at: number, used: number) {
@@ -202,7 +202,7 @@ class Unpacker {
         return this.small(4);
       case 0xcf:
       case 0xd3:
-        // The real server stores both in a signed integer.
+        // Valkey stores both in a signed integer.
         this.need(9);
         this.at += 9;
         return Number(readLongAt(this.text, this.at - 8));

@@ -1,5 +1,5 @@
 /**
- * Random numbers of scripts: the same seed gives the same numbers as in the real server.
+ * Random numbers of scripts: the same seed gives the same numbers as in Valkey.
  *
  * It is a linear congruential generator of 48 bits. The state is kept in two halves of 24 bits, so that all products
  * are exact as doubles. Source: POSIX, `lrand48`.

@@ -147,7 +147,7 @@ function smallIntegerBytes(value: number, size: number, little: boolean): string
 }
 
 /**
- * Checks that an argument exists. The error says `got nil`, since the real server pushes a nil after the last
+ * Checks that an argument exists. The error says `got nil`, since Valkey pushes a nil after the last
  * argument.
  */
 function checkPresent(thread: Thread, i: number, expected: string): void {

@@ -1,4 +1,4 @@
-/** The hash functions of the real server's Lua. They decide the order of `pairs`. */
+/** The hash functions of Valkey's Lua. They decide the order of `pairs`. */
 
 const DOUBLE = new Float64Array(1);
 const HALVES = new Uint32Array(DOUBLE.buffer);

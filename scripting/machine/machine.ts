@@ -56,7 +56,7 @@ export class Machine {
   hotEntries = HOT_ENTRIES;
   /** Translates a hot region of a function: see scripting/translator/. */
   translate: (code: Code, region: Region) => Translation = () => INTERPRETED;
-  /** Converts an error that occurs while `load` reads a chunk: the real server makes it an object. */
+  /** Converts an error that occurs while `load` reads a chunk: Valkey makes it an object. */
   errorObject: (value: LuaValue) => LuaValue = (value) => value;
   /** Set while a debugger is attached: see stepper.ts. */
   stepper: LineStepper | null = null;

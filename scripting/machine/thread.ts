@@ -47,7 +47,7 @@ const MAX_KEPT_FRAMES = 256;
 
 /** Maximum number of calls in progress in a thread. */
 const MAX_CALLS = 20_000;
-/** Maximum nesting of calls from native functions into Lua, which the C stack limits in the real server. */
+/** Maximum nesting of calls from native functions into Lua, which the C stack limits in Valkey. */
 const MAX_HOST_CALLS = 200;
 
 /** A call in progress. The objects are reused by later calls of the same depth. */

@@ -2,7 +2,7 @@
  * The tracking table of client-side caching: the clients that have read each key, and may have it cached.
  *
  * Clients are stored by ID. IDs of closed clients stay until the key changes. Most keys are read by one client only, so
- * a set is created for the second one. As in the real server, keys of the same name in different databases are not
+ * a set is created for the second one. As in Valkey, keys of the same name in different databases are not
  * distinguished.
  */
 import type { Arena } from '../../datatypes/store/arena.js';

@@ -131,7 +131,7 @@ export class Tracking implements KeyListener {
     this.stopListening();
   }
 
-  /** SWAPDB invalidates nothing, as on the real server: the table does not tell databases apart. */
+  /** SWAPDB invalidates nothing, as in Valkey: the table does not tell databases apart. */
   swapped(): void {}
 
   unitEnded(): void {
@@ -176,7 +176,7 @@ export class Tracking implements KeyListener {
       if (client.resp === 3) pushes.send(client, new PushMessage([BROKEN, redirection]));
       return;
     }
-    // As on the real server, "all keys" is a nil in the protocol of the client that tracks, not of the one that gets
+    // As in Valkey, "all keys" is a nil in the protocol of the client that tracks, not of the one that gets
     // it.
     const what = keys ?? { nilIn: client.resp };
     if (target.resp === 3) pushes.send(target, new PushMessage([INVALIDATE, what]));

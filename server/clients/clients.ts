@@ -30,7 +30,7 @@ export class Clients {
   private readonly context: ServerContext;
   private readonly parts: ClientsParts;
   private readonly byId = new Map<number, Client>();
-  /** The server's own client has 2: the first to connect gets 3, as on the real server. */
+  /** The server's own client has 2: the first to connect gets 3, as in Valkey. */
   private nextId = 2;
   private readonly arrivalListeners: ((client: Client) => void)[] = [];
   private readonly departureListeners: ((client: Client) => void)[] = [];

@@ -11,7 +11,7 @@ const REDACTED = '*redacted*';
 const USUAL_LINE_BYTES = 512;
 
 /**
- * The letters of a client's state, in the real server's order; `N` when there is nothing to say.
+ * The letters of a client's state, in Valkey's order; `N` when there is nothing to say.
  * Blocked covers both waiting for keys and being held by CLIENT PAUSE.
  */
 export function clientFlags(client: Client): string {
@@ -43,7 +43,7 @@ export function clientCapabilities(client: Client): string {
   return client.identity.capabilities & CAPABILITY_REDIRECT ? 'r' : '';
 }
 
-/** Whole seconds from `atMs` to `nowMs`. As the real server counts them: both are cut to seconds first. */
+/** Whole seconds from `atMs` to `nowMs`. As Valkey counts them: both are cut to seconds first. */
 export function secondsBetween(atMs: number, nowMs: number): number {
   return Math.floor(nowMs / 1000) - Math.floor(atMs / 1000);
 }

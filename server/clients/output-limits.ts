@@ -63,7 +63,7 @@ export function exceedsOutputLimit(
     return false;
   }
   waiting.softLimitSinceMs ||= dateMs;
-  // Whole seconds of the clock, as the real server counts them.
+  // Whole seconds of the clock, as Valkey counts them.
   return Math.floor(dateMs / 1000) - Math.floor(waiting.softLimitSinceMs / 1000) > softSeconds;
 }
 

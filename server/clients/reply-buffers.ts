@@ -2,7 +2,7 @@
  * The reply buffer of each client: replies that fit into it do not count against the client's output limit.
  *
  * No client has such a buffer here: all replies are written to one. But limits must be met by the same replies as on
- * the real server, so the size of its buffer is worked out for each client. It doubles, up to 16 KB, when the replies
+ * Valkey, so the size of its buffer is worked out for each client. It doubles, up to 16 KB, when the replies
  * of a turn filled it, and shrinks when they took less than half. CLIENT LIST shows it as `rbs`.
  */
 import type { Client } from './state/client.js';
@@ -12,7 +12,7 @@ const MIN_BYTES = 1024;
 /** Sizes are multiples of this. */
 const STEP_BYTES = 512;
 export const DEFAULT_PEAK_RESET_MS = 5000;
-/** Size of a block in the real server's reply list, and the memory it is counted with. In bytes. */
+/** Size of a block in Valkey's reply list, and the memory it is counted with. In bytes. */
 const REPLY_BLOCK_BYTES = 16 * 1024;
 const REPLY_BLOCK_MEMORY = 20_504;
 

@@ -12,7 +12,7 @@ import type { ServerEffects } from './effects.js';
 import type { Lifecycle, ShutdownOptions, ShutdownSteps } from './lifecycle.js';
 
 /**
- * Delay between a signal and the shutdown, in ms. The real server checks for signals ten times a second, and until then
+ * Delay between a signal and the shutdown, in ms. Valkey checks for signals ten times a second, and until then
  * SHUTDOWN ABORT cancels the shutdown.
  */
 const SIGNAL_DELAY_MS = 50;

@@ -142,7 +142,7 @@ export class BlockedClients implements DatabaseListener {
       return true;
     }
     const { running } = this.executor;
-    // The real server counts the failure for the command that unblocks.
+    // Valkey counts the failure for the command that unblocks.
     if (running !== null) running.failedCalls++;
     blocked.entry.rejectedCalls++;
     this.context.stats.countError(UNBLOCKED);

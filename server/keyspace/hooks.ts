@@ -43,7 +43,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   }
 
   typeChanged(database: Database, ref: Ref): void {
-    // The real server does not wake a BLPOP when SORT or COPY replaces a string by a list.
+    // Valkey does not wake a BLPOP when SORT or COPY replaces a string by a list.
     this.parts.blockedClients.keyAppeared(database, ref);
   }
 

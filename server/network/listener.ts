@@ -128,7 +128,7 @@ export class Listener {
 
   /**
    * The number of connections that may wait to be accepted. Node accepts only one per iteration of the event loop, so
-   * more of them wait than in the real server. The default is therefore the system's limit.
+   * more of them wait than in Valkey. The default is therefore the system's limit.
    */
   get backlog(): number {
     const { config } = this.context;

@@ -118,7 +118,7 @@ async function openUnixSocket(
 function giveToGroup(path: string, group: string): void {
   if (group === '') return;
   const number = groupNumber(group);
-  // The real server logs `errno`, which is 0 ("Success") when there is no such group.
+  // Valkey logs `errno`, which is 0 ("Success") when there is no such group.
   if (number === undefined) {
     throw new StartRefused(
       `Failed opening Unix socket: getgrnam error for group '${group}': Success`,

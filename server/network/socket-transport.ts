@@ -40,7 +40,7 @@ export class SocketTransport implements Transport {
     this.isUnixSocket = path !== '';
     this.fileDescriptor = descriptorOf(socket);
     if (this.isUnixSocket) {
-      // The real server formats the path `PATH:0` like an IPv6 address with a port.
+      // Valkey formats the path `PATH:0` like an IPv6 address with a port.
       this.remoteAddress = `[${path}:0]:0`;
       this.localAddress = this.remoteAddress;
       this.remoteIp = '';

@@ -80,7 +80,7 @@ export class RdbSave implements SnapshotJob {
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
   }
 
-  /** Logs a warning if another server uses the same RDB file. As with the real server, the last save wins. */
+  /** Logs a warning if another server uses the same RDB file. As with Valkey, the last save wins. */
   warnIfShared(): void {
     const { config, log } = this.context;
     let other: string | null;

@@ -73,7 +73,7 @@ export interface LibrarySource {
 /** Parses the first line of a library: `#!lua name=mylib`. @throws {Refusal} When it is invalid. */
 export function readLibrarySource(source: string): LibrarySource {
   if (!source.startsWith(MARK)) throw NO_LIBRARY_METADATA;
-  // Like the real server, keep code after a NUL byte but do not compile it.
+  // Like Valkey, keep code after a NUL byte but do not compile it.
   const text = untilZero(source);
   const end = text.indexOf('\n');
   const words = end < 0 ? null : wordsOfShebang(text.slice(0, end));

@@ -38,7 +38,7 @@ export function readLibraries(payload: Uint8Array, rules: FooterRules): Iterable
 }
 
 function* readUpTo(payload: Uint8Array, end: number): Iterable<string> {
-  // The reader's end includes the footer: as in the real server, a string whose length is wrong may extend into it.
+  // The reader's end includes the footer: as in Valkey, a string whose length is wrong may extend into it.
   const reader = new RdbReader().point(payload, 0, payload.length);
   while (reader.at < end) {
     const opcode = reader.byte();

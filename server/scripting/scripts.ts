@@ -176,7 +176,7 @@ export class Scripts implements ScriptHost {
     this.countSettingRead();
   }
 
-  /** Counts a call of CONFIG GET, which the real server makes when it creates a Lua state, in the statistics. */
+  /** Counts a call of CONFIG GET, which Valkey makes when it creates a Lua state, in the statistics. */
   private countSettingRead(): void {
     const { clock, config, stats } = this.context;
     const { commandLog, commands } = this.parts;

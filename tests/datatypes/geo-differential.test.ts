@@ -250,7 +250,7 @@ class Places {
     }
   }
 
-  /** No shape around a pole: the real server's results are then arbitrary. */
+  /** No shape around a pole: Valkey's results are then arbitrary. */
   private polygon(): string[] {
     const corners = 3 + this.random.int(6);
     const middle = this.between(-120, 120);

@@ -241,7 +241,7 @@ t.test('Corrupt HyperLogLogs are accepted or refused as on the real server', asy
   }
   const both = await runOnBoth(t, script);
   if (both === null) return;
-  // The real server reads the missing byte of a truncated run from behind the value's end.
+  // Valkey reads the missing byte of a truncated run from behind the value's end.
   let isCutOff = false;
   const differing = script.findIndex(([name], i) => {
     if (name === 'DEL') isCutOff = false;

@@ -261,7 +261,7 @@ const FIXED: Words[] = [
   ['EXISTS', 'rr'],
   ['RESTORE', 's', '0', payload('\u0000\u0004hell')],
   ['RESTORE', 's', '0', payload('\u0000\u0005helloX'), 'REPLACE'],
-  // If a value is truncated, the real server reads on into the footer.
+  // If a value is truncated, Valkey reads on into the footer.
   ['DUMP', 's'],
   ['RESTORE', 's', '0', payload('\u0000\u0006hello'), 'REPLACE'],
   ['DUMP', 's'],

@@ -1,5 +1,5 @@
 /**
- * Random list commands to the real server and to ours: replies, and after each of them the bytes of DUMP, which
+ * Random list commands to Valkey and to ours: replies, and after each of them the bytes of DUMP, which
  * show how the elements are spread over nodes, must be the same.
  */
 import t from 'tap';

@@ -1,5 +1,5 @@
 /**
- * Gives users random rules on the real server and on ours: the replies, the users as ACL LIST and ACL GETUSER show
+ * Gives users random rules on Valkey and on ours: the replies, the users as ACL LIST and ACL GETUSER show
  * them, and what they may do must be the same.
  *
  * The environment variables `SEED` and `COUNT` select another run.
@@ -30,7 +30,7 @@ const NAMES = [...new CommandTable(COMMANDS).originals.keys()];
 const NEVER_RUN =
   /^(quit|reset|shutdown|monitor|debug|module|config|client|acl|save|bgsave|bgrewriteaof|wait|waitaof|s?subscribe|p?subscribe|s?unsubscribe|punsubscribe|hello|auth|multi|exec|discard|script|function|memory|latency|commandlog|slowlog|command|info|lolwut|randomkey|role|time|lastsave|eval.*|fcall.*|b(?!it).*|x.*|s(can|pop|randmember)|.random.*|[hsz]scan|cluster|object|readonly|readwrite|asking|p?sync|replconf|replicaof|slaveof|failover|migrate)\b/;
 
-/** Commands that only the real server has, and PFMERGE without a source, whose key it does not check. */
+/** Commands that only Valkey has, and PFMERGE without a source, whose key it does not check. */
 function isUnchecked([name = '', ...words]: Words): boolean {
   const command = name.toLowerCase();
   return !NAMES.includes(command) || (command === 'pfmerge' && words.length === 1);
@@ -117,7 +117,7 @@ function randomRule(random: Random): string {
   }
 }
 
-/** A reply. DRYRUN of the real server names a command where it means the client's own database. */
+/** A reply. DRYRUN of Valkey names a command where it means the client's own database. */
 function comparable(reply: Buffer): string {
   return reply.toString('latin1').replace(/^\$\d+\r\n(User \S+ .* database) .*$/s, '$1');
 }
@@ -151,7 +151,7 @@ t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`
       index: DATABASE,
       index1: DATABASE,
       index2: DATABASE,
-      // Not `1x`: the order in which the real server finds keys differs then.
+      // Not `1x`: the order in which Valkey finds keys differs then.
       numkeys: oneOf('1', '2', '3', '0', 'x'),
     },
     weights: new Map(NAMES.map((name) => [name, storedFacts().has(name) ? 1 : 0])),

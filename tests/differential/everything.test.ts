@@ -1,5 +1,5 @@
 /**
- * Sends random requests of every command to the real server and to ours, and compares the replies, the keyspace events
+ * Sends random requests of every command to Valkey and to ours, and compares the replies, the keyspace events
  * and the data.
  *
  * A new command is tested automatically, with the weight of its group. The tables below have the exceptions: other
@@ -97,7 +97,7 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   bzpopmin: 0,
   bzpopmax: 0,
   bzmpop: 0,
-  // The real server then runs CONFIG GET for its new Lua state, which INFO and the command log show.
+  // Valkey then runs CONFIG GET for its new Lua state, which INFO and the command log show.
   'script|flush': 0,
   'function|flush': 0,
   // It is refused in a pipeline, and the requests are sent in pipelines.
@@ -111,7 +111,7 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   failover: 0,
   // It would connect to random hosts. `migrate.test.ts` compares it.
   migrate: 0,
-  // They block, and on the real server they change the replication offset in ROLE even without replicas.
+  // They block, and on Valkey they change the replication offset in ROLE even without replicas.
   wait: 0,
   waitaof: 0,
   // Without MULTI. `several-clients.test.ts` has transactions.
@@ -323,7 +323,7 @@ const COMPARISONS: Readonly<Record<string, Comparison>> = {
   hpttl: nearEach(30_000),
   hexpiretime: nearEach(30),
   hpexpiretime: nearEach(30_000),
-  // The reply contains all commands, and the real server has more as yet.
+  // The reply contains all commands, and Valkey has more as yet.
   command: kind,
   ttl: near(30),
   pttl: near(30_000),
@@ -468,7 +468,7 @@ const LEFT_OUT: readonly (readonly string[])[] = [
   ['sort', 'by', 'alpha', 'store'],
   // The last digit of a distance may differ: see docs/compatibility.md.
   ['storedist'],
-  // The real server multiplies this count by two, which overflows.
+  // Valkey multiplies this count by two, which overflows.
   ['hsetex', '-9223372036854775807'],
 ];
 
@@ -558,7 +558,7 @@ function eventDifference(ours: readonly string[], real: readonly string[]): stri
   return `events\n  ours ${near(ours)}\n  real ${near(real)}`;
 }
 
-/** Settings with which `needReference` always starts the real server. */
+/** Settings with which `needReference` always starts Valkey. */
 const OURS = { bind: '127.0.0.1', save: '' };
 
 t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED}`, async (t) => {
@@ -573,7 +573,7 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
     ask(ours, [['COMMAND', 'LIST']]),
     ask(reference.wire, [['COMMAND', 'LIST']]),
   ]);
-  // At its start, the Lua module of the real server has run CONFIG GET.
+  // At its start, the Lua module of Valkey has run CONFIG GET.
   const afresh = [
     ['CONFIG', 'RESETSTAT'],
     ['SLOWLOG', 'RESET'],

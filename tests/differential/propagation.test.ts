@@ -1,5 +1,5 @@
 /**
- * Sends random requests to the real server and ours. Both must append the same commands to their append-only files.
+ * Sends random requests to Valkey and ours. Both must append the same commands to their append-only files.
  *
  * The files are read after each request, so that a difference is reported with the request that caused it. Times may
  * differ by some seconds. The environment variables `SEED` and `COUNT` select another run.

@@ -1,5 +1,5 @@
 /**
- * Several clients send random transactions and blocking commands to the real server and ours. After each step each
+ * Several clients send random transactions and blocking commands to Valkey and ours. After each step each
  * client must have received the same, and keyspace events and propagated commands must be the same too.
  *
  * The environment variables `SEED` and `COUNT` select another run.
@@ -38,7 +38,7 @@ const BLOCKING: readonly (readonly [weight: number, request: string])[] = [
   [1, 'WAIT 1 0'],
 ];
 
-/** Commands of all clients. Without FLUSHALL and SWAPDB, after which the real server unblocks clients in any order. */
+/** Commands of all clients. Without FLUSHALL and SWAPDB, after which Valkey unblocks clients in any order. */
 const OTHERS: readonly (readonly [weight: number, request: string])[] = [
   [8, 'LPUSH {k} {v} {v}'],
   [8, 'RPUSH {k} {v}'],

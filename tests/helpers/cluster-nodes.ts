@@ -1,4 +1,4 @@
-/** Small clusters of programs: nodes of ours, and of the real server. */
+/** Small clusters of programs: nodes of ours, and of Valkey. */
 
 import type { ChildProcess } from 'node:child_process';
 import type { Test } from 'tap';
@@ -19,7 +19,7 @@ export interface ClusterProgram {
   /** Sends words that are separated by spaces. */
   ask(request: string): Promise<string>;
   connect(): Promise<WireConnection>;
-  /** What it has logged; empty for the real server. */
+  /** What it has logged; empty for Valkey. */
   log(): string;
 }
 

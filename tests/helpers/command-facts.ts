@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 
-/** Facts about one command, without prose (summary, complexity, history, notes), which differs from the real server's. */
+/** Facts about one command, without prose (summary, complexity, history, notes), which differs from Valkey's. */
 export interface CommandFacts {
   /** arity, flags, first, last, step, ACL categories, tips, key specs. */
   readonly info: readonly unknown[];
@@ -57,7 +57,7 @@ export function commandFacts(info: ReplyValue, docs: ReplyValue): Map<string, Co
   return facts;
 }
 
-/** The recorded facts of the real server, by full name. */
+/** The recorded facts of Valkey, by full name. */
 export function storedFacts(): ReadonlyMap<string, CommandFacts> {
   const file = new URL('../../../tests/fixtures/command-facts.jsonl', import.meta.url);
   const lines = readFileSync(file, 'utf8').trimEnd().split('\n');

@@ -36,7 +36,7 @@ export async function startLoneNode(
   return join(wire, slots);
 }
 
-/** As `startLoneNode`, with the real server, which must be on this machine. */
+/** As `startLoneNode`, with Valkey, which must be on this machine. */
 export async function startRealLoneNode(
   t: Test,
   { settings = [], slots }: LoneNodeOptions = {},

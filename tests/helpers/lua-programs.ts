@@ -19,7 +19,7 @@ class ProgramGenerator {
   }
 
   /**
-   * A literal, a variable or a field. 0 is never a literal: in the real server, all zeros in a function get the sign of
+   * A literal, a variable or a field. 0 is never a literal: in Valkey, all zeros in a function get the sign of
    * the first one, so `-0` could change `0`.
    */
   private atom(): string {
@@ -173,7 +173,7 @@ export function tableProgram(random: Random, steps = 120): string {
   const list = Array.from({ length: randomInt(9) }, () => (randomInt(4) === 0 ? 'nil' : '1')).join(
     ', ',
   );
-  // Garbage collection would change the order of entries in the real server.
+  // Garbage collection would change the order of entries in Valkey.
   const lines = ["collectgarbage('stop')", `local t, out = {${list}}, {}`, TELL];
   const removal = randomInt(5) / 10;
   for (let i = 0; i < steps; i++) {

@@ -1,5 +1,5 @@
 /**
- * Records the real server's replies to Lua snippets, for tests/scripting/corpus.
+ * Records Valkey's replies to Lua snippets, for tests/scripting/corpus.
  *
  * Usage: `node dist/tests/helpers/record-corpus.js <file.jsonl> [server options] [< snippets]`. It starts a private
  * real server: see reference.ts. Each line of the file is `{"script", "reply"}`, with the reply as a byte string. The

@@ -1,4 +1,4 @@
-/** Records the real server's replies in the sessions of debugger-sessions.ts. Usage: `node <this file> <file.json>`. */
+/** Records Valkey's replies in the sessions of debugger-sessions.ts. Usage: `node <this file> <file.json>`. */
 import { writeFileSync } from 'node:fs';
 import { runSession } from './debugger-session.js';
 import { DEBUGGER_SESSIONS } from './debugger-sessions.js';

@@ -1,5 +1,5 @@
 /**
- * Finds and starts the real server, for tests that compare with it.
+ * Finds and starts Valkey, for tests that compare with it.
  *
  * Its programs are searched in `$VALKEY_REFERENCE/bin`, then in PATH. `needReference(t)` skips the test if they are
  * missing.
@@ -13,7 +13,7 @@ import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
 import { connect, type WireConnection } from './wire.js';
 
-/** Paths of the real server's programs. */
+/** Paths of Valkey's programs. */
 export interface Reference {
   readonly server: string;
   readonly cli: string;
@@ -46,7 +46,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Finds the real server's programs; null when one of them is missing. */
+/** Finds Valkey's programs; null when one of them is missing. */
 export function findReference(): Reference | null {
   const own = process.env.VALKEY_REFERENCE;
   const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
@@ -74,7 +74,7 @@ export interface RealVersion {
 /** Before this version, Redis cannot read the data of Valkey. */
 export const FIRST_REPLICA_VERSION = 7.2;
 
-/** The real server, and the older ones whose paths are in `$OLDER_SERVERS`, separated by colons. */
+/** Valkey, and the older ones whose paths are in `$OLDER_SERVERS`, separated by colons. */
 export function findRealVersions(): RealVersion[] {
   const programs = [findReference()?.server ?? '', ...(process.env.OLDER_SERVERS ?? '').split(':')];
   return programs.filter(isExecutable).map((program) => {

@@ -1,4 +1,4 @@
-/** Compares our replies with those of the real server, where some bytes may differ. Error replies never may. */
+/** Compares our replies with those of Valkey, where some bytes may differ. Error replies never may. */
 
 import { Decoder } from '../../protocol/reply-decoder.js';
 
@@ -139,7 +139,7 @@ function parts(reply: string): string[] {
   return flat(decoder.next());
 }
 
-/** Entries of the command log: the same except for numbers. The real server may show arguments that ours redacts. */
+/** Entries of the command log: the same except for numbers. Valkey may show arguments that ours redacts. */
 export const logged: Comparison = {
   lines: parts,
   same(ours, real) {

@@ -1,5 +1,5 @@
 /**
- * Runs the same commands on the real server and on ours, and records for comparison: replies, keyspace events, requests
+ * Runs the same commands on Valkey and on ours, and records for comparison: replies, keyspace events, requests
  * for the append-only file, and the data in the end.
  */
 
@@ -33,7 +33,7 @@ export interface Recording {
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 const toBytes = (words: Words): Buffer[] => words.map((one) => Buffer.from(one, 'latin1'));
 
-/** Starts both servers and runs the script. When the real server is missing, skips the test and returns null. */
+/** Starts both servers and runs the script. When Valkey is missing, skips the test and returns null. */
 export async function runOnBoth(
   t: Test,
   script: readonly Words[],
@@ -171,7 +171,7 @@ function storedHere(database: Database): string[] {
   return stored.sort();
 }
 
-/** Replaces times in our recording by those of the real server, if they differ only by seconds. */
+/** Replaces times in our recording by those of Valkey, if they differ only by seconds. */
 function withMomentsOf(ours: Recording, real: Recording): Recording {
   const adopt = (texts: readonly string[], others: readonly string[]) =>
     texts.map((text, i) => adoptMoments(text, others[i] ?? ''));

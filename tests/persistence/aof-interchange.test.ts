@@ -49,7 +49,7 @@ for (const preamble of ['yes', 'no']) {
     await makeVariedData(run, random, KEYS / 2);
     const manifest = join(dir, 'appendonlydir', 'appendonly.aof.manifest');
     const checker = join(dirname(found.server), 'valkey-check-aof');
-    // `valkey-check-aof` does not recognise a base in RDB of this version, not even the real server's own.
+    // `valkey-check-aof` does not recognise a base in RDB of this version, not even Valkey's own.
     if (preamble === 'no') {
       t.match(String(execFileSync(checker, [manifest])), 'All AOF files and manifest are valid');
     }

@@ -24,7 +24,7 @@ const KEYS = 60;
 const ANSWER_LIBRARY =
   "#!lua name=answers\nserver.register_function('answer', function() return 42 end)";
 
-/** The digest of the real server's data, without the RESP type. */
+/** The digest of Valkey's data, without the RESP type. */
 async function digestOf({ wire }: RunningReference): Promise<string> {
   return (await wire.send(['DEBUG', 'DIGEST'])).toString().slice(1, -2);
 }

@@ -108,13 +108,13 @@ t.test('RESTORE accepts and refuses the same damaged payloads as the real server
     const payload = spoilt(random, oneOf(random, payloads));
     // Other types have their own tests.
     if (![2, 11, 20].includes(payload[0] as number)) continue;
-    // The real server allocates a table for the announced number of members, which takes minutes for billions.
+    // Valkey allocates a table for the announced number of members, which takes minutes for billions.
     if (payload[0] === 2 && payload[1] === 0x80 && (payload[2] as number) > 0) continue;
     for (const wire of [ours, real]) await wire.send(['DEL', 'taken']);
     const restore = ['RESTORE', 'taken', '0', payload];
     const [mine, other] = [await ours.send(restore), await real.send(restore)];
     const about = payload.toString('hex').slice(0, 200);
-    // The real server accepts compressed bytes with a size of 0 as an empty string.
+    // Valkey accepts compressed bytes with a size of 0 as an empty string.
     const spoiltStrings = payload.includes(0xc3) && latin1Of(other) === '+OK\r\n';
     if (latin1Of(mine) !== latin1Of(other) && !spoiltStrings) {
       t.equal(latin1Of(mine), latin1Of(other), about);

@@ -1,5 +1,5 @@
 /**
- * Lua snippets whose replies were recorded from the real server.
+ * Lua snippets whose replies were recorded from Valkey.
  *
  * `tests/helpers/record-corpus.ts` records them.
  */

@@ -1,5 +1,5 @@
 /**
- * Snippets for the libraries, whose replies were recorded from the real server.
+ * Snippets for the libraries, whose replies were recorded from Valkey.
  *
  * `tests/helpers/record-corpus.ts` records them.
  */

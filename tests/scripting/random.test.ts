@@ -1,4 +1,4 @@
-/** Random scripts get the same reply from the real server and from the engine. */
+/** Random scripts get the same reply from Valkey and from the engine. */
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { runSize } from '../helpers/long-run.js';

@@ -1,5 +1,5 @@
 /**
- * Decodes JSON. It accepts the same texts as the real server, which are a little more than JSON.
+ * Decodes JSON. It accepts the same texts as Valkey, which are a little more than JSON.
  *
  * Nested tables are kept in a list of our own, not on JavaScript's stack. The text ends at its first NUL byte, and
  * bytes above 127 are copied unchanged.
@@ -71,7 +71,7 @@ export class JsonDecoder {
   private at = 0;
   private filling: Filling | null = null;
   private depth = 0;
-  /** Number of values on the Lua stack in the real server, which limits the depth too. */
+  /** Number of values on the Lua stack in Valkey, which limits the depth too. */
   private used = 1;
 
   /** @param nothing - The value for `null`. */
@@ -262,7 +262,7 @@ export class JsonDecoder {
     return read.value;
   }
 
-  /** Whether a number is written in a way that JSON does not allow, as far as the real server checks it. */
+  /** Whether a number is written in a way that JSON does not allow, as far as Valkey checks it. */
   private isInvalid(): boolean {
     const from = this.text.charCodeAt(this.at) === MINUS ? this.at + 1 : this.at;
     return /^(?:0[0-9xX]|[iI][nN][fF]|[nN][aA][nN])/.test(this.text.slice(from, from + 3));

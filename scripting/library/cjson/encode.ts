@@ -47,7 +47,7 @@ interface Level {
   at: number;
   isEmpty: boolean;
   readonly depth: number;
-  /** Number of values on the Lua stack in the real server, which limits the depth too. */
+  /** Number of values on the Lua stack in Valkey, which limits the depth too. */
   readonly used: number;
   readonly outer: Level | null;
 }

@@ -2,7 +2,7 @@
  * Compiles patterns of Lua 5.1 into items for the matcher (pattern-matcher.ts).
  *
  * As in C, a pattern ends at its first NUL byte. A malformed part becomes an item that raises the error when a match
- * reaches it: as in the real server, there is no error for a part that is never reached.
+ * reaches it: as in Valkey, there is no error for a part that is never reached.
  */
 
 /** A set of bytes: `set[byte]` is 1 for members. */

@@ -3,7 +3,7 @@ import type { Client } from './client.js';
 import { subscriptionBytes } from './subscriptions.js';
 import { TRACKED_PREFIX_BYTES } from './tracking-state.js';
 
-/** Approximate size of a client in the real server, so that limits for clients have the same effect. */
+/** Approximate size of a client in Valkey, so that limits for clients have the same effect. */
 const CLIENT_BYTES = 1920;
 /** Measured memory of a blocked client, apart from the request and its keys. */
 const BLOCKED_BYTES = 900;

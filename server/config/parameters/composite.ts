@@ -55,7 +55,7 @@ export function savePoints(defaultValue: string): Parameter<readonly SavePoint[]
       const value: SavePoint[] = [];
       for (let i = 0; i < numbers.length; i += 2) {
         const seconds = Number(savePointNumber(numbers[i] ?? '', 1n));
-        // The real server stores the number of changes in 32 bits.
+        // Valkey stores the number of changes in 32 bits.
         const changes = Number(BigInt.asIntN(32, savePointNumber(numbers[i + 1] ?? '', 0n)));
         value.push({ seconds, changes });
       }
@@ -136,7 +136,7 @@ function readLimits(words: readonly string[], before: ExactLimits): ExactLimits 
 const NO_LIMIT: ExactLimit = { hard: '0', soft: '0', seconds: '0' };
 const NO_LIMITS: ExactLimits = { normal: NO_LIMIT, replica: NO_LIMIT, pubsub: NO_LIMIT };
 
-/** @param replicaName - As in the real server, `slave` for CONFIG GET and `replica` for the configuration file. */
+/** @param replicaName - As in Valkey, `slave` for CONFIG GET and `replica` for the configuration file. */
 function limitsTexts(
   { normal, replica, pubsub }: ExactLimits,
   replicaName: string,
@@ -229,7 +229,7 @@ export function addresses(defaultValue: string, max: number) {
       const value = withoutEmptyText(words);
       return { value, text: value.join(' ') };
     },
-    // The real server writes no line for the default either.
+    // Valkey writes no line for the default either.
     lines: ({ text }) => (text === defaultValue ? [] : [text === '' ? '""' : text]),
   };
   return parameter;

@@ -15,7 +15,7 @@ interface DebuggedCall {
 }
 
 /**
- * Returns the calls, innermost first. Like the real server, it shows the calls of the main thread only, even while a
+ * Returns the calls, innermost first. Like Valkey, it shows the calls of the main thread only, even while a
  * coroutine is running.
  *
  * @param line - The line that runs next.

@@ -63,7 +63,7 @@ class ReplyText {
     if (mark === '_') return '(null)';
     if (mark === '#') return line === 't' ? '#true' : '#false';
     if (mark === ',') return `(double) ${line}`;
-    // Like the real server, show nothing for verbatim strings and attributes.
+    // Like Valkey, show nothing for verbatim strings and attributes.
     if (mark === '=') this.at += Number(line) + 2;
     if (mark === '|') {
       this.pairs(Number(line));

@@ -1,5 +1,5 @@
 /**
- * Parses the input of a debugging session: arrays of non-empty bulk strings. Like in the real server, this is not the
+ * Parses the input of a debugging session: arrays of non-empty bulk strings. Like in Valkey, this is not the
  * parser for ordinary requests: it accepts no inline requests, and has other limits.
  */
 

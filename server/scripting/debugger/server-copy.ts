@@ -1,7 +1,7 @@
 /**
  * A copy of the server, on which a script is debugged while the original keeps serving clients.
  *
- * The real server forks. Here a second `Server` is created in the same process, and all data is saved and loaded in RDB
+ * Valkey forks. Here a second `Server` is created in the same process, and all data is saved and loaded in RDB
  * format. That blocks the original for the time of a SAVE and a load, and needs memory for both. Changes by the
  * script are lost with the copy.
  *

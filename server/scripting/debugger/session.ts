@@ -232,7 +232,7 @@ function commandText(request: Request): string {
   const { argc } = request;
   const count = Math.min(argc, MAX_WORDS);
   const words = Array.from({ length: count }, (_, i) => wordOf(request, i));
-  // The real server's count is one too low, too.
+  // Valkey's count is one too low, too.
   if (argc > count) words.push(`... (${argc - count - 1} more)`);
   return words.join(' ');
 }

@@ -46,7 +46,7 @@ t.test('Intset has the same layout as in the real server', async (t) => {
   const arena = new Arena();
   const intset = new Intset(arena).create();
   const hex = () => Buffer.from(intset.contents).toString('hex');
-  // From DUMP payloads of the real server.
+  // From DUMP payloads of Valkey.
   for (const text of ['5', '-1', '300']) parsed(intset, text).add();
   t.equal(hex(), '0200000003000000ffff05002c01');
   parsed(intset, '70000').add();

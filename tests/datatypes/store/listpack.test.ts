@@ -62,7 +62,7 @@ t.test('Listpack has the same layout as in the real server', async (t) => {
   const listpack = new Listpack(arena).create();
   for (const text of ['1', '-1', '4096', '70000', 'ab'])
     listpack.append(latin1(text), 0, text.length);
-  // From a DUMP payload of the real server.
+  // From a DUMP payload of Valkey.
   const expected = '1900000005000101dfff02f1001003f27011010482616203ff';
   t.equal(Buffer.from(listpack.contents).toString('hex'), expected);
   arena.release(listpack.block);

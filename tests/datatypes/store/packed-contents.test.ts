@@ -110,7 +110,7 @@ t.test('a small collection takes no more memory than in the real server', async 
     await call(...request);
     return call('MEMORY', 'USAGE', 'key:0000007');
   };
-  // The numbers are the real server's.
+  // The numbers are Valkey's.
   const limits = [
     [['RPUSH', 'key:0000007', 'v'.repeat(100)], 144],
     [['RPUSH', 'key:0000007', ...Array(9).fill('v'.repeat(100))], 1312],

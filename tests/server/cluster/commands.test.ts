@@ -1,4 +1,4 @@
-/** CLUSTER and its subcommands on a node that is alone: replies and errors are those of the real server. */
+/** CLUSTER and its subcommands on a node that is alone: replies and errors are those of Valkey. */
 
 import t from 'tap';
 import { freePort } from '../../helpers/ports.js';

@@ -1,4 +1,4 @@
-/** Clusters of our nodes and those of each version of the real server, while clients write. No write may be lost. */
+/** Clusters of our nodes and those of each version of Valkey, while clients write. No write may be lost. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

@@ -1,4 +1,4 @@
-/** Where clients of a cluster are sent. The replies are those of the real server. */
+/** Where clients of a cluster are sent. The replies are those of Valkey. */
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { NO_EXTENSIONS } from '../../../cluster/node.js';

@@ -1,4 +1,4 @@
-/** CLUSTERSCAN: replies, errors and cursors are those of the real server. */
+/** CLUSTERSCAN: replies, errors and cursors are those of Valkey. */
 import t from 'tap';
 import { slotTag } from '../../../datatypes/keyspace/slot-tags.js';
 import { startLoneNode, startRealLoneNode } from '../../helpers/lone-node.js';

@@ -1,4 +1,4 @@
-/** CLUSTER MIGRATESLOTS: slots move while clients write to them, between nodes of ours and of the real server. */
+/** CLUSTER MIGRATESLOTS: slots move while clients write to them, between nodes of ours and of Valkey. */
 
 import t, { type Test } from 'tap';
 import { keySlot } from '../../../datatypes/keyspace/slots.js';

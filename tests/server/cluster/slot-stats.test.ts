@@ -1,4 +1,4 @@
-/** CLUSTER SLOT-STATS with `cluster-slot-stats-enabled`: the traffic of a slot is that which the real server counts. */
+/** CLUSTER SLOT-STATS with `cluster-slot-stats-enabled`: the traffic of a slot is that which Valkey counts. */
 import t from 'tap';
 import { startLoneNode, startRealLoneNode } from '../../helpers/lone-node.js';
 import { findReference } from '../../helpers/reference.js';

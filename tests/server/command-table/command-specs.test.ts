@@ -17,7 +17,7 @@ const SPEC: CommandSpec = {
   summary: 'A command of a test.',
 };
 
-/** Commands whose description differs from the real server's on purpose, each with the reason. */
+/** Commands whose description differs from Valkey's on purpose, each with the reason. */
 const DIFFERENT: Readonly<Record<string, string>> = {};
 
 t.test('COMMAND and COMMAND DOCS describe every command like the real server', async (t) => {

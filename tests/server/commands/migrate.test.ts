@@ -1,4 +1,4 @@
-/** MIGRATE between servers of one process, in virtual time, and from and to the real server. */
+/** MIGRATE between servers of one process, in virtual time, and from and to Valkey. */
 import t, { type Test } from 'tap';
 import { loopIterations } from '../../../datatypes/event-loop.js';
 import { noOpenssl } from '../../helpers/certificates.js';

@@ -9,13 +9,13 @@ import type { WireConnection } from '../../helpers/wire.js';
 
 const ALLOWED = { protectedAllowed: true };
 
-/** The real server's reply to CONFIG SET. */
+/** Valkey's reply to CONFIG SET. */
 async function realSet(wire: WireConnection, words: readonly string[]): Promise<string> {
   const request = ['CONFIG', 'SET', ...words].map((one) => Buffer.from(one, 'latin1'));
   return (await wire.send(request)).toString('latin1').trimEnd();
 }
 
-/** Names and values from the real server's CONFIG GET, in the order of the reply. */
+/** Names and values from Valkey's CONFIG GET, in the order of the reply. */
 async function realGet(wire: WireConnection, patterns: readonly string[]): Promise<string[]> {
   const reply = (await wire.send(['CONFIG', 'GET', ...patterns])).toString('latin1');
   const texts: string[] = [];
@@ -110,7 +110,7 @@ const ANY_VALUES = [
 ];
 
 /**
- * The real server raises `repl-backlog-size` to 16 kB, which is left to replication here. It supports defragmentation
+ * Valkey raises `repl-backlog-size` to 16 kB, which is left to replication here. It supports defragmentation
  * only with some allocators.
  */
 const KNOWN_DIFFERENCES = ['repl-backlog-size 007', 'repl-backlog-size 99', 'activedefrag yes'];

@@ -1,4 +1,4 @@
-/** Sends invalid requests to the real server and ours, and runs the fuzzer of valkey-benchmark against ours. */
+/** Sends invalid requests to Valkey and ours, and runs the fuzzer of valkey-benchmark against ours. */
 
 import { spawn } from 'node:child_process';
 import net from 'node:net';
@@ -75,7 +75,7 @@ t.test('random streams of valid and damaged requests get the same replies', asyn
 });
 
 /**
- * Starts a proxy to our server that replies to COMMAND DOCS like the real server. The fuzzer builds its requests from
+ * Starts a proxy to our server that replies to COMMAND DOCS like Valkey. The fuzzer builds its requests from
  * that reply, and crashes when a command that it expects is missing.
  */
 async function withMenuOf(t: Tap, realPort: number, port: number): Promise<number> {
@@ -128,7 +128,7 @@ for (const modes of [[], ['--fuzz-mode', 'malformed-commands,config-commands']])
       const port = await freePort();
       const program = startProgram(t, ['--port', `${port}`, '--save', '']);
       await program.says('Ready to accept connections');
-      // Its exit code is ignored: sometimes the fuzzer crashes or disconnects its clients with the real server too.
+      // Its exit code is ignored: sometimes the fuzzer crashes or disconnects its clients with Valkey too.
       // A crash loses its output, so it then runs again, against the same server.
       let log = '';
       for (let runs = 0; runs < 5 && !log.includes('Running fuzzer'); runs++) {

@@ -1,4 +1,4 @@
-/** TLS is configured, refused, logged and shown in INFO as by the real server. */
+/** TLS is configured, refused, logged and shown in INFO as by Valkey. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';

@@ -1,4 +1,4 @@
-/** Each version of the real server, and Redis, is our primary and our replica, while clients write. */
+/** Each version of Valkey, and Redis, is our primary and our replica, while clients write. */
 
 import { once } from 'node:events';
 import t, { type Test } from 'tap';

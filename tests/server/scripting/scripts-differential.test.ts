@@ -1,4 +1,4 @@
-/** Runs scripts and functions on the real server and ours, and compares replies, events, propagation and data. */
+/** Runs scripts and functions in Valkey and ours, and compares replies, events, propagation and data. */
 import t, { type Test } from 'tap';
 import { information } from '../../helpers/reply-comparison.js';
 import { runOnBoth, type Words } from '../../helpers/twins.js';

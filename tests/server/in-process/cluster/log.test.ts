@@ -1,4 +1,4 @@
-/** The lines by which operators follow a cluster in its logs: they are those of the real server. */
+/** The lines by which operators follow a cluster in its logs: they are those of Valkey. */
 import t, { type Test } from 'tap';
 import type { ValkeyServer } from 'valkey-ts';
 import { clusterOf } from '../../../../server/in-process/cluster/agreement.js';

@@ -1,4 +1,4 @@
-/** Compares debugging sessions with the real server, and with its recorded output in sessions.json. */
+/** Compares debugging sessions with Valkey, and with its recorded output in sessions.json. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
