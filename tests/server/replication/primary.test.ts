@@ -204,7 +204,8 @@ for (const way of ['yes', 'no']) {
       const config = { ...CONFIG, dir: t.testdir(), save: '', 'rdb-key-save-delay': 1_000_000 };
       const { call, clock, port } = await startServer(t, {
         listen: true,
-        config: { ...config, 'repl-diskless-sync': way },
+        // Without a delay, a diskless snapshot may begin before the second replica is there.
+        config: { ...config, 'repl-diskless-sync': way, 'repl-diskless-sync-delay': 1 },
       });
       await call('DEBUG', 'POPULATE', 100);
       const replicas = [
@@ -215,7 +216,7 @@ for (const way of ['yes', 'no']) {
       const count = async (n: number) =>
         untilReply(() => call('INFO', 'replication'), new RegExp(`connected_slaves:${n}`));
       await count(2);
-      await clock.advance(1000);
+      await clock.advance(2000);
       t.equal(await isSaving(), true);
       replicas[0]?.destroy();
       await count(1);
