@@ -90,6 +90,7 @@ async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<
     seed: 1,
     commands: original.commands.copy(),
   });
+  copy.modules.copyFrom(original.modules);
   copy.lifecycle.start();
   const client = copy.clients.connect(new Primary());
   Object.assign(client, { isPrimary: true, mustObey: true });
