@@ -119,8 +119,8 @@ export class RdbReader {
   }
 
   /**
-   * Reads a length up to 2^53. A byte that announces an encoded string has no place here. Valkey takes its low
-   * six bits for the length then, and so does this.
+   * Reads a length up to 2^53. For the first byte of an encoded string, which is invalid here, it returns the low six
+   * bits, as Valkey does.
    */
   length(): number {
     const length = this.lengthOrKind();

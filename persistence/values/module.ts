@@ -37,7 +37,9 @@ export interface ValueType<Value extends Collection = Collection> {
   save(value: Value, out: ModuleWriter): Generator<void, void>;
   /** Reads what `save` of this `version` wrote. Throws if that is invalid, and leaves no memory allocated then. */
   load(keyspace: Keyspace, reader: ModuleReader, version: number): Value;
-  /** Writes the requests that create a value, for an AOF without RDB preamble and for slot moves. Default: RESTORE. */
+  /**
+   * Writes the requests that create a value, for an AOF without RDB preamble and for slot migration. Default: RESTORE.
+   */
   rewrite?(value: Value, key: Uint8Array, out: AofRequests): Generator<void, void>;
   /** For DEBUG DIGEST. Default: what `save` writes. */
   digest?(value: Value, into: ModuleDigest): void;

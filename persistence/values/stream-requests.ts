@@ -29,7 +29,7 @@ export function* streamRequests(out: AofRequests, key: Uint8Array, stream: Strea
   const written = length + placeholders.length;
   // An empty stream is created by adding an entry that is trimmed at once.
   if (written === 0) out.request('XADD', key, 'MAXLEN', '0', '0-1', 'x', 'y');
-  // XSETID takes no fewer than there are.
+  // XSETID refuses an ENTRIESADDED below the length of the stream.
   setId(BigInt(entriesAdded) < BigInt(written) ? written : entriesAdded);
   for (const group of stream.groups) yield* groupRequests(out, key, group);
   if (placeholders.length === 0) return;

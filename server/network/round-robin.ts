@@ -3,8 +3,8 @@
  *
  * A client may send megabytes of requests, and Node reads up to 2 MB from one socket before it looks at the next. So a
  * client's turn is over after some requests. The rest waits in the client's buffer, and its socket is not read, until
- * the other clients have had their turn: in the next iteration of the event loop. As in Valkey, which reads 16 KB
- * in a turn, no turn ends before that: shorter pipelines run as a whole.
+ * the other clients have had their turn: in the next iteration of the event loop. As in Valkey, which reads 16 KB in a
+ * turn, no turn ends before that: shorter pipelines run as a whole.
  *
  * Clients inside the process do not take turns: their callers wait until all is done.
  */

@@ -107,7 +107,7 @@ function endProcess(child: ChildProcess): Promise<void> {
 }
 
 /**
- * Starts a private real server: a free port, no persistence, a temporary directory.
+ * Starts a private Valkey: a free port, no persistence, a temporary directory.
  *
  * @param args - More command-line options, e.g. `['--cluster-enabled', 'yes']`.
  * @param program - Path of an older server to start instead.
