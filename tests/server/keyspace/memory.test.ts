@@ -266,6 +266,8 @@ t.test('MEMORY PURGE completes lazy freeing, and releases pages', async (t) => {
   t.equal(await call('MEMORY', 'PURGE'), 'OK');
   t.equal(arena.reservedBytes, 0);
   t.equal(keyspace.lazyFree.freedObjects, 20_000);
+  // The keys went without a command: the replay at the end must lose them too.
+  await call('FLUSHALL');
 });
 
 t.test('MEMORY MALLOC-STATS lists the size classes in use', async (t) => {

@@ -1,0 +1,48 @@
+/** Each link of a page leads to a file, and to a heading in it. */
+import { existsSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import t from 'tap';
+import { ROOT } from '../helpers/packed.js';
+import { PAGES, proseOf } from './pages.js';
+
+/** The anchors of a page's headings, as GitHub makes them. */
+function anchorsOf(page: string): string[] {
+  const slugs = [...proseOf(page).matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+    title
+      .toLowerCase()
+      .replace(/\]\([^)]*\)|[^\p{L}\d _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+  return slugs.map((slug, i) => {
+    const earlier = slugs.slice(0, i).filter((other) => other === slug).length;
+    return earlier === 0 ? slug : `${slug}-${earlier}`;
+  });
+}
+
+/** The targets of a page's links within the project. */
+function linksOf(page: string): { file: string; anchor: string | undefined }[] {
+  const prose = proseOf(page).replace(/`[^`\n]*`/g, '');
+  return [...prose.matchAll(/\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].map(
+    ([, path, anchor]) => ({ file: path ? posix.join(posix.dirname(page), path) : page, anchor }),
+  );
+}
+
+for (const page of PAGES) {
+  t.test(`The links of ${page} lead somewhere`, async (t) => {
+    const broken = linksOf(page).filter(
+      ({ anchor, file }) =>
+        !existsSync(join(ROOT, file)) ||
+        (anchor !== undefined && !anchorsOf(file).includes(anchor)),
+    );
+    t.same(broken, []);
+  });
+}
+
+t.test('The README leads to each page of the manual', async (t) => {
+  const linked = linksOf('README.md').map(({ file }) => file);
+  const manual = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
+  t.same(
+    manual.filter((page) => !linked.includes(page)),
+    [],
+  );
+});
