@@ -39,7 +39,15 @@ export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
     replace(DatasetGate, () => ({ stop() {} })),
 
   'a node changes its role while MIGRATE waits': () =>
-    replace(DatasetGate, () => ({ changeRole: (change) => change() })),
+    both(
+      replace(DatasetGate, () => ({ changeRole: (change) => change() })),
+      // Nor does a manual failover wait for the end of the unit.
+      replace(ServerEffects, () => ({
+        get isMidTransaction() {
+          return false;
+        },
+      })),
+    ),
 
   'a snapshot gets a stamp that entries still have': () =>
     both(
