@@ -26,7 +26,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ['20', 'lts/*']
+        node: ["20", "lts/*"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
