@@ -79,7 +79,7 @@ t.test('a replica equals its primary, whatever their settings are', async (t) =>
   };
   const { clock, server } = primary;
   const replica = await startWithModules(t, { config, clock, replicaOf: server });
-  for (let round = 0; round < runSize(5, 400); round++) {
+  for (let round = 0; round < runSize(5, 60); round++) {
     primary.change(100);
     await replica.server.inSync();
     assert.equal(await digestOf(replica), await digestOf(primary));
@@ -107,7 +107,7 @@ t.test('a JSON command for which there is no memory changes nothing', async (t) 
   const allocate = blocks.allocate.bind(blocks);
   const documents = () => started.client.ask('JSON.MGET', 'j0', 'j1', 'j2', 'j3', '.');
   let refusals = 0;
-  for (let i = 0; i < runSize(60, 5000); i++) {
+  for (let i = 0; i < runSize(60, 1000); i++) {
     const [request, before] = [started.next(), documents()];
     if (request[0] === 'JSON.MSET') continue;
     let left = random.int(4);

@@ -2,6 +2,7 @@
  * Puts faults back that once lost data, to show that the simulation finds them. Each function changes the server's
  * classes, and returns what undoes that.
  */
+import { ClusterState } from '../../cluster/state.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { Snapshot } from '../../persistence/snapshot.js';
@@ -42,9 +43,10 @@ export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
     both(
       replace(DatasetGate, () => ({ changeRole: (change) => change() })),
       // Nor does a manual failover wait for the end of the unit.
-      replace(ServerEffects, () => ({
-        get isMidTransaction() {
-          return false;
+      replace(ClusterState, (original) => ({
+        sender(forceAck) {
+          this.host.isStreamSettled = () => true;
+          return original.sender.call(this, forceAck);
         },
       })),
     ),
