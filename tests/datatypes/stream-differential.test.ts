@@ -3,6 +3,7 @@ import { withoutTrimLimit } from '../helpers/known-faults.js';
 import { requestLines } from '../helpers/request-lines.js';
 import { runOnBoth } from '../helpers/twins.js';
 
+/** Consumers that get no entry are created first: Valkey does not propagate their implicit creation, and we do. */
 const FIXED = requestLines(`
   XADD s 1-1 a 1 b hello
   XADD s 1-* a 1
@@ -44,6 +45,8 @@ const FIXED = requestLines(`
   XREADGROUP GROUP g new NOACK COUNT 1 STREAMS s >
   XREADGROUP GROUP g newer NOACK STREAMS s >
   XREADGROUP GROUP g alice COUNT 1 STREAMS s 0
+  XGROUP CREATECONSUMER s g alice2
+  XGROUP CREATECONSUMER s g alice3
   XREADGROUP GROUP g alice2 COUNT 1 STREAMS s 0
   XREADGROUP GROUP g alice3 STREAMS s >
   XCLAIM s g bob 0 9999999999999999-1 9999999999999999-3

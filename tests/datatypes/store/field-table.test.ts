@@ -93,7 +93,7 @@ t.test('FieldTable agrees with a Map over random changes', async (t) => {
 });
 
 t.test(
-  'one FieldTable object shows several hashes, and a copy leaves out expired fields',
+  'one FieldTable object shows several hashes, and a copy keeps expired fields',
   async (t) => {
     const twin = new Twin();
     for (let i = 0; i < 50; i++)
@@ -101,7 +101,7 @@ t.test(
     const { head } = twin.table;
     const copy = twin.table.duplicate();
     copy.check();
-    t.equal(copy.size, 45, 'five of them expire before the present');
+    t.equal(copy.size, 50, 'although five of them have expired');
     const shown = new FieldTable(twin.memory).open(copy.head);
     t.strictSame(contentsOf(shown), contentsOf(copy));
     t.strictSame(contentsOf(shown.open(head)), twin.fields);
