@@ -13,6 +13,11 @@ import { recordPropagation } from './replay.js';
 
 export { closeWithoutLeaks };
 
+interface StartOptions extends Omit<ServerOptions, 'clock'> {
+  readonly clock?: ManualClock;
+  readonly replays?: boolean;
+}
+
 export interface StartedServer {
   readonly server: ValkeyServer<ManualClock>;
   readonly clock: ManualClock;
@@ -24,16 +29,16 @@ export interface StartedServer {
 
 /**
  * Starts a server. When the test ends, the server is closed and checked for memory leaks, and what it has
- * propagated is replayed: see `recordPropagation`. It listens on a port only
- * with `listen: true`.
+ * propagated is replayed: see `recordPropagation`. `replays: false` is for tests that put data in by other means
+ * than commands. It listens on a port only with `listen: true`.
  */
 export async function startServer(
   t: Test,
-  options: Omit<ServerOptions, 'clock'> & { readonly clock?: ManualClock } = {},
+  { replays = true, ...options }: StartOptions = {},
 ): Promise<StartedServer> {
   const clock = options.clock ?? new ManualClock();
   const server = await createServer({ listen: false, seed: 1, ...options, clock });
-  const replay = recordPropagation(server.engine);
+  const replay = replays ? recordPropagation(server.engine) : () => null;
   t.teardown(async () => {
     const difference = await replay();
     await closeWithoutLeaks(server);

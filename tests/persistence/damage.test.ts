@@ -28,6 +28,8 @@ t.setTimeout(300_000 + COUNT * 500);
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_CPU_MS = 2000;
 
+const FOR_DAMAGE = { config: { 'enable-debug-command': 'yes' }, replays: false };
+
 let values: readonly Buffer[] | null = null;
 
 /** The files and payloads that the trials damage. */
@@ -58,7 +60,7 @@ function checkMemory({ server }: StartedServer): void {
 t.test('A damaged RDB file is refused, or its values are usable', async (t) => {
   const random = seeded(t);
   const values = await valuesFor(t);
-  const target = await startServer(t, { config: { 'enable-debug-command': 'yes' } });
+  const target = await startServer(t, FOR_DAMAGE);
   const { server, clock, call } = target;
   let refused = 0;
   for (let i = 0; i < COUNT; i++) {
@@ -94,7 +96,7 @@ t.test('A damaged RDB file is refused, or its values are usable', async (t) => {
 t.test('A damaged payload is refused, or its value is usable', async (t) => {
   const random = seeded(t);
   const values = await valuesFor(t);
-  const target = await startServer(t, { config: { 'enable-debug-command': 'yes' } });
+  const target = await startServer(t, FOR_DAMAGE);
   let refused = 0;
   for (let i = 0; i < COUNT; i++) {
     const own = new Random(random.uint32());

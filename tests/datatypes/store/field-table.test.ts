@@ -92,20 +92,16 @@ t.test('FieldTable agrees with a Map over random changes', async (t) => {
   t.equal(twin.memory.arena.liveBlocks, 0);
 });
 
-t.test(
-  'one FieldTable object shows several hashes, and a copy keeps expired fields',
-  async (t) => {
-    const twin = new Twin();
-    for (let i = 0; i < 50; i++)
-      twin.put(`field ${i}`, `value ${i}`, i % 2 === 0 ? NEVER : 990 + i);
-    const { head } = twin.table;
-    const copy = twin.table.duplicate();
-    copy.check();
-    t.equal(copy.size, 50, 'although five of them have expired');
-    const shown = new FieldTable(twin.memory).open(copy.head);
-    t.strictSame(contentsOf(shown), contentsOf(copy));
-    t.strictSame(contentsOf(shown.open(head)), twin.fields);
-    for (const table of [copy, twin.table]) table.free();
-    t.equal(twin.memory.arena.liveBlocks, 0);
-  },
-);
+t.test('one FieldTable object shows several hashes, and a copy keeps expired fields', async (t) => {
+  const twin = new Twin();
+  for (let i = 0; i < 50; i++) twin.put(`field ${i}`, `value ${i}`, i % 2 === 0 ? NEVER : 990 + i);
+  const { head } = twin.table;
+  const copy = twin.table.duplicate();
+  copy.check();
+  t.equal(copy.size, 50, 'although five of them have expired');
+  const shown = new FieldTable(twin.memory).open(copy.head);
+  t.strictSame(contentsOf(shown), contentsOf(copy));
+  t.strictSame(contentsOf(shown.open(head)), twin.fields);
+  for (const table of [copy, twin.table]) table.free();
+  t.equal(twin.memory.arena.liveBlocks, 0);
+});
