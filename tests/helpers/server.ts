@@ -29,8 +29,8 @@ export interface StartedServer {
 
 /**
  * Starts a server. When the test ends, the server is closed and checked for memory leaks, and what it has
- * propagated is replayed: see `recordPropagation`. `replays: false` is for tests that put data in by other means
- * than commands. It listens on a port only with `listen: true`.
+ * propagated is replayed: see `recordPropagation`. `replays: false` is for tests that change the server by other means
+ * than propagated commands. It listens on a port only with `listen: true`.
  */
 export async function startServer(
   t: Test,

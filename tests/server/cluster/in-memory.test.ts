@@ -21,8 +21,9 @@ async function startNodes(t: Test) {
   const nodes = [1, 2, 3].map((seed) => {
     const config = new Config();
     const system = new SystemNetwork(new Tls(config, clock, silent), config.values);
-    const network = new ServerNetwork(local, system);
-    const address = { host: network.member.ownHost, port: BUS_PORT };
+    const member = local.join();
+    const network = new ServerNetwork(local, member, system);
+    const address = { host: member.ownHost, port: BUS_PORT };
     const node = startDatalessNode(
       t,
       address,

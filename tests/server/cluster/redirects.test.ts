@@ -16,7 +16,8 @@ const TRY_AGAIN = '-TRYAGAIN Multiple keys request during rehashing of slot\r\n'
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.\r\n';
 
 async function start(t: Test) {
-  const { clock, server } = await startServer(t);
+  // The replay's server would take this one's settings for a cluster of one database.
+  const { clock, server } = await startServer(t, { replays: false });
   const { engine } = server;
   const view = enterCluster(engine);
   const client = new BytesClient(engine);

@@ -149,7 +149,7 @@ t.test(
 );
 
 t.test('RESTORE accepts any checksum after DEBUG SET-SKIP-CHECKSUM-VALIDATION 1', async (t) => {
-  const { call } = await startServer(t, ALLOWED);
+  const { call } = await startServer(t, { ...ALLOWED, replays: false });
   // A string of five letters, RDB version 80, and eight bytes that are not its checksum.
   const payload = Buffer.from('\x00\x05hello\x50\x00\x01\x02\x03\x04\x05\x06\x07\x08', 'latin1');
   const restore = () => call('RESTORE', 'k', '0', payload, 'REPLACE');
