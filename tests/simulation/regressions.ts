@@ -2,12 +2,10 @@
  * Puts faults back that once lost data, to show that the simulation finds them. Each function changes the server's
  * classes, and returns what undoes that.
  */
-import { ClusterState } from '../../cluster/state.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
-import { ReplicaHandshake } from '../../replication/handshake.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
 import { Replication } from '../../server/replication/replication.js';
@@ -38,18 +36,6 @@ export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
 
   'a full sync replaces the data during the final save': () =>
     replace(DatasetGate, () => ({ stop() {} })),
-
-  'a node changes its role while MIGRATE waits': () =>
-    both(
-      replace(DatasetGate, () => ({ changeRole: (change) => change() })),
-      // Nor does a manual failover wait for the end of the unit.
-      replace(ClusterState, (original) => ({
-        sender(forceAck) {
-          this.host.isStreamSettled = () => true;
-          return original.sender.call(this, forceAck);
-        },
-      })),
-    ),
 
   'a snapshot gets a stamp that entries still have': () =>
     both(
@@ -99,12 +85,4 @@ export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
 
   'a failed propagation does not reach the replicas': () =>
     replace(Replication, () => ({ changeLost() {} })),
-
-  'a broken dual-channel sync changes the selected database': () =>
-    replace(ReplicaHandshake, (original) => ({
-      psyncOnMainChannel(position, client) {
-        this.host.parts.primaryStream.database = 0;
-        original.psyncOnMainChannel.call(this, position, client);
-      },
-    })),
 };

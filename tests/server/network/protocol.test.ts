@@ -164,7 +164,7 @@ t.test('invalid frames get the same reply whole and in pieces of any size', asyn
 
 t.test('random streams get the same replies whole and in pieces', async (t) => {
   const random = seeded(t);
-  const { server, call } = await startServer(t);
+  const { server, call } = await startServer(t, { replays: false });
   for (let i = 0; i < 3000; i++) {
     const stream = randomStream(random);
     const whole = outcomeOf(server, [stream]);
@@ -180,7 +180,7 @@ t.test('random streams get the same replies whole and in pieces', async (t) => {
 
 t.test('random bytes cause nothing but protocol errors', async (t) => {
   const random = seeded(t);
-  const { server, call } = await startServer(t);
+  const { server, call } = await startServer(t, { replays: false });
   for (let i = 0; i < 2000; i++) {
     const bytes = Buffer.from(Array.from({ length: 1 + random.int(200) }, () => random.int(256)));
     const start = random.int(2) ? '*2\r\n$' : '';

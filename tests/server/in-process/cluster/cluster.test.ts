@@ -277,10 +277,10 @@ t.test('After PSYNC FAILOVER a replica in a cluster follows its primary again', 
   const [replica] = cluster.replicasOf(primary);
   if (replica === undefined) return t.fail();
   await replica.inSync();
-  const { history, offset } = replica.engine.replication;
+  const { ids, offset } = replica.engine.replication;
   const { host, port } = cluster.network.addressOf(replica);
   const socket = primary.engine.context.network.connect({ host, port }, false, () => {
-    socket.write(`PSYNC ${history.id} ${offset + 1} FAILOVER\r\n`);
+    socket.write(`PSYNC ${ids.id} ${offset + 1} FAILOVER\r\n`);
   });
   await cluster.clock.advance(0);
   t.match(await replica.call('ROLE'), ['master']);
