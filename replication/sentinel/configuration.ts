@@ -294,7 +294,7 @@ export function configurationLines(state: SentinelState): readonly Configuration
   return [
     line('myid', [id]),
     flag('deny-scripts-reconfig', settings.denyScriptsReconfig, true),
-    flag('resolve-hostnames', settings.resolveHostnames, false),
+    flag('resolve-hostnames', settings.resolveHostnames || hasUnresolvedName(state), false),
     flag('announce-hostnames', settings.announceHostnames, false),
     ...[...primaries.values()].flatMap((primary) => linesOf(state, primary)),
     line('current-epoch', [epoch]),
@@ -303,6 +303,13 @@ export function configurationLines(state: SentinelState): readonly Configuration
     ...text('sentinel-user', settings.sentinelUser),
     ...text('sentinel-pass', settings.sentinelPass),
   ];
+}
+
+/** Such a name has no IP address to stand for it, so the next start needs `resolve-hostnames` to read the file. */
+function hasUnresolvedName({ primaries }: SentinelState): boolean {
+  return [...primaries.values()]
+    .flatMap((primary) => [primary, ...primary.replicas.values(), ...primary.peers.values()])
+    .some(({ address }) => address.ip === '');
 }
 
 /** The host of an address in the file: a name only while `resolve-hostnames` lets the next start read one. */
