@@ -12,7 +12,7 @@ import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
-import { meetsKnownFault, withoutTrimLimit } from '../helpers/known-faults.js';
+import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
@@ -207,23 +207,6 @@ function sameRequest(ours: Words, theirs: Words): boolean {
   const real = ours.length === theirs.length ? theirs : withoutTrimLimit(theirs);
   const isSame = ours.length === real.length && ours.every((word, i) => sameWord(word, real[i]));
   return isSame || namesFewerFields(ours, real);
-}
-
-/**
- * A known fault of Valkey 9.1.2: it does not propagate a new consumer that got no entry. Drops such requests, and a
- * transaction that is then no longer needed. Each request ends with its database, as SELECT may come at another place.
- */
-function withoutConsumers(requests: readonly Words[]): Words[] {
-  const kept: Words[] = [];
-  let database = '';
-  let multiAt = -1;
-  for (const words of requests) {
-    if (words[0] === 'SELECT') database = words[1];
-    else if (words[0] === 'MULTI') multiAt = kept.push(words) - 1;
-    else if (words[0] === 'EXEC' && kept.length - multiAt <= 2) kept.splice(multiAt, 1);
-    else if (words[1] !== 'CREATECONSUMER') kept.push([...words, database]);
-  }
-  return kept;
 }
 
 function same(ours: readonly Words[], real: readonly Words[]): boolean {

@@ -44,3 +44,20 @@ export function withoutTrimLimit(words: Words): Words {
   const isLimit = (i: number) => i > 1 && words[i]?.toLowerCase() === 'limit';
   return words.filter((_, i) => !isLimit(i) && !isLimit(i - 1));
 }
+
+/**
+ * A known fault of Valkey 9.1.2: it does not propagate a new consumer that got no entry. Drops such requests, and a
+ * transaction that is then no longer needed. Each request ends with its database, as SELECT may come at another place.
+ */
+export function withoutConsumers(requests: readonly Words[]): Words[] {
+  const kept: Words[] = [];
+  let database = '';
+  let multiAt = -1;
+  for (const words of requests) {
+    if (words[0] === 'SELECT') database = words[1];
+    else if (words[0] === 'MULTI') multiAt = kept.push(words) - 1;
+    else if (words[0] === 'EXEC' && kept.length - multiAt <= 2) kept.splice(multiAt, 1);
+    else if (words[1] !== 'CREATECONSUMER') kept.push([...words, database]);
+  }
+  return kept;
+}
