@@ -405,7 +405,7 @@ t.test(
   async (t) => {
     const maxmemory = 40 * 1024 * 1024;
     const config = { maxmemory, 'maxmemory-policy': 'allkeys-lru' };
-    const { call, clock, server } = await startServer(t, { config });
+    const { call, clock, server } = await startServer(t, { config, replays: false });
     const { arena, keyspace } = server.engine.context;
     let keys = 0;
     let most = 0;
