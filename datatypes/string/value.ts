@@ -1,4 +1,5 @@
 /** Functions that the string commands share: type checks, replies and setting a key to an argument. */
+import { equalBytes } from '../../protocol/bytes/bytes.js';
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import { STRING_TOO_LONG } from '../../protocol/refusals/strings.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -10,6 +11,12 @@ import { Type } from '../store/entry.js';
 export function asString(call: Call, ref: Ref): Ref {
   if (ref !== NONE && call.keyspace.entries.type(ref) !== Type.string) throw WRONG_TYPE;
   return ref;
+}
+
+/** Whether the string in `ref` has the same bytes as argument `i`. */
+export function equalsArgument(call: Call, ref: Ref, i: number): boolean {
+  const { bytes, start, end } = call.db.stringAt(ref);
+  return equalBytes(bytes, start, end, call.buffer, call.start(i), call.end(i));
 }
 
 /** Replies with the string, or with nil for NONE. */

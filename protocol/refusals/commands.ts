@@ -38,6 +38,7 @@ export const INVALID_ARGUMENTS_FOR_COMMAND = refusal(
   'Invalid arguments specified for command',
 );
 export const EXEC_WITHOUT_MULTI = refusal('ERR', 'EXEC without MULTI');
+export const INVALID_EXEC_CONDITION = refusal('ERR', 'invalid check condition syntax');
 export const DISCARD_WITHOUT_MULTI = refusal('ERR', 'DISCARD without MULTI');
 export const TRANSACTION_ABORTED = refusal(
   'EXECABORT',

@@ -109,6 +109,7 @@ export class Permissions {
 
   /** The index of an argument that names a database that is not allowed; 0 for the client's own; -1 for none. */
   private deniedDatabase(allowed: readonly number[], entry: CommandEntry, own: number): number {
+    if (entry.isExec && this.args.argc === 1) return -1;
     const { databases } = entry.command;
     if (databases === 'all') return this.allDatabases.every((id) => allowed.includes(id)) ? -1 : 0;
     for (const argument of databases === undefined

@@ -91,14 +91,19 @@ export class Redirects {
 
   /** Why a client must send its request elsewhere, or later; null when it is served here. */
   refuse(client: Client, entry: CommandEntry, request: Request, isWrite: boolean): Refusal | null {
-    if (client.mustObey || !(entry.isExec || mayHaveKeys(entry.command))) return null;
+    if (client.mustObey || !mayHaveKeys(entry.command)) return null;
     this.refreshState();
     if (this.isServedHere(entry, request)) return null;
     const { db, options, transaction } = client;
     const queued = transaction?.isOpen ? transaction : null;
     const { isAsking, readonlyMode } = options;
     const found = entry.isExec
-      ? this.find(options, queued?.queue ?? [], db, isWrite)
+      ? this.find(
+          options,
+          queued === null ? [] : [{ entry, request }, ...queued.queue],
+          db,
+          isWrite,
+        )
       : this.find(
           { isAsking, readonlyMode, isQueued: queued !== null },
           [{ entry, request }],

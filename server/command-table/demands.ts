@@ -39,11 +39,24 @@ export class SumOfDemands implements Demands {
   }
 }
 
-/** The demands of a request of a client: for EXEC those of its queue, for scripts those that their flags name. */
+/** The conditions of EXEC read keys, so they are refused while the data is incomplete or stale. */
+const OF_CONDITIONS: Demands = {
+  ...new SumOfDemands(),
+  isRead: true,
+  runsWhileLoading: false,
+  runsWhileStale: false,
+};
+
+/** The demands of a request of a client: for EXEC those of its queue and conditions, for scripts those that their flags name. */
 export function demandsOf(
   client: { readonly transaction: { readonly demands: Demands } | null },
   entry: Demands & { readonly isExec: boolean; demandsOf(request: Request): Demands },
   request: Request,
 ): Demands {
-  return entry.isExec && client.transaction ? client.transaction.demands : entry.demandsOf(request);
+  if (!entry.isExec || client.transaction === null) return entry.demandsOf(request);
+  if (request.argc === 1) return client.transaction.demands;
+  const sum = new SumOfDemands();
+  sum.add(client.transaction.demands);
+  sum.add(OF_CONDITIONS);
+  return sum;
 }

@@ -8,6 +8,7 @@ import {
 import { key, keyArg } from '../../protocol/spec.js';
 import { Transaction } from '../clients/state/transaction.js';
 import type { ServerCall } from '../server.js';
+import { CONDITION_ARGUMENTS, conditionKeys, conditionsHold } from './exec-conditions.js';
 
 const multi = command(
   {
@@ -32,11 +33,13 @@ const exec = command(
     name: 'exec',
     group: 'transactions',
     since: '1.2.0',
-    arity: 1,
-    flags: ['loading', 'noscript', 'skip_commandlog', 'stale'],
+    arity: -1,
+    flags: ['loading', 'movablekeys', 'no_mandatory_keys', 'noscript', 'skip_commandlog', 'stale'],
     acl: ['transaction'],
+    keys: [{ flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' }],
+    args: [CONDITION_ARGUMENTS],
     complexity: 'The sum of the queued commands.',
-    summary: 'Runs the queued requests, with nothing in between.',
+    summary: 'Runs the queued requests, with nothing in between, if all conditions hold.',
   },
   (call: ServerCall) => {
     const { client, reply, server } = call;
@@ -47,13 +50,13 @@ const exec = command(
       transaction.watchedKeyChanged || server.watchedKeys.hasExpiredSince(client);
     server.watchedKeys.endTransaction(client);
     if (isAborted) throw TRANSACTION_ABORTED;
-    if (watchedKeyChanged) return reply.nilArray();
+    if (watchedKeyChanged || (call.argc > 1 && !conditionsHold(call))) return reply.nilArray();
     reply.array(queue.length);
     server.executor.runQueue(call, queue);
     // The queued requests have been propagated; EXEC itself is not.
     call.effects.propagateNothing();
   },
-  { runsInMulti: true },
+  { runsInMulti: true, findKeys: conditionKeys },
 );
 
 const discard = command(

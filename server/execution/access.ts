@@ -89,7 +89,9 @@ export class Access {
   ): Denial | null {
     const { user } = client.login;
     if (user === null || user.isUnlimited) return null;
-    const denial = this.permissions.findDenial(user, entry, request, databaseOf(client));
+    // The conditions of EXEC are tested before any queued SELECT runs.
+    const database = entry.isExec ? client.db.id : databaseOf(client);
+    const denial = this.permissions.findDenial(user, entry, request, database);
     if (denial === null) return null;
     const object = objectOf(denial, entry, request);
     // The log shows the client's line with this command, but not when EXEC or a script runs it.

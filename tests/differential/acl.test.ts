@@ -7,12 +7,10 @@
 
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
-import { ACL_CATEGORIES } from '../../server/command-table/facts.js';
-import { CommandTable } from '../../server/command-table/table.js';
-import { COMMANDS } from '../../server/commands/index.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { runSize } from '../helpers/long-run.js';
+import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import { helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
@@ -25,22 +23,22 @@ const DATABASES = 4;
 const MAX_REPORTED = 6;
 const HASH = 'a'.repeat(64);
 
-const NAMES = [...new CommandTable(COMMANDS).originals.keys()];
 /** They close connections, change the server, wait, connect to others, or have several replies. */
 const NEVER_RUN =
   /^(quit|reset|shutdown|monitor|debug|module|config|client|acl|save|bgsave|bgrewriteaof|wait|waitaof|s?subscribe|p?subscribe|s?unsubscribe|punsubscribe|hello|auth|multi|exec|discard|script|function|memory|latency|commandlog|slowlog|command|info|lolwut|randomkey|role|time|lastsave|eval.*|fcall.*|b(?!it).*|x.*|s(can|pop|randmember)|.random.*|[hsz]scan|cluster|object|readonly|readwrite|asking|p?sync|replconf|replicaof|slaveof|failover|migrate)\b/;
 
-/** Commands that only Valkey has, and PFMERGE without a source, whose key it does not check. */
+/** Requests that only one of the servers knows, and PFMERGE without a source, whose key it does not check. */
 function isUnchecked([name = '', ...words]: Words): boolean {
   const command = name.toLowerCase();
-  return !NAMES.includes(command) || (command === 'pfmerge' && words.length === 1);
+  if (usesNewerSyntax([name, ...words])) return true;
+  return !SHARED_COMMANDS.includes(command) || (command === 'pfmerge' && words.length === 1);
 }
 
 const DATABASE = oneOf('0', '1', '2', '9');
 
 function randomRule(random: Random): string {
   const pick = (...choices: string[]) => choices[random.int(choices.length)] as string;
-  const name = () => pick(...NAMES);
+  const name = () => pick(...SHARED_COMMANDS);
   const sign = pick('+', '-', '+');
   switch (random.int(12)) {
     case 0:
@@ -50,7 +48,7 @@ function randomRule(random: Random): string {
       return `${sign}${name()}`;
     case 3:
     case 4:
-      return `${sign}@${pick('all', ...ACL_CATEGORIES)}`;
+      return `${sign}@${pick('all', ...SHARED_CATEGORIES)}`;
     case 5:
       return pick(
         '~*',
@@ -154,7 +152,7 @@ t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`
       // Not `1x`: the order in which Valkey finds keys differs then.
       numkeys: oneOf('1', '2', '3', '0', 'x'),
     },
-    weights: new Map(NAMES.map((name) => [name, storedFacts().has(name) ? 1 : 0])),
+    weights: new Map(SHARED_COMMANDS.map((name) => [name, storedFacts().has(name) ? 1 : 0])),
     templates: [
       [20, 'sort {key} by w_* get # get {key}'],
       [20, 'sort {key} by nosort store {key}'],

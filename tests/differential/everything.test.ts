@@ -13,6 +13,7 @@ import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
+import { usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import {
   type Comparison,
@@ -597,7 +598,8 @@ t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED
   const next = (): Words => {
     for (;;) {
       const words = generator.next();
-      if (waitsLong(words) || isLeftOut(words) || meetsKnownFault(words)) continue;
+      if (waitsLong(words) || isLeftOut(words) || meetsKnownFault(words) || usesNewerSyntax(words))
+        continue;
       // A mutated request may name a command that our server does not have yet.
       if (!FACTS.has((words[0] ?? '').toLowerCase()) || names.has((words[0] ?? '').toLowerCase()))
         return words;

@@ -14,6 +14,7 @@ import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
+import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
 import { type Pool, RequestGenerator, type Words } from '../helpers/request-generator.js';
@@ -262,7 +263,7 @@ t.test(
     const differences: string[] = [];
     for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
       const words = keepInBounds(generator.next(), random);
-      if (meetsKnownFault(words)) continue;
+      if (meetsKnownFault(words) || usesNewerSyntax(words)) continue;
       const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
       const [mine, other] = [ours.read(), real.read()];
       if (same(mine, other)) continue;

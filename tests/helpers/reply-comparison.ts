@@ -1,6 +1,7 @@
 /** Compares our replies with those of Valkey, where some bytes may differ. Error replies never may. */
 
 import { Decoder } from '../../protocol/reply-decoder.js';
+import { isNewerCommand, isNewerParameter } from './newer.js';
 
 /** A way to compare two replies to the same request. */
 export interface Comparison {
@@ -29,12 +30,14 @@ export const unordered = by((reply) => split(reply).sort());
 /** Parameters that differ between two servers: their folder and port. */
 const PLACES = /^\$\d+ (dir|port) /;
 
-/** The same parameters and values in any order, except for folder and port. */
+/** The same parameters and values in any order, except for folder, port and newer parameters. */
 export const parameters = by((reply) => {
   const [header = '', ...lines] = split(reply);
   const pairs: string[] = [];
-  for (let i = 0; i < lines.length; i += 4) pairs.push(lines.slice(i, i + 4).join(' '));
-  return [header, ...pairs.filter((pair) => !PLACES.test(pair)).sort()];
+  for (let i = 0; i < lines.length; i += 4) {
+    if (!isNewerParameter(lines[i + 1] ?? '')) pairs.push(lines.slice(i, i + 4).join(' '));
+  }
+  return [header.slice(0, 1), ...pairs.filter((pair) => !PLACES.test(pair)).sort()];
 });
 
 /**
@@ -215,8 +218,10 @@ export const scanned: Comparison = {
 
 /** A reply to HELP without its explanations, which are in our own words: only the lines of syntax are left. */
 export function helpSyntax(reply: string): string {
-  if (!/^\*\d+\r\n\+[A-Z]+ <subcommand>/.test(reply)) return reply;
+  const [, container] = /^\*\d+\r\n\+([A-Z]+) <subcommand>/.exec(reply) ?? [];
+  if (container === undefined) return reply;
   return split(reply)
     .filter((line) => /^\+\S/.test(line))
+    .filter((line) => !isNewerCommand(`${container}|${line.slice(1).split(' ')[0]}`))
     .join('\r\n');
 }

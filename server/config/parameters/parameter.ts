@@ -44,6 +44,8 @@ export interface Flags {
   readonly refused?: string;
   /** `none`: accepted and shown, but nothing reads it. docs/compatibility.md lists these parameters. */
   readonly effect?: 'none';
+  /** Set if Valkey 9.1 lacks it: the version of Valkey that added it, or `valkey-ts` if only this server has it. */
+  readonly since?: '9.2.0' | 'valkey-ts';
 }
 
 /** A type of parameters: reads and writes their words. */
@@ -74,9 +76,21 @@ export type Parameters = Readonly<Record<string, Parameter<unknown>>>;
 
 /** Marks parameters of features that this server does not have: they are accepted and shown, but change nothing. */
 export function withoutEffect<const P extends Parameters>(parameters: P): P {
+  return withFlags(parameters, { effect: 'none' });
+}
+
+/** Marks parameters that Valkey 9.1 lacks. */
+export function since<const P extends Parameters>(
+  version: NonNullable<Flags['since']>,
+  parameters: P,
+): P {
+  return withFlags(parameters, { since: version });
+}
+
+function withFlags<P extends Parameters>(parameters: P, flags: Flags): P {
   const marked = Object.entries(parameters).map(([name, parameter]) => [
     name,
-    { ...parameter, effect: 'none' },
+    { ...parameter, ...flags },
   ]);
   return Object.fromEntries(marked) as P;
 }

@@ -218,3 +218,10 @@ t.test('Clients that wait for keys are sent after them', async (t) => {
   await clock.advance(1000);
   t.equal(await say(), '-CLUSTERDOWN The cluster is down\r\n');
 });
+
+t.test('The keys in the conditions of EXEC count for its slot', async (t) => {
+  const { say } = await start(t);
+  t.equal(await say('multi', 'get b', 'exec nx {b}x'), '+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n');
+  t.equal(await say('multi', 'get b', 'exec nx f'), `+OK\r\n+QUEUED\r\n${CROSS_SLOT}`);
+  t.equal(await say('multi', 'exec nx a'), `+OK\r\n${MOVED}`);
+});

@@ -4,6 +4,7 @@ import { Request } from '../../../protocol/request.js';
 import { type CommandSpec, type KeySpec, key } from '../../../protocol/spec.js';
 import { findKeys } from '../../../server/command-table/keys.js';
 import { commandFacts, storedFacts } from '../../helpers/command-facts.js';
+import { isNewer, isNewerCommand } from '../../helpers/newer.js';
 import { needReference } from '../../helpers/reference.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 
@@ -17,16 +18,22 @@ const SPEC: CommandSpec = {
   summary: 'A command of a test.',
 };
 
-/** Commands whose description differs from Valkey's on purpose, each with the reason. */
-const DIFFERENT: Readonly<Record<string, string>> = {};
+/** Commands whose arity or keys have changed with the options of Valkey 9.2, so that only their docs are compared. */
+const CHANGED = ['exec'];
+
+function withoutNewerArguments({ arguments: all = [], ...rest }) {
+  const kept = all.filter(({ since }) => !isNewer(since)).map(withoutNewerArguments);
+  return kept.length === 0 ? rest : { ...rest, arguments: kept };
+}
 
 t.test('COMMAND and COMMAND DOCS describe every command like the real server', async (t) => {
   const { call } = await startServer(t);
   const ours = commandFacts(await call('COMMAND'), await call('COMMAND', 'DOCS'));
   const expected = storedFacts();
-  for (const [name, facts] of ours) {
-    if (DIFFERENT[name]) t.comment(`${name}: ${DIFFERENT[name]}`);
-    else t.same(facts, expected.get(name), name);
+  for (const [name, { docs, info }] of ours) {
+    if (isNewerCommand(name)) continue;
+    t.same(withoutNewerArguments(docs), expected.get(name)?.docs, name);
+    if (!CHANGED.includes(name)) t.same(info, expected.get(name)?.info, name);
   }
 });
 

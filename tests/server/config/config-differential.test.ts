@@ -2,8 +2,8 @@ import t, { type Test } from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
-import { ALL_NAMES } from '../../../server/config/parameters/table.js';
 import { Tls } from '../../../server/tls/tls.js';
+import { isNewerParameter, SHARED_PARAMETERS } from '../../helpers/newer.js';
 import { needReference, type RunningReference } from '../../helpers/reference.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
@@ -36,7 +36,10 @@ function ourSet(config: Config, words: readonly string[]): string {
 }
 
 function ourGet(config: Config, patterns: readonly string[]): string[] {
-  return config.get(patterns).flat();
+  return config
+    .get(patterns)
+    .filter(([name]) => !isNewerParameter(name))
+    .flat();
 }
 
 /** Creates a Config with the settings of the running real server. */
@@ -120,7 +123,7 @@ t.test(
   async (t) => {
     const reference = await needReference(t, ['--enable-protected-configs', 'yes']);
     if (!reference) return;
-    const sets = ALL_NAMES.filter((name) => !LEFT_OUT.includes(name)).flatMap((name) =>
+    const sets = SHARED_PARAMETERS.filter((name) => !LEFT_OUT.includes(name)).flatMap((name) =>
       ANY_VALUES.map((value) => [name, value]),
     );
     const compared = sets.filter((words) => !KNOWN_DIFFERENCES.includes(words.join(' ')));
