@@ -50,6 +50,7 @@ const FLOORS = [
   'modules/json',
   'modules/json/commands',
   'modules/json/module.ts',
+  'modules/search/vector',
   'server/config/parameters',
   'server/log',
   'server/config',

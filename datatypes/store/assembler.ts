@@ -147,6 +147,19 @@ export const bits128 = {
   shiftRightInt32: vector(0xad),
 } as const;
 
+export const float32 = {
+  store: (offset: number): Code => [0x38, at(offset)],
+  add: [0x92],
+} as const;
+
+/** A vector as four floats. */
+export const float32x4 = {
+  lane: (index: number): Code => vector(0x1f, [index]),
+  add: vector(0xe4),
+  subtract: vector(0xe5),
+  multiply: vector(0xe6),
+} as const;
+
 /** Appends the bytes of `code` to `bytes`. */
 function bytesOf(code: Code, bytes: number[] = []): number[] {
   for (const part of code) {
@@ -207,6 +220,13 @@ export function assemble<T>(functions: readonly WasmFunction[], pages: number): 
     const module = new WebAssembly.Module(encode(functions, pages));
     return new WebAssembly.Instance(module).exports as T;
   });
+}
+
+/** The `memory` of a module. Growing it keeps its contents in place, and replaces `buffer`. */
+export interface WasmMemory {
+  readonly buffer: ArrayBuffer;
+  /** @throws {RangeError} When the system has no more memory. */
+  grow(pages: number): number;
 }
 
 function encode(functions: readonly WasmFunction[], pages: number): Uint8Array {

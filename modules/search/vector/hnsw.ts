@@ -1,0 +1,275 @@
+/**
+ * A hierarchical navigable small world: layers of ever fewer nodes, each linked to near ones in different directions.
+ *
+ * Of equal vectors only one is linked, and the others are its copies: they would else fill each other's lists, and a
+ * walk would find no way out of them.
+ *
+ * A removed node leaves at once. Each link to it and each link from it is replaced by one between its neighbors.
+ *
+ * Source: Malkov, Yashunin, "Efficient and robust approximate nearest neighbor search using Hierarchical Navigable
+ * Small World graphs" (2016).
+ */
+import type { RandomSource } from '../../../datatypes/random.js';
+import type { Arena, Ref } from '../../../datatypes/store/arena.js';
+import { Heap } from './heap.js';
+import { Links } from './links.js';
+import { NO_NODE, type Nodes } from './nodes.js';
+import type { Rows } from './rows.js';
+import { Walk } from './walk.js';
+
+/** A greater M has this effect: each node reserves room for all its links, and more of them find nothing more. */
+const MAX_M = 256;
+/** `select` compares a candidate with this many chosen nodes at a time, as the first few mostly rule it out. */
+const COMPARED_AT_ONCE = 4;
+const ALL_STEPS = Number.POSITIVE_INFINITY;
+
+export interface GraphOptions {
+  readonly m: number;
+  readonly efConstruction: number;
+}
+
+export interface GraphQuery {
+  readonly k: number;
+  /** How many nodes the walk keeps: `EF_RUNTIME`, and at least `k`. */
+  readonly width: number;
+  readonly steps: number;
+  readonly accepts: ((node: number) => boolean) | undefined;
+}
+
+export class Graph {
+  readonly links: Links;
+
+  private readonly nodes: Nodes;
+  private readonly rows: Rows;
+  private readonly m: number;
+  private readonly efConstruction: number;
+  /** A node of the top layer, where every search begins. */
+  private entry = NO_NODE;
+  private readonly walk: Walk;
+  /** For the next query. One that pauses keeps its own. */
+  private spareWalk: Walk | null = null;
+  private readonly candidates = new Heap();
+  private readonly list: Int32Array;
+  private readonly listRows: Int32Array;
+  private readonly distances: Float32Array;
+
+  constructor(arena: Arena, nodes: Nodes, rows: Rows, { m, efConstruction }: GraphOptions) {
+    this.nodes = nodes;
+    this.rows = rows;
+    this.m = Math.max(2, Math.min(m, MAX_M));
+    this.efConstruction = Math.max(efConstruction, this.m);
+    this.links = new Links(arena, nodes, this.m);
+    this.walk = new Walk({ nodes, rows, links: this.links });
+    this.list = new Int32Array(2 * this.m + 1);
+    this.listRows = new Int32Array(this.list.length);
+    this.distances = new Float32Array(this.list.length);
+  }
+
+  /** Draws the level of a new node, and returns the block for its links. @throws {OutOfMemoryError} */
+  allocate(random: RandomSource): Ref {
+    return this.links.allocate(Math.floor(-Math.log(1 - random.unit()) / Math.log(this.m)));
+  }
+
+  insert(node: number, block: Ref): void {
+    const { links, walk } = this;
+    links.attach(node, block);
+    const [level, top] = [links.levelOf(node), links.levelOf(this.entry)];
+    // Links to a node that had its number may lead to it.
+    const isOther = (other: number) => other !== node;
+    const lists: Int32Array[] = [];
+    this.measureFrom(node);
+    let start = this.descend(walk, level, isOther);
+    for (let layer = Math.min(level, top); layer >= 0; layer--) {
+      this.measureFrom(node);
+      walk.begin(start, layer, this.efConstruction, isOther);
+      walk.advance(ALL_STEPS);
+      const neighbors = this.list.slice(0, this.select(walk.found, this.m));
+      lists[layer] = neighbors;
+      start = neighbors[0] as number;
+    }
+    const original = lists[0]?.find((other) => this.areEqual(node, other));
+    if (original !== undefined) {
+      links.addCopy(original, node);
+      return;
+    }
+    for (const [layer, neighbors] of lists.entries()) {
+      links.write(node, layer, neighbors, neighbors.length);
+      for (const neighbor of neighbors) this.link(neighbor, node, layer);
+    }
+    if (level > top) this.entry = node;
+  }
+
+  /** The node to remove in place of this one: a copy if it has any, whose document it then has to take. */
+  substituteOf(node: number): number {
+    return this.links.levelOf(node) < 0 ? node : this.links.nextCopy(node);
+  }
+
+  /** To be called while the node still has its row. */
+  remove(node: number): void {
+    const { links, nodes } = this;
+    const level = links.levelOf(node);
+    if (node === this.entry) this.entry = this.successorOf(node, level);
+    const row = nodes.rows[node] as number;
+    const layers = Array.from({ length: level + 1 }, (_, layer) => ({
+      sources: this.sourcesOf(node, layer),
+      targets: this.list.slice(0, links.read(node, layer, this.list)),
+    }));
+    // So that `Links.read` leaves it out.
+    nodes.rows[node] = -1;
+    for (const [layer, { sources, targets }] of layers.entries()) {
+      for (const source of sources) {
+        const target = this.nearestOf(targets, source, (one) => !links.has(source, one, layer));
+        if (target !== NO_NODE) this.link(source, target, layer);
+      }
+      for (const target of targets) {
+        const source = this.nearestOf(targets, target, (one) => !links.has(one, target, layer));
+        if (source !== NO_NODE) this.link(source, target, layer);
+      }
+    }
+    nodes.rows[node] = row;
+    links.detach(node);
+  }
+
+  /** Returns up to `k` near nodes, the nearest first. Pauses after each `steps` nodes. */
+  *search(
+    query: Float32Array,
+    { accepts, k, steps, width }: GraphQuery,
+  ): Generator<void, number[]> {
+    const { links, nodes, rows } = this;
+    const walk = this.spareWalk ?? new Walk({ nodes, rows, links });
+    const hasMatch = accepts && ((node: number) => this.someCopy(node, accepts));
+    this.spareWalk = null;
+    rows.measureFrom(query);
+    walk.begin(this.descend(walk, 0), 0, width, hasMatch);
+    while (!walk.advance(steps)) {
+      yield;
+      rows.measureFrom(query);
+    }
+    this.spareWalk = walk;
+    const found = new Set<number>();
+    const take = (node: number) => accepts?.(node) !== false && found.add(node).size === k;
+    walk.found
+      .drain()
+      .items.some((node) => (nodes.rows[node] ?? -1) >= 0 && this.someCopy(node, take));
+    return [...found];
+  }
+
+  clear(): void {
+    const { links, ofRow, size } = this.nodes;
+    for (const node of ofRow.subarray(0, size)) this.links.release((links[node] as number) >>> 0);
+    this.entry = NO_NODE;
+  }
+
+  /** Goes greedily through the layers above `level`. Returns the node to go on from. */
+  private descend(walk: Walk, level: number, accepts?: (node: number) => boolean): number {
+    let node = this.entry;
+    for (let layer = this.links.levelOf(node); layer > level; layer--) {
+      walk.begin(node, layer, 1, accepts);
+      walk.advance(ALL_STEPS);
+      node = walk.found.top;
+    }
+    return node;
+  }
+
+  /**
+   * Chooses up to `limit` neighbors, the nearest first, but none that is nearer to a chosen one than to the node
+   * itself. Leaves them in `list`, and returns their number.
+   */
+  private select(candidates: Heap, limit: number): number {
+    const { distances, items } = candidates.drain();
+    const takesAll = items.length <= limit;
+    let count = 0;
+    for (let i = 0; i < items.length && count < limit; i++) {
+      const node = items[i] as number;
+      if (takesAll || !this.isCovered(node, distances[i] as number, count))
+        this.list[count++] = node;
+    }
+    return count;
+  }
+
+  /** Whether one of the first `count` nodes of `list` is nearer to `node` than `distance`. */
+  private isCovered(node: number, distance: number, count: number): boolean {
+    this.measureFrom(node);
+    for (let from = 0; from < count; from += COMPARED_AT_ONCE) {
+      const length = Math.min(COMPARED_AT_ONCE, count - from);
+      this.measure(this.list, from, length);
+      for (let i = 0; i < length; i++) if ((this.distances[i] as number) < distance) return true;
+    }
+    return false;
+  }
+
+  /** Adds a link. If the list is full, its members are chosen anew. */
+  private link(from: number, to: number, layer: number): void {
+    const { candidates, links, list } = this;
+    if (links.has(from, to, layer)) return;
+    let count = links.read(from, layer, list);
+    list[count++] = to;
+    if (count > links.limit(layer)) {
+      this.measureFrom(from);
+      this.measure(list, 0, count);
+      for (let i = 0; i < count; i++) {
+        candidates.push(this.distances[i] as number, list[i] as number);
+      }
+      count = this.select(candidates, links.limit(layer));
+    }
+    links.write(from, layer, list, count);
+  }
+
+  /** The nodes that link to one, as far as they are near it. */
+  private sourcesOf(node: number, layer: number): Int32Array {
+    const { links, walk } = this;
+    this.measureFrom(node);
+    walk.begin(node, layer, 2 * links.limit(layer));
+    walk.advance(links.limit(layer));
+    return walk.found.drain().items.filter((other) => links.has(other, node, layer));
+  }
+
+  /** The nearest of `others` to `node` that fits. */
+  private nearestOf(others: Int32Array, node: number, fits: (other: number) => boolean): number {
+    let [nearest, least] = [NO_NODE, Number.POSITIVE_INFINITY];
+    this.measureFrom(node);
+    this.measure(others, 0, others.length);
+    for (let i = 0; i < others.length; i++) {
+      const [other, distance] = [others[i] as number, this.distances[i] as number];
+      if (distance < least && other !== node && fits(other)) [nearest, least] = [other, distance];
+    }
+    return nearest;
+  }
+
+  /** The entry after `node`: a neighbor on its layer, or else the highest of all other nodes. */
+  private successorOf(node: number, level: number): number {
+    const { links, list, nodes } = this;
+    const neighbors = list.subarray(0, links.read(node, level, list));
+    const peer = neighbors.find((other) => other !== node && links.levelOf(other) === level);
+    if (peer !== undefined) return peer;
+    let highest = NO_NODE;
+    for (const other of nodes.ofRow.subarray(0, nodes.size)) {
+      if (other !== node && links.levelOf(other) > links.levelOf(highest)) highest = other;
+    }
+    return highest;
+  }
+
+  private someCopy(first: number, test: (node: number) => boolean): boolean {
+    for (let node = first; !test(node); ) {
+      node = this.links.nextCopy(node);
+      if (node === first) return false;
+    }
+    return true;
+  }
+
+  private areEqual(one: number, other: number): boolean {
+    const { nodes, rows } = this;
+    return rows.equals(nodes.rows[one] as number, rows.vector(nodes.rows[other] as number));
+  }
+
+  private measureFrom(node: number): void {
+    this.rows.measureFromRow(this.nodes.rows[node] as number);
+  }
+
+  /** Leaves the distances of `count` nodes, from `nodes[from]` on, in `distances`. */
+  private measure(nodes: Int32Array, from: number, count: number): void {
+    const { rows } = this.nodes;
+    for (let i = 0; i < count; i++) this.listRows[i] = rows[nodes[from + i] as number] as number;
+    this.rows.measure(this.listRows, count, this.distances);
+  }
+}

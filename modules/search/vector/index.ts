@@ -1,0 +1,216 @@
+/** The vectors of one field, by document number, and the search for the nearest of them. */
+import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
+import { NONE } from '../../../datatypes/store/arena.js';
+import { BATCH, decodeVector, type Metric, reportedDistance } from './distance.js';
+import { Heap } from './heap.js';
+import { Graph } from './hnsw.js';
+import { NO_NODE, Nodes } from './nodes.js';
+import { Rows } from './rows.js';
+
+export type { Metric };
+
+export interface VectorOptions {
+  readonly algorithm: 'FLAT' | 'HNSW';
+  readonly dimensions: number;
+  readonly metric: Metric;
+  /** These three are for HNSW only. */
+  readonly m: number;
+  readonly efConstruction: number;
+  readonly efRuntime: number;
+}
+
+export interface Neighbor {
+  readonly document: number;
+  /** L2: the square of the distance. IP and COSINE: 1 minus the product. */
+  readonly distance: number;
+}
+
+/** The documents that a search may find. It must not change while the search runs. */
+export interface DocumentFilter {
+  readonly size: number;
+  has(document: number): boolean;
+  documents(): ArrayLike<number>;
+}
+
+export interface KnnQuery {
+  readonly vector: Uint8Array;
+  readonly k: number;
+  readonly efRuntime?: number | undefined;
+  readonly filter?: DocumentFilter | undefined;
+  /** If the filter has at most this share of the vectors, each of them is measured. */
+  readonly prefilterRatio?: number | undefined;
+}
+
+/** A search pauses after about this many floats, which take 100 µs. */
+const FLOATS_PER_STEP = 256 * 1024;
+/** A walk through the graph takes about as long as to measure this many rows, for each node that it is to find. */
+const ROWS_PER_FOUND_NODE = 32;
+
+export class VectorIndex {
+  private readonly keyspace: Keyspace;
+  private readonly options: VectorOptions;
+  private readonly nodes: Nodes;
+  private readonly rows: Rows;
+  private readonly graph: Graph | null;
+  private readonly decoded: Float32Array;
+  private readonly rowsPerStep: number;
+
+  constructor(keyspace: Keyspace, options: VectorOptions) {
+    const { arena } = keyspace;
+    const { algorithm, dimensions, metric } = options;
+    this.keyspace = keyspace;
+    this.options = options;
+    this.nodes = new Nodes(arena);
+    this.rows = new Rows(arena, metric, dimensions);
+    this.graph = algorithm === 'HNSW' ? new Graph(arena, this.nodes, this.rows, options) : null;
+    this.decoded = new Float32Array(dimensions);
+    this.rowsPerStep = Math.min(8 * BATCH, Math.ceil(FLOATS_PER_STEP / dimensions));
+  }
+
+  get size(): number {
+    return this.nodes.size;
+  }
+
+  get bytes(): number {
+    return this.nodes.bytes + this.rows.bytes + (this.graph?.links.bytes ?? 0);
+  }
+
+  has(document: number): boolean {
+    return this.nodes.find(document) !== NO_NODE;
+  }
+
+  /**
+   * @param vector - Little-endian floats, as many as the index has dimensions.
+   * @throws {OutOfMemoryError} The index then lacks the document.
+   */
+  add(document: number, vector: Uint8Array): void {
+    const { graph, nodes, rows } = this;
+    this.remove(document);
+    nodes.reserve();
+    const block = graph?.allocate(this.keyspace.random) ?? NONE;
+    try {
+      rows.push(decodeVector(this.options.metric, vector, this.decoded));
+    } catch (error) {
+      graph?.links.release(block);
+      throw error;
+    }
+    const node = nodes.add(document);
+    graph?.insert(node, block);
+  }
+
+  /** A document has a new version. The graph stays as it is if the vector does. */
+  replace(old: number, document: number, vector: Uint8Array): void {
+    const decoded = decodeVector(this.options.metric, vector, this.decoded);
+    const row = this.nodes.rows[this.nodes.find(old)];
+    if (row !== undefined && this.rows.equals(row, decoded)) {
+      this.move(old, document);
+      return;
+    }
+    this.remove(old);
+    this.add(document, vector);
+  }
+
+  remove(document: number): void {
+    const { graph, nodes } = this;
+    const own = nodes.find(document);
+    if (own === NO_NODE) return;
+    const node = graph?.substituteOf(own) ?? own;
+    const [row, heir] = [nodes.rows[node] as number, nodes.documents[node] as number];
+    graph?.remove(node);
+    nodes.remove(node);
+    this.rows.remove(row);
+    if (node !== own) nodes.renumber(own, heir);
+  }
+
+  move(from: number, to: number): void {
+    const node = this.nodes.find(from);
+    if (node !== NO_NODE) this.nodes.renumber(node, to);
+  }
+
+  close(): void {
+    this.graph?.clear();
+    this.nodes.clear();
+    this.rows.clear();
+  }
+
+  /**
+   * Finds the `k` nearest documents, the nearest first, and equally near ones by number. It finds fewer only if there
+   * are fewer. The index may change between its steps: all that it returns are there at its end.
+   */
+  *nearest(query: KnnQuery): Generator<void, Neighbor[]> {
+    const { dimensions, metric } = this.options;
+    const vector = decodeVector(metric, query.vector, new Float32Array(dimensions));
+    let documents = yield* this.find(vector, query);
+    // If one has gone meanwhile, its successor is unknown. The second search does not pause, so that this ends.
+    if (!documents.every((one) => this.has(one))) documents = atOnce(this.find(vector, query));
+    const neighbors = documents.map((document) => ({
+      document,
+      distance: reportedDistance(metric, vector, this.vectorOf(document) as Float32Array),
+    }));
+    return neighbors.sort((a, b) => a.distance - b.distance || a.document - b.document);
+  }
+
+  private vectorOf(document: number): Float32Array | undefined {
+    const node = this.nodes.find(document);
+    return node === NO_NODE ? undefined : this.rows.vector(this.nodes.rows[node] as number);
+  }
+
+  private *find(vector: Float32Array, query: KnnQuery): Generator<void, number[]> {
+    const { graph, nodes, size } = this;
+    const { efRuntime = this.options.efRuntime, filter, k, prefilterRatio = 0.001 } = query;
+    const matches = Math.min(size, filter?.size ?? size);
+    if (k === 0 || matches === 0) return [];
+    const width = Math.max(k, efRuntime);
+    const isFew = filter !== undefined && matches <= size * prefilterRatio;
+    // The smaller the share of the matches, the more nodes a walk passes for each that it finds.
+    if (graph !== null && !isFew && (ROWS_PER_FOUND_NODE * width * size) / matches < matches) {
+      const documentOf = (node: number) => nodes.documents[node] ?? -1;
+      const accepts = filter && ((node: number) => filter.has(documentOf(node)));
+      const steps = Math.ceil(this.rowsPerStep / ROWS_PER_FOUND_NODE);
+      const found = yield* graph.search(vector, { k, width, steps, accepts });
+      if (found.length === k) return found.map(documentOf);
+    }
+    return yield* this.scan(vector, k, filter?.documents());
+  }
+
+  /**
+   * Measures every row, or those of `documents`. It goes from the last row to the first, as a removal moves the last
+   * row down: it may so meet one twice, but misses none.
+   */
+  private *scan(
+    vector: Float32Array,
+    k: number,
+    documents: ArrayLike<number> | undefined,
+  ): Generator<void, number[]> {
+    const { nodes, rows } = this;
+    const nearest = new Heap();
+    const taken = new Set<number>();
+    let left = documents?.length ?? rows.count;
+    const batch = new Int32Array(Math.min(left, this.rowsPerStep));
+    const distances = new Float32Array(batch.length);
+    while (left > 0) {
+      let count = 0;
+      for (const end = Math.max(0, left - batch.length); left > end; left--) {
+        const row = documents ? nodes.rows[nodes.find(documents[left - 1] as number)] : left - 1;
+        if (row !== undefined && row < rows.count) batch[count++] = row;
+      }
+      rows.measureFrom(vector);
+      rows.measure(batch, count, distances);
+      for (let i = 0; i < count; i++) {
+        const distance = distances[i] as number;
+        if (nearest.size === k && distance > nearest.topDistance) continue;
+        const document = nodes.documents[nodes.ofRow[batch[i] as number] as number] as number;
+        if (!taken.has(document) && nearest.offer(distance, document, k)) taken.add(document);
+      }
+      if (left > 0) yield;
+    }
+    return [...nearest.drain().items];
+  }
+}
+
+function atOnce<Result>(steps: Generator<void, Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}

@@ -1,0 +1,211 @@
+/** The vector index of the search module, against brute force. */
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { Random } from '../../datatypes/random.js';
+import { VectorIndex } from '../../modules/search/vector/index.js';
+import { Rows } from '../../modules/search/vector/rows.js';
+import { startKeyspace } from '../helpers/keyspace.js';
+import { runSize } from '../helpers/long-run.js';
+
+const bytesOf = (vector) => new Uint8Array(Float32Array.from(vector).buffer);
+const dot = (a, b) => a.reduce((sum, x, i) => sum + x * b[i], 0);
+const DISTANCES = {
+  L2: (a, b) => a.reduce((sum, x, i) => sum + (x - b[i]) ** 2, 0),
+  IP: (a, b) => 1 - dot(a, b),
+  COSINE: (a, b) => 1 - dot(a, b) / (Math.sqrt(dot(a, a) * dot(b, b)) || 1),
+};
+
+/** An index and a map with the same vectors. */
+function start(t, options) {
+  const all = { metric: 'L2', m: 16, efConstruction: 100, efRuntime: 10, ...options };
+  const { keyspace } = startKeyspace({ teardown: (check) => t.teardown(() => close(check)) });
+  const index = new VectorIndex(keyspace, all);
+  const close = (check) => {
+    index.close();
+    check();
+  };
+  const random = new Random(7);
+  const model = new Map();
+  let last = 0;
+  const draw = () => Array.from({ length: all.dimensions }, () => random.int(201) - 100);
+  return {
+    index,
+    keyspace,
+    model,
+    random,
+    draw,
+    add(vector = draw()) {
+      model.set(++last, vector);
+      index.add(last, bytesOf(vector));
+      return last;
+    },
+    replace(document, vector) {
+      model.delete(document);
+      model.set(++last, vector);
+      index.replace(document, last, bytesOf(vector));
+    },
+    remove(document) {
+      model.delete(document);
+      index.remove(document);
+    },
+    any: () => [...model.keys()][random.int(model.size)],
+    exact: (vector, k, among = model.keys()) =>
+      [...among]
+        .filter((document) => model.has(document))
+        .map((document) => ({
+          document,
+          distance: DISTANCES[all.metric](vector, model.get(document)),
+        }))
+        .sort((a, b) => a.distance - b.distance || a.document - b.document)
+        .slice(0, k),
+    find(vector, k, more = {}, betweenSteps = () => {}) {
+      const steps = index.nearest({ vector: bytesOf(vector), k, ...more });
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done) return step.value;
+        betweenSteps();
+      }
+    },
+  };
+}
+
+const documentsOf = (neighbors) => neighbors.map(({ document }) => document);
+const filterOf = (list) => {
+  const set = new Set(list);
+  return { size: set.size, has: (one) => set.has(one), documents: () => list };
+};
+
+function recall(pair, more = {}, among = undefined) {
+  let hits = 0;
+  for (let i = 0; i < 50; i++) {
+    const query = pair.draw();
+    const wanted = documentsOf(pair.exact(query, 10, among));
+    const found = documentsOf(pair.find(query, 10, more));
+    assert.equal(new Set(found).size, 10);
+    assert.ok(found.every((one) => pair.model.has(one) && (among?.includes(one) ?? true)));
+    hits += found.filter((one) => wanted.includes(one)).length;
+  }
+  return hits / 500;
+}
+
+for (const metric of Object.keys(DISTANCES)) {
+  t.test(`FLAT finds the exact neighbors by ${metric} while it grows and shrinks`, async (t) => {
+    for (const dimensions of [5, 70]) {
+      const pair = start(t, { algorithm: 'FLAT', metric, dimensions });
+      const rounds = runSize(3000, 12_000);
+      for (let i = 0; i < rounds; i++) {
+        const dice = pair.random.int(10);
+        if (pair.model.size === 0 || dice < (i < rounds / 2 ? 8 : 0)) pair.add();
+        else if (dice < 9) pair.remove(pair.any());
+        else {
+          const document = pair.any();
+          pair.replace(document, i % 2 ? pair.draw() : pair.model.get(document));
+        }
+        if (i % 50 !== 0) continue;
+        const [query, k] = [pair.draw(), pair.random.int(20)];
+        const among = i % 100 ? undefined : [0, ...pair.model.keys()].filter((n) => n % 3 === 0);
+        const found = pair.find(query, k, { filter: among && filterOf(among) });
+        const wanted = pair.exact(query, k, among);
+        assert.deepEqual(documentsOf(found), documentsOf(wanted));
+        assert.ok(found.every(({ distance }, j) => Math.abs(distance - wanted[j].distance) < 1e-5));
+      }
+      t.equal(pair.index.size, pair.model.size);
+    }
+  });
+
+  t.test(`HNSW finds nearly all neighbors by ${metric}, also with a filter`, async (t) => {
+    const pair = start(t, { algorithm: 'HNSW', metric, dimensions: 12 });
+    for (let i = 0; i < 3000; i++) pair.add();
+    t.ok(recall(pair) > 0.85);
+    t.ok(recall(pair, { efRuntime: 60 }) > 0.98);
+    for (const step of [2, 100]) {
+      const among = [...pair.model.keys()].filter((document) => document % step === 0);
+      t.ok(recall(pair, { filter: filterOf(among) }, among) > (step === 2 ? 0.9 : 0.999));
+    }
+  });
+}
+
+t.test('HNSW keeps its recall through updates and removals, and gives memory back', async (t) => {
+  const pair = start(t, { algorithm: 'HNSW', dimensions: 24 });
+  const count = runSize(4000, 10_000);
+  for (let i = 0; i < count; i++) pair.add();
+  const [fresh, full] = [recall(pair, { efRuntime: 20 }), pair.index.bytes];
+  for (const document of [...pair.model.keys()]) pair.replace(document, pair.draw());
+  t.ok(recall(pair, { efRuntime: 20 }) > fresh - 0.05);
+  t.ok(pair.index.bytes < 1.05 * full);
+  for (const document of [...pair.model.keys()].slice(count / 5)) pair.remove(document);
+  t.ok(recall(pair, { efRuntime: 20 }) > fresh - 0.05);
+  t.ok(pair.index.bytes < 0.4 * full);
+  for (const document of [...pair.model.keys()]) pair.remove(document);
+  t.equal(pair.index.bytes, 0);
+  t.same(documentsOf(pair.find(pair.draw(), 3)), []);
+  t.same([pair.add()], documentsOf(pair.find(pair.draw(), 3)));
+});
+
+t.test('many copies of one vector do not trap a walk', async (t) => {
+  const pair = start(t, { algorithm: 'HNSW', dimensions: 8 });
+  const copy = new Array(8).fill(0);
+  for (let i = 0; i < 3000; i++) pair.add(i < 1000 || i % 2 ? copy : pair.draw());
+  const others = [...pair.model].filter(([, vector]) => vector !== copy);
+  const found = others.filter(([, vector]) => pair.find(vector, 1)[0].distance === 0);
+  t.ok(found.length > 0.97 * others.length);
+  const copies = [...pair.model.keys()].filter((document) => pair.model.get(document) === copy);
+  for (const document of copies.slice(0, -4)) pair.remove(document);
+  for (let i = 0; i < 1000; i++) pair.add();
+  t.same(documentsOf(pair.find(copy, 4)), copies.slice(-4));
+  const among = [...pair.model.keys()].filter((document) => document !== copies.at(-2));
+  t.same(pair.find(copy, 4, { filter: filterOf(among) }), pair.exact(copy, 4, among));
+});
+
+for (const algorithm of ['FLAT', 'HNSW']) {
+  t.test(`${algorithm} may change, or close, between the steps of a search`, async (t) => {
+    const pair = start(t, { algorithm, dimensions: 600, efConstruction: 20, efRuntime: 30 });
+    for (let i = 0; i < 1500; i++) pair.add();
+    let pauses = 0;
+    for (let i = 0; i < 10; i++) {
+      const query = pair.draw();
+      const before = documentsOf(pair.exact(query, 20));
+      const found = pair.find(query, 10, {}, () => {
+        if (pauses++ % 2) pair.remove(before[pair.random.int(10)]);
+        for (let j = 0; j < 3; j++) pair.remove(pair.any());
+        pair.add(new Array(600).fill(1000));
+        pair.find(pair.draw(), 1);
+      });
+      t.equal(new Set(documentsOf(found).filter((one) => pair.model.has(one))).size, 10);
+      if (algorithm === 'FLAT') t.same(found, pair.exact(query, 10));
+    }
+    t.ok(pauses >= 10);
+    t.same(
+      pair.find(pair.draw(), 10, {}, () => pair.index.close()),
+      [],
+    );
+  });
+
+  t.test(`${algorithm} puts vectors with NaN last`, async (t) => {
+    const pair = start(t, { algorithm, dimensions: 2 });
+    for (let i = 0; i < 1000; i++) pair.add([i % 2 ? i : Number.NaN, 0]);
+    t.same(documentsOf(pair.find([0, 0], 3)), [2, 4, 6]);
+    t.equal(pair.find([Number.NaN, 0], 3).length, 3);
+  });
+}
+
+t.test('a cosine is that of valkey-search, to the last digit', async (t) => {
+  const pair = start(t, { algorithm: 'FLAT', metric: 'COSINE', dimensions: 3 });
+  pair.add([1, -2, 2]);
+  pair.add([1.5, -1, 2]);
+  t.same(
+    pair.find([1.5, -1, 2], 2).map(({ distance }) => Number(distance.toPrecision(12))),
+    [1.49011611938e-8, 0.0715232938528],
+  );
+});
+
+t.test('rows are measured across pieces', async (t) => {
+  const { arena } = startKeyspace(t).keyspace;
+  const rows = new Rows(arena, 'L2', 1, 128 * 1024);
+  for (let i = 0; i < 5000; i++) rows.push(Float32Array.of(i));
+  for (let i = 0; i < 1000; i++) rows.remove(i);
+  const [all, distances] = [Int32Array.from({ length: 4000 }, (_, i) => i), new Float32Array(4000)];
+  rows.measureFromRow(3000);
+  rows.measure(all, 4000, distances);
+  t.ok(distances.every((distance, i) => distance === ((i < 1000 ? 4999 - i : i) - 3000) ** 2));
+  rows.clear();
+});
