@@ -9,6 +9,7 @@ import type { CommandExtras } from '../datatypes/command/command.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
+import type { Refusal } from '../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import type { CommandSpec } from '../protocol/spec.js';
 
@@ -92,11 +93,35 @@ export interface ModuleHost<Settings = ModuleSettings> {
   secretBytes(count: number): Uint8Array;
   /**
    * Answers a command that takes long and changes nothing. Other clients are served between its steps, so it must not
-   * keep `call` or anything in the arena. In a transaction or script it runs at once.
+   * keep `call` or anything in the arena. In a transaction or script it runs at once. Its `finally` blocks also run if
+   * the client goes, the time is over or the server closes.
    *
-   * @param steps - Yields after each short step, and returns the function that writes the reply.
+   * @param steps - Returns the function that writes the reply.
    */
-  replyInSteps(call: Call, steps: Generator<void, (reply: ReplyWriter) => void>): void;
+  replyInSteps(call: Call, steps: Steps<(reply: ReplyWriter) => void>, limit?: TimeLimit): void;
+  /** The user of a command, for one that reaches keys which are not among its arguments. */
+  callerOf(call: Call): Caller;
+}
+
+/** Work that pauses after each short step. It must not sleep unless `call.mayBlock`. */
+export type Steps<Result> = Generator<Pause, Result, void>;
+
+/** What a step yields: nothing to go on soon, or a `Wait` to sleep. */
+export type Pause = ReturnType<() => void> | Wait;
+
+/** Is given the function that wakes the work which has yielded it. */
+export type Wait = (wake: () => void) => void;
+
+export interface TimeLimit {
+  /** 0: none. */
+  readonly timeoutMs: number;
+  /** The reply when it is over. */
+  readonly timedOut: Refusal;
+}
+
+export interface Caller {
+  /** Whether the user's ACL rules allow this for every key that begins with `prefix`, a byte string. */
+  mayAccess(prefix: string, access: 'read' | 'write'): boolean;
 }
 
 /** What a module keeps for one server, and the events that it wants. */

@@ -5,6 +5,9 @@ import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
 
 const ANY_ACCESS = KeyAccess.read | KeyAccess.write;
 
+/** Its last `*` is neither escaped nor in brackets. */
+const ENDS_IN_WILDCARD = /^(?:[^\\[]|\\.|\[(?:[^\\\]]|\\.)*\])*\*$/s;
+
 interface KeyPattern {
   readonly text: string;
   readonly glob: Uint8Array;
@@ -58,6 +61,17 @@ export class KeyPatterns {
       if (globMatch(glob, 0, glob.length, bytes, start, end, false)) return true;
     }
     return false;
+  }
+
+  /** Whether every key that begins with `prefix` may be used so: a pattern must match it and end in a wildcard. */
+  allowsPrefix(prefix: Uint8Array, access: number): boolean {
+    if (this.allowsAll) return true;
+    return this.patterns.some(
+      ({ access: allowed, glob, text }) =>
+        (allowed & access) === access &&
+        ENDS_IN_WILDCARD.test(text) &&
+        (/^\*+$/.test(text) || globMatch(glob, 0, glob.length, prefix, 0, prefix.length, false)),
+    );
   }
 
   /** Whether every key may be read, whatever its name. */

@@ -9,7 +9,6 @@ import {
 import { block, text } from '../../protocol/spec.js';
 import type { Answer } from '../clients/state/blocked-request.js';
 import { LUA_MODULE } from '../info/parts.js';
-import { replyLater } from '../modules/host.js';
 import { builtInAt, type GivenSettings, reasonOf, unusedSetting } from '../modules/modules.js';
 import type { AnyModule } from '../modules/names.js';
 import type { ServerCall } from '../server.js';
@@ -98,7 +97,7 @@ function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = 
   const builtIn = builtInAt(path);
   if (builtIn !== undefined) return install(builtIn)(call.reply);
   if (!call.mayBlock) throw MODULE_FILE_IN_TRANSACTION;
-  const finish = replyLater(call.server, call);
+  const finish = call.server.blockedClients.blockUntilAnswered(call);
   const conclude = (outcome: () => Answer) => {
     if (!call.server.clients.isClosed) context.background.run(() => finish(outcome()));
   };

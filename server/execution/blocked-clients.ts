@@ -126,6 +126,26 @@ export class BlockedClients implements DatabaseListener {
     this.unacknowledged.add(blocked);
   }
 
+  /**
+   * Blocks the client of `call` for a module. Returns the function that gives it a reply and lets it go on; that does
+   * nothing once the client has gone, or was unblocked.
+   */
+  blockUntilAnswered(call: ClientCall): (answer: Answer) => void {
+    const request = this.context.requestCopies.copy(call.request);
+    const blocked = this.begin(call, {
+      dueAtMs: Number.POSITIVE_INFINITY,
+      request,
+      originalRequest: request,
+      type: NO_TYPE,
+      unblockOnNoKey: false,
+      timedOut: (reply) => reply.error(UNBLOCKED),
+      isAcknowledged: () => false,
+    });
+    return (answer) => {
+      if (blocked.isLive) this.end(blocked, answer);
+    };
+  }
+
   /** There are new acknowledgements: unblocks the clients that have enough. */
   acknowledged(): void {
     for (const blocked of this.unacknowledged) {

@@ -18,9 +18,10 @@ import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
 import { builtInModule, importFile } from './code.js';
 import { checkFormat, checkModule, commandOf, parameterOf } from './declaration.js';
-import { Host, type HostParts, SLICE_MS } from './host.js';
+import { Host, type HostParts } from './host.js';
 import { KeyEvents } from './key-events.js';
 import { type AnyModule, BUILT_IN_MODULES, builtInNamed } from './names.js';
+import { SLICE_MS } from './scheduler.js';
 
 export interface ModulesParts extends HostParts {
   readonly commands: CommandTable;
@@ -109,7 +110,7 @@ export class Modules {
     const one = this.loaded.find(({ module }) => module.name === name);
     if (one === undefined) throw NO_SUCH_MODULE;
     if ((one.module.types ?? []).length > 0 || one.state.aux !== undefined) throw MODULE_HAS_TYPES;
-    if (one.host.blockedCount > 0) throw MODULE_HAS_BLOCKED_CLIENTS;
+    if (one.host.scheduler.hasTasks) throw MODULE_HAS_BLOCKED_CLIENTS;
     const names = one.module.commands.map(({ spec }) => spec.name.toLowerCase());
     const selectors = this.parts.acl.users.all.flatMap((user) => user.selectors);
     if (selectors.some(({ commands }) => names.some((each) => commands.mentions(each)))) {
@@ -130,7 +131,8 @@ export class Modules {
   close(): void {
     const { loaded } = this;
     this.loaded = [];
-    for (const { state } of loaded) {
+    for (const { host, state } of loaded) {
+      host.scheduler.close();
       this.keyEvents?.remove(state);
       this.context.attempt('in a module', () => state.close?.());
     }

@@ -1,0 +1,31 @@
+/** The rights of the user for whom a module works. */
+import type { Caller } from '../../modules/module.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import type { User } from '../acl/user.js';
+import { KeyAccess } from '../command-table/keys.js';
+import type { CommandEntry } from '../command-table/table.js';
+
+export class UserCaller implements Caller {
+  /** Null for the server itself, its primary and the AOF, which may do everything. */
+  readonly user: User | null;
+  readonly entry: CommandEntry;
+  readonly database: number;
+
+  constructor(user: User | null, entry: CommandEntry, database: number) {
+    this.user = user;
+    this.entry = entry;
+    this.database = database;
+  }
+
+  /** One selector must allow all: the command, the database and the keys. */
+  mayAccess(prefix: string, access: 'read' | 'write'): boolean {
+    const { database, entry, user } = this;
+    if (user === null || user.isUnlimited) return true;
+    return user.selectors.some(
+      ({ commands, databases, keys }) =>
+        commands.allows(entry) &&
+        (databases?.includes(database) ?? true) &&
+        keys.allowsPrefix(latin1(prefix), KeyAccess[access]),
+    );
+  }
+}
