@@ -73,7 +73,7 @@ export async function bundleLibrary() {
     entryNames: 'library-[hash]',
     plugins: [keepClassNames, modulesApart],
   });
-  writeLicenses(FOLDER, core.metafile);
+  writeLicenses(FOLDER, Object.keys(core.metafile.inputs));
   writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
   wrapDropIn();
   writeReexports();

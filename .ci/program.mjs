@@ -95,6 +95,22 @@ export async function bundleModules(build, folder) {
   return Object.keys(metafile.inputs);
 }
 
+/** Writes the file that server/http/files.ts loads for the HTTP port. */
+function bundleHttpPackages(build) {
+  return build({
+    ...COMMON_JS,
+    entryPoints: ['server/http/packages.ts'],
+    outfile: `${FOLDER}/http-packages.cjs`,
+    packages: 'bundle',
+    // ws would look for native add-ons.
+    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 200,
+    metafile: true,
+  });
+}
+
 export async function bundleProgram() {
   if (isCurrent(FOLDER)) return;
   // Loaded only when needed: to load it takes as long as to see that nothing has changed.
@@ -123,15 +139,16 @@ export async function bundleProgram() {
     plugins: [splitMain],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
-  writeLicenses(FOLDER, program.metafile);
-  const inputs = [program, start].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const builds = [program, start, await bundleHttpPackages(build)];
+  const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  writeLicenses(FOLDER, inputs);
   const modules = await bundleModules(build, FOLDER);
   writeStamp(FOLDER, [...inputs, ...modules, '.ci/program.mjs', 'tsconfig.json']);
 }
 
 /** Puts the licenses of the packages in a bundle beside it. */
-export function writeLicenses(folder, { inputs }) {
-  const packages = Object.keys(inputs).flatMap(
+export function writeLicenses(folder, inputs) {
+  const packages = inputs.flatMap(
     (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
   );
   const texts = [...new Set(packages)].map((path) => {

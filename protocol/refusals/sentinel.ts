@@ -31,6 +31,10 @@ export function noQuorum(usable: number, hasQuorum: boolean, hasMajority: boolea
   return refusal('NOQUORUM', `${usable} usable Sentinels. ${missing.join('. ')}`);
 }
 
+/** The reply of SENTINEL CKQUORUM where `noQuorum` does not apply. */
+export const quorumReached = (usable: number) =>
+  `OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`;
+
 export const controlCharacters = (index: number, command: string) =>
   err(`Invalid argument at index ${index} for ${command}: control characters are not allowed`);
 

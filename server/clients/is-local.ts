@@ -4,5 +4,9 @@ import type { Client } from './state/client.js';
 /** Whether the client has a loopback address, uses a Unix socket, or is inside this process. */
 export function isLocal({ transport }: Client): boolean {
   if (transport === null || transport.isUnixSocket) return true;
-  return /^(?:127\.|::1$|::ffff:127\.)/.test(transport.remoteIp);
+  return isLoopback(transport.remoteIp);
+}
+
+export function isLoopback(ip: string): boolean {
+  return ip.startsWith('127.') || ip === '::1' || ip.startsWith('::ffff:127.');
 }

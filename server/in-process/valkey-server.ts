@@ -40,6 +40,7 @@ import { followFromStart, inSync, resync } from './replica.js';
 import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } from './reset.js';
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
+import { WebPorts } from './web-ports.js';
 
 export interface DataOptions {
   /** The number of the database. Default: 0. */
@@ -92,6 +93,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   readonly warnings = new Warnings();
   private readonly member: Member;
   private readonly ports = new Ports(this);
+  /** @internal */
+  readonly web = new WebPorts(this);
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
   private run: Run;
   private starts = 0;
@@ -164,6 +167,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       engine.primaryLink.start();
       load(this.internalClient, data);
       if (recordCommands) this.commands.clear();
+      if (this.web.isConfigured) await this.web.openConfigured();
       if (replicaOf === undefined) return;
       if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
       followFromStart(this, replicaOf);
@@ -390,6 +394,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       else if (!(appendonly && hadAof)) this.replaceData(data);
       engine.resetStats();
       await this.ports.reopen();
+      if (this.web.isConfigured) await this.web.openConfigured();
       checkWanted();
     } catch (error) {
       await this.close();
@@ -546,6 +551,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   async stopEngine(): Promise<void> {
     const { engine, testConnection } = this.run;
     this.member.engine = null;
+    this.web.closeConfigured();
     this.run.closing ??= engine.close().then(() => testConnection.close());
     await this.run.closing;
     this.installed?.faults.abandon();

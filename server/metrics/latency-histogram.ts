@@ -15,6 +15,13 @@ const MAX_NS = 1_000_000_000;
 /** The first bucket of LATENCY HISTOGRAM ends at 2^10 ns, rounded up to two digits; each next one at twice as much. */
 const FIRST_BUCKET = 10;
 
+const bucketEndNs = (power: number) => 2 ** power + 2 ** (power - 7) - 1;
+
+/** The `usec` of all buckets that there can be: 1, 2, 4, 8, 16, 33, 66 ... up to a second. */
+export const BUCKET_BOUNDS_USEC: readonly number[] = Array.from({ length: 21 }, (_, i) =>
+  Math.floor(bucketEndNs(FIRST_BUCKET + i) / 1000),
+);
+
 /** `count` calls took at most `usec` microseconds. */
 export interface LatencyBucket {
   readonly usec: number;
@@ -76,7 +83,7 @@ export class LatencyHistogram {
     const buckets: LatencyBucket[] = [];
     let before = 0;
     for (let power = FIRST_BUCKET; before < total; power++) {
-      const endNs = 2 ** power + 2 ** (power - 7) - 1;
+      const endNs = bucketEndNs(power);
       const count = countUpTo(all, endNs);
       if (count > before) buckets.push({ usec: Math.floor(endNs / 1000), count });
       before = count;

@@ -6,6 +6,7 @@ import { MAX_CLIENTS, PROTECTED_MODE } from '../../protocol/refusals/clients.js'
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Authentication } from '../clients/authentication.js';
 import type { Clients } from '../clients/clients.js';
+import { isLoopback } from '../clients/is-local.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
@@ -326,8 +327,4 @@ export class Connections {
 /** Who is at the other end, for the log. */
 function peerOf({ remoteAddress = '?', remotePort = 0 }: net.Socket): string {
   return `${remoteAddress}:${remotePort}`;
-}
-
-function isLoopback(ip: string): boolean {
-  return ip.startsWith('127.') || ip === '::1' || ip.startsWith('::ffff:127.');
 }

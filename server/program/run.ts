@@ -36,6 +36,7 @@ import { startInBackground, takeBackgroundMark } from './background.js';
 import { banner } from './banner.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
+import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
@@ -249,6 +250,7 @@ async function open(server: Server): Promise<void> {
     if (server.sentinel === null) await useIoThreads(server);
     else server.lifecycle.start();
     const kinds = await openPorts(server.context, server.listener);
+    if (server.context.config.values.httpPort !== 0) await openHttpPort(server);
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');
     if (server.cluster !== null) loadCluster(server.context, server.cluster);

@@ -13,7 +13,8 @@ const UNUSED_MS = 250;
 
 /** Keeps the ports of the servers from keeping the process alive. */
 export function unref(servers: readonly ValkeyServer[]): void {
-  for (const { engine } of servers) {
+  for (const { engine, web } of servers) {
+    web.unref();
     for (const { server } of engine.listener.tcpSockets) server.unref();
   }
 }
@@ -25,6 +26,7 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
   for (const server of servers) {
     const { listener } = server.engine;
     server.leaveAddresses();
+    server.web.closeConfigured();
     if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
   }
   forgetVacated();

@@ -1,7 +1,7 @@
 /** SENTINEL: what a Sentinel knows of the primaries it monitors. Some subcommands have an old and a new name. */
 import { type Command, command, container } from '../../../datatypes/command/command.js';
 import { replyHelp } from '../../../datatypes/command/help.js';
-import { noQuorum } from '../../../protocol/refusals/sentinel.js';
+import { noQuorum, quorumReached } from '../../../protocol/refusals/sentinel.js';
 import { type CommandSpec, integer, text } from '../../../protocol/spec.js';
 import type { ServerCall } from '../../server.js';
 import { config } from './config.js';
@@ -202,9 +202,7 @@ const checkQuorum = command(
     const quorum = serviceOf(call).sentinel.quorumOf(primaryNamed(call, 2));
     const { hasMajority, hasQuorum, usable } = quorum;
     if (!hasMajority || !hasQuorum) throw noQuorum(usable, hasQuorum, hasMajority);
-    call.reply.simple(
-      `OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`,
-    );
+    call.reply.simple(quorumReached(usable));
   },
 );
 

@@ -1,8 +1,17 @@
 /** Parameters of connections: addresses to listen on, TLS, authentication, limits for clients. */
 
 import { addresses, outputBufferLimits } from './composite.js';
-import { INT_MAX, LONG_MAX, UINT_MAX, withoutEffect } from './parameter.js';
-import { bool, integer, memory, memoryOrPercent, octal, oneOf, optionalText } from './types.js';
+import { INT_MAX, LONG_MAX, since, UINT_MAX, withoutEffect } from './parameter.js';
+import {
+  bool,
+  integer,
+  memory,
+  memoryOrPercent,
+  octal,
+  oneOf,
+  optionalText,
+  text,
+} from './types.js';
 
 const MEBIBYTE = 1024 * 1024;
 const NO_RDMA = 'No RDMA building support.';
@@ -22,6 +31,13 @@ export const network = {
   maxclients: integer(1, UINT_MAX, 10_000),
   'max-new-connections-per-cycle': integer(1, 1000, 10),
   requirepass: optionalText({ sensitive: true }),
+
+  ...since('valkey-ts', {
+    'http-port': integer(0, 65535, 0, { immutable: true }),
+    'http-bind': text('127.0.0.1', { immutable: true }, (host) =>
+      host === '' ? 'argument must be an address, or * for all' : undefined,
+    ),
+  }),
 
   'tls-port': integer(0, 65535, 0),
   'tls-cert-file': optionalText(),

@@ -31,6 +31,7 @@ const MAX_PORT = 65_535;
 const PORTS: readonly ParameterName[] = [
   'port',
   'tls-port',
+  'http-port',
   'cluster-port',
   'cluster-announce-port',
   'cluster-announce-tls-port',
@@ -77,12 +78,14 @@ export function planNodes(config: Config, options: ShardOptions): readonly Plann
   const count = options.shards * (1 + options.replicas);
   const nodes = Array.from({ length: count }, (_, i) => planNode(config, options, i));
   const used = nodes.flatMap(({ ports }) => Object.values(ports)).filter((port) => port > 0);
+  if (values.httpPort !== 0) used.push(...nodes.map((_, i) => values.httpPort + i));
   const highest = Math.max(...used);
   if (highest > MAX_PORT) {
     throw new ShardsRefused(`A node would need port ${highest}: use a lower port or cluster-port`);
   }
   if (new Set(used).size < used.length) {
-    throw new ShardsRefused(`port, tls-port and cluster-port must be at least ${count} apart`);
+    const names = `port, ${values.httpPort === 0 ? '' : 'http-port, '}tls-port and cluster-port`;
+    throw new ShardsRefused(`${names} must be at least ${count} apart`);
   }
   return nodes;
 }

@@ -1,0 +1,139 @@
+/**
+ * The sockets of the HTTP port: accepts them, does TLS, and limits what they may hold.
+ *
+ * A connection serves one request and has a deadline, so no peer can keep anything for long.
+ */
+import { once } from 'node:events';
+import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
+import net from 'node:net';
+import { startTimer } from '../../datatypes/true-timers.js';
+import { Acceptor } from '../tls/acceptor.js';
+import type { AcceptingTls } from '../tls/tls.js';
+import type { Answer } from './answer.js';
+import { loadHttp } from './files.js';
+
+const MAX_HEADER_BYTES = 16 * 1024;
+/** From the accept to the end of the headers. */
+const REQUEST_TIMEOUT_MS = 5000;
+/** For the peer to read the answer. */
+const RESPONSE_TIMEOUT_MS = 30_000;
+/** Beyond this the oldest connection is closed, so that idle peers cannot lock out a probe. */
+const MAX_CONNECTIONS = 128;
+
+export interface HttpHandler {
+  /** Null for HTTP without TLS. */
+  tls(): AcceptingTls | null;
+  answer(request: IncomingMessage): Promise<Answer>;
+  /** Takes over the socket of a request with `Upgrade`, or returns the refusal. */
+  upgrade(request: IncomingMessage, head: Buffer): Answer | null;
+}
+
+export class HttpListener {
+  private readonly handler: HttpHandler;
+  private readonly tcp = net.createServer({ noDelay: true }, (socket) => this.accept(socket));
+  /** Parses requests. It never listens. */
+  private readonly http: HttpServer;
+  /** What cancels the deadline of each connection, the oldest first. */
+  private readonly deadlines = new Map<net.Socket, () => void>();
+  private secure: { readonly tls: AcceptingTls; readonly acceptor: Acceptor } | null = null;
+
+  constructor(handler: HttpHandler) {
+    this.handler = handler;
+    this.http = loadHttp().createServer({ maxHeaderSize: MAX_HEADER_BYTES });
+    this.http.maxRequestsPerSocket = 1;
+    this.http.on('request', (request, response) => void this.respond(request, response));
+    this.http.on('upgrade', (request, _, head) => this.upgrade(request, head));
+  }
+
+  /** Resolves to the port. @throws {Error} With the `code` of the system's error. */
+  async listen(host: string, port: number): Promise<number> {
+    await once(this.tcp.listen({ host, port }), 'listening');
+    // Later errors are those of single accepts, such as EMFILE.
+    this.tcp.on('error', () => {});
+    return (this.tcp.address() as net.AddressInfo).port;
+  }
+
+  /** Lets the process end although the port is open. */
+  unref(): void {
+    this.tcp.unref();
+  }
+
+  /** Stops listening, and closes all connections that have not been upgraded. */
+  close(): void {
+    this.tcp.close();
+    for (const socket of this.deadlines.keys()) socket.destroy();
+  }
+
+  private accept(socket: net.Socket): void {
+    const [oldest] = this.deadlines.keys();
+    if (oldest !== undefined && this.deadlines.size >= MAX_CONNECTIONS) {
+      this.release(oldest);
+      oldest.destroy();
+    }
+    socket.on('error', () => {});
+    this.limit(socket, REQUEST_TIMEOUT_MS);
+    const tls = this.handler.tls();
+    if (tls === null) return void this.http.emit('connection', socket);
+    this.acceptorFor(tls).begin(socket, {
+      failed() {},
+      done: (secure) => {
+        this.release(socket);
+        this.limit(secure, REQUEST_TIMEOUT_MS);
+        this.http.emit('connection', secure);
+      },
+    });
+  }
+
+  /** A certificate is never required in the handshake: probes have none. */
+  private acceptorFor(tls: AcceptingTls): Acceptor {
+    const { options, settings } = tls;
+    const known = this.secure;
+    const isSame = known?.tls.settings.tlsAuthClients === settings.tlsAuthClients;
+    if (isSame && known.tls.options === options) return known.acceptor;
+    const tlsAuthClients = settings.tlsAuthClients === 'no' ? 'no' : 'optional';
+    this.secure = { tls, acceptor: new Acceptor(options, { ...settings, tlsAuthClients }) };
+    return this.secure.acceptor;
+  }
+
+  private limit(socket: net.Socket, ms: number): void {
+    if (socket.destroyed) return;
+    if (!this.release(socket)) socket.once('close', () => this.release(socket));
+    this.deadlines.set(
+      socket,
+      startTimer(() => socket.destroy(), ms, false),
+    );
+  }
+
+  private release(socket: net.Socket): boolean {
+    this.deadlines.get(socket)?.();
+    return this.deadlines.delete(socket);
+  }
+
+  private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.limit(request.socket, RESPONSE_TIMEOUT_MS);
+    const answer = await this.handler.answer(request);
+    response.writeHead(answer.status, headersOf(answer)).end(answer.body);
+  }
+
+  private upgrade(request: IncomingMessage, head: Buffer): void {
+    const { socket } = request;
+    socket.on('error', () => {});
+    const refusal = this.handler.upgrade(request, head);
+    if (refusal === null) return void this.release(socket);
+    const { body, status } = refusal;
+    const headers = Object.entries(headersOf(refusal)).map((pair) => `${pair.join(': ')}\r\n`);
+    const statusLine = `HTTP/1.1 ${status} ${loadHttp().STATUS_CODES[status]}`;
+    socket.end(`${statusLine}\r\n${headers.join('')}\r\n${body}`, () => socket.destroy());
+  }
+}
+
+function headersOf({ body, headers }: Answer): Record<string, string> {
+  return {
+    'Content-Type': 'text/plain; charset=utf-8',
+    'Content-Length': `${Buffer.byteLength(body)}`,
+    'Cache-Control': 'no-store',
+    'X-Content-Type-Options': 'nosniff',
+    Connection: 'close',
+    ...headers,
+  };
+}

@@ -1,0 +1,88 @@
+/** The HTTP port: health, readiness and metrics. */
+import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
+import type { Server } from '../server.js';
+import type { AcceptingTls } from '../tls/tls.js';
+import { type Answer, plain } from './answer.js';
+import { type HttpHandler, HttpListener } from './http-listener.js';
+import { METRICS_TYPE, Scraper } from './metrics/scrape.js';
+import { whyNotReady } from './readiness.js';
+import { refuseScraper } from './scrapers.js';
+
+export interface HttpPortOptions {
+  /** A restart of an in-process server replaces it. */
+  readonly server: () => Server;
+  /** Whether the server is a program of its own. */
+  readonly ownsProcess: boolean;
+}
+
+const NOT_FOUND = plain(404, 'Not found. There are /healthz, /readyz and /metrics');
+const NO_CERTIFICATE = plain(403, 'A client certificate is needed: see tls-auth-clients');
+
+export class HttpPort implements HttpHandler {
+  readonly listener = new HttpListener(this);
+  private readonly options: HttpPortOptions;
+  private readonly scraper: Scraper;
+
+  constructor(options: HttpPortOptions) {
+    this.options = options;
+    this.scraper = new Scraper(options.ownsProcess);
+  }
+
+  tls(): AcceptingTls | null {
+    const { config, network } = this.options.server().context;
+    return config.values.tlsPort === 0 ? null : network.tls.accepting;
+  }
+
+  async answer(request: IncomingMessage): Promise<Answer> {
+    const server = this.options.server();
+    try {
+      return await this.route(server, request);
+    } catch (error) {
+      server.context.unexpected('while an HTTP request was answered', error);
+      return plain(500, 'The server failed, as its log tells');
+    }
+  }
+
+  private route(server: Server, request: IncomingMessage): Answer | Promise<Answer> {
+    const { headers, method } = request;
+    if (method !== 'GET' && method !== 'HEAD') {
+      return plain(405, 'Only GET and HEAD are allowed', { Allow: 'GET, HEAD' });
+    }
+    if (Number(headers['content-length']) > 0 || 'transfer-encoding' in headers) {
+      return plain(413, 'A request must have no body');
+    }
+    switch (pathOf(request)) {
+      case '/healthz':
+        return plain(200, 'ok');
+      case '/readyz': {
+        const reason = whyNotReady(server);
+        return reason === null ? plain(200, 'ready') : plain(503, reason);
+      }
+      case '/metrics':
+        return this.metrics(server, request);
+      default:
+        return NOT_FOUND;
+    }
+  }
+
+  private async metrics(server: Server, request: IncomingMessage): Promise<Answer> {
+    const refusal = refuseWithoutCertificate(server, request) ?? refuseScraper(server, request);
+    if (refusal !== null) return refusal;
+    const body = await this.scraper.scrape(server);
+    return { status: 200, body, headers: { 'Content-Type': METRICS_TYPE } };
+  }
+
+  upgrade(): Answer | null {
+    return NOT_FOUND;
+  }
+}
+
+const pathOf = ({ url = '' }: IncomingMessage) => url.split('?', 1)[0];
+
+/** An invalid certificate has been refused in the handshake. */
+function refuseWithoutCertificate({ context }: Server, { socket }: IncomingMessage): Answer | null {
+  if (!('encrypted' in socket) || context.config.values.tlsAuthClients !== 'yes') return null;
+  const hasCertificate = 'raw' in ((socket as TLSSocket).getPeerCertificate() ?? {});
+  return hasCertificate ? null : NO_CERTIFICATE;
+}

@@ -1,0 +1,39 @@
+/** The HTTP ports of an in-process server. */
+import { HttpPort } from '../http/http-port.js';
+import { bindAddress } from '../network/open-ports.js';
+import type { Server } from '../server.js';
+
+/** @internal */
+export class WebPorts {
+  private readonly owner: { readonly engine: Server };
+  /** That of the parameter `http-port`, which is open while the engine runs. */
+  private configured: HttpPort | null = null;
+
+  constructor(owner: WebPorts['owner']) {
+    this.owner = owner;
+  }
+
+  get isConfigured(): boolean {
+    return this.owner.engine.context.config.values.httpPort !== 0;
+  }
+
+  /** @throws {Error} When the port is not available. */
+  async openConfigured(): Promise<void> {
+    const { engine } = this.owner;
+    const { httpBind, httpPort } = engine.context.config.values;
+    const port = new HttpPort({ server: () => engine, ownsProcess: false });
+    await port.listener.listen(bindAddress(httpBind).host, httpPort);
+    this.configured = port;
+    if (engine.clients.isClosed) this.closeConfigured();
+  }
+
+  closeConfigured(): void {
+    this.configured?.listener.close();
+    this.configured = null;
+  }
+
+  /** Lets the process end although `http-port` is open. */
+  unref(): void {
+    this.configured?.listener.unref();
+  }
+}
