@@ -124,4 +124,17 @@ export type Packet =
       readonly sender: Sender | null;
       readonly channel: Uint8Array;
       readonly message: Uint8Array;
-    };
+    }
+  | ModulePacket;
+
+/** A message between the modules of two nodes. A node that has no such module ignores it. */
+export interface ModulePacket {
+  readonly type: 'module';
+  /** Null for a light packet. */
+  readonly sender: Sender | null;
+  /** Eight bytes. */
+  readonly moduleId: string;
+  /** One byte, of the module's choice. */
+  readonly kind: number;
+  readonly payload: Uint8Array;
+}

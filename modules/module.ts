@@ -9,9 +9,10 @@ import type { CommandExtras } from '../datatypes/command/command.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
-import type { Refusal } from '../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import type { CommandSpec } from '../protocol/spec.js';
+import type { ModuleCluster, ModulePeer } from './peers.js';
+import type { Caller, Steps, TimeLimit } from './work.js';
 
 export type { Call } from '../datatypes/command/call.js';
 export { EventClass } from '../datatypes/command/call.js';
@@ -27,6 +28,7 @@ export type { ReplyWriter } from '../protocol/reply.js';
 export { key } from '../protocol/spec.js';
 export { type EncodedType, type EncodedTypeOptions, encodedType } from './encoded-type.js';
 export { addValue, readValue, writeValue } from './values.js';
+export type { Caller, Pause, Steps, TimeLimit, Wait } from './work.js';
 
 /** Commands, data types and settings that a server has besides its own. */
 export interface Module<Settings = ModuleSettings, State extends ModuleState = ModuleState> {
@@ -101,27 +103,8 @@ export interface ModuleHost<Settings = ModuleSettings> {
   replyInSteps(call: Call, steps: Steps<(reply: ReplyWriter) => void>, limit?: TimeLimit): void;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
-}
-
-/** Work that pauses after each short step. It must not sleep unless `call.mayBlock`. */
-export type Steps<Result> = Generator<Pause, Result, void>;
-
-/** What a step yields: nothing to go on soon, or a `Wait` to sleep. */
-export type Pause = ReturnType<() => void> | Wait;
-
-/** Is given the function that wakes the work which has yielded it. */
-export type Wait = (wake: () => void) => void;
-
-export interface TimeLimit {
-  /** 0: none. */
-  readonly timeoutMs: number;
-  /** The reply when it is over. */
-  readonly timedOut: Refusal;
-}
-
-export interface Caller {
-  /** Whether the user's ACL rules allow this for every key that begins with `prefix`, a byte string. */
-  mayAccess(prefix: string, access: 'read' | 'write'): boolean;
+  /** Null without `cluster-enabled`. @internal */
+  readonly cluster: ModuleCluster | null;
 }
 
 /** What a module keeps for one server, and the events that it wants. */
@@ -140,6 +123,8 @@ export interface ModuleState {
   readonly aux?: AuxiliaryData;
   /** Background work of at most `budgetMs`, `hz` times a second. Returns false to be called again sooner. */
   slice?(budgetMs: number): boolean;
+  /** Makes the module known to other nodes, and answers them. @internal */
+  readonly peer?: ModulePeer;
   /** The module is unloaded, or the server closes. Must free the blocks that belong to no key. */
   close?(): void;
 }

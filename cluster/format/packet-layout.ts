@@ -72,6 +72,9 @@ export const UPDATE_BYTES = 8 + ID_BYTES + SLOT_BYTES;
 /** The lengths of channel and message, which stand before the two. */
 export const PUBLISH_HEAD_BYTES = 8;
 
+/** The data of a module's message: the module's ID, the length of the payload, the kind and the payload. */
+export const ModuleField = { id: 0, length: 8, kind: 12, payload: 13 } as const;
+
 /** The names of the types, at their numbers. */
 export const TYPE_NAMES = Object.keys(PacketType) as readonly (keyof typeof PacketType)[];
 

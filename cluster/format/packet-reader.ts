@@ -28,6 +28,7 @@ import {
   LIGHT,
   LIGHT_HEADER_BYTES,
   MAGIC,
+  ModuleField,
   PUBLISH_HEAD_BYTES,
   readUint64,
   SLOT_BYTES,
@@ -50,7 +51,7 @@ export class PacketReader {
   }
 
   /**
-   * Reads a whole packet. Slots, channel and message are views of its bytes.
+   * Reads a whole packet. Slots, channel, message and payload are views of its bytes.
    *
    * @param healthyIds - Nodes that are known to be well. Gossip that says just that of one of them is left out: among a
    *   thousand nodes, reading it would be most of the work of the bus.
@@ -81,7 +82,7 @@ export class PacketReader {
 
   private readLight(bytes: Buffer, type: number): Packet | null {
     const name = TYPE_NAMES[type];
-    if (name === 'module') return null;
+    if (name === 'module') return this.readModule(bytes, null, LIGHT_HEADER_BYTES);
     if (name !== 'publish' && name !== 'shardPublish') {
       return this.refuse('its type has no light header');
     }
@@ -90,8 +91,8 @@ export class PacketReader {
 
   private readFull(bytes: Buffer, type: number, healthyIds?: IdSet): Packet | null {
     const name = TYPE_NAMES[type];
-    // What newer servers may send, and messages between modules.
-    if (name === undefined || name === 'module') return null;
+    // What newer servers may send.
+    if (name === undefined) return null;
     const sender = this.readSender(bytes);
     if (!sender) return null;
     switch (name) {
@@ -102,6 +103,8 @@ export class PacketReader {
       case 'publish':
       case 'shardPublish':
         return this.readPublish(bytes, name, sender, HEADER_BYTES);
+      case 'module':
+        return this.readModule(bytes, sender, HEADER_BYTES);
       case 'fail':
         return this.readFail(bytes, sender);
       case 'update':
@@ -211,6 +214,17 @@ export class PacketReader {
     if (!isNodeId(bytes, idAt)) return this.refuseId('invalid id of the owner');
     const ownerId = toLatin1(bytes, idAt, slotsAt);
     return { type: 'update', sender, ownerId, ownerEpoch, ownerSlots: bytes.subarray(slotsAt) };
+  }
+
+  private readModule(bytes: Buffer, sender: Sender | null, dataAt: number): Packet | null {
+    const payloadAt = dataAt + ModuleField.payload;
+    if (bytes.length < payloadAt) return this.refuse('it is too short');
+    if (bytes.length !== payloadAt + bytes.readUInt32BE(dataAt + ModuleField.length)) {
+      return this.refuse('its payload does not fill it');
+    }
+    const moduleId = toLatin1(bytes, dataAt + ModuleField.id, dataAt + ModuleField.length);
+    const kind = bytes.readUInt8(dataAt + ModuleField.kind);
+    return { type: 'module', sender, moduleId, kind, payload: bytes.subarray(payloadAt) };
   }
 
   private readPublish(

@@ -1,6 +1,13 @@
 /** Writes packets of the bus. What their receiver can read, the cluster's logic has considered. */
 import { ByteViews } from '../../protocol/bytes/byte-views.js';
-import { NodeFlag, type NodePorts, type Packet, PacketType, type Sender } from '../packet.js';
+import {
+  type ModulePacket,
+  NodeFlag,
+  type NodePorts,
+  type Packet,
+  PacketType,
+  type Sender,
+} from '../packet.js';
 import { writeExtensions } from './extensions.js';
 import {
   type BusSettings,
@@ -14,6 +21,7 @@ import {
   LIGHT,
   LIGHT_HEADER_BYTES,
   MAGIC,
+  ModuleField,
   PUBLISH_HEAD_BYTES,
   UPDATE_BYTES,
   VERSION,
@@ -39,10 +47,10 @@ export class PacketWriter {
   }
 
   /**
-   * Writes a packet. A message of Pub/Sub without a sender gets the light header; a ping has no extensions if all are
+   * Writes a packet. A message of Pub/Sub or of a module without a sender gets the light header; a ping has no extensions if all are
    * empty.
    *
-   * @returns Bytes that the next call may overwrite, unless they are a message: that waits in queues.
+   * @returns Bytes that the next call may overwrite, unless they are a message of Pub/Sub or light: that waits in queues.
    */
   write(packet: Packet): Buffer {
     switch (packet.type) {
@@ -53,6 +61,8 @@ export class PacketWriter {
       case 'publish':
       case 'shardPublish':
         return this.writePublish(packet);
+      case 'module':
+        return this.writeModule(packet);
       case 'update':
         return this.writeUpdate(packet);
       case 'fail': {
@@ -141,6 +151,18 @@ export class PacketWriter {
     return bytes;
   }
 
+  private writeModule({ type, sender, moduleId, kind, payload }: ModulePacket): Buffer {
+    const dataBytes = ModuleField.payload + payload.length;
+    const bytes =
+      sender === null ? beginLight(type, dataBytes) : this.begin(type, sender, dataBytes);
+    const dataAt = bytes.length - dataBytes;
+    bytes.write(moduleId, dataAt + ModuleField.id, 'latin1');
+    bytes.writeUInt32BE(payload.length, dataAt + ModuleField.length);
+    bytes[dataAt + ModuleField.kind] = kind;
+    bytes.set(payload, dataAt + ModuleField.payload);
+    return bytes;
+  }
+
   private writePublish({ type, sender, channel, message }: PublishPacket): Buffer {
     const dataBytes = PUBLISH_HEAD_BYTES + channel.length + message.length;
     const bytes =
@@ -164,7 +186,7 @@ function writeStart(bytes: Buffer, type: number): void {
 }
 
 /** Writes the light header of a message with `dataBytes` of data, all of which the caller must write. */
-function beginLight(type: PublishPacket['type'], dataBytes: number): Buffer {
+function beginLight(type: Packet['type'], dataBytes: number): Buffer {
   const bytes = Buffer.allocUnsafe(LIGHT_HEADER_BYTES + dataBytes);
   for (let at = 0; at < LIGHT_HEADER_BYTES; at++) bytes[at] = 0;
   writeStart(bytes, PacketType[type] + LIGHT);

@@ -78,3 +78,8 @@ export const ACL_SAVE_FAILED = refusal(
 export function aclLoadFailed(errors: string): Refusal {
   return refusal('ERR', errors);
 }
+
+export const NOT_A_USER_OF_PEER = refusal(
+  'NOPERM',
+  'Another node of the cluster does not have this user, enabled and with the same password',
+);

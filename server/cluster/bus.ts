@@ -185,8 +185,15 @@ export class Bus<Link extends BusLink> {
     const isMessage = packet.type === 'publish' || packet.type === 'shardPublish';
     const bytes = isMessage ? this.bytesOf(packet) : this.writer.write(packet);
     this.sent.count(bytes);
-    if (isMessage) socket.sendMessage(bytes);
+    if (isMessage || packet.sender === null) socket.sendMessage(bytes);
     else socket.send(bytes);
+  }
+
+  /** Sends a light packet ahead of the messages that wait. */
+  sendAhead(link: Link, packet: Packet): void {
+    const bytes = this.writer.write(packet);
+    this.sent.count(bytes);
+    this.sockets.get(link)?.send(bytes);
   }
 
   private bytesOf(packet: Packet): Buffer {

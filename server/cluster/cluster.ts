@@ -6,7 +6,7 @@
 import { Cluster } from '../../cluster/cluster.js';
 import type { ClusterHost } from '../../cluster/host.js';
 import type { Link } from '../../cluster/node.js';
-import { NodeFlag, type NodePorts } from '../../cluster/packet.js';
+import { NodeFlag, type NodePorts, type Packet } from '../../cluster/packet.js';
 import { restoreState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { slotsWithKeys } from '../../datatypes/keyspace/slot-keys.js';
@@ -29,6 +29,17 @@ export interface ClusterEffects extends HostEffects {
   areWritesPaused(): boolean;
   /** The primary is PFAIL or FAIL: aborts a full sync that has stalled for `cluster-node-timeout`. */
   endStalledSync(): void;
+  readonly modules: ModuleTraffic;
+}
+
+/** What the modules that work across the cluster hear of the bus. */
+export interface ModuleTraffic {
+  /** An outbound link is open. Its first PING follows. */
+  linkOpened(link: Link): void;
+  /** Called with a module's packet, and after the logic has handled any other. */
+  packetReceived(link: Link, packet: Packet): void;
+  /** A link has closed, nodes or slots have changed, or a tick has passed. */
+  clusterChanged(): void;
 }
 
 type HostEffects = Pick<
@@ -46,6 +57,8 @@ export class ServerCluster {
   readonly bus: Bus<Link>;
   /** Where the configuration is kept; a test keeps it in memory. */
   file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
+  /** What modules keep beside that file, by their names, if a test's cluster keeps it in memory. So is its bus then. */
+  inMemory: Map<string, string> | null = null;
   readonly cleaner: SlotCleaner;
 
   private readonly context: ServerContext;
@@ -67,11 +80,18 @@ export class ServerCluster {
     this.effects = effects;
     this.bus = new Bus(context, {
       accepted: () => this.now.accepted(),
-      connected: (link) => this.now.connected(link),
-      closed: (link) => this.now.closed(link),
+      connected: (link) => {
+        effects.modules.linkOpened(link);
+        this.now.connected(link);
+      },
+      closed: (link) => {
+        this.now.closed(link);
+        effects.modules.clusterChanged();
+      },
       healthyIds: () => this.logic.state.healthIndex.healthyIds,
       received: (link, packet) => {
-        this.now.received(link, packet);
+        if (packet.type !== 'module') this.now.received(link, packet);
+        effects.modules.packetReceived(link, packet);
         if (this.hasChanges) context.background.run(() => this.reportChanges());
       },
     });
@@ -96,11 +116,7 @@ export class ServerCluster {
       deliver: (packet) => effects.deliver(packet),
       open: (link) => bus.open(link),
       close: (link) => bus.close(link),
-      send: (link, packet) => {
-        // A light packet says nothing that has to be on disk.
-        if (packet.sender === null) bus.send(link, packet);
-        else this.file.whenSafe(() => bus.send(link, packet));
-      },
+      send: (link, packet) => this.send(link, packet),
       peerIp: (link) => bus.peerIp(link),
       ownIp: (link) => bus.ownIp(link),
       save: (durability) => {
@@ -114,6 +130,12 @@ export class ServerCluster {
       randomInt: (limit) => context.random.int(limit),
       randomId: () => context.secrets.hex(40),
     };
+  }
+
+  send(link: Link, packet: Packet): void {
+    // A light packet says nothing that has to be on disk.
+    if (packet.sender === null) this.bus.send(link, packet);
+    else this.file.whenSafe(() => this.bus.send(link, packet));
   }
 
   /** What is known now, for those who only read, and need no time. */
@@ -184,8 +206,13 @@ export class ServerCluster {
       // PSYNC FAILOVER has promoted this server. Its role in a cluster is not changed that way.
       if (primary?.ip && !context.isReplica) this.effects.replicateFrom(primary, false);
       this.reportChanges();
+      this.effects.modules.clusterChanged();
     };
     context.cron.every('the cluster', tick, TICK_MS, true);
+  }
+
+  get areWritesPaused(): boolean {
+    return this.effects.areWritesPaused();
   }
 
   get isStarted(): boolean {
@@ -200,6 +227,7 @@ export class ServerCluster {
     if (!this.hasChanges) return;
     this.reportedChanges = this.logic.state.changes;
     this.context.lifecycle.clusterChanged();
+    this.effects.modules.clusterChanged();
   }
 
   /** SHUTDOWN SAFE refuses to stop a voting primary, unless FORCE is given too. */

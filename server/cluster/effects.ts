@@ -7,12 +7,13 @@ import type { FullSyncReceiver } from '../replication/replica/full-sync.js';
 import type { PrimaryLink } from '../replication/replica/primary-link.js';
 import type { Replication } from '../replication/replication.js';
 import type { ShutdownWait } from '../replication/shutdown-wait.js';
-import type { ClusterEffects } from './cluster.js';
+import type { ClusterEffects, ModuleTraffic } from './cluster.js';
 import { replicationPortOf } from './endpoint.js';
 
 export interface EffectsParts {
   readonly context: ServerContext;
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
+  readonly modules: ModuleTraffic;
   readonly pause: Pause;
   readonly pubsub: Pubsub;
   readonly primaryLink: PrimaryLink;
@@ -25,6 +26,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
   /** Whether the data is that of the current primary, or of its shard. */
   let hasShardData = true;
   return {
+    modules: parts.modules,
     replicateFrom(primary, needsFullSync) {
       if (needsFullSync) hasShardData = false;
       primaryLink.setPrimary({

@@ -1,7 +1,7 @@
 /**
  * One connection of the cluster bus: takes packets out of its bytes, and queues those to be sent.
  *
- * Messages of Pub/Sub go last. If pings waited behind them, a node that sends many would look dead.
+ * Messages of Pub/Sub and of modules go last. If pings waited behind them, a node that sends many would look dead.
  */
 import type net from 'node:net';
 import Denque from 'denque';
@@ -119,7 +119,7 @@ export class LinkSocket {
   }
 
   /**
-   * Sends a message of Pub/Sub, together with the others of this round of the event loop. Everything else may overtake
+   * Sends a message of Pub/Sub or of a module, together with the others of this round of the event loop. Everything else may overtake
    * it. Its bytes must stay as they are.
    */
   sendMessage(packet: Buffer): void {

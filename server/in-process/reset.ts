@@ -61,6 +61,7 @@ export function reset(
   const { isReplica } = server.context;
   server.context.config.restore(initial.settings);
   server.accounts.replaceAll(initial.users.map((user) => user.copy()));
+  for (const { state } of server.modules.loaded) state.peer?.reset();
   if (!isReplica) internalClient.unchecked(() => flush(internalClient));
   for (const [name, ...request] of CLEARING_COMMANDS) {
     if (internalClient.hasCommand(name)) internalClient.run(...request);

@@ -8,9 +8,10 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
 import { UserCaller } from './caller.js';
+import { ClusterMembership, type MemberParts } from './membership.js';
 import { Scheduler, type Waiter } from './scheduler.js';
 
-export interface HostParts {
+export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
 }
 
@@ -19,6 +20,7 @@ export class Host implements ModuleHost<unknown> {
   readonly args: readonly string[];
   readonly keyspace: Keyspace;
   readonly scheduler: Scheduler;
+  readonly cluster: ClusterMembership | null;
 
   private readonly name: string;
   private readonly context: ServerContext;
@@ -31,6 +33,8 @@ export class Host implements ModuleHost<unknown> {
     this.args = args;
     this.keyspace = context.keyspace;
     this.scheduler = new Scheduler(context, name);
+    this.cluster =
+      parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);
   }
 
   log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void {

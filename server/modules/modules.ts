@@ -1,6 +1,8 @@
 /** The modules of one server: loads and unloads them. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { Link } from '../../cluster/node.js';
+import type { Packet } from '../../cluster/packet.js';
 import { FIRST_MODULE_TYPE, TYPE_CODES } from '../../datatypes/store/entry.js';
 import type { ModuleParameter, ModuleState } from '../../modules/module.js';
 import { ModuleFormats } from '../../persistence/values/module.js';
@@ -11,8 +13,7 @@ import {
   MODULE_IN_ACL,
   NO_SUCH_MODULE,
 } from '../../protocol/refusals/server.js';
-import type { Acl } from '../acl/acl.js';
-import type { CommandTable } from '../command-table/table.js';
+import type { ModuleTraffic } from '../cluster/cluster.js';
 import type { ModuleParameterName } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
@@ -22,11 +23,6 @@ import { Host, type HostParts } from './host.js';
 import { KeyEvents } from './key-events.js';
 import { type AnyModule, BUILT_IN_MODULES, builtInNamed } from './names.js';
 import { SLICE_MS } from './scheduler.js';
-
-export interface ModulesParts extends HostParts {
-  readonly commands: CommandTable;
-  readonly acl: Acl;
-}
 
 /** A module, and where it is from. Texts are byte strings. */
 export interface ModuleSource {
@@ -50,17 +46,17 @@ export function builtInAt(path: string): AnyModule | undefined {
   return name && builtInModule(name);
 }
 
-export class Modules {
+export class Modules implements ModuleTraffic {
   /** In the order in which they were loaded. */
   loaded: readonly LoadedModule[] = [];
 
   private readonly context: ServerContext;
-  private readonly parts: ModulesParts;
+  private readonly parts: HostParts;
   private keyEvents: KeyEvents | null = null;
   private hasCronTask = false;
   private isSliceDue = false;
 
-  constructor(context: ServerContext, parts: ModulesParts) {
+  constructor(context: ServerContext, parts: HostParts) {
     this.context = context;
     this.parts = parts;
   }
@@ -128,11 +124,24 @@ export class Modules {
     this.keyEvents?.unitEnded();
   }
 
+  linkOpened(link: Link): void {
+    for (const { host } of this.loaded) host.cluster?.linkOpened(link);
+  }
+
+  packetReceived(link: Link, packet: Packet): void {
+    for (const { host } of this.loaded) host.cluster?.packetReceived(link, packet);
+  }
+
+  clusterChanged(): void {
+    for (const { host } of this.loaded) host.cluster?.changed();
+  }
+
   close(): void {
     const { loaded } = this;
     this.loaded = [];
     for (const { host, state } of loaded) {
       host.scheduler.close();
+      host.cluster?.close();
       this.keyEvents?.remove(state);
       this.context.attempt('in a module', () => state.close?.());
     }
@@ -187,6 +196,7 @@ export class Modules {
     this.keyEvents ??= new KeyEvents(context);
     this.keyEvents.add(state);
     this.loaded = [...this.loaded, { ...source, host, state }];
+    if (state.peer !== undefined) host.cluster?.join(state.peer);
     if (state.slice !== undefined && !this.hasCronTask) {
       this.hasCronTask = true;
       context.cron.every('modules', () => this.runSlices());

@@ -6,7 +6,7 @@
  */
 import Denque from 'denque';
 import type { Timer } from '../../datatypes/clock.js';
-import { nextIteration } from '../../datatypes/event-loop.js';
+import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import type { Pause, Steps, TimeLimit, Wait } from '../../modules/module.js';
 import { INTERNAL_ERROR } from '../../protocol/refusals/common.js';
@@ -18,6 +18,9 @@ import { ownRefusal } from './declaration.js';
 export const SLICE_MS = 0.5;
 /** Node's timers accept 31 bits of milliseconds. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/** The servers of a test share a thread. If one has held it for long, what it has sent arrives within so many iterations. */
+const GRACE_ITERATIONS = 32;
 
 /** Whoever waits for work. */
 export interface Waiter<Result> {
@@ -34,22 +37,31 @@ interface Task {
 }
 
 /**
- * Runs `work` in the background after `delayMs`. On a clock that a test moves, real time counts too: the test may be
- * waiting for the reply, and so never move it.
+ * Runs `work` in the background after `delayMs`. On a clock that a test moves, it runs after `realMs` of real time at
+ * the latest: the test may be waiting for the reply, and so never move it.
  */
-export function afterEitherTime(context: ServerContext, delayMs: number, work: () => void): Timer {
-  const ms = Math.min(delayMs, MAX_TIMER_MS);
+export function afterEitherTime(
+  { background, clock }: ServerContext,
+  delayMs: number,
+  work: () => void,
+  realMs = delayMs,
+): Timer {
+  let isOver = false;
   const cancel = () => {
+    isOver = true;
     timer.cancel();
     cancelReal?.();
   };
   const once = () => {
+    if (isOver) return;
     cancel();
     work();
   };
-  const timer = context.background.later(ms, once);
-  const cancelReal = context.clock.isMovedByHand
-    ? startTimer(() => context.background.run(once), ms, true)
+  const timer = background.later(Math.min(delayMs, MAX_TIMER_MS), once);
+  const afterRealTime = () =>
+    void loopIterations(GRACE_ITERATIONS).then(() => background.run(once));
+  const cancelReal = clock.isMovedByHand
+    ? startTimer(afterRealTime, Math.min(realMs, MAX_TIMER_MS), true)
     : undefined;
   return { cancel };
 }

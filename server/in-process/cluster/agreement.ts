@@ -40,12 +40,27 @@ export async function settle(action: string, nodes: readonly ValkeyServer[]): Pr
   const obstacle = () => {
     const closed = nodes.find((node) => node.isClosed);
     if (closed) throw new Error(`Cannot ${action}: the node at port ${closed.port} is closed`);
-    return disagreement(nodes) ?? nodes.flatMap(lagOf)[0] ?? null;
+    return disagreement(nodes) ?? nodes.flatMap(lagOf)[0] ?? moduleDisagreement(nodes);
   };
   await waitUntil(action, obstacle, patienceOf(first));
   for (const { engine } of nodes)
     engine.context.background.run(() => engine.redirects?.redirectAll());
   await loopIterations(2);
+}
+
+function moduleDisagreement(nodes: readonly ValkeyServer[]): string | null {
+  const digests = new Map<string, string>();
+  for (const { engine, port } of nodes) {
+    for (const { module, state } of engine.modules.loaded) {
+      const digest = state.peer?.digest();
+      if (digest === undefined) continue;
+      if (digest === null || digest !== (digests.get(module.name) ?? digest)) {
+        return `the module ${module.name} of the node at port ${port} is not in sync`;
+      }
+      digests.set(module.name, digest);
+    }
+  }
+  return null;
 }
 
 /**

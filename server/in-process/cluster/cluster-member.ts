@@ -17,8 +17,9 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /** Begins as a node, with what it would have read from its `nodes.conf`. */
-  join(saved: SavedState): void {
+  join(saved: SavedState, ofModules = new Map<string, string>()): void {
     const { cluster, engine } = this;
+    cluster.inMemory = ofModules;
     cluster.file = {
       load: () => saved,
       save: () => {},
@@ -38,10 +39,11 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
 
   protected override saveRole(): () => void {
     const saved = savedState(this.cluster.state);
+    const ofModules = new Map(this.cluster.inMemory);
     const restoreLogin = this.saveLogin();
     return () => {
       restoreLogin();
-      this.join(saved);
+      this.join(saved, ofModules);
     };
   }
 
