@@ -5,7 +5,7 @@ import type { ClusterNode } from '../cluster/node.js';
 import type { ClusterState } from '../cluster/state.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Refusal } from '../protocol/refusals/refusal.js';
-import type { Caller, Steps, Wait } from './work.js';
+import type { Caller, Steps } from './work.js';
 
 /** @internal */
 export interface PeerRequest {
@@ -33,8 +33,8 @@ export interface ModuleCluster {
   sessionWith(node: ClusterNode): object | null;
   /** Calls `done` once, and perhaps before it returns. */
   ask(node: ClusterNode, request: PeerRequest, done: (outcome: PeerOutcome) => void): void;
-  /** A wait that also ends on a clock that stands still. */
-  sleep(ms: number): Wait;
+  /** Runs `work` after `ms`, also on a clock that stands still. Returns the function that cancels it. */
+  after(ms: number, work: () => void): () => void;
   /** Runs `work` in the next iteration of the event loop, outside any command. */
   soon(work: () => void): void;
   /** Sends a change that no command has made to replicas and the AOF. Words are byte strings. */

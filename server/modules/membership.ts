@@ -5,7 +5,6 @@ import type { ClusterState } from '../../cluster/state.js';
 import { runSoon } from '../../datatypes/clock.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { ModuleCluster, ModulePeer, PeerOutcome, PeerRequest } from '../../modules/peers.js';
-import type { Wait } from '../../modules/work.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import type { ServerContext } from '../context/context.js';
 import type { CredentialParts } from './credentials.js';
@@ -64,8 +63,8 @@ export class ClusterMembership implements ModuleCluster {
     this.member?.requests.ask(node, request, done);
   }
 
-  sleep(ms: number): Wait {
-    return (wake) => afterEitherTime(this.context, ms, wake);
+  after(ms: number, work: () => void): () => void {
+    return afterEitherTime(this.context, ms, work).cancel;
   }
 
   soon(work: () => void): void {

@@ -207,5 +207,8 @@ t.test('rows are measured across pieces', async (t) => {
   rows.measureFromRow(3000);
   rows.measure(all, 4000, distances);
   t.ok(distances.every((distance, i) => distance === ((i < 1000 ? 4999 - i : i) - 3000) ** 2));
+  const range = new Float32Array(3000);
+  rows.measureRange(1000, 4000, range);
+  t.ok(range.every((distance, i) => distance === distances[1000 + i]));
   rows.clear();
 });

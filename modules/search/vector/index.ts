@@ -174,7 +174,7 @@ export class VectorIndex {
   }
 
   /**
-   * Measures every row, or those of `documents`. It goes from the last row to the first, as a removal moves the last
+   * Measures every row, or those of `documents`. It goes from the last batch to the first, as a removal moves the last
    * row down: it may so meet one twice, but misses none.
    */
   private *scan(
@@ -189,23 +189,59 @@ export class VectorIndex {
     const batch = new Int32Array(Math.min(left, this.rowsPerStep));
     const distances = new Float32Array(batch.length);
     while (left > 0) {
-      let count = 0;
-      for (const end = Math.max(0, left - batch.length); left > end; left--) {
-        const row = documents ? nodes.rows[nodes.find(documents[left - 1] as number)] : left - 1;
-        if (row !== undefined && row < rows.count) batch[count++] = row;
-      }
+      const first = Math.max(0, left - batch.length);
       rows.measureFrom(vector);
-      rows.measure(batch, count, distances);
-      for (let i = 0; i < count; i++) {
-        const distance = distances[i] as number;
-        if (nearest.size === k && distance > nearest.topDistance) continue;
-        const document = nodes.documents[nodes.ofRow[batch[i] as number] as number] as number;
-        if (!taken.has(document) && nearest.offer(distance, document, k)) taken.add(document);
+      const count = documents
+        ? this.measureDocuments(documents, first, left, batch, distances)
+        : rows.measureRange(first, Math.min(left, rows.count), distances);
+      left = first;
+      for (
+        let i = nextWithin(nearest, k, distances, 0, count);
+        i < count;
+        i = nextWithin(nearest, k, distances, i + 1, count)
+      ) {
+        const row = documents ? (batch[i] as number) : first + i;
+        const document = nodes.documents[nodes.ofRow[row] as number] as number;
+        if (taken.has(document)) continue;
+        if (nearest.offer(distances[i] as number, document, k)) taken.add(document);
       }
       if (left > 0) yield;
     }
     return [...nearest.drain().items];
   }
+
+  /** Writes the rows and the distances of those of `documents[first, end)` that it has. Returns their number. */
+  private measureDocuments(
+    documents: ArrayLike<number>,
+    first: number,
+    end: number,
+    rows: Int32Array,
+    distances: Float32Array,
+  ): number {
+    const { nodes } = this;
+    let count = 0;
+    for (let i = first; i < end; i++) {
+      const node = nodes.find(documents[i] as number);
+      if (node !== NO_NODE) rows[count++] = nodes.rows[node] as number;
+    }
+    this.rows.measure(rows, count, distances);
+    return count;
+  }
+}
+
+/** The index of the next distance, from `from` on, that may be among the `k` nearest; `end` if there is none. */
+function nextWithin(
+  nearest: Heap,
+  k: number,
+  distances: Float32Array,
+  from: number,
+  end: number,
+): number {
+  if (nearest.size < k) return from;
+  const limit = nearest.topDistance;
+  let i = from;
+  while (i < end && (distances[i] as number) > limit) i++;
+  return i;
 }
 
 function atOnce<Result>(steps: Generator<void, Result>): Result {

@@ -146,6 +146,24 @@ export class Rows {
     for (const piece of this.pieces) if (piece.waiting > 0) this.runKernel(piece, distances);
   }
 
+  /** As `measure`, for the rows from `first` to before `end`. Returns their number. */
+  measureRange(first: number, end: number, distances: Float32Array): number {
+    const { rowBytes, shift } = this;
+    for (let row = first; row < end; ) {
+      const piece = this.pieceOf(row);
+      const { addresses, places } = piece;
+      const count = Math.min(BATCH, end - row, (((row >>> shift) + 1) << shift) - row);
+      for (let i = 0, at = this.addressOf(row); i < count; i++, at += rowBytes) {
+        addresses[i] = at;
+        places[i] = row - first + i;
+      }
+      piece.waiting = count;
+      this.runKernel(piece, distances);
+      row += count;
+    }
+    return Math.max(0, end - first);
+  }
+
   private runKernel(piece: Piece, distances: Float32Array): void {
     const { floats, places, waiting } = piece;
     const isL2 = this.metric === 'L2';
