@@ -34,6 +34,7 @@ import { Acknowledgements } from './execution/acknowledgements.js';
 import { BlockedClients } from './execution/blocked-clients.js';
 import { Executor } from './execution/executor.js';
 import { Gate } from './execution/gate.js';
+import { HotKeys } from './execution/hot-keys.js';
 import { UnitTime } from './execution/unit-time.js';
 import { WatchedKeys } from './execution/watched-keys.js';
 import type { IoThreads } from './io-threads/io-threads.js';
@@ -150,6 +151,7 @@ export class Server {
   redirects: Redirects | null = null;
   readonly gate: Gate;
   readonly accounting: Accounting;
+  readonly hotKeys: HotKeys;
   readonly acknowledgements: Acknowledgements;
   readonly unitTime: UnitTime;
   readonly executor: Executor;
@@ -215,6 +217,7 @@ export class Server {
     this.access = new Access(this.acl.permissions, this.denials);
     this.gate = new Gate(context, this);
     this.accounting = new Accounting(context, this.commandLog);
+    this.hotKeys = new HotKeys(context);
     this.unitTime = new UnitTime(context, () => this.scripts.workedMs);
     this.executor = new Executor(context, this);
     this.blockedClients = new BlockedClients(context, this);
@@ -226,7 +229,6 @@ export class Server {
     this.turns = new Turns(context, this);
     this.clientCron = new ClientCron(context, this.clients, this.replies);
     this.listener = new Listener(context, this);
-
     if (config.values.clusterEnabled) this.makeClusterParts();
     this.startBackgroundWork();
   }

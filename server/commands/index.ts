@@ -22,6 +22,7 @@ import { CONNECTION_COMMANDS } from './connection.js';
 import { DEBUG_COMMANDS } from './debug/commands.js';
 import { EVAL_COMMANDS } from './eval.js';
 import { functionCommand } from './function.js';
+import { HOTKEYS_COMMANDS } from './hotkeys.js';
 import { INFO_COMMANDS } from './info.js';
 import { LATENCY_COMMANDS } from './latency.js';
 import { memory } from './memory.js';
@@ -72,4 +73,5 @@ export const COMMANDS: readonly Command[] = [
   functionCommand,
   ...WAIT_COMMANDS,
   ...LATENCY_COMMANDS,
+  ...HOTKEYS_COMMANDS,
 ];

@@ -36,6 +36,7 @@ import type { Replication } from '../replication/replication.js';
 import type { Access } from './access.js';
 import type { Accounting } from './accounting.js';
 import type { Gate } from './gate.js';
+import type { HotKeys } from './hot-keys.js';
 import type { Interceptor } from './interceptor.js';
 import { type CallStart, type CommandRunner, SuspendedCommands } from './suspended.js';
 import { SHORT_REQUEST_BYTES, Timing } from './timing.js';
@@ -71,6 +72,7 @@ export interface ExecutorParts {
   readonly monitors: Pick<Monitors, 'count' | 'feed'>;
   readonly tracking: Pick<Tracking, 'clientCount' | 'remember'>;
   readonly accounting: Pick<Accounting, 'record'>;
+  readonly hotKeys: Pick<HotKeys, 'gap' | 'sample'>;
   readonly unitTime: Pick<UnitTime, 'begin' | 'end'>;
   readonly makeCall: CallMaker;
 }
@@ -211,7 +213,7 @@ export class Executor implements CommandRunner {
         this.failed(call, entry, error, replyStart);
       }
       this.running = null;
-      this.count(client, entry);
+      this.count(call, entry);
       if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
       const replyBytes = reply.pendingBytes - replyStart;
       if (!entry.hasBoundedTime || !timing.addToBatch(entry, replyBytes)) {
@@ -247,7 +249,7 @@ export class Executor implements CommandRunner {
     rerunCall.client = client;
     rerunCall.request = request;
     rerunCall.blocked = blocked;
-    this.count(client, entry);
+    this.count(rerunCall, entry);
     this.parts.accounting.record(rerunCall, entry, 0, 0);
   }
 
@@ -420,7 +422,7 @@ export class Executor implements CommandRunner {
       // A command whose client is blocked is counted when it is over.
       if (client.waiting !== null) timing.readClock();
       else {
-        this.count(client, entry);
+        this.count(call, entry);
         if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
         if (!isShort) this.time(call, entry, startMs, usecBefore, replyBytes);
         else if (isInner) {
@@ -459,18 +461,20 @@ export class Executor implements CommandRunner {
 
   close(call: ClientCall, entry: CommandEntry, start: CallStart): void {
     const { reply } = call;
-    this.count(call.client, entry);
+    this.count(call, entry);
     if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
     this.time(call, entry, start.startMs, start.usecBefore, start.replyBytes);
     this.feedMonitors(call, entry);
     this.effects.end(call.request, start.dirtyBefore);
   }
 
-  private count(client: Client, entry: CommandEntry): void {
+  private count(call: ClientCall, entry: CommandEntry): void {
+    const { hotKeys } = this.parts;
     entry.calls++;
     // The commands of a script are its caller's.
-    client.origin.stats.commandsProcessed++;
+    call.client.origin.stats.commandsProcessed++;
     this.stats.commandsProcessed++;
+    if (hotKeys.gap > 0 && --hotKeys.gap === 0) hotKeys.sample(call, entry);
   }
 
   private countFailure(reply: ReplyWriter, entry: CommandEntry): void {

@@ -71,6 +71,7 @@ export function reset(
   if (initial.seed !== undefined) server.context.random.reseed(initial.seed);
   load(internalClient, initial.data);
   server.resetStats();
+  server.hotKeys.reset();
   server.context.effects.dirty = 0;
 }
 

@@ -2,7 +2,7 @@
 
 import { localeName, titleTemplate } from './checks.js';
 import { directory, percentiles, scoreAdjustments, shutdownOptions } from './composite.js';
-import { INT_MAX, LONG_MAX, withoutEffect } from './parameter.js';
+import { INT_MAX, LONG_MAX, since, withoutEffect } from './parameter.js';
 import { adjusted, bool, integer, oneOf, optionalText, text } from './types.js';
 
 const ALLOWED = ['no', 'yes', 'local'] as const;
@@ -46,6 +46,11 @@ export const general = {
   'latency-monitor-threshold': integer(0, LONG_MAX, 0),
   'latency-tracking': bool(true),
   'latency-tracking-info-percentiles': percentiles('50 99 99.9'),
+  ...since('9.2.0', {
+    'hotkeys-top-k': integer(0, 1000, 0),
+    'hotkeys-sampling-percentage': integer(1, 100, 1),
+    'hotkeys-window-seconds': integer(1, 300, 1),
+  }),
 
   'set-proc-title': bool(true, { immutable: true }),
   'proc-title-template': text('{title} {listen-addr} {server-mode}', {}, titleTemplate),

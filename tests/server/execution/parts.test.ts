@@ -127,6 +127,7 @@ function startExecutor(t: Test) {
     monitors: { count: 0, feed() {} },
     tracking: { clientCount: 0, remember() {} },
     accounting,
+    hotKeys: { gap: 0, sample() {} },
     unitTime: { begin() {}, end() {} },
     makeCall: (client: Client, reply = clients.reply) => new ClientCall(context, client, reply),
   });

@@ -1,0 +1,78 @@
+/** HOTKEYS: the keys that are requested most. */
+import { type Command, command, container } from '../../datatypes/command/command.js';
+import { replyHelp } from '../../datatypes/command/help.js';
+import type { ServerCall } from '../server.js';
+
+const SHARED = { group: 'server', since: '9.2.0', arity: 2, complexity: 'O(1)' } as const;
+const ADMIN = {
+  ...SHARED,
+  flags: ['admin', 'loading', 'noscript', 'stale'],
+  acl: ['dangerous'],
+} as const;
+
+const get = command(
+  {
+    ...ADMIN,
+    name: 'hotkeys|get',
+    tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+    complexity: 'O(N) for N keys in the reply.',
+    summary: 'Returns the most requested keys of the last whole window.',
+  },
+  ({ reply, server }: ServerCall) => {
+    const keys = server.hotKeys.hottest();
+    reply.array(keys.length);
+    for (const { key, db, qps } of keys) {
+      reply.map(3);
+      reply.text('key');
+      reply.bulk(key);
+      reply.text('db');
+      reply.integer(db);
+      reply.text('qps');
+      reply.integer(qps);
+    }
+  },
+);
+
+const reset = command(
+  {
+    ...ADMIN,
+    name: 'hotkeys|reset',
+    tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
+    summary: 'Forgets the counts of keys, and begins a window.',
+  },
+  ({ reply, server }: ServerCall) => {
+    server.hotKeys.reset();
+    reply.ok();
+  },
+);
+
+const help = command(
+  {
+    ...SHARED,
+    name: 'hotkeys|help',
+    flags: ['loading', 'stale'],
+    summary: 'Explains the subcommands of HOTKEYS.',
+  },
+  (call) =>
+    replyHelp(call, 'HOTKEYS', [
+      'GET',
+      '    List the most requested keys of the last whole window, each with its database and',
+      '    its requests per second. The list is empty while hotkeys-top-k is 0.',
+      'RESET',
+      '    Forget all counts.',
+    ]),
+);
+
+const hotkeys = container(
+  {
+    ...SHARED,
+    name: 'hotkeys',
+    arity: -2,
+    flags: [],
+    complexity: 'That of the subcommand.',
+    summary: 'Holds the commands about the most requested keys.',
+  },
+  [get, reset, help],
+);
+
+export const HOTKEYS_COMMANDS: readonly Command[] = [hotkeys];
