@@ -19,10 +19,17 @@ import {
 import { integer, key, keyArg, text, word } from '../protocol/spec.js';
 import { corruptionOf } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
-import { checkDumpPayload, finishDump } from './rdb/dump-payload.js';
+import {
+  checkDumpPayload,
+  finishDump,
+  isForeignType,
+  RDB_VERSION,
+  versionOfPayload,
+  withOlderFooter,
+} from './rdb/dump-payload.js';
 import { RdbReader } from './rdb/reader.js';
 import { RdbWriter } from './rdb/writer.js';
-import { compressorOf, VALUE_READERS, valueWriterOf } from './values/formats.js';
+import { compressorOf, formatOf, VALUE_READERS } from './values/formats.js';
 
 export const dump = command(
   {
@@ -47,11 +54,11 @@ export const dump = command(
 
 /** The value of an entry as bytes for RESTORE. */
 export function dumpValue(keyspace: Keyspace, ref: Ref): Uint8Array {
-  const writer = valueWriterOf(keyspace, ref);
+  const { rdb: writer, rdbVersion } = formatOf(keyspace, ref);
   const out = new RdbWriter(compressorOf(keyspace));
   out.byte(writer.typeOf(keyspace, ref));
   writer.write(keyspace, ref, out);
-  return finishDump(out, keyspace.singleton(Crc64));
+  return finishDump(out, keyspace.singleton(Crc64), rdbVersion);
 }
 
 export const restore = command(
@@ -120,12 +127,13 @@ function restoreKey(call: Call): void {
   const expireAtMs = readExpiry(call, options);
   const ref = readValue(call, expireAtMs, options);
   const [start, end] = [call.start(1), call.end(1)];
+  const isNewerType = formatOf(call.keyspace, ref).rdbVersion !== undefined;
   if (isPast(call, expireAtMs)) {
     call.keyspace.releaseEntry(ref);
     if (options.replace && call.db.deleteEvenExpired(call.buffer, start, end)) reportDeleted(call);
   } else {
     call.db.deleteAndAdd(options.replace ? call.db.entryOf(call.buffer, start, end) : NONE, ref);
-    if (expireAtMs !== 0n && !options.absoluteTtl) propagateAbsolute(call, expireAtMs);
+    propagateRestore(call, options.absoluteTtl ? 0n : expireAtMs, isNewerType);
     call.changed(1, EventClass.generic, 'restore');
   }
   call.reply.ok();
@@ -177,7 +185,8 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
   const relaxed = keyspace.settings.rdbVersionCheck === 'relaxed';
   const rules = { relaxed, skipsChecksum: keyspace.skipsChecksums };
   if (checkDumpPayload(payload, rules, keyspace.singleton(Crc64)) < 0) throw BAD_PAYLOAD_FOOTER;
-  const read = VALUE_READERS.get(payload[0] as number);
+  const isForeign = isForeignType(payload[0] as number, versionOfPayload(payload));
+  const read = isForeign ? undefined : VALUE_READERS.get(payload[0] as number);
   const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
   const target = {
     key: call.buffer,
@@ -222,9 +231,24 @@ function reportDeleted(call: Call): void {
   call.effects.propagateAs([name, call.bytes(1)]);
 }
 
-function propagateAbsolute(call: Call, expireAtMs: bigint): void {
-  if (!call.effects.propagates) return;
-  const request: (string | Uint8Array)[] = ['RESTORE', call.bytes(1), String(expireAtMs)];
-  for (let i = 3; i < call.argc; i++) request.push(call.bytes(i));
-  call.effects.propagateAs([...request, 'ABSTTL']);
+/**
+ * Propagates a time to live as an absolute time, and a payload of Valkey 9.2 with a footer that 9.1 accepts.
+ *
+ * @param expireAtMs - 0 if the request needs no other time.
+ */
+function propagateRestore(call: Call, expireAtMs: bigint, isNewerType: boolean): void {
+  const { effects, keyspace } = call;
+  const payload = call.bytes(3);
+  const needsOlderFooter = !isNewerType && versionOfPayload(payload) > RDB_VERSION;
+  if (isNewerType) effects.usedNewerSyntax('verbatim');
+  else if (needsOlderFooter) effects.usedNewerSyntax('translated');
+  if (!effects.propagates || (expireAtMs === 0n && !needsOlderFooter)) return;
+  const request = [
+    'RESTORE',
+    call.bytes(1),
+    expireAtMs === 0n ? call.bytes(2) : String(expireAtMs),
+    needsOlderFooter ? withOlderFooter(payload, keyspace.singleton(Crc64)) : payload,
+  ];
+  for (let i = 4; i < call.argc; i++) request.push(call.bytes(i));
+  effects.propagateAs(expireAtMs === 0n ? request : [...request, 'ABSTTL']);
 }

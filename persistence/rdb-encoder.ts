@@ -10,7 +10,7 @@ import { RDB_VERSION } from './rdb/dump-payload.js';
 import { HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import type { RdbWriter } from './rdb/writer.js';
 import type { ValueWriter } from './values/format.js';
-import { valueWriterOf } from './values/formats.js';
+import { rdbVersionFor, valueWriterOf } from './values/formats.js';
 import type { FrozenValue } from './values/frozen-value.js';
 import { ModuleFormats } from './values/module.js';
 
@@ -21,6 +21,7 @@ export type AccessField = 'none' | 'idle' | 'frequency';
 export interface RdbContents {
   /** Whether the checksum is left out, as the connection has one of its own. */
   readonly skipsChecksum?: boolean;
+  /** `OLDER_RDB_VERSION` or `RDB_VERSION`. Data that needs a newer one gets that: see `rdbVersionFor`. */
   readonly version: number;
   /** Whether the listpacks of streams get padded back lengths: see `rdb/back-lengths.ts`. */
   readonly padsBackLengths?: boolean;
@@ -98,8 +99,10 @@ export class RdbEncoder implements SnapshotEncoder {
 
   head(facts: FileMetadata): void {
     const { out } = this;
-    const { parts, version } = facts.contents;
-    const magic = version === RDB_VERSION ? MAGIC : OLD_MAGIC;
+    const { parts, version: wanted } = facts.contents;
+    const needed = parts === 'all' ? rdbVersionFor(this.keyspace) : RDB_VERSION;
+    const version = needed > RDB_VERSION ? needed : wanted;
+    const magic = version >= RDB_VERSION ? MAGIC : OLD_MAGIC;
     out.raw(latin1(magic + String(version).padStart(HEAD_BYTES - magic.length, '0')));
     this.auxField('valkey-ver', facts.serverVersion);
     this.auxField('redis-bits', '64');
@@ -119,7 +122,7 @@ export class RdbEncoder implements SnapshotEncoder {
     }
     if (parts !== 'all') return;
     this.moduleSections = this.keyspace.singleton(ModuleFormats).auxiliarySections();
-    if (version !== RDB_VERSION) return;
+    if (version < RDB_VERSION) return;
     for (const { name, ranges } of facts.importedSlots) {
       out.byte(Opcode.slotImport);
       out.string(latin1(name));

@@ -12,7 +12,7 @@ import { NEVER } from '../datatypes/store/entry.js';
 import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
-import { canReadRdbVersion, isForeignVersion, RDB_VERSION } from './rdb/dump-payload.js';
+import { canReadRdbVersion, isForeignType, NEWEST_RDB_VERSION } from './rdb/dump-payload.js';
 import { RDB_MODULE_1 } from './rdb/modules.js';
 import { CHECKSUM_SINCE, HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
@@ -20,7 +20,6 @@ import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { VALUE_READERS } from './values/formats.js';
 import { ModuleFormats } from './values/module.js';
-import { RDB_STREAM_3 } from './values/stream.js';
 
 /** The file cannot be loaded. */
 export class RdbFailure extends Error {
@@ -78,8 +77,6 @@ const FIRST_WINDOW_BYTES = 32 * 1024;
 const USUAL_WINDOW_BYTES = 1024 * 1024;
 /** The least size of a key with its value in a file, approximately. */
 const MIN_BYTES_PER_KEY = 8;
-/** The first type byte that means something else in files of Redis. */
-const FIRST_FOREIGN_TYPE = RDB_STREAM_3 + 1;
 
 export class RdbLoader {
   keysLoaded = 0;
@@ -434,9 +431,8 @@ export class RdbLoader {
     return this.options.keyspace.accessClock.initial();
   }
 
-  /** Files of Redis use the type bytes from here on for other types. */
   private refuseForeignType(type: number): void {
-    if (type < FIRST_FOREIGN_TYPE || !isForeignVersion(this.version)) return;
+    if (!isForeignType(type, this.version)) return;
     throw new RdbFailure(
       `Can't handle foreign type or opcode ${type} in RDB with version ${this.version}`,
       { isIncompatible: true },
@@ -445,7 +441,8 @@ export class RdbLoader {
 
   /** In a file of a newer version, an unknown type is not damage. */
   private unknown(type: number): RdbFailure {
-    if (this.version <= RDB_VERSION) return this.damaged(`Unknown RDB encoding type ${type}`);
+    if (this.version <= NEWEST_RDB_VERSION)
+      return this.damaged(`Unknown RDB encoding type ${type}`);
     return new RdbFailure(
       'Unknown type or opcode when loading DB. Unrecoverable error, aborting now.',
       { isIncompatible: true },

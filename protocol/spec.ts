@@ -12,6 +12,7 @@ export type CommandGroup =
   | 'sorted_set'
   | 'hash'
   | 'stream'
+  | 'pathhash'
   | 'bitmap'
   | 'hyperloglog'
   | 'geo'

@@ -55,6 +55,15 @@ export function newReplconf(): Replconf {
 }
 
 const FIRST_WITH_NEW_RDB = 0x09_00_00;
+const FIRST_WITH_PATH_HASHES = 0x09_02_00;
+
+/**
+ * Whether a replica is a server from before Valkey 9.2. Those before 8.0 send no version, but `capa psync2`. A client
+ * that sends neither is a tool such as `valkey-cli --rdb`, which runs no commands and takes any data.
+ */
+export function isOlderServer({ capaPsync2, version }: Replconf): boolean {
+  return version === 0 ? capaPsync2 : version < FIRST_WITH_PATH_HASHES;
+}
 
 /** The RDB for a replica. Without `capa eof` it gets the file on disk, which always has the newest RDB version. */
 function contentsFor({ parts, capaEof, version, isRdbOnly }: Replconf): RdbContents {

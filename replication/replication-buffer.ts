@@ -53,6 +53,8 @@ export class ReplicationBuffer {
   private spare: Uint8Array | null = null;
   /** Memory of all blocks, in bytes. */
   memoryBytes = 0;
+  /** From this offset on, no request needs Valkey 9.2. */
+  olderSyntaxFrom = 0;
   /** The cache of `surplusBytes`: the first block of the backlog, and the memory of the blocks before it. */
   private readonly backlog: { first: Block; bytesBefore: number };
 

@@ -66,10 +66,13 @@ export type { ClusterOptions, SentinelOptions, ServerOptions } from './in-proces
 export {
   Expiring,
   expiring,
+  type PathFields,
+  PathHash,
   type PlainData,
   type PlainHash,
   type PlainText,
   type PlainValue,
+  pathHash,
   Stream,
   type StreamEntry,
   type StreamGroup,

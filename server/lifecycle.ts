@@ -65,6 +65,13 @@ export class ServerLifecycle implements Lifecycle {
     primaryLink.changeLost();
   }
 
+  newerSyntaxUsed(isPropagated: boolean): void {
+    const { clients, context, replication } = this.server;
+    // The stream of a replica is that of its primary, whatever is propagated here.
+    const isInStream = context.isReplica ? clients.executing?.isPrimary : isPropagated;
+    if (isInStream) replication.olderReplicas.streamGetsNewerRequest();
+  }
+
   /** No reply before its write is in the AOF. */
   beforeReply(): boolean {
     return this.server.aof.flush();

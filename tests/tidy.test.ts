@@ -21,6 +21,7 @@ const FLOORS = [
   'datatypes/list',
   'datatypes/stream',
   'datatypes/hash',
+  'datatypes/path-hash',
   'datatypes/set',
   'datatypes/bitmap',
   'datatypes/sorted-set',

@@ -26,6 +26,7 @@ export const EventClass = {
   keyMiss: 1 << 9,
   module: 1 << 10,
   newKey: 1 << 11,
+  pathHash: 1 << 12,
 } as const;
 export type EventClass = (typeof EventClass)[keyof typeof EventClass];
 
@@ -41,8 +42,19 @@ export interface Effects {
   changed(database: Database, key: Uint8Array, changes: number): void;
   /** Sends a keyspace event. */
   notify(database: Database, eventClass: EventClass, event: string, key: Uint8Array): void;
-  /** Propagates `request` instead of the client's request. Several calls propagate several requests. */
-  propagateAs(request: readonly (string | Uint8Array)[]): void;
+  /**
+   * Propagates `request` instead of the client's request. Several calls propagate several requests.
+   *
+   * @param database - Default: the command's.
+   */
+  propagateAs(request: readonly (string | Uint8Array)[], database?: Database): void;
+  /**
+   * Reports that Valkey 9.1 would refuse the client's request, so that no such replica is sent it.
+   *
+   * @param how - `translated` if older commands are propagated in its place. That does not help the replicas of a
+   *   replica, which get the primary's bytes.
+   */
+  usedNewerSyntax(how: 'translated' | 'verbatim'): void;
   /** Propagates the client's request with `text` in place of argument `i`. */
   propagateArgumentAs(i: number, text: string): void;
   /** Propagates `request` in addition to the client's request and before it, e.g. the deletion of an expired key. */

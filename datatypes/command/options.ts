@@ -32,12 +32,15 @@ export const SetOption = {
   pxat: 1 << 9,
   fnx: 1 << 10,
   fxx: 1 << 11,
+  ifne: 1 << 12,
 } as const;
 
 /** The options followed by an expire time. */
 export const EXPIRY_OPTIONS = SetOption.ex | SetOption.px | SetOption.exat | SetOption.pxat;
+/** The options followed by a value to compare with. */
+const COMPARISONS = SetOption.ifeq | SetOption.ifne;
 /** The options that make SET depend on the current value. */
-export const CONDITION_OPTIONS = SetOption.nx | SetOption.xx | SetOption.ifeq;
+export const CONDITION_OPTIONS = SetOption.nx | SetOption.xx | COMPARISONS;
 
 const IN_SECONDS = SetOption.ex | SetOption.exat;
 const RELATIVE = SetOption.ex | SetOption.px;
@@ -57,17 +60,18 @@ function lifetime(word: string, bit: number): OptionRule {
   return { word, bit, excludes, takesValue: (bit & EXPIRY_OPTIONS) !== 0 };
 }
 
-/** Options may be repeated, and the last one counts. Only IFEQ excludes itself. */
+/** Options may be repeated, and the last one counts. Only IFEQ and IFNE exclude themselves. */
 const RULES: readonly OptionRule[] = [
   lifetime('ex', SetOption.ex),
   lifetime('px', SetOption.px),
-  { word: 'nx', bit: SetOption.nx, excludes: SetOption.xx | SetOption.ifeq, takesValue: false },
-  { word: 'xx', bit: SetOption.xx, excludes: SetOption.nx | SetOption.ifeq, takesValue: false },
+  { word: 'nx', bit: SetOption.nx, excludes: SetOption.xx | COMPARISONS, takesValue: false },
+  { word: 'xx', bit: SetOption.xx, excludes: SetOption.nx | COMPARISONS, takesValue: false },
   { word: 'get', bit: SetOption.get, excludes: 0, takesValue: false },
   lifetime('keepttl', SetOption.keepTtl),
   lifetime('exat', SetOption.exat),
   lifetime('pxat', SetOption.pxat),
   { word: 'ifeq', bit: SetOption.ifeq, excludes: CONDITION_OPTIONS, takesValue: true },
+  { word: 'ifne', bit: SetOption.ifne, excludes: CONDITION_OPTIONS, takesValue: true },
   lifetime('persist', SetOption.persist),
   { word: 'fnx', bit: SetOption.fnx, excludes: SetOption.fxx, takesValue: false },
   { word: 'fxx', bit: SetOption.fxx, excludes: SetOption.fnx, takesValue: false },
@@ -78,7 +82,7 @@ export interface SetOptions {
   readonly given: number;
   /** Argument index of the number after EX, PX, EXAT or PXAT, or 0. */
   readonly expiryAt: number;
-  /** Argument index of the value after IFEQ, or 0. */
+  /** Argument index of the value after IFEQ or IFNE, or 0. */
   readonly comparisonAt: number;
 }
 
@@ -105,7 +109,7 @@ export function readSetOptions(
     given |= rule.bit;
     if (!rule.takesValue) continue;
     if (++i === to) throw SYNTAX_ERROR;
-    if (rule.bit === SetOption.ifeq) comparisonAt = i;
+    if ((rule.bit & COMPARISONS) !== 0) comparisonAt = i;
     else expiryAt = i;
   }
   return { given, expiryAt, comparisonAt };

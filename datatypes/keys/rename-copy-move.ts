@@ -160,13 +160,13 @@ export const move = command(
     name: 'move',
     group: 'generic',
     since: '1.0.0',
-    arity: 3,
+    arity: -3,
     flags: ['fast', 'write'],
     acl: ['keyspace'],
     keys: [key(1, ['RW', 'access', 'update'])],
-    args: [keyArg(), integer('db')],
+    args: [keyArg(), integer('db'), word('REPLACE', { since: '9.2.0', optional: true })],
     complexity: 'O(1)',
-    summary: 'Transfers a key to a database that has no key of that name.',
+    summary: 'Transfers a key to another database. Without REPLACE, that must not have the key.',
   },
   (call) => call.reply.integer(moveKey(call) ? 1 : 0),
   { ...FAST_PATH, databases: () => [2] },
@@ -174,16 +174,23 @@ export const move = command(
 
 function moveKey(call: Call): boolean {
   const { db, effects } = call;
+  const replaces = call.argc === 4 && call.is(3, 'replace');
+  if (call.argc > 3 && !replaces) throw SYNTAX_ERROR;
+  if (replaces) effects.usedNewerSyntax('translated');
   const target = readDatabase(call, 2);
   if (target === db) throw SAME_OBJECT;
   const source = call.write(1);
   if (source === NONE) return false;
-  if (call.write(1, target) !== NONE) return false;
-  putCopy(call, source, target, 1, NONE, true);
+  const taken = call.write(1, target);
+  if (taken !== NONE && !replaces) return false;
+  putCopy(call, source, target, 1, taken, true);
   db.deleteEvenExpired(call.buffer, call.start(1), call.end(1));
   effects.changed(db, call.bytes(1), 0);
   effects.changed(target, call.bytes(1), 1);
   effects.notify(db, EventClass.generic, 'move_from', call.bytes(1));
   effects.notify(target, EventClass.generic, 'move_to', call.bytes(1));
+  // Valkey 9.1 does not know REPLACE.
+  if (taken !== NONE) effects.propagateAs(['UNLINK', call.bytes(1)], target);
+  if (replaces) effects.propagateAs(['MOVE', call.bytes(1), call.bytes(2)]);
   return true;
 }

@@ -20,7 +20,7 @@ import { OnExpiry } from '../keyspace/expired-keys.js';
 import { hasSlots, scanKeys } from '../keyspace/slot-keys.js';
 import { patternSlot, SLOT_COUNT } from '../keyspace/slots.js';
 import type { Ref } from '../store/arena.js';
-import { Type } from '../store/entry.js';
+import type { Type } from '../store/entry.js';
 import { isStar, replyKey } from './keys.js';
 
 /** The kind of elements that a command scans; `cluster`: keys slot by slot. It decides which options the command has. */
@@ -103,7 +103,7 @@ function readType(call: Call, i: number): Type {
   const index = call.keyspace.typeNames.findIndex(
     (one) => one.toLowerCase() === name.toLowerCase(),
   );
-  if (index < 0 || index === Type.module) throw unknownTypeName(name);
+  if (index < 0) throw unknownTypeName(name);
   return index as Type;
 }
 

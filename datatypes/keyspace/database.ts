@@ -17,6 +17,7 @@ import {
   Encoding,
   type EntryShape,
   NEVER,
+  TYPE_CODES,
   Type,
   ValueView,
 } from '../store/entry.js';
@@ -36,6 +37,8 @@ export class Database {
   expires: Dict;
   /** The entries of `keys` that are hashes with fields that have an expire time. */
   keysWithVolatileFields: Dict;
+  /** The number of keys, by the code of their type. */
+  keysOfType = new Float64Array(TYPE_CODES);
   readonly keyspace: Keyspace;
   /** Whether a client or a file ever selected it. MEMORY STATS lists only such databases. */
   wasUsed: boolean;
@@ -212,12 +215,14 @@ export class Database {
     this.expires.clear();
     this.keysWithVolatileFields.clear();
     this.keys = this.newKeys();
+    this.keysOfType.fill(0);
     return keys;
   }
 
   /** Exchanges all keys with another database. */
   swapWith(other: Database): void {
     [this.keys, other.keys] = [other.keys, this.keys];
+    [this.keysOfType, other.keysOfType] = [other.keysOfType, this.keysOfType];
     [this.expires, other.expires] = [other.expires, this.expires];
     [this.keysWithVolatileFields, other.keysWithVolatileFields] = [
       other.keysWithVolatileFields,
@@ -387,10 +392,13 @@ export class Database {
     const hasExpiry = this.entries.hasExpiry(next);
     this.insertInTables(hash, next, previous === NONE, hasExpiry && !hadExpiry);
     if (previous === NONE) {
+      this.countType(next, 1);
       this.keyspace.observer.created(this, next);
       return;
     }
     if (this.entries.type(previous) !== this.entries.type(next)) {
+      this.countType(previous, -1);
+      this.countType(next, 1);
       this.keyspace.observer.typeChanged(this, next);
     }
     this.keys.replace(hash, previous, next);
@@ -399,6 +407,11 @@ export class Database {
     if (this.entries.hasVolatileFields(previous))
       this.keysWithVolatileFields.remove(hash, previous);
     this.keyspace.releaseEntry(previous);
+  }
+
+  private countType(ref: Ref, change: number): void {
+    const type = this.entries.type(ref);
+    this.keysOfType[type] = (this.keysOfType[type] as number) + change;
   }
 
   /** The part of `putEntry` that can run out of memory. Reverts its changes when that happens. */
@@ -578,6 +591,7 @@ export class Database {
     if (this.entries.hasExpiry(ref)) this.expires.remove(hash, ref);
     if (this.entries.hasVolatileFields(ref)) this.keysWithVolatileFields.remove(hash, ref);
     this.keys.remove(hash, ref);
+    this.countType(ref, -1);
     this.keyspace.releaseEntry(ref, removal);
   }
 

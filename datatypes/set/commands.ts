@@ -1,6 +1,6 @@
 /** The plain set commands, and the list of all. */
-import { WRONG_TYPE } from '../../protocol/refusals/common.js';
-import { integer, key, keyArg, pattern, text } from '../../protocol/spec.js';
+import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
+import { integer, key, keyArg, pattern, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
@@ -94,15 +94,17 @@ export const sismember = command(
     name: 'sismember',
     group: 'set',
     since: '1.0.0',
-    arity: 3,
+    arity: -3,
     flags: ['fast', 'readonly'],
     keys: [key(1, ['RO'])],
-    args: [keyArg(), text('member')],
+    args: [keyArg(), text('member'), word('XX', { since: '9.2.0', optional: true })],
     complexity: 'O(1)',
-    summary: 'Says whether a set has a member.',
+    summary: 'Says whether a set has a member. With XX, -1 for a missing key.',
   },
   (call) => {
+    if (call.argc > 3 && (call.argc > 4 || !call.is(3, 'xx'))) throw SYNTAX_ERROR;
     const ref = call.readAs(1, Type.set);
+    if (ref === NONE && call.argc > 3) return call.reply.integer(-1);
     const has = ref !== NONE && setAt(call, ref).has(call.buffer, call.start(2), call.end(2));
     call.reply.integer(has ? 1 : 0);
   },

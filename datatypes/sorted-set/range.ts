@@ -35,6 +35,8 @@ interface RangeRequest {
   readonly by: RangeBy;
   readonly backwards: boolean;
   readonly withScores: boolean;
+  /** XX: a missing key gives null, not an empty array. */
+  readonly mustExist: boolean;
   readonly offset: number;
   /** Negative for all. */
   readonly count: number;
@@ -44,10 +46,12 @@ interface RangeRequest {
 function readRangeOptions(call: Call, form: RangeForm): RangeRequest {
   let { by, backwards } = form;
   let withScores = false;
+  let mustExist = false;
   let offset = 0;
   let count = -1;
   for (let i = form.keyAt + 3; i < call.argc; i++) {
     if (!form.stores && call.is(i, 'withscores')) withScores = true;
+    else if (!form.stores && call.is(i, 'xx')) mustExist = true;
     else if (call.is(i, 'limit') && i + 2 < call.argc) {
       offset = readPosition(call, i + 1);
       count = readPosition(call, i + 2);
@@ -60,7 +64,7 @@ function readRangeOptions(call: Call, form: RangeForm): RangeRequest {
   if (by === 'unset') by = 'rank';
   if (by === 'rank' && count !== -1) throw LIMIT_NEEDS_RANGE;
   if (by === 'lex' && withScores) throw WITHSCORES_WITH_LEX;
-  return { by, backwards: backwards === true, withScores, offset, count };
+  return { by, backwards: backwards === true, withScores, mustExist, offset, count };
 }
 
 /** Reads the bounds. Returns a function that finds the members between them in a set. */
@@ -83,7 +87,7 @@ function replyRange(call: Call, form: RangeForm): void {
   const request = readRangeOptions(call, form);
   const findSpan = readSpan(call, form, request);
   const set = readSortedSet(call, form.keyAt);
-  if (set === null) return call.reply.emptyArray();
+  if (set === null) return request.mustExist ? call.reply.nilArray() : call.reply.emptyArray();
   replySpan(call.reply, set, findSpan(set), request.backwards, request.withScores);
 }
 
@@ -93,6 +97,8 @@ const replied = (by: RangeForm['by'], backwards: RangeForm['backwards']): RangeF
   stores: false,
   keyAt: 1,
 });
+
+const XX = word('XX', { since: '9.2.0', optional: true });
 
 export const zrange = command(
   {
@@ -115,6 +121,7 @@ export const zrange = command(
         optional: true,
       }),
       word('WITHSCORES', { optional: true }),
+      XX,
     ],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, scores or names.',
@@ -131,7 +138,7 @@ export const zrevrange = command(
     flags: ['readonly'],
     acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
-    args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true })],
+    args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true }), XX],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, the highest score first.',
   },
@@ -153,6 +160,7 @@ export const zrangebyscore = command(
       double('max'),
       word('WITHSCORES', { since: '2.0.0', optional: true }),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
+      XX,
     ],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range.',
@@ -175,6 +183,7 @@ export const zrevrangebyscore = command(
       double('min'),
       word('WITHSCORES', { optional: true }),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
+      XX,
     ],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range, the highest score first.',
@@ -196,6 +205,7 @@ export const zrangebylex = command(
       text('min'),
       text('max'),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
+      XX,
     ],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, of a sorted set in which all scores are the same.',
@@ -217,6 +227,7 @@ export const zrevrangebylex = command(
       text('max'),
       text('min'),
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
+      XX,
     ],
     complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, the last first.',

@@ -12,15 +12,9 @@ import type { Dict } from './dict.js';
 import { Encoding, type Type } from './entry.js';
 import type { HashFunction } from './hash-function.js';
 
-/** Whether an entry of this encoding refers to the head of a collection. */
+/** Whether an entry of this encoding refers to the head of a collection, as those of new types do. */
 export function isCollection(encoding: Encoding): boolean {
-  return (
-    encoding === Encoding.quicklist ||
-    encoding === Encoding.hashtable ||
-    encoding === Encoding.skiplist ||
-    encoding === Encoding.stream ||
-    encoding === Encoding.module
-  );
+  return encoding >= Encoding.quicklist && encoding !== Encoding.packedTable;
 }
 
 /** The parts of a keyspace that collections use. */

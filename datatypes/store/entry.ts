@@ -21,9 +21,17 @@
 import { NONE, type Ref } from './arena.js';
 import type { KeyLayout } from './dict.js';
 
-export const Type = { string: 0, list: 1, set: 2, zset: 3, hash: 4, module: 5, stream: 6 } as const;
+export const Type = {
+  string: 0,
+  list: 1,
+  set: 2,
+  zset: 3,
+  hash: 4,
+  pathHash: 5,
+  stream: 6,
+} as const;
 export type Type = (typeof Type)[keyof typeof Type];
-/** The types of modules get the codes from this one on, in the order of loading. No entry has `Type.module`. */
+/** The types of modules get the codes from this one on, in the order of loading. */
 export const FIRST_MODULE_TYPE = 7;
 export const TYPE_CODES = 16;
 
@@ -33,6 +41,7 @@ export const Encoding = {
   embstr: 2,
   listpack: 3,
   intset: 4,
+  /** From here on, all but `packedTable` are a `Collection`. */
   quicklist: 5,
   hashtable: 6,
   skiplist: 7,
@@ -41,11 +50,12 @@ export const Encoding = {
   packedTable: 9,
   /** A collection of a module. Clients see `raw`. */
   module: 10,
+  pathHash: 11,
 } as const;
 export type Encoding = (typeof Encoding)[keyof typeof Encoding];
 
 /** The names that the command TYPE returns, by `Type`. `Keyspace.typeNames` also has those of modules. */
-export const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'module', 'stream'] as const;
+export const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'pathhash', 'stream'] as const;
 /** The names that OBJECT ENCODING returns, by `Encoding`. */
 export const ENCODING_NAMES = [
   'raw',
@@ -59,6 +69,7 @@ export const ENCODING_NAMES = [
   'stream',
   'hashtable',
   'raw',
+  'pathhash',
 ] as const;
 
 export const ENTRY_KEY_LAYOUT: KeyLayout = { keyOffset: 16, lengthWord: 3 };

@@ -2,10 +2,11 @@
 import type { Command } from '../command/command.js';
 import { xadd } from './add.js';
 import { xautoclaim, xclaim } from './claim.js';
+import { xackdel, xdel, xdelex } from './delete.js';
 import { xack, xgroup } from './group-commands.js';
 import { xinfo } from './info.js';
 import { xpending } from './pending.js';
-import { xdel, xlen, xrange, xrevrange, xsetid } from './range.js';
+import { xlen, xrange, xrevrange, xsetid } from './range.js';
 import { xread, xreadgroup } from './read.js';
 import { xtrim } from './trim.js';
 
@@ -13,6 +14,7 @@ export const STREAM_COMMANDS: readonly Command[] = [
   xadd,
   xtrim,
   xdel,
+  xdelex,
   xlen,
   xrange,
   xrevrange,
@@ -20,6 +22,7 @@ export const STREAM_COMMANDS: readonly Command[] = [
   xreadgroup,
   xgroup,
   xack,
+  xackdel,
   xpending,
   xclaim,
   xautoclaim,

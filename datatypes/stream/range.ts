@@ -1,4 +1,4 @@
-/** Plain commands on entries and IDs: XLEN, XRANGE, XREVRANGE, XDEL, XSETID. */
+/** Plain commands on entries and IDs: XLEN, XRANGE, XREVRANGE, XSETID. */
 
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
@@ -109,40 +109,6 @@ function readCount(call: Call): number {
   }
   return count;
 }
-
-export const xdel = command(
-  {
-    name: 'xdel',
-    group: 'stream',
-    since: '5.0.0',
-    arity: -3,
-    flags: ['fast', 'write'],
-    acl: ['stream'],
-    keys: [key(1, ['RW', 'delete'])],
-    args: [keyArg(), text('id', { multiple: true })],
-    complexity: 'O(M log N) to delete M of N entries.',
-    summary: 'Deletes entries of a stream by their IDs.',
-  },
-  (call) => {
-    const stream = writeStream(call, 1);
-    if (stream === null) return call.reply.integer(0);
-    const { id } = scratchOf(call);
-    for (let i = 2; i < call.argc; i++) readId(call, i, id);
-    let removed = 0;
-    let removedFirst = false;
-    for (let i = 2; i < call.argc; i++) {
-      readId(call, i, id);
-      if (!stream.remove(id)) continue;
-      removed++;
-      if (id.equals(stream.firstId)) removedFirst = true;
-      if (id.compare(stream.maxDeletedId) > 0) stream.maxDeletedId = id;
-    }
-    if (removedFirst) stream.updateFirstId();
-    if (removed > 0) call.changed(1, EventClass.stream, 'xdel', removed);
-    call.reply.integer(removed);
-  },
-  FAST_PATH,
-);
 
 export const xsetid = command(
   {

@@ -1,6 +1,6 @@
 /** The plain string commands, and the list of all. */
-import { equalBytes } from '../../protocol/bytes/bytes.js';
-import { WRONG_TYPE, wrongArity } from '../../protocol/refusals/common.js';
+
+import { SYNTAX_ERROR, WRONG_TYPE, wrongArity } from '../../protocol/refusals/common.js';
 import {
   block,
   integer,
@@ -18,9 +18,10 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { NEVER, Type } from '../store/entry.js';
 import { decr, decrby, incr, incrby, incrbyfloat } from './increment.js';
+import { increx } from './increx.js';
 import { lcs } from './lcs.js';
 import { append, getrange, setrange, strlen, substr } from './range.js';
-import { asString, replyString, setArgument } from './value.js';
+import { asString, equalsArgument, replyString, setArgument } from './value.js';
 import { getex, getset, msetex, psetex, setex, setnx, setWithOptions } from './with-expiry.js';
 
 export const get = command(
@@ -64,6 +65,7 @@ export const set = command(
           word('NX', { since: '2.6.12' }),
           word('XX', { since: '2.6.12' }),
           text('comparison-value', { token: 'IFEQ', since: '8.1.0' }),
+          text('other-value', { token: 'IFNE', since: '9.2.0' }),
         ],
         { optional: true },
       ),
@@ -218,22 +220,48 @@ export const delifeq = command(
     complexity: 'O(1)',
     summary: 'Deletes a key if it holds the string given.',
   },
+  (call) => deleteIf(call, 2, true),
+  FAST_PATH,
+);
+
+export const delex = command(
+  {
+    name: 'delex',
+    group: 'string',
+    since: '9.2.0',
+    arity: 4,
+    flags: ['write', 'fast'],
+    keys: [key(1, ['RM', 'delete'])],
+    args: [
+      keyArg(),
+      oneOf('condition', [
+        text('ifeq-value', { token: 'IFEQ', displayText: 'value' }),
+        text('ifne-value', { token: 'IFNE', displayText: 'value' }),
+      ]),
+    ],
+    complexity: 'O(1)',
+    summary: 'Deletes a key if it holds the string given, or if it holds another.',
+  },
   (call) => {
-    const ref = asString(call, call.write(1));
-    if (ref === NONE) return call.reply.integer(0);
-    const { bytes, start, end } = call.db.stringAt(ref);
-    const equal = equalBytes(bytes, start, end, call.buffer, call.start(2), call.end(2));
-    if (!equal) return call.reply.integer(0);
-    deleteKey(call);
-    call.reply.integer(1);
+    if (!call.is(2, 'ifeq') && !call.is(2, 'ifne')) throw SYNTAX_ERROR;
+    deleteIf(call, 3, call.is(2, 'ifeq'));
   },
   FAST_PATH,
 );
+
+/** Deletes the key if it holds a string that equals argument `i`, or one that does not. */
+function deleteIf(call: Call, i: number, isEqual: boolean): void {
+  const ref = asString(call, call.write(1));
+  if (ref === NONE || equalsArgument(call, ref, i) !== isEqual) return call.reply.integer(0);
+  deleteKey(call);
+  call.reply.integer(1);
+}
 
 export const STRING_COMMANDS: readonly Command[] = [
   append,
   decr,
   decrby,
+  delex,
   delifeq,
   get,
   getdel,
@@ -243,6 +271,7 @@ export const STRING_COMMANDS: readonly Command[] = [
   incr,
   incrby,
   incrbyfloat,
+  increx,
   lcs,
   mget,
   mset,

@@ -1,6 +1,5 @@
 /** Strings set with conditions or an expiry: SET with options, SETEX, GETEX, MSETEX and their like. */
-import { equalBytes } from '../../protocol/bytes/bytes.js';
-import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
+import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { INVALID_NUMKEYS } from '../../protocol/refusals/strings.js';
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -16,8 +15,8 @@ import {
   type SetOptions,
 } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { NEVER, Type } from '../store/entry.js';
-import { asString, replyString, setArgument } from './value.js';
+import { NEVER } from '../store/entry.js';
+import { asString, equalsArgument, replyString, setArgument } from './value.js';
 
 const SET_OPTIONS = CONDITION_OPTIONS | EXPIRY_OPTIONS | SetOption.get | SetOption.keepTtl;
 const GETEX_OPTIONS = EXPIRY_OPTIONS | SetOption.persist;
@@ -30,6 +29,8 @@ export function setWithOptions(call: Call): void {
   const { given, expiryAt } = options;
   const expires = expiryAt !== 0;
   const expireAtMs = expires ? readExpireAt(call, expiryAt, given, 'set') : NEVER;
+  const isIfne = (given & SetOption.ifne) !== 0;
+  if (isIfne) call.effects.usedNewerSyntax('translated');
   const repliesOld = (given & SetOption.get) !== 0;
   // The old value is replied first, as setting the key frees it.
   const ref = repliesOld ? asString(call, call.read(1)) : call.write(1);
@@ -39,30 +40,24 @@ export function setWithOptions(call: Call): void {
     return;
   }
   // PXAT means the same time everywhere, so such a request is propagated as it is.
-  const isAbsolute = (given & SetOption.pxat) !== 0;
+  const isAbsolute = (given & SetOption.pxat) !== 0 && !isIfne;
   const rewritten = call.argc === 5 ? Propagation.sameName : Propagation.asSet;
   const propagation = isAbsolute ? Propagation.original : rewritten;
   if (expires) setExpiring(call, 1, 2, ref, expireAtMs, propagation);
   else if ((given & SetOption.keepTtl) !== 0) setArgument(call, 1, 2, expiryOf(call, ref));
   else setArgument(call, 1, 2, NEVER);
-  if (repliesOld) {
-    if (!expires) propagateWithoutGet(call, options);
-    return;
-  }
-  call.reply.ok();
+  if (!expires && (repliesOld || isIfne)) propagatePlainly(call, options);
+  if (!repliesOld) call.reply.ok();
 }
 
-/** Whether SET's NX, XX or IFEQ, if given, holds. `ref` is the key's entry, or NONE. */
+/** Whether SET's NX, XX, IFEQ or IFNE, if given, holds. `ref` is the key's entry, or NONE. */
 function conditionHolds(call: Call, ref: Ref, options: SetOptions): boolean {
   const { given, comparisonAt } = options;
   if ((given & SetOption.nx) !== 0) return ref === NONE;
   if ((given & SetOption.xx) !== 0) return ref !== NONE;
-  if ((given & SetOption.ifeq) === 0) return true;
-  if (ref === NONE) return false;
-  if (call.keyspace.entries.type(ref) !== Type.string) throw WRONG_TYPE;
-  const { bytes, start, end } = call.db.stringAt(ref);
-  const { buffer } = call;
-  return equalBytes(bytes, start, end, buffer, call.start(comparisonAt), call.end(comparisonAt));
+  if (comparisonAt === 0) return true;
+  const isEqual = asString(call, ref) !== NONE && equalsArgument(call, ref, comparisonAt);
+  return isEqual === ((given & SetOption.ifeq) !== 0);
 }
 
 /** The entry's expire time; NEVER also for NONE. */
@@ -98,12 +93,13 @@ function setExpiring(
   call.effects.propagateAs([name, call.bytes(keyAt), call.bytes(valueAt), 'PXAT', expireTime]);
 }
 
-/** Propagates `SET ... GET` without the GET, as nobody reads the reply there. */
-function propagateWithoutGet(call: Call, options: SetOptions): void {
+/** Propagates SET without GET, as nobody reads the reply there, and without IFNE, which Valkey 9.1 does not know. */
+function propagatePlainly(call: Call, options: SetOptions): void {
   if (!call.effects.propagates) return;
   const request = [call.bytes(0), call.bytes(1), call.bytes(2)];
   for (let i = 3; i < call.argc; i++) {
-    if (i === options.comparisonAt || !call.is(i, 'get')) request.push(call.bytes(i));
+    if (i + 1 === options.comparisonAt && call.is(i, 'ifne')) i++;
+    else if (i === options.comparisonAt || !call.is(i, 'get')) request.push(call.bytes(i));
   }
   call.effects.propagateAs(request);
 }

@@ -8,6 +8,8 @@ export const Corruption = {
   notANumber: 'Zset with NAN score detected',
   duplicateFields: 'Hash with dup elements',
   duplicateFieldsWithExpiry: 'Duplicate hash fields detected',
+  duplicatePaths: 'Duplicate paths detected in a path hash',
+  emptyPath: 'Path without fields detected in a path hash',
   duplicateConsumer: 'Duplicate stream consumer detected.',
   missingConsumer: 'Stream CG PEL entry without consumer',
   duplicatePending: 'Duplicated consumer PEL entry  loading a stream consumer group',

@@ -2,10 +2,12 @@
  * DUMP payloads: a type byte, the value as in RDB, the RDB version (2 bytes, little-endian), CRC-64.
  */
 import { Crc64 } from './crc64.js';
-import type { RdbWriter } from './writer.js';
+import { RdbWriter } from './writer.js';
 
-/** The RDB version that is written: that of Valkey 9.1. */
+/** The RDB version of Valkey 9.0 and 9.1. It is written unless the data needs a newer one. */
 export const RDB_VERSION = 80;
+/** That of Valkey 9.2, which adds path hashes. */
+export const NEWEST_RDB_VERSION = 81;
 
 /** RDB versions that belong to Redis. They are only read with `rdb-version-check relaxed`. */
 const FOREIGN_VERSION_MIN = 12;
@@ -14,11 +16,18 @@ const FOREIGN_VERSION_MAX = 79;
 /** From this version on, Redis and Valkey use the same type bytes for different types. */
 const FIRST_AMBIGUOUS_VERSION = 11;
 
+/** The first of those type bytes. */
+const FIRST_FOREIGN_TYPE = 22;
+
 const FOOTER_BYTES = 10;
 
-/** Whether a file of this version may use type bytes with the meaning they have in Redis. */
-export function isForeignVersion(version: number): boolean {
-  return version >= FIRST_AMBIGUOUS_VERSION && version <= FOREIGN_VERSION_MAX;
+/** Whether a type byte has the meaning that Redis gives it, in a file or payload of this version. */
+export function isForeignType(type: number, version: number): boolean {
+  return (
+    type >= FIRST_FOREIGN_TYPE &&
+    version >= FIRST_AMBIGUOUS_VERSION &&
+    version <= FOREIGN_VERSION_MAX
+  );
 }
 
 /**
@@ -30,7 +39,7 @@ export function canReadRdbVersion(version: number, relaxed: boolean): boolean {
   if (version < 1) return false;
   if (relaxed) return true;
   const foreign = version >= FOREIGN_VERSION_MIN && version <= FOREIGN_VERSION_MAX;
-  return !foreign && version <= RDB_VERSION;
+  return !foreign && version <= NEWEST_RDB_VERSION;
 }
 
 /**
@@ -38,16 +47,29 @@ export function canReadRdbVersion(version: number, relaxed: boolean): boolean {
  *
  * @param crc - One that is kept for many payloads: a new one takes a millisecond to get ready for a long payload.
  */
-export function finishDump(out: RdbWriter, crc = new Crc64()): Uint8Array {
+export function finishDump(out: RdbWriter, crc = new Crc64(), version = RDB_VERSION): Uint8Array {
   const at = out.take(FOOTER_BYTES);
   const { bytes } = out;
-  bytes[at] = RDB_VERSION & 255;
-  bytes[at + 1] = RDB_VERSION >>> 8;
+  bytes[at] = version & 255;
+  bytes[at + 1] = version >>> 8;
   crc
     .reset()
     .update(bytes, 0, at + 2)
     .writeTo(bytes, at + 2);
   return out.finish();
+}
+
+/** The RDB version in the footer of a payload. */
+export function versionOfPayload(payload: Uint8Array): number {
+  const at = payload.length - FOOTER_BYTES;
+  return (payload[at] as number) | ((payload[at + 1] as number) << 8);
+}
+
+/** A copy of a payload with the footer of `RDB_VERSION`. That version must have its type. */
+export function withOlderFooter(payload: Uint8Array, crc = new Crc64()): Uint8Array {
+  const out = new RdbWriter(null);
+  out.range(payload, 0, payload.length - FOOTER_BYTES);
+  return finishDump(out, crc);
 }
 
 /** How strictly a payload's footer is checked. */
@@ -72,8 +94,7 @@ export function checkDumpPayload(
 ): number {
   const versionAt = payload.length - FOOTER_BYTES;
   if (versionAt < 0) return -1;
-  const version = (payload[versionAt] as number) | ((payload[versionAt + 1] as number) << 8);
-  if (!canReadRdbVersion(version, rules.relaxed === true)) return -1;
+  if (!canReadRdbVersion(versionOfPayload(payload), rules.relaxed === true)) return -1;
   if (rules.skipsChecksum) return versionAt;
   crc.reset().update(payload, 0, versionAt + 2);
   return crc.equals(payload, versionAt + 2) ? versionAt : -1;

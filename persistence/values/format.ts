@@ -52,6 +52,8 @@ export interface ValueRewriter {
 
 export interface ValueFormat {
   readonly type: Type;
+  /** The first RDB version that has the type, if that is after `RDB_VERSION`. */
+  readonly rdbVersion?: number;
   readonly rdb: ValueWriter;
   /** A reader for each type byte of RDB that stands for this type. */
   readonly readers: readonly (readonly [typeByte: number, read: ValueReader])[];

@@ -1,12 +1,15 @@
 /** The table of data types that can be saved, loaded and digested. Modules add theirs to `ModuleFormats`. */
+
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
+import { RDB_VERSION } from '../rdb/dump-payload.js';
 import { RDB_MODULE_2 } from '../rdb/modules.js';
 import type { ValueFormat, ValueReader, ValueWriter } from './format.js';
 import { HASH_FORMAT } from './hash.js';
 import { LIST_FORMAT } from './list.js';
 import { ModuleFormats } from './module.js';
+import { PATH_HASH_FORMAT } from './path-hash.js';
 import { SET_FORMAT } from './set.js';
 import { SORTED_SET_FORMAT } from './sorted-set.js';
 import { STREAM_FORMAT } from './stream.js';
@@ -19,6 +22,7 @@ const FORMATS: readonly ValueFormat[] = [
   SORTED_SET_FORMAT,
   HASH_FORMAT,
   STREAM_FORMAT,
+  PATH_HASH_FORMAT,
 ];
 
 const BY_TYPE = new Map(FORMATS.map((format) => [format.type, format]));
@@ -35,6 +39,14 @@ export function formatOf(keyspace: Keyspace, ref: Ref): ValueFormat {
   const format = BY_TYPE.get(type) ?? keyspace.singleton(ModuleFormats).formatOf(type);
   if (format === undefined) throw new Error(`Cannot write values of type ${type}`);
   return format;
+}
+
+/** The RDB version that the data needs: `RDB_VERSION`, unless a key has a type that came later. */
+export function rdbVersionFor({ databases }: Keyspace): number {
+  const needed = FORMATS.map(({ type, rdbVersion = RDB_VERSION }) =>
+    databases.some(({ keysOfType }) => keysOfType[type] !== 0) ? rdbVersion : RDB_VERSION,
+  );
+  return Math.max(...needed);
 }
 
 /** The RDB writer for the type of `ref`. */

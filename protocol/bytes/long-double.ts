@@ -121,6 +121,20 @@ export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble | null 
   return sum.infinite ? null : sum;
 }
 
+export function negated(value: LongDouble): LongDouble {
+  return { ...value, mantissa: -value.mantissa };
+}
+
+/** Returns a number below, at or above 0 as `a` is less than, equal to or greater than `b`. */
+export function compareLongDoubles(a: LongDouble, b: LongDouble): number {
+  const infinity = ({ infinite, mantissa }: LongDouble) => (infinite ? Number(mantissa) : 0);
+  if (a.infinite || b.infinite) return infinity(a) - infinity(b);
+  const power = Math.min(a.exponent, b.exponent);
+  return Number(
+    (a.mantissa << BigInt(a.exponent - power)) - (b.mantissa << BigInt(b.exponent - power)),
+  );
+}
+
 const DECIMALS = 17;
 
 /** Prints a finite long double: rounded to 17 decimals (ties to even), without zeros at the end. */

@@ -48,3 +48,8 @@ export const WEIGHT_NOT_A_FLOAT = refusal('ERR', 'weight value is not a float');
 export function noInputKeys(command: string): Refusal {
   return refusal('ERR', `at least 1 input key is needed for '${command}' command`);
 }
+
+export const CURSOR_OF_OTHER_PREFIX = refusal(
+  'ERR',
+  'cursor does not belong to the requested prefix',
+);

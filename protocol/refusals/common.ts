@@ -34,6 +34,14 @@ export const NO_MEMORY = refusal('OOM', 'command not allowed as the system has n
 export const OUT_OF_MEMORY = refusal('OOM', "command not allowed when used memory > 'maxmemory'.");
 export const INTERNAL_ERROR = refusal('ERR', 'internal error');
 
+/** For an int64 below `least`. */
+export function atLeast(least: number): Refusal {
+  return refusal(
+    'ERR',
+    `value is out of range, value must between ${least} and 9223372036854775807`,
+  );
+}
+
 export function wrongArity(command: string): Refusal {
   return refusal('ERR', `wrong number of arguments for '${command}' command`);
 }

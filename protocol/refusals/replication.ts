@@ -119,3 +119,9 @@ export const FAILOVER_TARGET_UNKNOWN = refusal(
 
 export const FAILOVER_TARGET_OFFLINE = refusal('ERR', 'FAILOVER target replica is not online.');
 export const INVALID_PRIMARY_HOST = refusal('ERR', 'Invalid master host');
+
+/** With this code a replica logs the text and tries again. With another it would fall back to SYNC. */
+export const REPLICA_TOO_OLD = refusal(
+  'NOMASTERLINK',
+  "Can't SYNC while the data has path hashes: they need a replica of Valkey 9.2 or later",
+);

@@ -123,3 +123,5 @@ export function unrecognizedClaimOption(given: string): Refusal {
 export function invalidClaimArgument(what: string, command: string): Refusal {
   return refusal('ERR', `Invalid ${what} argument for ${command}`);
 }
+
+export const ID_COUNT_NOT_POSITIVE = refusal('ERR', 'Number of IDs must be a positive integer');

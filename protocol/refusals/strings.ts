@@ -52,3 +52,19 @@ export function unknownPfdebugSubcommand(given: string): Refusal {
 export function selfTestFailed(what: string): Refusal {
   return refusal('TESTFAILED', what);
 }
+
+export const INFINITE_INCREMENT = refusal('ERR', 'BYFLOAT increment cannot be Infinity');
+export const INFINITE_VALUE = refusal('ERR', 'value cannot be Infinity');
+export const BOUNDS_REVERSED = refusal('ERR', "LBOUND can't be greater than UBOUND");
+export const ENX_WITHOUT_EXPIRY = refusal('ERR', 'ENX flag requires an expiration');
+export const APPLIED_INCREMENT_OVERFLOW = refusal('ERR', 'applied increment would overflow');
+export const APPLIED_INCREMENT_INFINITE = refusal('ERR', 'applied increment would be Infinity');
+
+/** @param name - Of an argument of INCREX. */
+export function notAnInteger(name: string): Refusal {
+  return refusal('ERR', `${name} is not an integer or out of range`);
+}
+
+export function notAFloat(name: string): Refusal {
+  return refusal('ERR', `${name} is not a valid float`);
+}

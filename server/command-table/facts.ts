@@ -70,6 +70,7 @@ export const ACL_CATEGORIES = [
   'connection',
   'transaction',
   'scripting',
+  'pathhash',
 ] as const;
 
 export function orderedFlags(spec: CommandSpec): CommandFlag[] {
@@ -80,20 +81,10 @@ export function orderedKeyFlags(flags: readonly KeyFlag[]): KeyFlag[] {
   return KEY_FLAGS.filter((flag) => flags.includes(flag));
 }
 
-/** ACL categories that contain all commands of a group. */
+/** The commands of a group are in the ACL category of its name, if there is one. These two are named otherwise. */
 const CATEGORY_OF_GROUP: Partial<Record<CommandGroup, string>> = {
-  string: 'string',
-  list: 'list',
-  set: 'set',
   sorted_set: 'sortedset',
-  hash: 'hash',
-  stream: 'stream',
-  bitmap: 'bitmap',
-  hyperloglog: 'hyperloglog',
-  geo: 'geo',
   transactions: 'transaction',
-  scripting: 'scripting',
-  connection: 'connection',
 };
 
 /** The ACL categories of a command without `@`: those in its spec, and those that follow from its group and flags. */
@@ -101,9 +92,9 @@ export function aclCategories(spec: CommandSpec): string[] {
   if (spec.module !== undefined) return [...(spec.acl ?? [])];
   const has = (flag: CommandFlag) => spec.flags.includes(flag);
   const found = new Set<string>(spec.acl);
-  const category = CATEGORY_OF_GROUP[spec.group];
   // Only containers such as CLIENT have no flags. They do nothing themselves, so their group adds no category.
-  if (category !== undefined && spec.flags.length > 0) found.add(category);
+  if (spec.flags.length > 0 && spec.group !== 'pubsub')
+    found.add(CATEGORY_OF_GROUP[spec.group] ?? spec.group);
   if (has('write')) found.add('write');
   if (has('readonly') && spec.group !== 'scripting') found.add('read');
   if (has('admin')) found.add('admin').add('dangerous');

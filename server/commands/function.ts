@@ -1,7 +1,13 @@
 /** FUNCTION: libraries of functions. */
+
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
+import {
+  RDB_VERSION,
+  versionOfPayload,
+  withOlderFooter,
+} from '../../persistence/rdb/dump-payload.js';
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { wrongSubcommandArity } from '../../protocol/refusals/common.js';
 import {
@@ -248,6 +254,10 @@ const restore = command(
     const sources = readLibraries(call.bytes(2), { relaxed, skipsChecksum });
     call.server.scripts.functions.restore(sources, policy, !call.mustObey);
     call.effects.dirty++;
+    if (versionOfPayload(call.bytes(2)) > RDB_VERSION) {
+      call.effects.usedNewerSyntax('translated');
+      call.effects.propagateAs(['FUNCTION', 'RESTORE', withOlderFooter(call.bytes(2)), policy]);
+    }
     call.reply.ok();
   },
 );

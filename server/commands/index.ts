@@ -1,4 +1,5 @@
 /** The list of all commands. */
+
 import { BITMAP_COMMANDS } from '../../datatypes/bitmap/commands.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { GEO_COMMANDS } from '../../datatypes/geo/commands.js';
@@ -6,6 +7,7 @@ import { HASH_COMMANDS } from '../../datatypes/hash/commands.js';
 import { HYPERLOGLOG_COMMANDS } from '../../datatypes/hyperloglog/commands.js';
 import { KEY_COMMANDS } from '../../datatypes/keys/commands.js';
 import { LIST_COMMANDS } from '../../datatypes/list/commands.js';
+import { PATH_HASH_COMMANDS } from '../../datatypes/path-hash/commands.js';
 import { SET_COMMANDS } from '../../datatypes/set/commands.js';
 import { SORT_COMMANDS } from '../../datatypes/sort/commands.js';
 import { ZSET_COMMANDS } from '../../datatypes/sorted-set/commands.js';
@@ -49,6 +51,7 @@ export const COMMANDS: readonly Command[] = [
   ...STREAM_COMMANDS,
   ...KEY_COMMANDS,
   ...HASH_COMMANDS,
+  ...PATH_HASH_COMMANDS,
   ...DUMP_COMMANDS,
   migrate,
   acl,

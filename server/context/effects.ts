@@ -205,11 +205,16 @@ export class ServerEffects extends KeyChanges implements Effects {
     }
   }
 
-  propagateAs(request: Words): void {
+  propagateAs(request: Words, database?: Database): void {
     this.isReplaced = true;
     if (!this.propagates) return;
-    this.queueWords(this.database, request, this.destinations);
+    this.queueWords(database?.id ?? this.database, request, this.destinations);
     this.hasWorkAtEnd = true;
+  }
+
+  usedNewerSyntax(how: 'translated' | 'verbatim'): void {
+    const isSent = this.propagates && (this.destinations & Destination.replicas) !== 0;
+    this.lifecycle.newerSyntaxUsed(isSent && how === 'verbatim');
   }
 
   propagateArgumentAs(i: number, text: string): void {

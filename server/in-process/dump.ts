@@ -6,6 +6,7 @@ import { JSON_TYPE_NAME, JsonValue, Serialized } from './module-values.js';
 import {
   type DumpedText,
   Expiring,
+  PathHash,
   type PlainData,
   type PlainHash,
   type PlainValue,
@@ -42,6 +43,8 @@ function keyValueOf(client: InternalClient, key: Uint8Array): PlainValue {
       return hash(client, key);
     case 'stream':
       return streamOf(client, key);
+    case 'pathhash':
+      return pathHashOf(client, key);
     case JSON_TYPE_NAME: {
       const text = client.text('JSON.GET', key);
       return new JsonValue(JSON.parse(text), text);
@@ -98,11 +101,23 @@ function streamOf(client: InternalClient, key: Uint8Array): Stream {
   return new Stream(entries, state);
 }
 
+function pathHashOf(client: InternalClient, key: Uint8Array): PathHash {
+  const reply = client.run('PHPATHSCAN', key, 0, 'COUNT', Number.MAX_SAFE_INTEGER);
+  const [, paths] = reply as [Uint8Array, Uint8Array[]];
+  return new PathHash(
+    new Map(paths.map((path) => [textOf(path), fieldsOf(client.list('PHGETALL', key, path))])),
+  );
+}
+
 function entryOf([id, flat]: [Uint8Array, Uint8Array[]]): StreamEntry {
+  return { id: String(textOf(id)), fields: fieldsOf(flat) };
+}
+
+function fieldsOf(flat: readonly Uint8Array[]): StreamEntry['fields'] {
   const pairs = pairsOf(flat).map(([name, value]) => [textOf(name), textOf(value)] as const);
   const names = new Set(pairs.map(([name]) => name));
   const isPlain = names.size === pairs.length && pairs.every(([name]) => typeof name === 'string');
-  return { id: String(textOf(id)), fields: isPlain ? Object.fromEntries(pairs) : pairs };
+  return isPlain ? Object.fromEntries(pairs) : pairs;
 }
 
 function groupOf(reply: ReplyValue): [string, StreamGroup] {

@@ -23,6 +23,7 @@ import type { InternalClient } from './internal-client.js';
 import { type ModuleValue, moduleTypeOf } from './module-values.js';
 import {
   Expiring,
+  PathHash,
   type PendingEntry,
   type PlainData,
   type PlainHash,
@@ -44,7 +45,7 @@ interface Types {
 }
 
 const A_KEYS_VALUE: Requirement = {
-  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...), json(...), bloom(...) or expiring(...)`,
+  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...), pathHash(...), json(...), bloom(...) or expiring(...)`,
   fits: (value) =>
     A_TEXT.fits(value) ||
     Array.isArray(value) ||
@@ -52,6 +53,7 @@ const A_KEYS_VALUE: Requirement = {
     isMap(value) ||
     isPlainObject(value) ||
     value instanceof Stream ||
+    value instanceof PathHash ||
     moduleTypeOf(value) !== undefined ||
     value instanceof Expiring,
 };
@@ -138,6 +140,7 @@ function commandsOf(key: string, value: PlainValue): Command[] {
   }
   if (isMap(value)) return inParts(['ZADD', key], scoresAndMembers(key, value));
   if (value instanceof Stream) return [...streamCommands(key, value)];
+  if (value instanceof PathHash) return pathHashCommands(key, value);
   if (moduleTypeOf(value) !== undefined) return [(value as ModuleValue).commandFor(key)];
   return hashCommands(key, value as PlainHash);
 }
@@ -182,6 +185,14 @@ function hashCommands(key: string, hash: PlainHash): Command[] {
   return [...inParts(['HSET', key], pairs), ...expiries];
 }
 
+function pathHashCommands(key: string, { paths }: PathHash): Command[] {
+  return [...paths].flatMap(([path, fields]) => {
+    check(`load key ${key}`, 'the fields of a path', ENTRY.fields, fields);
+    const command = ['PHSET', key, textOf(key, 'a path', path), 'FIELDS'];
+    return inParts([], fieldsOf(key, fields)).map((part) => [...command, part.length / 2, ...part]);
+  });
+}
+
 function* streamCommands(key: string, { entries, state }: Stream): Generator<Command> {
   const action = `load key ${key}`;
   check(action, 'the entries', AN_ARRAY, entries);
@@ -191,7 +202,7 @@ function* streamCommands(key: string, { entries, state }: Stream): Generator<Com
   yield ['XGROUP', 'DESTROY', key, '-'];
   for (const entry of entries) {
     checkOptions(action, entry, ENTRY, ['id', 'fields']);
-    yield ['XADD', key, entry.id, ...fieldsOf(key, entry)];
+    yield ['XADD', key, entry.id, ...fieldsOf(key, entry.fields)];
   }
   const { lastId, entriesAdded = entries.length, maxDeletedId, groups = {} } = state;
   const last = lastId ?? entries.at(-1)?.id;
@@ -202,7 +213,7 @@ function* streamCommands(key: string, { entries, state }: Stream): Generator<Com
   for (const [name, group] of Object.entries(groups)) yield* groupCommands(key, name, group);
 }
 
-function fieldsOf(key: string, { fields }: StreamEntry): RequestArgument[] {
+function fieldsOf(key: string, fields: StreamEntry['fields']): RequestArgument[] {
   const pairs = Array.isArray(fields) ? fields : Object.entries(fields);
   return pairs.flat().map((text) => textOf(key, 'a field', text));
 }

@@ -9,10 +9,18 @@
  * | an object                          | a hash; `expiring(...)` for a field that expires       |
  * | a Map from member to score         | a sorted set                                           |
  * | `stream(...)`                      | a stream, with its groups                              |
+ * | `pathHash(...)`                    | a path hash                                            |
  * | `json(...)`, `bloom(...)`          | a document or filter: see module-values.ts             |
  * | `expiring(...)` around any of them | a key that expires                                     |
  */
-import { A_DURATION, AN_ARRAY, check } from '../../protocol/checks.js';
+import {
+  A_DURATION,
+  AN_ARRAY,
+  check,
+  isMap,
+  isPlainObject,
+  type Requirement,
+} from '../../protocol/checks.js';
 import type { ModuleValue } from './module-values.js';
 
 /** Text or bytes. A number is written in digits. */
@@ -25,6 +33,7 @@ export type PlainValue =
   | ReadonlyMap<PlainText, number>
   | PlainHash
   | Stream
+  | PathHash
   | ModuleValue
   | Expiring;
 
@@ -106,4 +115,29 @@ export class Stream {
 export function stream(entries: readonly StreamEntry[], state: StreamState = {}): Stream {
   check('make a stream', 'what it holds', AN_ARRAY, entries);
   return new Stream(entries, state);
+}
+
+/** The fields of a path: an object, or pairs of name and value if a name is not text. */
+export type PathFields = StreamEntry['fields'];
+
+/** The value of a path hash: see `pathHash`. */
+export class PathHash {
+  readonly paths: ReadonlyMap<PlainText, PathFields>;
+
+  constructor(paths: ReadonlyMap<PlainText, PathFields>) {
+    this.paths = paths;
+  }
+}
+
+const PATHS: Requirement = {
+  what: 'a plain object or a Map',
+  fits: (value) => isPlainObject(value) || isMap(value),
+};
+
+/** Makes the value of a path hash. A Map can also have paths that are not text. */
+export function pathHash(
+  paths: { readonly [path: string]: PathFields } | ReadonlyMap<PlainText, PathFields>,
+): PathHash {
+  check('make a path hash', 'its paths', PATHS, paths);
+  return new PathHash(isMap(paths) ? (paths as PathHash['paths']) : new Map(Object.entries(paths)));
 }

@@ -33,6 +33,7 @@ import type { RdbSave } from '../persistence/rdb-save.js';
 import { PauseAfterFork } from './pause-after-fork.js';
 import { Feed } from './primary/feed.js';
 import { FullSyncSender } from './primary/full-sync.js';
+import { OlderReplicas } from './primary/older-replicas.js';
 import { PsyncWaits } from './primary/psync-waits.js';
 import { RdbTransfer } from './primary/rdb-transfer.js';
 
@@ -66,6 +67,7 @@ export class Replication implements ReplicasHost {
   private readonly parts: ReplicationParts;
   private readonly replconfs = new Map<Client, Replconf>();
   private readonly feeds = new Map<Client, Feed>();
+  readonly olderReplicas: OlderReplicas;
   readonly psyncWaits: PsyncWaits;
   readonly pauseAfterFork: PauseAfterFork;
   /** Writes what commands propagate into the buffer; null on a replica. */
@@ -86,6 +88,7 @@ export class Replication implements ReplicasHost {
     this.context = context;
     this.parts = parts;
     this.replicas = new Replicas(this);
+    this.olderReplicas = new OlderReplicas(context, this);
     this.psyncWaits = new PsyncWaits(context);
     this.pauseAfterFork = new PauseAfterFork(context.log);
     this.fullSync = new FullSyncSender(context, parts, this);
@@ -176,7 +179,9 @@ export class Replication implements ReplicasHost {
     const { clock, log } = this.context;
     const replconf = this.replconfOf(client);
     const name = this.nameOf(client);
-    const reason = whyFullResync(this, { id, offset: from - 1 }, name);
+    const reason =
+      whyFullResync(this, { id, offset: from - 1 }, name) ??
+      this.olderReplicas.whyFullResync(replconf, from - 1, name);
     if (reason === null) {
       // The grace period of its RDB channel is over, yet the backlog covers it: treat it as a plain partial resync.
       if (!this.psyncWaits.has(replconf.rdbClientId)) replconf.rdbClientId = 0;
@@ -189,6 +194,7 @@ export class Replication implements ReplicasHost {
       this.psyncWaits.end(replconf.rdbClientId);
       return replconf.capaPsync2 ? `CONTINUE ${this.ids.id}` : 'CONTINUE';
     }
+    this.olderReplicas.checkMayLoad(replconf, name);
     log.notice(reason);
     if (id !== '?') this.syncs.refused++;
     const { dualChannelReplicationEnabled, replDisklessSync } = this.settings;
@@ -202,6 +208,7 @@ export class Replication implements ReplicasHost {
   /** Makes the client a replica that waits for a BGSAVE. @param isPrePsync - Whether it sent SYNC. */
   startFullSync(client: Client, isPrePsync: boolean): void {
     const { clock, log } = this.context;
+    this.olderReplicas.checkMayLoad(this.replconfOf(client), this.nameOf(client));
     this.syncs.full++;
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.disableNoDelay();
@@ -296,11 +303,12 @@ export class Replication implements ReplicasHost {
     this.freeBacklog();
   }
 
-  startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void {
+  startBgsave(waiting: readonly Replica[], target: RdbTarget, contents: RdbContents): void {
     const { context, parts } = this;
     const buffer = this.ensureBacklog();
     if (!context.dataset.maySnapshot) return;
-    if (!this.fullSync.fitsRdbVersion(contents, replicas)) return;
+    const replicas = this.olderReplicas.keepAbleToLoad(waiting);
+    if (replicas.length === 0 || !this.fullSync.fitsRdbVersion(contents, replicas)) return;
     const transfers = replicas.flatMap(({ clientId }) => {
       const client = parts.clients.get(clientId);
       return client === undefined ? [] : [new RdbTransfer(client, context)];
@@ -317,6 +325,7 @@ export class Replication implements ReplicasHost {
     const { context, buffer, parts } = this;
     const client = parts.clients.get(replica.clientId);
     if (client === undefined || buffer === null) return;
+    if (!this.olderReplicas.canFollow(replica.replconf, offset)) return;
     context.log.notice('Waiting for end of BGSAVE for SYNC');
     this.announceFullResync(client, buffer, offset);
     parts.replies.flush();

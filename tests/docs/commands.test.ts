@@ -15,6 +15,7 @@ const TITLES: Partial<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   list: 'Lists',
   hash: 'Hashes',
+  pathhash: 'Path hashes',
   set: 'Sets',
   sorted_set: 'Sorted sets',
   stream: 'Streams',

@@ -41,6 +41,9 @@ export function isNewerParameter(name: string): boolean {
   return PARAMETERS.get(parameterNamed(name))?.since !== undefined;
 }
 
+/** Parameters that take more values than the reference's, so that their errors differ too. */
+export const WIDENED_PARAMETERS: readonly string[] = ['notify-keyspace-events'];
+
 /** The names and aliases of the parameters that both servers have. */
 export const SHARED_PARAMETERS: readonly string[] = ALL_NAMES.filter(
   (name) => !isNewerParameter(name),

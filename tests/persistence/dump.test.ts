@@ -259,7 +259,7 @@ t.test('checkDumpPayload accepts the same versions as RESTORE of the real server
   const { wire } = reference;
   for (const mode of ['strict', 'relaxed']) {
     await wire.send(['CONFIG', 'SET', 'rdb-version-check', mode]);
-    for (const version of [0, 1, 6, 11, 12, 79, 80, 81, 500, 65535]) {
+    for (const version of [0, 1, 6, 11, 12, 79, 80, 82, 500, 65535]) {
       const payload = dumpPayload(0, latin1('\x01v'));
       const footer = payload.length - 10;
       payload[footer] = version & 255;

@@ -100,6 +100,7 @@ export class Requests {
       'hash',
       'hash',
       'stream',
+      'pathhash',
     ]);
     const key = this.key(group);
     const few = names.slice(0, 3);
@@ -119,6 +120,11 @@ export class Requests {
           ['hset', key, ...names.flatMap((name) => [name, this.pick(['1', 'v'])])],
           ['hpexpire', key, this.span(), 'fields', `${few.length}`, ...few],
         ];
+      case 'pathhash':
+        return [
+          ['phset', key, 'a', 'fields', `${count}`, ...names.flatMap((name) => [name, 'v'])],
+          ['phmset', key, ...names.flatMap((name) => [name, 'fields', '1', 'a', name])],
+        ];
       default:
         return [
           ...names.slice(0, 130).map((name) => ['xadd', key, '9-*', 'f', name]),
@@ -130,6 +136,7 @@ export class Requests {
 
   key(group: string = this.spec.group): string {
     const kinds = ['string', 'list', 'set', 'sorted_set', 'geo', 'hash', 'stream', 'hyperloglog'];
+    kinds.push('pathhash');
     if (this.moduleShare > 0) kinds.push('json', 'bloom');
     const kind = group === 'bitmap' ? 'string' : group;
     const isAny = kind === 'generic' || this.random.int(20) === 0;

@@ -1,7 +1,8 @@
 /**
- * Blocks of the arena that have a name, sorted by it, byte by byte: a stream's groups, a group's consumers.
+ * Blocks of the arena that have a name, sorted by it, byte by byte: a stream's groups, a group's consumers, the
+ * paths of a path hash.
  *
- * The index does not retain or release them.
+ * Except for `shareAll`, the index does not retain or release them.
  */
 import { compareBytes, copied } from '../../../protocol/bytes/bytes.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
@@ -39,11 +40,21 @@ export class NameIndex extends RecordList {
   add(block: Ref): void {
     this.seekNameOf(block);
     this.insertAt(this.place);
-    this.setBlock(block);
+    this.replaceAt(this.place, block);
   }
 
   remove(block: Ref): void {
     if (this.seekNameOf(block)) this.removeAt(this.place);
+  }
+
+  /** Sets `place` to the first block whose name is not before `name`. True if it is that name. */
+  seekName(name: Uint8Array, place: RecordPlace): boolean {
+    return this.seek(name, 0, name.length, place);
+  }
+
+  /** Adds all blocks of `source` to this index, which must be empty. Each gets one more owner. */
+  shareAll(source: NameIndex): void {
+    this.copyChunks(source, 0);
   }
 
   /** The block with the greatest name, or NONE. */
@@ -81,7 +92,7 @@ export class NameIndex extends RecordList {
       const block = this.blockAt(place);
       const next = arena.relocate(block);
       if (next !== block) {
-        this.setBlock(next);
+        this.replaceAt(place, next);
         onMove(block, next);
         arena.release(block);
       }
@@ -93,11 +104,11 @@ export class NameIndex extends RecordList {
     }
   }
 
-  private seek(bytes: Uint8Array, start: number, end: number): boolean {
+  private seek(bytes: Uint8Array, start: number, end: number, place = this.place): boolean {
     this.sought = bytes;
     this.start = start;
     this.end = end;
-    return this.search(this.place);
+    return this.search(place);
   }
 
   private seekNameOf(block: Ref): boolean {
@@ -105,14 +116,13 @@ export class NameIndex extends RecordList {
     return this.seek(this.arena.bytes[block >>> 16]!, start, start + this.lengthOf(block));
   }
 
-  private blockAt(place: RecordPlace): Ref {
+  blockAt(place: RecordPlace): Ref {
     return this.arena.words[place.chunk >>> 16]![this.wordAt(place)]! >>> 0;
   }
 
-  /** Sets the block of the record at `this.place`. */
-  private setBlock(block: Ref): void {
-    const { arena, place } = this;
-    arena.words[place.chunk >>> 16]![this.wordAt(place)] = block;
+  /** Sets the block at `place` to one of the same name. */
+  replaceAt(place: RecordPlace, block: Ref): void {
+    this.arena.words[place.chunk >>> 16]![this.wordAt(place)] = block;
   }
 
   private startOf(block: Ref): number {

@@ -23,6 +23,7 @@ const CLASSES: readonly (readonly [string, number])[] = [
   ['e', EventClass.evicted],
   ['t', EventClass.stream],
   ['d', EventClass.module],
+  ['p', EventClass.pathHash],
 ];
 
 const ALL = CLASSES.reduce((bits, [, bit]) => bits | bit, 0);
@@ -57,7 +58,7 @@ export function keyspaceEvents(): Parameter<number> {
       for (const letter of untilZero(words[0] ?? '')) {
         const bit = BY_LETTER.get(letter);
         if (bit === undefined) {
-          throw new InvalidSetting("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+          throw new InvalidSetting("Invalid event class character. Use 'Ag$lshzxeKEtmdnp'.");
         }
         value |= bit;
       }

@@ -2,8 +2,11 @@
  * The primary's side of a full sync: a snapshot goes straight to the replicas' sockets (diskless), or to the RDB file
  * and from there to each replica. Valkey: startBgsaveForReplication.
  */
+
 import { removeQuietly } from '../../../persistence/disk.js';
+import { RDB_VERSION } from '../../../persistence/rdb/dump-payload.js';
 import { OLDER_RDB_VERSION, type RdbContents } from '../../../persistence/rdb-encoder.js';
+import { rdbVersionFor } from '../../../persistence/values/formats.js';
 import { EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import type { RdbTarget, Replica, Replicas } from '../../../replication/replicas.js';
 import type { Clients } from '../../clients/clients.js';
@@ -191,6 +194,8 @@ export class FullSyncSender {
   fitsRdbVersion({ parts, version }: RdbContents, replicas: readonly Replica[]): boolean {
     const { clock, config, keyspace, log } = this.context;
     if (version !== OLDER_RDB_VERSION || parts !== 'all') return true;
+    // Only tools are left then, and they get the version that the data needs.
+    if (rdbVersionFor(keyspace) > RDB_VERSION) return true;
     const database = keyspace.databases.find((one) => one.keysWithVolatileFields.size > 0);
     if (database === undefined) return true;
     for (const { clientId } of this.replicas.syncRefused(replicas, clock.elapsedMs())) {

@@ -21,7 +21,7 @@ import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import type { ServerContext } from '../../context/context.js';
-import { VERSION } from '../../context/version.js';
+import { REPLICATION_VERSION } from '../../context/version.js';
 import type { Loading } from '../../persistence/loading.js';
 import { LineInput } from '../line-input.js';
 import type { Replication } from '../replication.js';
@@ -209,7 +209,7 @@ export class PrimaryLink implements HandshakeHost {
       password: primaryauth,
       port: replicaAnnouncePort || this.parts.listener.portFor(this.settings.tlsReplication),
       address: replicaAnnounceIp,
-      version: VERSION,
+      version: REPLICATION_VERSION,
       nodeId: this.parts.cluster?.state.myself.id ?? '',
     };
   }

@@ -94,7 +94,7 @@ t.test(
 
 t.test('ACL CAT, GENPASS and WHOAMI', async (t) => {
   const { call, server } = await startServer(t, { users: { ada: 'on +acl' } });
-  t.equal(((await call('ACL', 'CAT')) as unknown[]).length, 21);
+  t.equal(((await call('ACL', 'CAT')) as unknown[]).length, 22);
   t.ok(((await call('ACL', 'CAT', 'GEO')) as unknown[]).includes('geoadd'));
   t.equal(await refusalOf(call('ACL', 'CAT', 'x')), "ERR Unknown category 'x'");
   t.match(await call('ACL', 'GENPASS'), /^[0-9a-f]{64}$/);

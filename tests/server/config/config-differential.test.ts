@@ -3,7 +3,7 @@ import { ManualClock } from '../../../datatypes/clock.js';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
 import { Tls } from '../../../server/tls/tls.js';
-import { isNewerParameter, SHARED_PARAMETERS } from '../../helpers/newer.js';
+import { isNewerParameter, SHARED_PARAMETERS, WIDENED_PARAMETERS } from '../../helpers/newer.js';
 import { needReference, type RunningReference } from '../../helpers/reference.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
@@ -65,7 +65,9 @@ async function compareSets(
   for (const words of sets) {
     const names = words.filter((_, i) => i % 2 === 0 && words[i] !== '');
     const asked = `${words.join(' | ')} → `;
-    real?.push(asked + (await realSet(reference.wire, words)));
+    const reply = await realSet(reference.wire, words);
+    if (reply !== '+OK' && names.some((name) => WIDENED_PARAMETERS.includes(name))) continue;
+    real?.push(asked + reply);
     real?.push(asked + (await realGet(reference.wire, names)).join(' '));
     ours?.push(asked + ourSet(config, words));
     ours?.push(asked + ourGet(config, names).join(' '));
@@ -160,7 +162,7 @@ const SPECIAL_SETS: readonly (readonly string[])[] = [
   ...['1 2', '800 200 0', 'a b c', '-2001 1 2', '0 0 2001', '1 2 3 4', '', '1 2 +03'].map(
     (value) => ['oom-score-adj-values', value],
   ),
-  ...['KEA', 'Kx', 'g$lshzxetmnK', 'Kg$', 'A', 'q', 'KEm', 'KEn', 'gnK', 'KEAm', 'Eg$lshzxetd'].map(
+  ...['KEA', 'Kx', 'g$lshzxetmnK', 'Kg$', 'A', 'q', 'KEm', 'KEn', 'gnK', 'KEAm', 'Eg$lshzxet'].map(
     (value) => ['notify-keyspace-events', value],
   ),
   ...['101', '-1', 'a', '50.0 100.0 0', '1e1', '99.999999', '50 50', '99.99999999999', 'nan'].map(

@@ -61,7 +61,6 @@ const WRONG_LINES = [
   'shutdown-on-sigterm ""',
   'replicaof ""',
   'proc-title-template {title}',
-  'notify-keyspace-events q',
   'latency-tracking-info-percentiles 101',
   'replicaof "" 1 2',
   'cluster-enabled yes\nreplicaof a 1',

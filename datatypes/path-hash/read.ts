@@ -1,0 +1,124 @@
+/** The commands that read the fields of given paths: PHGET, PHMGET, PHGETALL, PHPATHEXISTS and PHSCAN. */
+import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
+import { block, integer, key, keyArg, pattern, text } from '../../protocol/spec.js';
+import type { Call } from '../command/call.js';
+import { command, FAST_PATH } from '../command/command.js';
+import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
+import type { Path } from './path.js';
+import {
+  fieldsArgument,
+  OF_PATH_HASH,
+  readPathHash,
+  readPathsWithFields,
+  replyAllFields,
+  replyValues,
+} from './shared.js';
+
+const READING = {
+  ...OF_PATH_HASH,
+  flags: ['readonly', 'fast'],
+  keys: [key(1, ['RO', 'access'])],
+  complexity: 'O(log N + M) for N paths and M fields.',
+} as const;
+
+/** The path in argument 2; null if it or the key does not exist. */
+function readPath(call: Call): Path | null {
+  return readPathHash(call)?.find(call.bytes(2)) ?? null;
+}
+
+export const phget = command(
+  {
+    ...READING,
+    name: 'phget',
+    arity: -4,
+    args: [keyArg(), text('path'), text('field', { multiple: true })],
+    summary: 'Returns values of fields of a path.',
+  },
+  (call) => {
+    const path = readPath(call);
+    call.reply.array(call.argc - 3);
+    replyValues(call, path, { from: 3, to: call.argc });
+  },
+  FAST_PATH,
+);
+
+export const phmget = command(
+  {
+    ...READING,
+    name: 'phmget',
+    arity: -6,
+    args: [keyArg(), block('paths', [text('path'), fieldsArgument()], { multiple: true })],
+    complexity: 'O(M log N) for M fields and N paths.',
+    summary: 'Returns values of fields of several paths, in one array.',
+  },
+  (call) => {
+    const all = readPathsWithFields(call, 1);
+    const value = readPathHash(call);
+    call.reply.array(all.reduce((sum, { from, to }) => sum + to - from, 0));
+    for (const one of all) replyValues(call, value?.find(call.bytes(one.pathAt)) ?? null, one);
+  },
+  FAST_PATH,
+);
+
+export const phgetall = command(
+  {
+    ...READING,
+    name: 'phgetall',
+    arity: 3,
+    flags: ['readonly'],
+    tips: ['nondeterministic_output_order'],
+    args: [keyArg(), text('path')],
+    summary: 'Returns all fields of a path with their values.',
+  },
+  (call) => replyAllFields(call, readPath(call)),
+  FAST_PATH,
+);
+
+export const phpathexists = command(
+  {
+    ...READING,
+    name: 'phpathexists',
+    arity: 3,
+    args: [keyArg(), text('path')],
+    complexity: 'O(log N) for N paths.',
+    summary: 'Says whether a path exists.',
+  },
+  (call) => call.reply.integer(readPath(call) === null ? 0 : 1),
+  FAST_PATH,
+);
+
+export const phscan = command(
+  {
+    ...READING,
+    name: 'phscan',
+    arity: -4,
+    flags: ['readonly'],
+    tips: ['nondeterministic_output'],
+    args: [
+      keyArg(),
+      text('path'),
+      integer('cursor'),
+      pattern('pattern', { token: 'MATCH', optional: true }),
+      integer('count', { token: 'COUNT', optional: true }),
+    ],
+    complexity: 'O(log N + COUNT) for N paths.',
+    summary: 'Iterates over the fields of a path, some at each call.',
+  },
+  (call) => {
+    const { reply } = call;
+    const cursor = readScanCursor(call, 3);
+    const options = readScanOptions(call, 4, 'hash');
+    if (options.namesOnly) throw SYNTAX_ERROR;
+    const path = readPath(call);
+    if (path === null) return reply.emptyScan();
+    const header = reply.defer();
+    let count = 0;
+    const next = path.scan(cursor, options.count, (field, value) => {
+      if (!matchesPattern(call, options, field, 0, field.length)) return;
+      reply.bulk(field);
+      reply.bulk(value);
+      count += 2;
+    });
+    reply.resolveScan(header, next, count);
+  },
+);

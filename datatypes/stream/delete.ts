@@ -1,0 +1,181 @@
+/** XDEL, and XDELEX and XACKDEL, which take the consumer groups into account. */
+import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
+import { ID_COUNT_NOT_POSITIVE } from '../../protocol/refusals/streams.js';
+import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import { type Call, EventClass } from '../command/call.js';
+import { command, FAST_PATH } from '../command/command.js';
+import { readPositive } from '../command/options.js';
+import type { StreamId } from '../store/encodings/stream-id.js';
+import type { Group } from './group.js';
+import { readId, scratchOf, writeStream } from './shared.js';
+import type { Stream } from './value.js';
+
+/** Returns false if there is no such entry. */
+function deleteEntry(stream: Stream, id: StreamId): boolean {
+  if (!stream.remove(id)) return false;
+  if (id.compare(stream.maxDeletedId) > 0) stream.maxDeletedId = id;
+  if (id.equals(stream.firstId)) stream.updateFirstId();
+  return true;
+}
+
+export const xdel = command(
+  {
+    name: 'xdel',
+    group: 'stream',
+    since: '5.0.0',
+    arity: -3,
+    flags: ['fast', 'write'],
+    acl: ['stream'],
+    keys: [key(1, ['RW', 'delete'])],
+    args: [keyArg(), text('id', { multiple: true })],
+    complexity: 'O(M log N) to delete M of N entries.',
+    summary: 'Deletes entries of a stream by their IDs.',
+  },
+  (call) => {
+    const stream = writeStream(call, 1);
+    if (stream === null) return call.reply.integer(0);
+    const { id } = scratchOf(call);
+    for (let i = 2; i < call.argc; i++) readId(call, i, id);
+    let removed = 0;
+    for (let i = 2; i < call.argc; i++) if (deleteEntry(stream, readId(call, i, id))) removed++;
+    if (removed > 0) call.changed(1, EventClass.stream, 'xdel', removed);
+    call.reply.integer(removed);
+  },
+  FAST_PATH,
+);
+
+/** What becomes of an entry that groups refer to: they keep its ID, lose it, or prevent the deletion. */
+const MODES = ['keepref', 'delref', 'acked'] as const;
+type Mode = (typeof MODES)[number];
+
+/** The reply for one ID. */
+const Outcome = { done: 1, notFound: -1, kept: 2 } as const;
+
+/** Reads `[mode] IDS count id ...` from argument `from` on. */
+function readRequest(call: Call, from: number): { mode: Mode; firstIdAt: number } {
+  const mode = MODES.find((one) => call.is(from, one));
+  const at = mode === undefined ? from : from + 1;
+  if (!call.is(at, 'ids')) throw SYNTAX_ERROR;
+  const count = readPositive(call, at + 1, ID_COUNT_NOT_POSITIVE);
+  if (count !== call.argc - at - 2) throw SYNTAX_ERROR;
+  return { mode: mode ?? 'keepref', firstIdAt: at + 2 };
+}
+
+/** The changes of one XDELEX or XACKDEL. They are propagated as XACK and XDEL, which every version has. */
+class Deletion {
+  private readonly call: Call;
+  private readonly stream: Stream;
+  private readonly deleted: string[] = [];
+  /** The IDs that are pending no longer, by the name of their group. */
+  private readonly acknowledged = new Map<string, string[]>();
+  private changes = 0;
+
+  constructor(call: Call, stream: Stream) {
+    this.call = call;
+    this.stream = stream;
+  }
+
+  /** Returns whether the entry was pending in the group. */
+  acknowledge(group: Group, id: StreamId): boolean {
+    const { pendingPlace } = scratchOf(this.call);
+    if (!group.pending.seek(id, pendingPlace)) return false;
+    group.drop(pendingPlace, id);
+    const name = Buffer.from(group.name).toString('latin1');
+    const ids = this.acknowledged.get(name) ?? [];
+    ids.push(id.toString());
+    this.acknowledged.set(name, ids);
+    this.changes++;
+    return true;
+  }
+
+  delete(id: StreamId, mode: Mode): number {
+    const { stream } = this;
+    if (mode === 'acked' && this.isNeeded(id)) return Outcome.kept;
+    if (mode === 'delref') for (const group of stream.groups) this.acknowledge(group, id);
+    if (!deleteEntry(stream, id)) return Outcome.notFound;
+    this.deleted.push(id.toString());
+    this.changes++;
+    return Outcome.done;
+  }
+
+  /** Whether a group has the entry pending, or has yet to read it. */
+  private isNeeded(id: StreamId): boolean {
+    const { pendingPlace } = scratchOf(this.call);
+    const exists = this.stream.find(id);
+    for (const group of this.stream.groups) {
+      if (group.pending.seek(id, pendingPlace)) return true;
+      if (exists && id.compare(group.lastId) > 0) return true;
+    }
+    return false;
+  }
+
+  report(): void {
+    const { call, changes, deleted } = this;
+    if (deleted.length > 0) call.changed(1, EventClass.stream, 'xdel', changes);
+    else if (changes > 0) call.changedWithoutEvent(1, changes);
+    for (const [group, ids] of this.acknowledged) {
+      call.effects.propagateAs(['XACK', call.bytes(1), group, ...ids]);
+    }
+    if (deleted.length > 0) call.effects.propagateAs(['XDEL', call.bytes(1), ...deleted]);
+  }
+}
+
+/** @param groupAt - The argument with the group of XACKDEL; 0 for XDELEX. */
+function deleteEntries(call: Call, groupAt: number): void {
+  const { reply } = call;
+  const stream = writeStream(call, 1);
+  const { mode, firstIdAt } = readRequest(call, groupAt === 0 ? 2 : 3);
+  const group =
+    groupAt === 0 ? null : stream?.groups.find(call.buffer, call.start(groupAt), call.end(groupAt));
+  if (stream === null || group === undefined) {
+    reply.array(call.argc - firstIdAt);
+    for (let i = firstIdAt; i < call.argc; i++) reply.integer(Outcome.notFound);
+    return;
+  }
+  const { id } = scratchOf(call);
+  for (let i = firstIdAt; i < call.argc; i++) readId(call, i, id);
+  const deletion = new Deletion(call, stream);
+  reply.array(call.argc - firstIdAt);
+  for (let i = firstIdAt; i < call.argc; i++) {
+    readId(call, i, id);
+    if (group === null) reply.integer(deletion.delete(id, mode));
+    else if (!deletion.acknowledge(group, id)) reply.integer(Outcome.notFound);
+    else reply.integer(deletion.delete(id, mode) === Outcome.kept ? Outcome.kept : Outcome.done);
+  }
+  deletion.report();
+}
+
+const SHARED = {
+  group: 'stream',
+  since: '9.2.0',
+  flags: ['fast', 'write'],
+  keys: [key(1, ['RW', 'update'])],
+  complexity: 'O(M G log N) for M of N entries and G groups; without G for KEEPREF.',
+} as const;
+const MODE_AND_IDS = [
+  oneOf('mode', [word('KEEPREF'), word('DELREF'), word('ACKED')], { optional: true }),
+  block('ids', [integer('numids'), text('id', { multiple: true })], { token: 'IDS' }),
+];
+
+export const xdelex = command(
+  {
+    ...SHARED,
+    name: 'xdelex',
+    arity: -5,
+    args: [keyArg(), ...MODE_AND_IDS],
+    summary:
+      'Deletes entries: also from pending lists, or only those that all groups have acknowledged.',
+  },
+  (call) => deleteEntries(call, 0),
+);
+
+export const xackdel = command(
+  {
+    ...SHARED,
+    name: 'xackdel',
+    arity: -6,
+    args: [keyArg(), text('group'), ...MODE_AND_IDS],
+    summary: 'Acknowledges entries, and deletes them as XDELEX does.',
+  },
+  (call) => deleteEntries(call, 2),
+);

@@ -1,0 +1,136 @@
+/**
+ * The format of path hashes. In RDB: the number of paths; then each path, the number of its fields, and each field and
+ * its value.
+ */
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
+import type { FieldVisitor, Path } from '../../datatypes/path-hash/path.js';
+import { NO_PREFIX, PathHash } from '../../datatypes/path-hash/value.js';
+import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import { filled } from '../../datatypes/store/collection.js';
+import { Encoding, Type } from '../../datatypes/store/entry.js';
+import { Corruption } from '../rdb/corruption.js';
+import { NEWEST_RDB_VERSION } from '../rdb/dump-payload.js';
+import type { RdbReader } from '../rdb/reader.js';
+import type { RdbWriter } from '../rdb/writer.js';
+import type { AofRequests } from './aof-requests.js';
+import { Digest } from './digest.js';
+import type { KeyMetadata, ValueFormat } from './format.js';
+import { FROZEN_FROM_ELEMENTS, isCollectionFrom } from './frozen-value.js';
+
+const RDB_PATH_HASH = 23;
+/** About how many fields one part of a frozen value has. */
+const FIELDS_PER_PART = 256;
+
+/** Visits all fields, and yields after each part. `begin` is called for each path, and returns what takes its fields. */
+function* inParts(value: PathHash, begin: (path: Path) => FieldVisitor): Generator<void, void> {
+  let visited = 0;
+  for (const path of value.withPrefix(NO_PREFIX)) {
+    const visit = begin(path);
+    let cursor = 0;
+    do {
+      cursor = path.scan(cursor, FIELDS_PER_PART, visit);
+      visited += Math.min(path.size, FIELDS_PER_PART);
+      if (visited < FIELDS_PER_PART) continue;
+      visited = 0;
+      yield;
+    } while (cursor !== 0);
+  }
+}
+
+function* rdbParts(value: PathHash, out: RdbWriter): Generator<void, void> {
+  out.length(value.pathCount);
+  yield* inParts(value, ({ name, size }) => {
+    out.string(name);
+    out.length(size);
+    return (field, text) => {
+      out.string(field);
+      out.string(text);
+    };
+  });
+}
+
+function aofParts(value: PathHash, key: Uint8Array, out: AofRequests): Generator<void, void> {
+  return inParts(value, ({ name }) => (field, text) => {
+    out.request('PHSET', key, name, 'FIELDS', '1', field, text);
+  });
+}
+
+function writeAll(parts: Iterator<void>): void {
+  while (parts.next().done === false);
+}
+
+/** A copy of a large value, which shares its paths; null for a small one. */
+function frozen(keyspace: Keyspace, ref: Ref): PathHash | null {
+  if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
+  return keyspace.collection(ref, PathHash).duplicate();
+}
+
+/** Reads one path into `value`. Invalid bytes leave their mark in `reader`. */
+function readPath(reader: RdbReader, value: PathHash): void {
+  const name = reader.string();
+  const count = reader.length();
+  if (name === null || reader.failed) return;
+  if (count === 0) reader.refuse(Corruption.emptyPath);
+  else if (value.find(name) !== null) reader.refuse(Corruption.duplicatePaths);
+  for (let i = 0; i < count && reader.reason === null; i++) {
+    const [field, text] = [reader.string(), reader.string()];
+    if (field === null || text === null) return;
+    if (!value.set(name, field, text)) reader.refuse(Corruption.duplicateFields);
+  }
+}
+
+function read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+  const count = reader.length();
+  if (reader.failed || count === 0) return reader.empty();
+  const isValid = () => !reader.failed && reader.reason === null;
+  const value = filled(keyspace.collections.viewer(Type.pathHash, PathHash).create(), (into) => {
+    for (let i = 0; i < count && isValid(); i++) readPath(reader, into);
+  });
+  if (!isValid()) {
+    value.free();
+    return NONE;
+  }
+  const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
+  const shape = { type: Type.pathHash, encoding: Encoding.pathHash, expireAtMs, access };
+  return keyspace.entries.createCollection(key, keyStart, keyEnd, shape, value.head);
+}
+
+export const PATH_HASH_FORMAT: ValueFormat = {
+  type: Type.pathHash,
+  rdbVersion: NEWEST_RDB_VERSION,
+  rdb: {
+    typeOf: () => RDB_PATH_HASH,
+    write: (keyspace, ref, out) => writeAll(rdbParts(keyspace.collection(ref, PathHash), out)),
+    freeze(keyspace, ref) {
+      const copy = frozen(keyspace, ref);
+      if (copy === null) return null;
+      let parts: Iterator<void> | undefined;
+      return {
+        writeSome(out) {
+          parts ??= rdbParts(copy, out);
+          return parts.next().done === true;
+        },
+        release: () => copy.free(),
+      };
+    },
+  },
+  readers: [[RDB_PATH_HASH, read]],
+  aof: {
+    write: (keyspace, ref, key, out) =>
+      writeAll(aofParts(keyspace.collection(ref, PathHash), key, out)),
+    freeze(keyspace, ref) {
+      const copy = frozen(keyspace, ref);
+      return copy && { parts: (key, out) => aofParts(copy, key, out), release: () => copy.free() };
+    },
+  },
+  digest(keyspace, ref, into) {
+    for (const path of keyspace.collection(ref, PathHash).withPrefix(NO_PREFIX)) {
+      const digest = new Digest();
+      digest.mix(path.name);
+      path.forEach((field, text) => {
+        digest.xorPair(field, text);
+      });
+      into.xorDigest(digest);
+    }
+  },
+};
