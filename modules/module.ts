@@ -6,6 +6,7 @@
  */
 import type { Call } from '../datatypes/command/call.js';
 import type { CommandExtras } from '../datatypes/command/command.js';
+import type { HashValue } from '../datatypes/hash/value.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
@@ -22,7 +23,12 @@ export type { Arena, Ref } from '../datatypes/store/arena.js';
 export { Collection } from '../datatypes/store/collection.js';
 export type { ModuleReader, ModuleWriter } from '../persistence/rdb/modules.js';
 export type { AofRequests } from '../persistence/values/aof-requests.js';
-export type { AuxiliaryData, ModuleDigest, ValueType } from '../persistence/values/module.js';
+export type {
+  AuxiliaryData,
+  AuxiliaryRequest,
+  ModuleDigest,
+  ValueType,
+} from '../persistence/values/module.js';
 export { refusal } from '../protocol/refusals/refusal.js';
 export type { ReplyWriter } from '../protocol/reply.js';
 export { key } from '../protocol/spec.js';
@@ -101,6 +107,10 @@ export interface ModuleHost<Settings = ModuleSettings> {
    * @param steps - Returns the function that writes the reply.
    */
   replyInSteps(call: Call, steps: Steps<(reply: ReplyWriter) => void>, limit?: TimeLimit): void;
+  /** Calls `keyChanged` now for what the running transaction or script has changed so far. */
+  reportKeyChanges(): void;
+  /** One of the server's own: a module's copy of the class would register its copy of the hash table's. @internal */
+  newHashReader(): HashValue;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
   /** Null without `cluster-enabled`. @internal */

@@ -19,7 +19,7 @@ import { RdbReader } from './rdb/reader.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { VALUE_READERS } from './values/formats.js';
-import { ModuleFormats } from './values/module.js';
+import { type AuxiliaryLoad, ModuleFormats } from './values/module.js';
 
 /** The file cannot be loaded. */
 export class RdbFailure extends Error {
@@ -59,6 +59,8 @@ export interface LoadOptions {
   readonly keyspace: Keyspace;
   /** Where the keys go. Default: the databases of the keyspace. */
   readonly databases?: readonly Database[];
+  /** Gets the auxiliary sections of modules, to be loaded later. Default: they are loaded at once. */
+  readonly auxiliaryLoads?: AuxiliaryLoad[];
   readonly listener: LoadListener;
   /** See `canReadRdbVersion`. */
   readonly relaxed: boolean;
@@ -324,7 +326,10 @@ export class RdbLoader {
   }
 
   private readModuleAux(): void {
-    const reason = this.options.keyspace.singleton(ModuleFormats).readAuxiliarySection(this.reader);
+    const { auxiliaryLoads, keyspace } = this.options;
+    const reason = keyspace
+      .singleton(ModuleFormats)
+      .readAuxiliarySection(this.reader, auxiliaryLoads);
     if (reason !== null) throw new RdbFailure(reason);
   }
 

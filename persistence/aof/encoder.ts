@@ -12,6 +12,7 @@ import type { FileMetadata, SnapshotEncoder } from '../rdb-encoder.js';
 import { AofRequests } from '../values/aof-requests.js';
 import { formatOf } from '../values/formats.js';
 import type { FrozenValue } from '../values/frozen-value.js';
+import { ModuleFormats } from '../values/module.js';
 
 export class AofEncoder extends AofRequests implements SnapshotEncoder {
   private readonly keyspace: Keyspace;
@@ -28,6 +29,11 @@ export class AofEncoder extends AofRequests implements SnapshotEncoder {
   head(facts: FileMetadata): void {
     if (this.annotates) this.out.raw(latin1(`#TS:${facts.createdAtSeconds}\r\n`));
     for (const library of facts.functionLibraries) this.request('FUNCTION', 'LOAD', library);
+    for (const { database, words } of this.keyspace.singleton(ModuleFormats).auxiliaryRequests()) {
+      if (database !== this.database) this.select(database);
+      this.begin(words.length);
+      for (const word of words) this.word(word);
+    }
     for (const { name, ranges } of facts.importedSlots) {
       const slots = ranges.flat().map(String);
       this.request('CLUSTER', 'SYNCSLOTS', 'ESTABLISH', 'NAME', name, 'SLOTSRANGE', ...slots);

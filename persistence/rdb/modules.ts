@@ -2,6 +2,7 @@
  * Module data in RDB files and DUMP payloads: the 64-bit id of a type, then parts that each begin with an opcode, then
  * the opcode 0. The opcodes let a server skip data that it does not understand.
  */
+import { copied } from '../../protocol/bytes/bytes.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import type { RdbReader } from './reader.js';
 import type { RdbWriter } from './writer.js';
@@ -113,6 +114,13 @@ export class ModuleReader {
       parts.values.push(value);
     }
     return null;
+  }
+
+  /** Makes the parts outlast the bytes that they were taken from. @internal */
+  copyStrings(): void {
+    for (const [i, value] of this.values.entries()) {
+      if (typeof value === 'object') this.values[i] = copied(value);
+    }
   }
 
   /** The number of parts that were not read yet. */

@@ -56,7 +56,18 @@ export interface AuxiliaryData {
   save(out: ModuleWriter): void;
   /** Called after the keys of the file are loaded. Throws if the data is invalid. */
   load(reader: ModuleReader, version: number): void;
+  /** The requests that make the data anew, before any key: for an AOF without RDB preamble, and `server.snapshot`. */
+  rewrite?(): readonly AuxiliaryRequest[];
 }
+
+export interface AuxiliaryRequest {
+  /** The number of the database to run it in. */
+  readonly database: number;
+  readonly words: readonly Uint8Array[];
+}
+
+/** Loads an auxiliary section that was read earlier. Returns why it cannot be loaded; null if it was. */
+export type AuxiliaryLoad = () => string | null;
 
 /** Sequences of parts. The order matters within a sequence, but not among sequences. Valkey: ValkeyModuleDigest. */
 export class ModuleDigest {
@@ -147,8 +158,17 @@ export class ModuleFormats {
     return out.finish();
   }
 
-  /** Reads an auxiliary section. Returns why it cannot be loaded; null if it was, or if `reader` has failed. */
-  readAuxiliarySection(reader: RdbReader): string | null {
+  /** As `auxiliarySections`, in the form of requests. */
+  auxiliaryRequests(): AuxiliaryRequest[] {
+    return [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
+  }
+
+  /**
+   * Reads an auxiliary section. Returns why it cannot be loaded; null if it was, or if `reader` has failed.
+   *
+   * @param later - Gets the loading instead, while the server still has its old data.
+   */
+  readAuxiliarySection(reader: RdbReader, later?: AuxiliaryLoad[]): string | null {
     const id = reader.length64();
     if (reader.failed) return null;
     const name = moduleTypeName(id);
@@ -158,13 +178,19 @@ export class ModuleFormats {
     }
     const parts = ModuleReader.take(reader);
     if (parts === null) return reader.failed ? null : unreadable(name, reader.reason);
-    try {
-      parts.unsigned();
-      data.load(parts, moduleTypeVersion(id));
-      return null;
-    } catch (error) {
-      return unreadable(name, error);
-    }
+    const load = () => {
+      try {
+        parts.unsigned();
+        data.load(parts, moduleTypeVersion(id));
+        return null;
+      } catch (error) {
+        return unreadable(name, error);
+      }
+    };
+    if (later === undefined) return load();
+    parts.copyStrings();
+    later.push(load);
+    return null;
   }
 }
 

@@ -2,7 +2,9 @@
  * Runs commands synchronously, for the server itself, and returns their replies as values. No other client can see this
  * one, and neither CLIENT PAUSE nor faults apply to it.
  */
+
 import type { Database } from '../../datatypes/keyspace/database.js';
+import { type AuxiliaryRequest, ModuleFormats } from '../../persistence/values/module.js';
 import { isBytes } from '../../protocol/checks.js';
 import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { encodeRequest, type RequestArgument } from '../../protocol/request-writer.js';
@@ -38,6 +40,11 @@ export class InternalClient extends ProcessTransport {
   /** The types of values that the server has, as TYPE names them. */
   get typeNames(): readonly string[] {
     return this.server.context.keyspace.typeNames;
+  }
+
+  /** The requests that make the data of modules anew that is in no key, such as search indexes. */
+  get auxiliaryRequests(): AuxiliaryRequest[] {
+    return this.server.context.keyspace.singleton(ModuleFormats).auxiliaryRequests();
   }
 
   /** Selects a database, by number, for the next commands. */

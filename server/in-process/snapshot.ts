@@ -1,4 +1,5 @@
 /** A copy of all data of a server, kept in memory. */
+import type { AuxiliaryRequest } from '../../persistence/values/module.js';
 import type { InternalClient } from './internal-client.js';
 
 interface SavedKey {
@@ -15,8 +16,14 @@ export class Snapshot {
   private readonly keys: readonly SavedKey[];
   /** The reply of FUNCTION DUMP; null when the server does not have this command. */
   private readonly functions: Uint8Array | null;
+  private readonly auxiliaryRequests: readonly AuxiliaryRequest[];
 
-  private constructor(keys: readonly SavedKey[], functions: Uint8Array | null) {
+  private constructor(
+    keys: readonly SavedKey[],
+    functions: Uint8Array | null,
+    auxiliaryRequests: readonly AuxiliaryRequest[],
+  ) {
+    this.auxiliaryRequests = auxiliaryRequests;
     this.keys = keys;
     this.functions = functions;
   }
@@ -34,7 +41,7 @@ export class Snapshot {
     }
     client.select(0);
     const functions = client.hasCommand('function|dump') ? client.run('FUNCTION', 'DUMP') : null;
-    return new Snapshot(keys, functions as Uint8Array | null);
+    return new Snapshot(keys, functions as Uint8Array | null, client.auxiliaryRequests);
   }
 
   /** Number of keys. */
@@ -47,6 +54,11 @@ export class Snapshot {
     if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
     if (this.functions !== null) client.run('FUNCTION', 'RESTORE', this.functions, 'FLUSH');
     let selected = 0;
+    for (const { database, words } of this.auxiliaryRequests) {
+      client.select(database);
+      selected = database;
+      client.runAll(words);
+    }
     for (const { db, key, payload, expireAtMs } of this.keys) {
       if (db !== selected) client.select(db);
       selected = db;

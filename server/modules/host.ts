@@ -1,5 +1,7 @@
 /** What a server gives one of its modules. */
+
 import type { Call } from '../../datatypes/command/call.js';
+import { HashValue } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Caller, ModuleHost, Steps, TimeLimit } from '../../modules/module.js';
 import type { ClientCall } from '../clients/call.js';
@@ -8,6 +10,7 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
 import { UserCaller } from './caller.js';
+import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
 import { Scheduler, type Waiter } from './scheduler.js';
 
@@ -22,11 +25,20 @@ export class Host implements ModuleHost<unknown> {
   readonly scheduler: Scheduler;
   readonly cluster: ClusterMembership | null;
 
+  readonly reportKeyChanges: () => void;
+
   private readonly name: string;
   private readonly context: ServerContext;
   private readonly parts: HostParts;
 
-  constructor(context: ServerContext, parts: HostParts, name: string, args: readonly string[]) {
+  constructor(
+    context: ServerContext,
+    parts: HostParts,
+    name: string,
+    args: readonly string[],
+    keyEvents: KeyEvents,
+  ) {
+    this.reportKeyChanges = () => keyEvents.unitEnded();
     this.context = context;
     this.parts = parts;
     this.name = name;
@@ -43,6 +55,10 @@ export class Host implements ModuleHost<unknown> {
 
   secretBytes(count: number): Uint8Array {
     return Buffer.from(this.context.secrets.hex(2 * count), 'hex');
+  }
+
+  newHashReader(): HashValue {
+    return new HashValue();
   }
 
   callerOf(call: Call): Caller {

@@ -64,7 +64,7 @@ export class Modules implements ModuleTraffic {
   /** Imports a file, whose default export is a module. A relative path starts at `dir`, not at a shard's folder. */
   async import(path: string): Promise<AnyModule> {
     if (/\.(so|dylib)$/.test(path)) {
-      const names = BUILT_IN_MODULES.join(' and ');
+      const names = BUILT_IN_MODULES.join(', ');
       throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
     }
     const { config } = this.context;
@@ -172,7 +172,8 @@ export class Modules implements ModuleTraffic {
     const { keyspace } = context;
     const { module } = source;
     const args = source.args.map((arg) => Buffer.from(arg, 'latin1').toString());
-    const host = new Host(context, this.parts, module.name, args);
+    this.keyEvents ??= new KeyEvents(context);
+    const host = new Host(context, this.parts, module.name, args, this.keyEvents);
     const formats = keyspace.singleton(ModuleFormats);
     const typeCount = keyspace.typeNames.length;
     let state: ModuleState;
@@ -193,7 +194,6 @@ export class Modules implements ModuleTraffic {
         commandOf(module, one, (command, call) => command.run(call, host, state)),
       ),
     );
-    this.keyEvents ??= new KeyEvents(context);
     this.keyEvents.add(state);
     this.loaded = [...this.loaded, { ...source, host, state }];
     if (state.peer !== undefined) host.cluster?.join(state.peer);

@@ -7,6 +7,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { readFully } from '../../persistence/disk.js';
 import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
 import { systemErrorText } from '../../persistence/strerror.js';
+import type { AuxiliaryLoad } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { codeOf, traceOf } from '../../protocol/thrown.js';
 import { filePath } from '../config/file-path.js';
@@ -43,6 +44,7 @@ export interface LoadedData {
   readonly databases: readonly Database[];
   /** The source of each function library. */
   readonly functionLibraries: string[];
+  readonly auxiliaryLoads: AuxiliaryLoad[];
 }
 
 /** Auxiliary fields of RDB files that this server does not use. */
@@ -251,7 +253,10 @@ export class Loading {
     const { rdbVersionCheck, rdbchecksum } = config.values;
     const loader = new RdbLoader({
       keyspace,
-      ...(rules.tempData && { databases: rules.tempData.databases }),
+      ...(rules.tempData && {
+        databases: rules.tempData.databases,
+        auxiliaryLoads: rules.tempData.auxiliaryLoads,
+      }),
       listener: this.listener(rules),
       relaxed: rdbVersionCheck === 'relaxed',
       verifiesChecksum: rdbchecksum && !keyspace.skipsChecksums,

@@ -35,7 +35,7 @@ export class DisklessLoad implements RdbReceiver {
     const isSwapDb = context.config.values.replDisklessLoad === 'swapdb';
     if (isSwapDb) {
       const databases = keyspace.databases.map(({ id }) => new Database(keyspace, id));
-      this.tempData = { databases, functionLibraries: [] };
+      this.tempData = { databases, functionLibraries: [], auxiliaryLoads: [] };
     } else context.dataset.beginReplace();
     log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     // Async loading serves reads from the old dataset, which is safe only if that is an earlier state of the new.
@@ -122,6 +122,12 @@ export class DisklessLoad implements RdbReceiver {
       }
       context.log.notice('PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB');
       this.swapIn(tempData.databases);
+      for (const load of tempData.auxiliaryLoads) {
+        const reason = load();
+        if (reason === null) continue;
+        context.log.warning(reason);
+        throw new LoadFailure(false);
+      }
       context.log.notice('PRIMARY <-> REPLICA sync: Discarding old DB in background');
     }
   }
