@@ -11,6 +11,8 @@ export interface BenchOptions {
   readonly memoryKeys: number;
   /** The number of keys inserted while the longest wait is measured, and the most with which requests are. */
   readonly growthKeys: number;
+  /** Chooses the keys and requests of the loads of applications. */
+  readonly seed: number;
   /** Collects the results of loads. */
   readonly summary: Summary;
 }
@@ -41,18 +43,19 @@ export function readOptions(names: readonly string[]): {
   readonly selected: readonly string[];
 } {
   const program = new Command('bench')
-    .description('Compares this server with the real one. Nothing is asserted.')
+    .description('Compares this server with Valkey. Nothing is asserted.')
     .argument('[benchmark...]', `which of: ${names.join(', ')}`)
     .option('--quick', 'fewer rounds and requests')
     .option('--rounds <count>', 'rounds of each benchmark', positive)
     .option('--requests <count>', 'requests of each round', positive)
     .option('--growth-keys <count>', 'the most keys while a table grows', positive)
+    .option('--seed <number>', 'of the loads of applications', positive)
     .parse();
   const { quick, ...given } = program.opts<Partial<BenchOptions> & { quick?: true }>();
   const unknown = program.args.find((name) => !names.includes(name));
   if (unknown !== undefined) program.error(`error: no benchmark is called '${unknown}'`);
   return {
-    options: { ...(quick ? QUICK : FULL), ...given, summary: new Summary() },
+    options: { seed: 1, ...(quick ? QUICK : FULL), ...given, summary: new Summary() },
     selected: program.args,
   };
 }

@@ -51,6 +51,10 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? Number.NaN) + upper) / 2;
 }
 
+export function geometricMean(values: readonly number[]): number {
+  return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
+}
+
 function row(name: string, ours: string, real: string, ratio: string, spread: string): string {
   const cells = [ours, real, ratio].map((cell) => cell.padStart(12)).join('');
   return `  ${name.padEnd(30)}${cells}   ${spread}`.trimEnd();

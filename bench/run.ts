@@ -1,6 +1,8 @@
-/** `npm run bench`: runs each benchmark on this server and on the real one. */
+/** `npm run bench`: runs each benchmark on this server and on Valkey. */
 
+import { availableParallelism, cpus } from 'node:os';
 import { appendOnly } from './append-only.js';
+import { applications } from './applications.js';
 import { cache } from './cache.js';
 import { cacheMemory } from './cache-memory.js';
 import { cluster } from './cluster.js';
@@ -32,6 +34,7 @@ import { threads } from './threads.js';
 import { wakingClients } from './waking-clients.js';
 
 const BENCHMARKS = {
+  applications,
   pipelined,
   'one-at-a-time': oneAtATime,
   threads,
@@ -70,9 +73,8 @@ const names = [
 ];
 const { options, selected } = readOptions(names);
 const isSelected = (name: string) => selected.length === 0 || selected.includes(name);
-console.log(
-  `${options.rounds} rounds of ${options.requests.toLocaleString('en')} requests; Node ${process.version}`,
-);
+console.log(`${cpus()[0]?.model.trim()}, ${availableParallelism()} cores; Node ${process.version}`);
+console.log(`${options.rounds} rounds of ${options.requests.toLocaleString('en')} requests`);
 for (const [name, run] of Object.entries(BENCHMARKS)) {
   if (isSelected(name)) await run(options);
 }

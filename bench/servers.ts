@@ -1,7 +1,7 @@
 /** Starts the two compared servers as child processes, without save points. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../tests/helpers/ports.js';
@@ -27,11 +27,11 @@ export function reference(): Reference {
   const found = findReference();
   if (found) return found;
   throw new Error(
-    'Cannot compare: the real server must be on PATH, or in the bin folder of $VALKEY_REFERENCE: it is in neither',
+    'Cannot compare: valkey-server must be on PATH, or in the bin folder of $VALKEY_REFERENCE: it is in neither',
   );
 }
 
-/** Our server, then the real one. */
+/** Our server, then Valkey. */
 export function contestants(): readonly [Contestant, Contestant] {
   return [
     { name: 'valkey-ts', command: [process.execPath, MAIN] },
@@ -39,7 +39,7 @@ export function contestants(): readonly [Contestant, Contestant] {
   ];
 }
 
-/** Our server with `turn-watch.ts`, then the real one. */
+/** Our server with `turn-watch.ts`, then Valkey. */
 export function watchedContestants(): readonly [Contestant, Contestant] {
   const [ours, real] = contestants();
   const [program, ...args] = ours.command;
@@ -95,6 +95,14 @@ export class MeasuredServer {
   /** The CPU time used so far by all threads, in microseconds. */
   cpuMicros(): number {
     return this.microsIn(`/proc/${this.child.pid}/stat`);
+  }
+
+  /** As `cpuMicros`, but not rounded to hundredths of a second, and without threads that have ended. */
+  exactCpuMicros(): number {
+    const folder = `/proc/${this.child.pid}/task`;
+    const nanosOf = (thread: string) =>
+      Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10);
+    return readdirSync(folder).reduce((sum, thread) => sum + nanosOf(thread), 0) / 1000;
   }
 
   /** As `cpuMicros`, of the thread that runs commands. */

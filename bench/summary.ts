@@ -1,5 +1,5 @@
 /** The figures of a whole run in a few lines: the means of all loads, and those in which this server is behind. */
-import { type Measure, median, ratiosOf } from './report.js';
+import { geometricMean, type Measure, median, ratiosOf } from './report.js';
 
 type Rounds = Pick<Measure, 'ours' | 'real'>;
 
@@ -10,11 +10,14 @@ interface Line {
   readonly cpu: number;
 }
 
-const geometricMean = (values: readonly number[]) =>
-  Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
-
 export class Summary {
   private readonly lines: Line[] = [];
+  private readonly headlines: string[] = [];
+
+  /** Adds a line that comes before the means of single commands. */
+  addHeadline(text: string): void {
+    this.headlines.push(text);
+  }
 
   /** @param perSecond - Requests, or what else the load counts. @param cpu - The time for each of them. */
   add(name: string, perSecond: Rounds, cpu: Rounds): void {
@@ -25,9 +28,10 @@ export class Summary {
   print(): void {
     const { lines } = this;
     if (lines.length < 2) return;
+    for (const text of this.headlines) console.log(`\n${text}`);
     const mean = (figure: 'throughput' | 'cpu') =>
       geometricMean(lines.map((line) => line[figure])).toFixed(2);
-    console.log(`\nGeometric means of ${lines.length} loads`);
+    console.log(`\nGeometric means of ${lines.length} loads of single commands`);
     console.log(`  throughput, valkey-ts ÷ Valkey: ${mean('throughput')}`);
     console.log(`  CPU time, Valkey ÷ valkey-ts:   ${mean('cpu')}`);
     const behind = lines.filter(({ throughput }) => throughput < 1);
