@@ -90,7 +90,7 @@ export class LuaEngine implements ScriptEngine {
   private run(first: boolean): boolean {
     const { machine } = this;
     const { main } = machine;
-    const [stop] = main.frames;
+    const stop = main.frames[0];
     if (stop === undefined) throw new Error('Cannot run: the main thread has no frame');
     this.paused = false;
     try {

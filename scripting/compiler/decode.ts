@@ -67,7 +67,7 @@ const JUMPS: Readonly<Record<string, number>> = {
 /** Decodes the size in a table constructor: a byte with a mantissa of three bits and an exponent of five. */
 function sizeOf(byte: number): number {
   const exponent = byte >> 3;
-  return exponent === 0 ? byte : ((byte & 7) + 8) * 2 ** (exponent - 1);
+  return exponent === 0 ? byte : ((byte & 7) + 8) << (exponent - 1);
 }
 
 class Decoder {

@@ -61,8 +61,9 @@ export function newTable(machine: Machine, arraySize: number, nodes: number): Ta
 /** Checks and prepares a numeric `for`. Its first value, limit and step are on the stack from `at` on. */
 export function prepareFor(thread: Thread, at: number): void {
   const { stack } = thread;
-  const numbers = [toNumber(stack[at]), toNumber(stack[at + 1]), toNumber(stack[at + 2])];
-  const [first, limit, step] = numbers;
+  const first = toNumber(stack[at]);
+  const limit = toNumber(stack[at + 1]);
+  const step = toNumber(stack[at + 2]);
   if (first === undefined) throw failure(thread, "'for' initial value must be a number");
   if (limit === undefined) throw failure(thread, "'for' limit must be a number");
   if (step === undefined) throw failure(thread, "'for' step must be a number");
@@ -88,11 +89,10 @@ export function setList(machine: Machine, thread: Thread, at: number, i: Instruc
 export function makeClosure(thread: Thread, parent: Closure, base: number, child: number): Closure {
   thread.machine.allocate(Bytes.closure);
   const code = parent.code.children[child] as Closure['code'];
-  const upvalues: Upvalue[] = [];
-  for (const { inStack, index: at } of code.upvalues) {
-    const shared = inStack ? thread.findUpvalue(base + at) : parent.upvalues[at];
-    upvalues.push(shared ?? new Upvalue([undefined], 0));
-  }
+  const upvalues = code.upvalues.map(({ inStack, index }) => {
+    const shared = inStack ? thread.findUpvalue(base + index) : parent.upvalues[index];
+    return shared ?? new Upvalue([undefined], 0);
+  });
   return new Closure(code, parent.environment, upvalues);
 }
 

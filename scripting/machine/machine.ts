@@ -66,6 +66,8 @@ export class Machine {
   memoryInUse: () => number = () => 0;
   /** The frame at which the innermost `run` ends. */
   private stop: Frame | null = null;
+  /** Counts the scripts that have begun, modulo 2^30. */
+  private runs = 0;
   private addresses = 0;
   private bytesSinceCheck = 0;
   private readonly objectAddresses = new WeakMap<object, number>();
@@ -270,7 +272,7 @@ export class Machine {
   runIfHot(thread: Thread, code: Code, region: Region): number {
     if (this.stepper !== null) return Outcome.stopped;
     if (region.entries < this.hotEntries) {
-      region.entries++;
+      region.count(this.runs);
       return Outcome.stopped;
     }
     if (region.translation === null) {
@@ -287,6 +289,7 @@ export class Machine {
 
   /** Prepares for a new script, whose function must be pushed next as the first value of `main`. */
   begin(): void {
+    this.runs = (this.runs + 1) & 0x3fff_ffff;
     this.thread = this.main;
     this.main.status = 'running';
     this.budget = this.interval;

@@ -322,7 +322,7 @@ function joinRun(machine: Machine, thread: Thread, first: number, last: number):
   let text = '';
   for (let i = from; i <= last; i++) {
     const piece = stack[i];
-    text += typeof piece === 'number' ? formatNumber(piece) : String(piece);
+    text += typeof piece === 'number' ? formatNumber(piece) : (piece as string);
   }
   machine.charge(text.length);
   if (text.length >= LONG_STRING) {

@@ -22,10 +22,20 @@ export const Outcome = {
  */
 export type Translation = (thread: Thread, nesting: number) => number;
 
+/**
+ * Code that a script passes only a few times, like that of job queues and locks, spends its time in commands. A
+ * translation gains it a few percent, and takes V8 seconds for a library of scripts: so such entries count for little.
+ */
+const FEW_ENTRIES = 8;
+const WORTH_OF_FEW = 1 / 128;
+
 /** The instructions from `start` until before `end`. Only the first is a way in. */
 export class Region {
-  /** How often the interpreter has come to its start, until it was hot. */
-  entries = 0;
+  /** How often the interpreter has come to its start, until it was hot. See `count` for what an entry is worth. */
+  entries = -0;
+  /** The last run of a script in which it was entered, and how often. */
+  private run = 0;
+  private entriesInRun = 0;
   /** How often in a row its translation has stopped before the first call or iteration. */
   falseStarts = 0;
   translation: Translation | null = null;
@@ -35,6 +45,15 @@ export class Region {
   constructor(start: number, end: number) {
     this.start = start;
     this.end = end;
+  }
+
+  /** Counts an entry. @param run - Tells the running script from those before it. */
+  count(run: number): void {
+    if (run !== this.run) {
+      this.run = run;
+      this.entriesInRun = 0;
+    }
+    this.entries += ++this.entriesInRun > FEW_ENTRIES ? 1 : WORTH_OF_FEW;
   }
 }
 

@@ -400,7 +400,7 @@ export class Table {
       throw new RangeError('Cannot grow a table: memory is short');
     }
     const oldSize = array.length - 1;
-    const spilled = oldSize > arraySize ? array.splice(arraySize + 1) : [];
+    const spilled = oldSize > arraySize ? array.splice(arraySize + 1) : NO_KEYS;
     while (array.length <= arraySize) array.push(undefined);
     this.allocate(nodes);
     for (let i = 0; i < spilled.length; i++) {

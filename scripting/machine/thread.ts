@@ -229,16 +229,16 @@ export class Thread extends ValueStack {
       if (each.index === index) return each;
     }
     const made = new Upvalue(this.stack, index);
-    open.splice(at + 1, 0, made);
+    for (let i = open.length; i > at + 1; i--) open[i] = open[i - 1] as Upvalue;
+    open[at + 1] = made;
     return made;
   }
 
   /** Detaches the upvalues of all registers from `level` on, which then have their own copies of the values. */
   closeUpvalues(level: number): void {
     const { open } = this;
-    for (let last = open.at(-1); last !== undefined && last.index >= level; last = open.at(-1)) {
-      last.close();
-      open.pop();
+    while (open.length > 0 && (open[open.length - 1] as Upvalue).index >= level) {
+      (open.pop() as Upvalue).close();
     }
   }
 

@@ -109,7 +109,10 @@ function evalCommand(variant: Variant): Command {
 function readEval(call: ServerCall): { keyCount: number; script: Script } {
   const { scripts } = call.server;
   const keyCount = readKeyCount(call, NOT_AN_INTEGER);
-  return { keyCount, script: scripts.findOrCompile(scripts.args.text(call.request, 1), false) };
+  const script =
+    scripts.cache.findByBodyIn(call.buffer, call.start(1), call.end(1)) ??
+    scripts.findOrCompile(scripts.args.text(call.request, 1), false);
+  return { keyCount, script };
 }
 
 function evalshaCommand(variant: Variant): Command {

@@ -55,9 +55,8 @@ function mayExceedMaxmemory({ flags, hasWritten }: ScriptRun): boolean {
   return hasWritten || (flags !== null && (flags & ScriptFlag.allowOom) !== 0);
 }
 
-/** Formats a number as an argument: with all digits, and ignoring the sign of zero and NaN. */
+/** Formats a number as an argument: with all digits, and ignoring the sign of NaN. */
 function numberArgument(value: number): string {
-  if (value === 0) return '0';
   // NaN is negative on x86, so C prints `-nan`.
   return Number.isNaN(value) ? '-nan' : formatDouble(value);
 }
@@ -235,12 +234,11 @@ export class ScriptCalls {
     if (top === base) return SCRIPT_CALL_WITHOUT_COMMAND;
     for (let i = base; i < top; i++) {
       const value = stack[i];
-      let text: string;
-      if (typeof value === 'string') text = value;
-      else if (typeof value === 'number') text = numberArgument(value);
-      else return SCRIPT_ARGUMENT_TYPE;
       const start = args.used;
-      args.text(text);
+      if (typeof value === 'string') args.text(value);
+      else if (typeof value !== 'number') return SCRIPT_ARGUMENT_TYPE;
+      else if (Number.isSafeInteger(value)) args.integer(value);
+      else args.text(numberArgument(value));
       request.push(start, args.used);
     }
     request.bytes = args.bytes;

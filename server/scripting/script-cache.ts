@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { ByteViews } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, equalWords, viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { bytesOf } from '../../scripting/compiler/code-size.js';
 import type { Closure } from '../../scripting/machine/values.js';
@@ -16,6 +16,9 @@ export const SHA_LENGTH = 40;
 const MAX_FROM_EVAL = 500;
 /** Measured memory of a cached script, apart from source and compiled code. */
 const SCRIPT_BYTES = 550;
+/** How many bodies of recent EVALs are kept as bytes, a power of two; and the length of the longest. */
+const RECENT_SLOTS = 16;
+const MAX_RECENT_BYTES = 2048;
 
 export interface Script {
   readonly sha: string;
@@ -28,6 +31,11 @@ export interface Script {
   readonly flags: number | null;
   /** Whether it was loaded by SCRIPT LOAD, and so is never evicted. */
   isPinned: boolean;
+}
+
+interface RecentScript {
+  readonly script: Script;
+  readonly body: DataView;
 }
 
 export function sha1Of(body: string): string {
@@ -72,6 +80,8 @@ export class ScriptCache {
   private readonly byBody = new Map<string, Script>();
   /** Scripts found by EVALSHA, by `prefixOf` their SHA-1, so that most lookups create no string. */
   private readonly byPrefix = new Map<number, Script>();
+  /** Scripts found by EVAL, by the length of their body: to compare it is quicker than to make and hash a string. */
+  private readonly recent: (RecentScript | null)[] = new Array(RECENT_SLOTS).fill(null);
   private readonly views = new ByteViews();
   private bytes = 0;
 
@@ -114,6 +124,26 @@ export class ScriptCache {
     return script;
   }
 
+  /** Like `findByBody`, for `bytes[start, end)`. */
+  findByBodyIn(bytes: Uint8Array, start: number, end: number): Script | undefined {
+    const length = end - start;
+    const slot = length & (RECENT_SLOTS - 1);
+    const recent = this.recent[slot];
+    if (
+      recent?.script.body.length === length &&
+      equalWords(recent.body, 0, this.views.of(bytes), start, length)
+    ) {
+      if (!recent.script.isPinned) this.fromEval.get(recent.script.sha);
+      return recent.script;
+    }
+    const script = this.findByBody(toLatin1(bytes, start, end));
+    // A slot keeps its script: two that took turns in it would copy their bodies at each call.
+    if (script !== undefined && recent === null && length <= MAX_RECENT_BYTES) {
+      this.recent[slot] = { script, body: viewOf(latin1(script.body)) };
+    }
+    return script;
+  }
+
   add(script: Script): void {
     this.byBody.set(script.body, script);
     this.bytes += script.memoryBytes;
@@ -133,6 +163,7 @@ export class ScriptCache {
     this.loaded.clear();
     this.byBody.clear();
     this.byPrefix.clear();
+    this.recent.fill(null);
     this.fromEval.clear();
     this.bytes = 0;
   }
@@ -143,6 +174,8 @@ export class ScriptCache {
     this.byBody.delete(script.body);
     const prefix = prefixOf(script.digits, 0);
     if (this.byPrefix.get(prefix) === script) this.byPrefix.delete(prefix);
+    const slot = script.body.length & (RECENT_SLOTS - 1);
+    if (this.recent[slot]?.script === script) this.recent[slot] = null;
     this.bytes -= script.memoryBytes;
   }
 }

@@ -1,10 +1,11 @@
 /** Hot functions and loops are translated to JavaScript. Scripts must not notice. */
+
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import type { Code } from '../../scripting/machine/code.js';
-import { INTERPRETED, Outcome } from '../../scripting/machine/region.js';
+import { INTERPRETED, Outcome, Region } from '../../scripting/machine/region.js';
 import { js } from '../../scripting/translator/source.js';
 import { translate } from '../../scripting/translator/translator.js';
 import { runSize } from '../helpers/long-run.js';
@@ -149,4 +150,14 @@ t.test('scripts are interpreted in a process that forbids code from strings', as
     console.log(engine.result, script.code.body.translation.name);`;
   const flags = ['--disallow-code-generation-from-strings', '--input-type=module', '-e', program];
   t.equal(execFileSync(process.execPath, flags, { encoding: 'utf8' }), '45 INTERPRETED\n');
+});
+
+t.test('a region gets hot by repetition within a script, and only slowly by runs', async (t) => {
+  const [repeated, passed] = [new Region(0, 1), new Region(0, 1)];
+  for (let i = 1; i <= 1280; i++) {
+    repeated.count(1);
+    passed.count(i);
+  }
+  t.ok(repeated.entries > 1270);
+  t.equal(passed.entries, 10);
 });

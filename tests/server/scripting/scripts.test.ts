@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -301,6 +302,24 @@ t.test('two servers in one process do not share scripts', async (t) => {
   t.same(await other.call('SCRIPT', 'EXISTS', sha), [0]);
   t.equal(await refusalOf(other.call('EVALSHA', sha, '0')), NO_SCRIPT);
   t.equal(await other.call('EVAL', 'return "only here"', '0'), 'only here');
+});
+
+t.test('EVAL tells bodies of one length apart, and compiles a dropped one again', async (t) => {
+  const { call } = await startServer(t);
+  const results = [];
+  for (const digit of [1, 1, 1, 2, 1, 2]) results.push(await call('EVAL', `return ${digit}`, '0'));
+  t.same(results, [1, 1, 1, 2, 1, 2]);
+  const sha = createHash('sha1').update('return 1').digest('hex');
+  const evictAll = async () => {
+    for (let i = 100; i < 600; i++) await call('EVAL', `return ${i}`, '0');
+  };
+  for (const drop of [() => call('SCRIPT', 'FLUSH'), evictAll]) {
+    await call('EVAL', 'return 1', '0');
+    await drop();
+    t.same(await call('SCRIPT', 'EXISTS', sha), [0]);
+    await call('EVAL', 'return 1', '0');
+    t.same(await call('SCRIPT', 'EXISTS', sha), [1]);
+  }
 });
 
 t.test('SCRIPT LOAD of a script sent by EVAL before protects it from eviction', async (t) => {
