@@ -34,7 +34,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   private state: Int32Array = new Int32Array(TREE_STATE);
   private at = 0;
   /** The hash that `find` looked up, and the element it found. */
-  private foundHash = 0;
+  private foundHash = NaN;
   private found: Ref = NONE;
   private readonly tree: ScoreTree;
   private readonly memory: CollectionMemory;
@@ -197,9 +197,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   }
 
   rankOfFound(): number {
-    const { elements, found } = this;
-    const score = elements.score(found);
-    return this.tree.rank(score, elements.page(found), elements.start(found), elements.end(found));
+    return this.tree.rankOf(this.elements.score(this.found), this.found);
   }
 
   walk(rank: number, count: number, backwards: boolean, visit: MemberVisitor): void {

@@ -29,7 +29,8 @@ const COUNT_BYTE = 4;
 const FIRST_SLOT_BYTE = 8;
 const LEAF_SLOT_BYTES = 12;
 const INNER_SLOT_BYTES = 20;
-const INNER_SLOT_WORDS = INNER_SLOT_BYTES / 4;
+const LEAF_SLOT_WORDS = LEAF_SLOT_BYTES >> 2;
+const INNER_SLOT_WORDS = INNER_SLOT_BYTES >> 2;
 
 // The parts of a slot.
 const ELEMENT_BYTE = 8;
@@ -279,6 +280,34 @@ export abstract class ScoreTreeNodes {
   protected setChild(node: Ref, slot: number, child: Ref): void {
     const at = innerSlotByte(node, slot) + CHILD_BYTE;
     this.arena.views[node >>> 16]!.setUint32(at, child, true);
+  }
+
+  /** The number of slots of a node with a score below `score`, or up to it if `inclusive`. */
+  protected slotsBelow(node: Ref, level: number, score: number, inclusive: boolean): number {
+    const view = this.arena.views[node >>> 16]!;
+    const first = slotByte(node, 0, level);
+    const step = slotBytes(level);
+    let low = 0;
+    let high = view.getInt32(byteOf(node) + COUNT_BYTE, true);
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const own = view.getFloat64(first + middle * step, true);
+      if (own < score || (inclusive && own === score)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** The slot of a leaf that has an element; -1 if none has. */
+  protected slotOfElement(leaf: Ref, element: Ref): number {
+    const words = this.arena.words[leaf >>> 16]!;
+    const first = (slotByte(leaf, 0, 0) + ELEMENT_BYTE) >> 2;
+    const slots = this.slotCount(leaf);
+    const wanted = element | 0;
+    for (let slot = 0; slot < slots; slot++) {
+      if (words[first + slot * LEAF_SLOT_WORDS] === wanted) return slot;
+    }
+    return -1;
   }
 
   /** The number of elements below the slots of an inner node that come before `slot`. */

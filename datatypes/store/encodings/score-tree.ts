@@ -15,7 +15,6 @@
  * Source: order-statistics trees, Cormen et al., "Introduction to Algorithms"; Comer, "The Ubiquitous B-Tree"
  * (1979).
  */
-import { compareBytes } from '../../../protocol/bytes/bytes.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import { ScoreTreeNodes, slotsAt } from './score-tree-nodes.js';
 import { ScoredElements } from './scored-elements.js';
@@ -41,10 +40,8 @@ export class ScoreTree extends ScoreTreeNodes {
 
   /** Adds an element that is not in the tree. */
   insert(score: number, element: Ref): void {
-    const { elements } = this;
     if (this.root === NONE) this.root = this.newRoot();
-    const start = elements.start(element);
-    this.descend(score, elements.page(element), start, elements.end(element));
+    this.pathSlots[0] = this.search(this.descendToLeaf(score, element), 0, score, element);
     this.insertAtPath(score, element);
   }
 
@@ -85,12 +82,7 @@ export class ScoreTree extends ScoreTreeNodes {
 
   /** Removes an element that is in the tree with `score`. */
   remove(score: number, element: Ref): void {
-    const { elements } = this;
-    const start = elements.start(element);
-    this.descend(score, elements.page(element), start, elements.end(element));
-    if (this.elementAt(this.pathNodes[0]!, this.pathSlots[0]!, 0) !== element) {
-      throw new Error('Cannot remove an element: it is not in the tree');
-    }
+    this.descendTo(score, element);
     this.removeAtPath();
   }
 
@@ -170,21 +162,15 @@ export class ScoreTree extends ScoreTreeNodes {
   /** Changes the score of an element, both in the tree, where it has `score`, and in its block. */
   rescore(score: number, element: Ref, next: number): void {
     const { elements } = this;
-    const page = elements.page(element);
-    const start = elements.start(element);
-    const end = elements.end(element);
-    this.descend(score, page, start, end);
+    this.descendTo(score, element);
     const leaf = this.pathNodes[0]!;
     const slot = this.pathSlots[0]!;
     // Unless the leaf is the whole tree, other nodes know its first element, and the next leaf may begin with a lower
     // one.
     const isAlone = this.height === 0;
-    const isAbove =
-      slot === 0 ? isAlone : this.compare(leaf, slot - 1, 0, next, page, start, end) < 0;
+    const isAbove = slot === 0 ? isAlone : this.compare(leaf, slot - 1, next, element) < 0;
     const isBelow =
-      slot + 1 === this.slotCount(leaf)
-        ? isAlone
-        : this.compare(leaf, slot + 1, 0, next, page, start, end) > 0;
+      slot + 1 === this.slotCount(leaf) ? isAlone : this.compare(leaf, slot + 1, next, element) > 0;
     if (isAbove && isBelow) {
       this.write(0, leaf, slot, next, element);
       elements.setScore(element, next);
@@ -195,10 +181,9 @@ export class ScoreTree extends ScoreTreeNodes {
     this.insert(next, element);
   }
 
-  /** Counts the elements before a score and member, `bytes[start, end)`, which need not be in the tree. */
-  rank(score: number, bytes: Uint8Array, start: number, end: number): number {
-    if (this.root === NONE) return 0;
-    this.descend(score, bytes, start, end);
+  /** Counts the elements before one that is in the tree with `score`. */
+  rankOf(score: number, element: Ref): number {
+    this.descendTo(score, element);
     let rank = this.pathSlots[0]!;
     for (let level = 1; level <= this.height; level++) {
       rank += this.countBefore(this.pathNodes[level]!, this.pathSlots[level]!);
@@ -212,14 +197,7 @@ export class ScoreTree extends ScoreTreeNodes {
     if (node === NONE) return 0;
     let rank = 0;
     for (let level = this.height; ; level--) {
-      let low = 0;
-      let high = this.slotCount(node);
-      while (low < high) {
-        const middle = (low + high) >>> 1;
-        const own = this.scoreAt(node, middle, level);
-        if (own < score || (inclusive && own === score)) low = middle + 1;
-        else high = middle;
-      }
+      const low = this.slotsBelow(node, level, score, inclusive);
       if (level === 0) return rank + low;
       if (low === 0) return rank;
       rank += this.countBefore(node, low - 1);
@@ -338,46 +316,49 @@ export class ScoreTree extends ScoreTreeNodes {
     this.size = 0;
   }
 
-  /** Sets the path to the first element that does not come before a score and member. */
-  private descend(score: number, bytes: Uint8Array, start: number, end: number): void {
+  /**
+   * Sets the path to an element that is in the tree with `score`. In its leaf it is found by its reference: to compare
+   * members of equal score would wait for the memory of each.
+   */
+  private descendTo(score: number, element: Ref): void {
+    const slot = this.slotOfElement(this.descendToLeaf(score, element), element);
+    if (slot < 0) throw new Error('Cannot find an element: it is not in the tree');
+    this.pathSlots[0] = slot;
+  }
+
+  /** Sets the path down to the leaf in which an element with `score` is, or belongs. Returns the leaf. */
+  private descendToLeaf(score: number, element: Ref): Ref {
     let node = this.root;
-    for (let level = this.height; ; level--) {
-      let low = 0;
-      let high = this.slotCount(node);
-      while (low < high) {
-        const middle = (low + high) >>> 1;
-        const order = this.compare(node, middle, level, score, bytes, start, end);
-        // In inner nodes, the last child is searched that does not begin after them.
-        if (order < 0 || (order === 0 && level > 0)) low = middle + 1;
-        else high = middle;
-      }
+    for (let level = this.height; level > 0; level--) {
+      const slot = Math.max(this.search(node, level, score, element) - 1, 0);
       this.pathNodes[level] = node;
-      if (level === 0) {
-        this.pathSlots[0] = low;
-        return;
-      }
-      const slot = low === 0 ? 0 : low - 1;
       this.pathSlots[level] = slot;
       node = this.childAt(node, slot);
     }
+    this.pathNodes[0] = node;
+    return node;
   }
 
-  /** Compares the element of a slot to a score and member: returns a number below, at or above 0. */
-  private compare(
-    node: Ref,
-    slot: number,
-    level: number,
-    score: number,
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-  ): number {
-    const own = this.scoreAt(node, slot, level);
-    if (own !== score) return own < score ? -1 : 1;
+  /** Counts the slots of a node that come before an element with `score`, or have that very element. */
+  private search(node: Ref, level: number, score: number, element: Ref): number {
+    let high = this.slotsBelow(node, level, score, true);
+    if (high === 0 || this.scoreAt(node, high - 1, level) !== score) return high;
     const { elements } = this;
-    const element = this.elementAt(node, slot, level);
-    const page = elements.page(element);
-    return compareBytes(page, elements.start(element), elements.end(element), bytes, start, end);
+    let low = this.slotsBelow(node, level, score, false);
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const order = elements.compare(this.elementAt(node, middle, level), element);
+      if (order <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Compares the element of a leaf's slot to another with `score`: returns a number below, at or above 0. */
+  private compare(leaf: Ref, slot: number, score: number, element: Ref): number {
+    const own = this.scoreAt(leaf, slot, 0);
+    if (own !== score) return own < score ? -1 : 1;
+    return this.elements.compare(this.elementAt(leaf, slot, 0), element);
   }
 
   /**
@@ -512,9 +493,7 @@ export class ScoreTree extends ScoreTreeNodes {
     const { elements } = this;
     const difference = elements.score(one) - elements.score(other);
     if (elements.score(one) !== elements.score(other)) return difference < 0;
-    const [a, b] = [elements.page(one), elements.page(other)];
-    const [aStart, aEnd] = [elements.start(one), elements.end(one)];
-    return compareBytes(a, aStart, aEnd, b, elements.start(other), elements.end(other)) < 0;
+    return elements.compare(one, other) < 0;
   }
 
   private checkNode(node: Ref, level: number): number {

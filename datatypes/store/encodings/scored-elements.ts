@@ -66,6 +66,25 @@ export class ScoredElements {
     return this.arena.views[ref >>> 16]!.getInt32(byteOf(ref) + LENGTH_BYTE, true);
   }
 
+  /** Compares the members of two elements as `compareBytes` does, four bytes at a time. */
+  compare(one: Ref, other: Ref): number {
+    const { views } = this.arena;
+    const a = views[one >>> 16]!;
+    const b = views[other >>> 16]!;
+    const aLength = a.getInt32(byteOf(one) + LENGTH_BYTE, true);
+    const bLength = b.getInt32(byteOf(other) + LENGTH_BYTE, true);
+    let aAt = byteOf(one) + MEMBER_BYTE;
+    let bAt = byteOf(other) + MEMBER_BYTE;
+    for (let left = Math.min(aLength, bLength); left > 0; left -= 4, aAt += 4, bAt += 4) {
+      // Blocks end at a whole word, so the last one can be read. Its bytes behind the shorter member are shifted out.
+      const shift = left < 4 ? 32 - 8 * left : 0;
+      const aWord = a.getUint32(aAt) >>> shift;
+      const bWord = b.getUint32(bAt) >>> shift;
+      if (aWord !== bWord) return aWord < bWord ? -1 : 1;
+    }
+    return aLength - bLength;
+  }
+
   /** The size of the element's block in bytes. */
   capacity(ref: Ref): number {
     return this.arena.capacity(ref);

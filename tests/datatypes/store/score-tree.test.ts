@@ -82,7 +82,7 @@ function checkTwin(t: Test, twin: Twin, random: Random): void {
   t.strictSame(twin.walked(from, count, false), refs.slice(from, from + count));
   t.strictSame(twin.walked(from, count, true), [...refs].reverse().slice(from, from + count));
   sorted.forEach((row, i) => {
-    if (tree.rank(row.score, row.member, 0, row.member.length) !== i) t.fail(`rank of ${i}`);
+    if (tree.rankOf(row.score, row.element) !== i) t.fail(`rank of ${i}`);
     if (tree.at(i) !== row.element) t.fail(`element of rank ${i}`);
   });
   for (const bound of [...SCORES, 3, 250, 250.5, 600]) {
