@@ -6,7 +6,7 @@
  * reply refers to the block, and retains it until it is written.
  */
 
-import { viewOf } from './bytes/byte-views.js';
+import { viewOf, withView } from './bytes/byte-views.js';
 import { copied } from './bytes/bytes.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
@@ -85,7 +85,7 @@ export class ReplyBuffer {
   constructor(holder: BlockHolder, firstBytes = BUFFER_BYTES) {
     this.holder = holder;
     this.capacity = firstBytes;
-    this.buffer = Buffer.allocUnsafeSlow(firstBytes);
+    this.buffer = withView(Buffer.allocUnsafeSlow(firstBytes));
     this.view = viewOf(this.buffer);
   }
 
@@ -286,7 +286,7 @@ export class ReplyBuffer {
 
   private renewBuffer(): void {
     const spare = this.capacity === BUFFER_BYTES ? this.spare.pop() : undefined;
-    this.buffer = spare ?? Buffer.allocUnsafeSlow(this.capacity);
+    this.buffer = spare ?? withView(Buffer.allocUnsafeSlow(this.capacity));
     this.view = viewOf(this.buffer);
     this.isBufferInUse = false;
   }

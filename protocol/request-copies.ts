@@ -1,14 +1,19 @@
 /** Copies of requests that are run later: of blocked clients and of transactions. */
 import { GrowingBytes } from './bytes/growing-bytes.js';
-import type { Request } from './request.js';
+import { Request } from './request.js';
 
 const CHUNK_BYTES = 8192;
 /** Longer requests get memory of their own: a chunk is freed only when all copies in it are. */
 const MAX_SHARED_BYTES = 1024;
+/** How many released copies are kept for reuse, and the most arguments that each has room for. */
+const MAX_SPARE = 256;
+const MAX_SPARE_ARGUMENTS = 16;
 
 /** Copies short requests into shared chunks, which saves a buffer and a view for each. */
 export class RequestCopies {
   private chunk = new GrowingBytes(CHUNK_BYTES);
+  /** To make the two arrays of a request takes longer than to run most commands. */
+  private readonly spare: Request[] = [];
 
   /** A copy that stays valid. */
   copy(request: Request): Request {
@@ -18,6 +23,13 @@ export class RequestCopies {
     const { bytes, used } = this.chunk;
     const from = request.starts[0] as number;
     this.chunk.copy(request.bytes, from, from + spanBytes);
-    return request.movedTo(bytes, used - from);
+    return (this.spare.pop() ?? new Request(request.argc)).mirror(request, bytes, used - from);
+  }
+
+  /** Takes back a copy that nothing refers to any more. */
+  release(copy: Request): void {
+    if (this.spare.length === MAX_SPARE || copy.starts.length > MAX_SPARE_ARGUMENTS) return;
+    copy.clear();
+    this.spare.push(copy);
   }
 }

@@ -4,10 +4,11 @@
  * A server reads most requests straight from its read buffer, so the offsets are valid only until the next read.
  * `copy` makes a request that stays valid.
  */
+import { fewBytes, NO_BYTES } from './bytes/byte-views.js';
 import { integerLength } from './bytes/numbers.js';
 
 export class Request {
-  bytes: Uint8Array = EMPTY;
+  bytes: Uint8Array = NO_BYTES;
   argc = 0;
   /**
    * Where the request begins in `bytes`, if the client sent it exactly as this server would write it: an array of
@@ -71,7 +72,7 @@ export class Request {
   clear(): void {
     this.argc = 0;
     this.wireStart = -1;
-    this.bytes = EMPTY;
+    this.bytes = NO_BYTES;
     // Frees the memory that a request of, say, a million arguments needed.
     if (this.starts.length > MAX_KEPT_ARGUMENTS) {
       this.starts = new Int32Array(16);
@@ -84,22 +85,19 @@ export class Request {
     const { spanBytes } = this;
     if (this.argc === 0) return new Request(0);
     const from = this.starts[0] as number;
-    const bytes = Buffer.allocUnsafe(spanBytes);
+    const bytes = fewBytes(spanBytes);
     bytes.set(this.bytes.subarray(from, from + spanBytes));
-    return this.movedTo(bytes, -from);
+    return new Request(this.argc).mirror(this, bytes, -from);
   }
 
-  /** A request with the same arguments, whose bytes are in `bytes`, `distance` bytes further on. */
-  movedTo(bytes: Uint8Array, distance: number): Request {
-    const { argc, starts, ends } = this;
-    const moved = new Request(argc);
-    moved.argc = argc;
-    moved.bytes = bytes;
+  /** Takes the arguments of `other`, whose bytes have been copied to `bytes`, `distance` bytes further on. */
+  mirror({ argc, starts, ends }: Request, bytes: Uint8Array, distance: number): this {
+    this.argc = 0;
+    this.bytes = bytes;
     for (let i = 0; i < argc; i++) {
-      moved.starts[i] = (starts[i] as number) + distance;
-      moved.ends[i] = (ends[i] as number) + distance;
+      this.push((starts[i] as number) + distance, (ends[i] as number) + distance);
     }
-    return moved;
+    return this;
   }
 
   /** As `copy`, with some arguments replaced. `replaced` maps the index of an argument to its new bytes. */
@@ -157,7 +155,6 @@ export class Request {
   }
 }
 
-const EMPTY = new Uint8Array(0);
 /** Memory of a request without arguments (measured), and of the offsets of one argument. */
 const REQUEST_BYTES = 470;
 const OFFSET_BYTES = 8;

@@ -97,6 +97,7 @@ export const bitcount = command(
     const wasm = call.keyspace.singleton(BitopsWasm);
     call.reply.integer(countBits(wasm, value.bytes, value.start, first, last));
   },
+  { takesFastPath: true },
 );
 
 export const bitpos = command(
@@ -128,4 +129,5 @@ export const bitpos = command(
     const beyond = found === -1 && bit === 0 && !range.hasLast;
     call.reply.integer(beyond ? last + 1 : found);
   },
+  { takesFastPath: true },
 );

@@ -33,8 +33,8 @@ export interface CommandExtras {
   /** The databases that a request names: `all`, or those in some arguments. Left out when it is only the client's. */
   readonly databases?: 'all' | DatabaseFinder;
   /**
-   * It may skip the gate when nothing could refuse it. Only for a command that works on keys or publishes, never
-   * blocks, runs no other command, and changes no state that the gate checks.
+   * It may skip the gate when nothing could refuse it. Only for a command that never blocks, runs no other
+   * command, and changes no state that `Gate.allowsFastPath` checks.
    */
   readonly takesFastPath?: boolean;
   /**

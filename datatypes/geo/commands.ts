@@ -71,6 +71,7 @@ export const geoadd = command(
     if (changes > 0 && call.effects.propagates) propagate(call, request);
     call.reply.integer((request.given & ZaddOption.ch) !== 0 ? changes : outcome.added);
   },
+  FAST_PATH,
 );
 
 /** The position of the member in argument `i`; null when it does not exist. */

@@ -60,6 +60,7 @@ export const geosearch = command(
     const set = readSortedSet(call, 1);
     runSearch(call, set, readSearch(call, set, 0), 'geosearch');
   },
+  { takesFastPath: true },
 );
 
 export const geosearchstore = command(

@@ -164,6 +164,7 @@ export const hgetall = command(
       replyView(call, value);
     });
   },
+  FAST_PATH,
 );
 
 export const hkeys = command(
@@ -187,6 +188,7 @@ export const hkeys = command(
       replyView(call, field);
     });
   },
+  FAST_PATH,
 );
 
 export const hvals = command(
@@ -210,6 +212,7 @@ export const hvals = command(
       replyView(call, value);
     });
   },
+  FAST_PATH,
 );
 
 export const hlen = command(

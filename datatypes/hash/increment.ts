@@ -48,7 +48,8 @@ function putNumber(call: Call, hash: HashValue, digits: string, event: string): 
 function propagateValue(call: Call, digits: string, expireTime: FieldExpireTime): void {
   const { effects } = call;
   if (!effects.propagates) return;
-  const [key, field] = [call.bytes(1), call.bytes(2)];
+  const key = call.bytes(1);
+  const field = call.bytes(2);
   if (expireTime === NEVER) effects.propagateAs(['HSET', key, field, digits]);
   else {
     const request = ['HSETEX', key, 'PXAT', String(expireTime), 'FIELDS', '1', field, digits];
@@ -121,7 +122,8 @@ export const hincrbyfloat = command(
   },
   (call) => {
     const { buffer } = call;
-    const [from, to] = [call.start(3), call.end(3)];
+    const from = call.start(3);
+    const to = call.end(3);
     const increment = parseLongDouble(buffer, from, to);
     if (increment === null) throw NOT_A_FLOAT;
     if (increment.infinite) throw NAN_OR_INFINITY;

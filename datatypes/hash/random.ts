@@ -37,6 +37,7 @@ export const hrandfield = command(
     if (hash.visibleSize === 0) return call.reply.nil();
     hash.visitRandom((field) => replyView(call, field));
   },
+  { takesFastPath: true },
 );
 
 function replySample(call: Call): void {

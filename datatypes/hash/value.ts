@@ -58,7 +58,7 @@ export class HashValue {
   /** Shows the hash table of any large hash: then `table` is this object. */
   private tables!: FieldTable;
   /** Fields that expire before this time are expired. */
-  private nowMs = 0;
+  private nowMs = NaN;
   /** The hash and the block of the last field that was looked up in a table. */
   private hash = 0;
   private at: Ref = NONE;
@@ -92,7 +92,8 @@ export class HashValue {
   create(call: Call, i: number, room = 0): void {
     if (this.ref !== NONE) return;
     this.hasRoom = room > 0;
-    const [start, end] = [call.start(i), call.end(i)];
+    const start = call.start(i);
+    const end = call.end(i);
     this.ref = call.db.addPacked(call.buffer, start, end, Type.hash, this.listpack, room);
   }
 

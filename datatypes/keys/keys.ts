@@ -25,6 +25,7 @@ export const del = command(
     summary: 'Deletes keys and says how many there were.',
   },
   (call) => deleteAll(call, RemovalReason.deleted),
+  FAST_PATH,
 );
 
 export const unlink = command(

@@ -133,6 +133,7 @@ export const lindex = command(
     else call.reply.nil();
     cursor.close();
   },
+  FAST_PATH,
 );
 
 export const lrange = command(
@@ -157,6 +158,7 @@ export const lrange = command(
     if (count === 0) return call.reply.emptyArray();
     replyElements(call, ref, first, count, false);
   },
+  FAST_PATH,
 );
 
 /** The elements from index `from` up to and including `to` of `length`. Negative indexes count from the end. */
@@ -193,6 +195,7 @@ export const lset = command(
     call.changed(1, EventClass.list, 'lset');
     call.reply.ok();
   },
+  FAST_PATH,
 );
 
 /**
@@ -236,6 +239,7 @@ export const ltrim = command(
     else lists.shrink(ref);
     call.reply.ok();
   },
+  FAST_PATH,
 );
 
 export const LIST_COMMANDS: readonly Command[] = [

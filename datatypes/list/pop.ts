@@ -117,6 +117,7 @@ export const lmpop = command(
     const request = readMpop(call, 1);
     if (!popFirst(call, request)) call.reply.nilArray();
   },
+  FAST_PATH,
 );
 
 export const blmpop = command(

@@ -49,6 +49,7 @@ export const lrem = command(
     }
     call.reply.integer(removed);
   },
+  { takesFastPath: true },
 );
 
 export const linsert = command(
@@ -82,6 +83,7 @@ export const linsert = command(
     call.changed(1, EventClass.list, 'linsert');
     call.reply.integer(lists.length(next));
   },
+  { takesFastPath: true },
 );
 
 /** Moves the cursor to the first element equal to argument `i`. If there is none, closes it and returns false. */
@@ -163,6 +165,7 @@ export const lpos = command(
     const found = findIndexes(call, ref, options, (index) => reply.integer(index));
     reply.resolveArray(header, found);
   },
+  { takesFastPath: true },
 );
 
 /** Visits the indexes of the matches that `options` ask for. Returns their number. */

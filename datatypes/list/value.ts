@@ -84,7 +84,8 @@ export class Lists {
    * @param previous - The key's old entry, or NONE.
    */
   create(call: Call, i: number, room: number, previous: Ref = NONE): Ref {
-    const [start, end] = [call.start(i), call.end(i)];
+    const start = call.start(i);
+    const end = call.end(i);
     return call.db.addPacked(call.buffer, start, end, Type.list, this.listpack, room, previous);
   }
 

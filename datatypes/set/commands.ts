@@ -173,6 +173,7 @@ export const smembers = command(
     call.reply.set(set.size);
     replyMembers(call.reply, set);
   },
+  FAST_PATH,
 );
 
 export const smove = command(

@@ -40,6 +40,7 @@ export const sinter = command(
     });
     reply.resolveSet(header, count);
   },
+  { takesFastPath: true },
 );
 
 export const sinterstore = command(
@@ -96,6 +97,7 @@ export const sintercard = command(
     const sets = readExistingSets(call, 2, 2 + count);
     call.reply.integer(sets === null ? 0 : countCommon(sets, limit));
   },
+  { takesFastPath: true },
 );
 
 /** Reads argument 1, the number of keys that follow. */
@@ -135,6 +137,7 @@ export const sunion = command(
     summary: 'Returns the members of any of several sets.',
   },
   (call) => replyResult(call, union(call, readSets(call, 1), false)),
+  { takesFastPath: true },
 );
 
 export const sunionstore = command(
@@ -166,6 +169,7 @@ export const sdiff = command(
     summary: 'Returns the members of a set that other sets do not have.',
   },
   (call) => replyResult(call, difference(call, readSets(call, 1), false)),
+  { takesFastPath: true },
 );
 
 export const sdiffstore = command(

@@ -152,6 +152,7 @@ export const srandmember = command(
       drawDistinct(call, set, count, reply);
     } else walkDistinct(call, set, count, reply);
   },
+  { takesFastPath: true },
 );
 
 function replyOne(call: Call): void {

@@ -385,7 +385,8 @@ export class SetValue {
 
   /** Sets the key in argument `i` to this set. `previous` is the key's old entry, if any. */
   addTo(call: Call, i: number, previous: Ref = NONE): Ref {
-    const [start, end] = [call.start(i), call.end(i)];
+    const start = call.start(i);
+    const end = call.end(i);
     const { encoding, value } = this;
     const { buffer, db } = call;
     const ref = db.addCollection(buffer, start, end, Type.set, encoding, value, previous);

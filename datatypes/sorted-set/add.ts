@@ -27,7 +27,7 @@ import {
 } from './value.js';
 
 export const ZaddOption = { nx: 1, xx: 2, gt: 4, lt: 8, ch: 16, incr: 32 } as const;
-const OPTION_WORDS = Object.entries(ZaddOption);
+const OPTION_WORDS = Object.entries(ZaddOption).map(([word, bit]) => ({ word, bit }));
 
 /** Members to add with their scores: for ZADD pairs of arguments, for GEOADD triples. */
 export interface ZaddRequest {
@@ -63,7 +63,7 @@ function readZaddOptions(call: Call): ZaddRequest {
 
 function optionAt(call: Call, i: number): number {
   if (i >= call.argc || call.length(i) > 4) return 0;
-  for (const [name, bit] of OPTION_WORDS) if (call.is(i, name)) return bit;
+  for (const { word, bit } of OPTION_WORDS) if (call.is(i, word)) return bit;
   return 0;
 }
 
@@ -121,7 +121,8 @@ function longestMember(call: Call, { firstAt, stride }: ZaddRequest): number {
  */
 function addEmptySet(call: Call, firstAt: number, isPacked: boolean): Ref {
   const { buffer, db, keyspace } = call;
-  const [start, end] = [call.start(1), call.end(1)];
+  const start = call.start(1);
+  const end = call.end(1);
   if (!isPacked) {
     const { head } = newLargeSet(keyspace);
     return db.addCollection(buffer, start, end, Type.zset, Encoding.skiplist, head);
@@ -144,7 +145,8 @@ function addMember(
   const { nx, xx, gt, lt, incr } = ZaddOption;
   const { buffer, keyspace } = call;
   const memberAt = i + stride - 1;
-  const [start, end] = [call.start(memberAt), call.end(memberAt)];
+  const start = call.start(memberAt);
+  const end = call.end(memberAt);
   let score = readScore(call, i);
   outcome.score = NaN;
   const current = set.find(buffer, start, end);

@@ -176,6 +176,7 @@ export const zmpop = command(
   (call) => {
     if (!popFirst(call, readMultiPop(call, 1))) call.reply.nilArray();
   },
+  FAST_PATH,
 );
 
 export const bzmpop = command(

@@ -44,6 +44,7 @@ export const zrandmember = command(
     if (count < 0) replyRepeated(call, set, -count, withScores);
     else replyDistinct(call, set, count, withScores);
   },
+  { takesFastPath: true },
 );
 
 function readRandomOptions(call: Call): { count: number; withScores: boolean } {

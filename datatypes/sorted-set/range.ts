@@ -3,7 +3,7 @@ import { LIMIT_NEEDS_RANGE, WITHSCORES_WITH_LEX } from '../../protocol/refusals/
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
-import { type Command, command } from '../command/command.js';
+import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPosition } from '../command/options.js';
 import {
   limitSpan,
@@ -127,6 +127,7 @@ export const zrange = command(
     summary: 'Returns the members in a range of ranks, scores or names.',
   },
   (call) => replyRange(call, replied('unset', 'unset')),
+  FAST_PATH,
 );
 
 export const zrevrange = command(
@@ -143,6 +144,7 @@ export const zrevrange = command(
     summary: 'Returns the members in a range of ranks, the highest score first.',
   },
   (call) => replyRange(call, replied('rank', true)),
+  FAST_PATH,
 );
 
 export const zrangebyscore = command(
@@ -166,6 +168,7 @@ export const zrangebyscore = command(
     summary: 'Returns members whose scores are in a range.',
   },
   (call) => replyRange(call, replied('score', false)),
+  FAST_PATH,
 );
 
 export const zrevrangebyscore = command(
@@ -189,6 +192,7 @@ export const zrevrangebyscore = command(
     summary: 'Returns members whose scores are in a range, the highest score first.',
   },
   (call) => replyRange(call, replied('score', true)),
+  FAST_PATH,
 );
 
 export const zrangebylex = command(
@@ -211,6 +215,7 @@ export const zrangebylex = command(
     summary: 'Returns the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => replyRange(call, replied('lex', false)),
+  FAST_PATH,
 );
 
 export const zrevrangebylex = command(
@@ -233,6 +238,7 @@ export const zrevrangebylex = command(
     summary: 'Returns the members between two, the last first.',
   },
   (call) => replyRange(call, replied('lex', true)),
+  FAST_PATH,
 );
 
 export const zrangestore = command(

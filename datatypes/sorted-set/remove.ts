@@ -80,6 +80,7 @@ export const zremrangebyrank = command(
     const range = readRankRange(call, 2, 3);
     removeSpan(call, 'zremrangebyrank', (set) => spanOfRanks(range, set.size));
   },
+  FAST_PATH,
 );
 
 export const zremrangebyscore = command(
@@ -99,6 +100,7 @@ export const zremrangebyscore = command(
     const range = readScoreRange(call, 2, 3);
     removeSpan(call, 'zremrangebyscore', (set) => spanOf(set, range, false));
   },
+  FAST_PATH,
 );
 
 export const zremrangebylex = command(
@@ -118,6 +120,7 @@ export const zremrangebylex = command(
     const range = readLexRange(call, 2, 3);
     removeSpan(call, 'zremrangebylex', (set) => spanOf(set, range, false));
   },
+  FAST_PATH,
 );
 
 export const ZSET_REMOVE_COMMANDS: readonly Command[] = [

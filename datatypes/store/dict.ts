@@ -71,7 +71,7 @@ export class Dict extends DictDirectory {
   /** The last batch of keys that `prefetch` was called for. */
   private batch: PrefetchBatch | null = null;
   /** The element to which `find` compares first, for this hash. */
-  private hintHash = 0;
+  private hintHash = NaN;
   private hintRef: Ref = NONE;
 
   private readonly layout: KeyLayout;

@@ -1,12 +1,12 @@
-import { ByteViews } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import type { RandomSource } from '../random.js';
 
 /** The argument `bytes[start, end)` of the running request, with its hash, which was computed ahead. */
 export class KnownHash {
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = NO_BYTES;
   start = -1;
   end = -1;
-  hash = 0;
+  hash = NaN;
 
   isOf(bytes: Uint8Array, start: number, end: number): boolean {
     return start === this.start && end === this.end && bytes === this.bytes;

@@ -177,6 +177,7 @@ export const xautoclaim = command(
     replyAutoClaim(call, claim, place, count);
     if (isNew) propagateIfIdle(call, 1, group, 3);
   },
+  { takesFastPath: true },
 );
 
 /**

@@ -53,6 +53,7 @@ export const xpending = command(
     if (consumer === undefined) return call.reply.emptyArray();
     replyPending(call, group, range, consumer);
   },
+  { takesFastPath: true },
 );
 
 interface PendingRange {

@@ -59,6 +59,7 @@ export const xrange = command(
     summary: 'Returns the entries between two IDs.',
   },
   (call) => replyRange(call, 2, 3, false),
+  FAST_PATH,
 );
 
 export const xrevrange = command(
@@ -80,6 +81,7 @@ export const xrevrange = command(
     summary: 'Returns the entries between two IDs, the last one first.',
   },
   (call) => replyRange(call, 3, 2, true),
+  FAST_PATH,
 );
 
 function replyRange(call: Call, startAt: number, endAt: number, backwards: boolean): void {

@@ -51,7 +51,8 @@ export function writeStream(call: Call, i: number): Stream | null {
 export function createStream(call: Call, i: number, fill: (stream: Stream) => void): Stream {
   return filled(scratchOf(call).stream(0).create(), (stream) => {
     fill(stream);
-    const [start, end] = [call.start(i), call.end(i)];
+    const start = call.start(i);
+    const end = call.end(i);
     call.db.addCollection(call.buffer, start, end, Type.stream, Encoding.stream, stream.head);
   });
 }

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
-import { command } from '../command/command.js';
+import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import { writeStream } from './shared.js';
@@ -69,7 +69,7 @@ export function readTrimOption(call: Call, i: number, options: TrimOptions): num
     return readThreshold(call, i + 1, options);
   }
   if (!call.is(i, 'limit')) return 0;
-  const limit = Number(call.bigint(i + 1));
+  const limit = call.int(i + 1);
   if (limit < 0) throw STREAM_LIMIT_NEGATIVE;
   options.limit = limit;
   options.limitsAt.push(i);
@@ -84,7 +84,7 @@ function readThreshold(call: Call, from: number, options: TrimOptions): number {
     options.operatorAt = i++;
   }
   if (options.strategy === Strategy.maxLength) {
-    options.maxLength = Number(call.bigint(i));
+    options.maxLength = call.int(i);
     if (options.maxLength < 0) throw STREAM_MAXLEN_NEGATIVE;
   } else if (!options.minId.parseStrict(call.buffer, call.start(i), call.end(i))) {
     throw INVALID_STREAM_ID;
@@ -240,4 +240,5 @@ export const xtrim = command(
     }
     call.reply.integer(removed);
   },
+  FAST_PATH,
 );

@@ -154,6 +154,7 @@ export const mset = command(
     for (let i = 1; i < call.argc; i += 2) setArgument(call, i, i + 1, NEVER);
     call.reply.ok();
   },
+  FAST_PATH,
 );
 
 export const msetnx = command(
@@ -177,6 +178,7 @@ export const msetnx = command(
     for (let i = 1; i < call.argc; i += 2) setArgument(call, i, i + 1, NEVER);
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 /** Deletes the key in argument 1, which must exist. AOF and replicas get a DEL. */

@@ -125,6 +125,7 @@ export const getrange = command(
     summary: 'Returns part of the string a key holds.',
   },
   replyRange,
+  FAST_PATH,
 );
 
 export const substr = command(
@@ -141,6 +142,7 @@ export const substr = command(
     summary: 'Returns part of the string a key holds: the old name of GETRANGE.',
   },
   replyRange,
+  FAST_PATH,
 );
 
 export const strlen = command(

@@ -294,6 +294,7 @@ export const msetex = command(
     if (expiryAt !== 0 && !isAbsolute) propagateExpireTime(call, end, expireAtMs);
     call.reply.integer(1);
   },
+  FAST_PATH,
 );
 
 /** Whether MSETEX's NX (no key exists) or XX (all keys exist), if given, holds. */

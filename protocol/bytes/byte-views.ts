@@ -1,6 +1,9 @@
 /**
  * Access to byte arrays in words: a DataView reads and writes four bytes at a time at any offset, which is several
  * times faster than a loop over bytes and, for short runs, than a call of `set`.
+ *
+ * All bytes that commands meet should be Buffers with a view. To V8, a Uint8Array and a Buffer without one are other
+ * shapes: each makes it throw away and recompile the parsers, comparisons and copies that it passes through.
  */
 
 /** A byte array with a DataView of all its memory, for arrays whose view is often needed. */
@@ -15,7 +18,7 @@ export function viewOf(bytes: Uint8Array): DataView {
 
 /** Makes scratch memory with its view. */
 export function scratchBytes(length: number): Uint8Array {
-  return withView(new Uint8Array(length));
+  return withView(Buffer.alloc(length));
 }
 
 /**
@@ -32,7 +35,8 @@ export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes {
   return bytes;
 }
 
-const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** The first value of fields that hold bytes later. */
+export const NO_BYTES: Uint8Array = scratchBytes(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
 
 /**

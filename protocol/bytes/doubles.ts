@@ -162,7 +162,7 @@ export function formatDouble(value: number): string {
  * form.
  */
 export function formatShortest(value: number): string {
-  if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : String(value);
+  if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : `${value}`;
   return formatScientific(value);
 }
 

@@ -1,5 +1,5 @@
 /** A buffer that grows as bytes are appended. */
-import { Copier } from './byte-views.js';
+import { Copier, withView } from './byte-views.js';
 import { integerLength, writeInteger } from './numbers.js';
 
 /** A buffer larger than this is freed when it is emptied. */
@@ -19,14 +19,14 @@ export class GrowingBytes {
 
   constructor(smallestBytes: number) {
     this.smallestBytes = smallestBytes;
-    this.bytes = Buffer.allocUnsafeSlow(smallestBytes);
+    this.bytes = withView(Buffer.allocUnsafeSlow(smallestBytes));
   }
 
   /** Makes room for `bytes` more bytes. */
   reserve(bytes: number): void {
     const wanted = this.used + bytes;
     if (wanted <= this.bytes.length) return;
-    const wider = Buffer.allocUnsafeSlow(Math.max(wanted, this.bytes.length * 2));
+    const wider = withView(Buffer.allocUnsafeSlow(Math.max(wanted, this.bytes.length * 2)));
     this.bytes.copy(wider, 0, 0, this.used);
     this.bytes = wider;
   }
@@ -99,7 +99,7 @@ export class GrowingBytes {
   /** Truncates the contents to `kept` bytes, and frees a buffer that grew large. */
   cut(kept: number): void {
     if (this.bytes.length > MAX_KEPT_BYTES) {
-      const smaller = Buffer.allocUnsafeSlow(Math.max(this.smallestBytes, kept));
+      const smaller = withView(Buffer.allocUnsafeSlow(Math.max(this.smallestBytes, kept)));
       this.bytes.copy(smaller, 0, 0, kept);
       this.bytes = smaller;
     }

@@ -6,6 +6,7 @@
  * is cheaper to run all requests before the first write. Replies stay in the shared writer's buffer; pushes stay in
  * their client's own buffer.
  */
+import { NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { ReplyKeeper } from '../../protocol/reply-buffer.js';
 import type { Stats } from '../metrics/stats.js';
@@ -26,11 +27,15 @@ export interface OutboxListener {
 export class Outbox implements ReplyKeeper {
   private readonly stats: Stats;
   private readonly listener: OutboxListener;
-  /** Replies that wait: of `clients[i]` there are `buffers[i]` from `starts[i]` to `ends[i]`. */
-  private readonly clients: Client[] = [];
+  /**
+   * Replies that wait: of `clients[i]` there are `buffers[i]` from `starts[i]` to `ends[i]`, for `i` below `count`. The
+   * arrays keep their length: an emptied one would allocate again in each iteration.
+   */
+  private readonly clients: (Client | null)[] = [];
   private readonly buffers: Uint8Array[] = [];
   private readonly starts: number[] = [];
   private readonly ends: number[] = [];
+  private count = 0;
   private waitingBytes = 0;
   /** Clients with something in their own buffer. */
   private readonly pushed = new Set<Client>();
@@ -48,14 +53,15 @@ export class Outbox implements ReplyKeeper {
   /** Queues a client's replies without copying them. Returns false when they are not contiguous. */
   take(client: Client, replies: ReplyWriter): boolean {
     if (!replies.handOver(this)) return false;
-    this.clients.push(client);
+    this.clients[this.count++] = client;
     return true;
   }
 
   keep(bytes: Uint8Array, start: number, end: number): void {
-    this.buffers.push(bytes);
-    this.starts.push(start);
-    this.ends.push(end);
+    const { count } = this;
+    this.buffers[count] = bytes;
+    this.starts[count] = start;
+    this.ends[count] = end;
     this.waitingBytes += end - start;
   }
 
@@ -80,7 +86,7 @@ export class Outbox implements ReplyKeeper {
 
   /** Writes all that waits: to each client its replies, then its pushes, which came later. */
   write(reply: ReplyWriter): void {
-    if (this.buffers.length > 0) reply.markWritten(this.writeReplies());
+    if (this.count > 0) reply.markWritten(this.writeReplies());
     if (this.pushed.size > 0) this.writePushes();
   }
 
@@ -88,13 +94,16 @@ export class Outbox implements ReplyKeeper {
   private writeReplies(): boolean {
     const { clients, buffers, starts, ends, stats, listener } = this;
     let isHeld = false;
-    for (let i = 0; i < buffers.length; i++) {
-      const client = clients[i] as Client;
-      const { transport } = client;
-      if (client.closed || transport === null) continue;
+    for (let i = 0; i < this.count; i++) {
+      const client = clients[i];
+      const bytes = buffers[i] as Uint8Array;
+      clients[i] = null;
+      buffers[i] = NO_BYTES;
+      const transport = client?.transport;
+      if (!transport || client.closed) continue;
       stats.writesProcessed++;
       try {
-        if (transport.send(buffers[i] as Uint8Array, starts[i], ends[i])) continue;
+        if (transport.send(bytes, starts[i], ends[i])) continue;
         isHeld = true;
         listener.unsent(client);
       } catch (error) {
@@ -102,10 +111,7 @@ export class Outbox implements ReplyKeeper {
         listener.failed(client, error);
       }
     }
-    clients.length = 0;
-    buffers.length = 0;
-    starts.length = 0;
-    ends.length = 0;
+    this.count = 0;
     this.waitingBytes = 0;
     return isHeld;
   }

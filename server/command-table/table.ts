@@ -45,6 +45,8 @@ export type DemandsOfRequest = (entry: CommandEntry, request: Request) => Demand
 /** A command of the table, with the properties that the server tests for each request, and its statistics. */
 export class CommandEntry implements Demands {
   readonly command: Command;
+  /** Its function. Entries all have one shape and commands do not, so V8 finds it sooner here. */
+  readonly run: Command['run'];
   /** The name in COMMAND and statistics: `get`, `client|list`. */
   readonly fullName: string;
   /** Its number among all commands and subcommands of the server: the rights of a user are looked up by it. */
@@ -104,9 +106,9 @@ export class CommandEntry implements Demands {
   demandsOfRequest: DemandsOfRequest | null = null;
 
   calls = 0;
-  usec = 0;
+  usec = -0;
   /** Duration of its last short call that was timed, in µs; negative before the first. */
-  usualUsec = -1;
+  usualUsec = -Infinity;
   rejectedCalls = 0;
   failedCalls = 0;
   /** Null until the first call is recorded. */
@@ -149,6 +151,7 @@ export class CommandEntry implements Demands {
     this.takesFastPath = command.takesFastPath === true;
     this.repliesImmediately = isSingle && !this.isNoScript && !this.runsScript;
     this.command = command;
+    this.run = command.run;
     this.fullName = command.spec.name;
     this.subcommands = command.subcommands ? new CommandTable(command.subcommands) : null;
   }

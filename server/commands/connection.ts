@@ -1,5 +1,5 @@
 /** PING, ECHO, SELECT, AUTH, QUIT and RESET. */
-import { command } from '../../datatypes/command/command.js';
+import { command, FAST_PATH } from '../../datatypes/command/command.js';
 import { readInt32 } from '../../datatypes/command/options.js';
 import { NO_PASSWORD_SET } from '../../protocol/refusals/clients.js';
 import {
@@ -35,7 +35,7 @@ const ping = command(
     else if (call.argc === 2) call.reply.bulk(call.buffer, call.start(1), call.end(1));
     else call.reply.pong();
   },
-  { runsWhileSubscribed: true },
+  { ...FAST_PATH, runsWhileSubscribed: true },
 );
 
 /** The reply to a RESP2 client with subscriptions, which takes every reply for a message. */
@@ -60,6 +60,7 @@ const echo = command(
     summary: 'Replies with the message given.',
   },
   (call) => call.reply.bulk(call.buffer, call.start(1), call.end(1)),
+  FAST_PATH,
 );
 
 const select = command(

@@ -1,5 +1,5 @@
 /** MULTI, EXEC, DISCARD, WATCH and UNWATCH. */
-import { command } from '../../datatypes/command/command.js';
+import { command, FAST_PATH } from '../../datatypes/command/command.js';
 import {
   DISCARD_WITHOUT_MULTI,
   EXEC_WITHOUT_MULTI,
@@ -26,6 +26,7 @@ const multi = command(
     client.transaction.open(request);
     reply.ok();
   },
+  FAST_PATH,
 );
 
 const exec = command(

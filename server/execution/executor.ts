@@ -162,16 +162,19 @@ export class Executor implements CommandRunner {
     const { call } = this;
     call.reply = this.clients.reply;
     if (entry?.takesFastPath && refused === null && this.maySkipGate(client, request, entry)) {
-      this.runFast(call, client, request, entry);
+      const { transaction } = client;
+      if (transaction?.isOpen) enqueue(transaction, client, call.reply, request, entry);
+      else this.runFast(call, client, request, entry);
       return;
     }
     this.admit(call, client, request, entry, refused);
     this.fastPathClient = null;
   }
 
-  /** Whether a command on the fast path may run without asking the gate. */
+  /** Whether a command on the fast path may run, or be queued, without asking the gate. */
   private maySkipGate(client: Client, request: Request, entry: CommandEntry): boolean {
     if (!entry.arityFits(request.argc) || request.maxWireBytes >= SHORT_REQUEST_BYTES) return false;
+    if (entry.isNoMulti && client.transaction?.isOpen) return false;
     if (this.fastPathClient !== client) {
       if (this.timing.isExact || !this.gate.allowsFastPath(client)) return false;
       this.fastPathClient = client;
@@ -208,7 +211,7 @@ export class Executor implements CommandRunner {
     try {
       this.running = entry;
       try {
-        entry.command.run(call);
+        entry.run(call);
       } catch (error) {
         this.failed(call, entry, error, replyStart);
       }
@@ -262,7 +265,8 @@ export class Executor implements CommandRunner {
     queuedCall.mustObey = client.mustObey;
     unitTime.begin(this.timing.lastReadMs);
     try {
-      for (const [i, { request, entry }] of queue.entries()) {
+      for (let i = 0; i < queue.length; i++) {
+        const { request, entry } = queue[i] as QueuedRequest;
         const refused = this.access.refuseQueued(client, entry, request);
         if (refused !== null) {
           this.parts.replies.error(client, refused);
@@ -272,9 +276,8 @@ export class Executor implements CommandRunner {
         queuedCall.entry = entry;
         queuedCall.db = client.db;
         this.run(queuedCall, entry);
-        if (!this.suspended.isSuspending) continue;
-        this.suspended.addRest(queue.slice(i + 1));
-        break;
+        if (this.suspended.isSuspending) return this.suspended.addRest(queue.slice(i + 1));
+        this.context.requestCopies.release(request);
       }
     } finally {
       unitTime.end();
@@ -317,7 +320,7 @@ export class Executor implements CommandRunner {
       this.refuse(client, request, entry, refused ?? INTERNAL_ERROR);
     } else if (pause.scope !== null && pause.holds(client, entry, request)) return;
     else if (client.transaction?.isOpen && !entry.runsInMulti) {
-      enqueue(client.transaction, call, request, entry);
+      enqueue(client.transaction, client, reply, request, entry);
     } else {
       this.bindCall(call, client, request, entry);
       const outer = clients.executing;
@@ -450,7 +453,7 @@ export class Executor implements CommandRunner {
     const { tracking } = this.parts;
     this.running = entry;
     try {
-      entry.command.run(call);
+      entry.run(call);
       if (entry.isTracked && tracking.clientCount > 0) {
         tracking.remember(call.client.origin, call, entry);
       }
@@ -567,16 +570,16 @@ export class Executor implements CommandRunner {
 
 function enqueue(
   transaction: Transaction,
-  { client, keyspace, reply }: ClientCall,
+  client: Client,
+  reply: ReplyWriter,
   request: Request,
   entry: CommandEntry,
 ): void {
   client.stats.lastCommand = entry.command;
   transaction.add(request, entry);
   if (entry.fullName === 'select') {
-    const [start, end] = [request.starts[1] as number, request.ends[1] as number];
-    const database = parseSafeInteger(request.bytes, start, end);
-    if (keyspace.databases[database] !== undefined) transaction.selected = database;
+    const database = parseSafeInteger(request.bytes, request.starts[1] ?? 0, request.ends[1] ?? 0);
+    if (client.db.keyspace.databases[database] !== undefined) transaction.selected = database;
   }
   reply.queued();
 }

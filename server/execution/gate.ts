@@ -117,15 +117,14 @@ export class Gate {
   }
 
   /**
-   * Whether a command that takes the fast path (`CommandEntry.takesFastPath`) may run without `refuse`, and no other
-   * part has to know of it. Such commands change none of this: the next one of the same turn need not ask again. ACL,
+   * Whether a command that takes the fast path (`CommandEntry.takesFastPath`) may run or be queued without `refuse`,
+   * and no other part has to know of it. Such commands change none of this: the next one of the same turn need not ask again. ACL,
    * slots and `maxmemory` differ from request to request: the caller checks those.
    */
   allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
-    if (client.transaction?.isOpen || client.subscriptions !== null || client.isMonitor)
-      return false;
+    if (client.subscriptions !== null || client.isMonitor) return false;
     if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
     if (this.diskRefusal !== null) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;

@@ -12,7 +12,7 @@ export class UnitTime {
   /** How many units run, one within the other: a transaction, and a script in it. */
   private depth = 0;
   /** When the outermost began, on the scale of `Clock.elapsedMs`. */
-  private startMs = 0;
+  private startMs = NaN;
   /** Its date; 0 until a command asks. */
   private startMicros = 0;
 

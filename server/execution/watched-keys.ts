@@ -71,7 +71,8 @@ export class WatchedKeys implements KeyListener {
 
   /** Whether a key has expired since `client` watched it. */
   hasExpiredSince(client: Client): boolean {
-    const watched = client.transaction?.watched ?? [];
+    const watched = client.transaction?.watched;
+    if (watched === undefined || watched.length === 0) return false;
     return watched.some((item) => !item.watchers.get(client) && this.hasExpired(item));
   }
 

@@ -1,4 +1,4 @@
-/** Accepted connections: who is let in, and how requests are read, with one shared buffer unless TLS is used. */
+/** Accepted connections: who is let in, and how requests are read, with one shared buffer. */
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { withView } from '../../protocol/bytes/byte-views.js';
@@ -244,12 +244,19 @@ export class Connections {
       this.logInByCertificate(client, userNamesIn(socket.getPeerCertificate(), field));
     }
     socket.on('data', (bytes: Buffer) => {
-      turns.receive(client, bytes, bytes.length);
+      turns.receive(client, this.inReadBuffer(bytes), bytes.length);
       const readsOn = turns.roundRobin.readsOn(client, bytes.length >= TLS_RECORD_BYTES);
       if (!readsOn) socket.pause();
     });
     this.watchSocket(socket, client);
     return client;
+  }
+
+  /** Node gives each TLS record a new buffer. To copy it is cheaper than to make its views: see byte-views.ts. */
+  private inReadBuffer(bytes: Buffer): Buffer {
+    if (bytes.length > READ_BUFFER_BYTES) return bytes;
+    this.readBuffer.set(bytes);
+    return this.readBuffer;
   }
 
   /** `tls-auth-clients-user`: the certificate can name the user, in place of AUTH. */

@@ -33,8 +33,8 @@ export class Prefetcher {
   private readonly requests = Array.from({ length: MAX_REQUESTS }, () => new Request());
   private readonly entries: (CommandEntry | undefined)[] = new Array(MAX_REQUESTS).fill(undefined);
   /** Offsets of the requests in the read buffer. */
-  private readonly starts = new Float64Array(MAX_REQUESTS);
-  private readonly ends = new Float64Array(MAX_REQUESTS);
+  private readonly starts = new Uint32Array(MAX_REQUESTS);
+  private readonly ends = new Uint32Array(MAX_REQUESTS);
   /** Index of each request's hash in `ahead.hashes`; -1 for a request without a key. */
   private readonly hashIndexes = new Int32Array(MAX_REQUESTS);
   /** Index of the hash of each request's field or member in `collections.lookups.hashes`; -1 without one. */

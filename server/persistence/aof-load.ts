@@ -305,7 +305,7 @@ export class AofLoader {
     call.db = client.db;
     call.entry = entry;
     try {
-      entry.command.run(call);
+      entry.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       // Further requests would go to the wrong database.

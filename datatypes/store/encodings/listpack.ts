@@ -12,6 +12,8 @@ import {
   copyWords,
   fewBytes,
   LONG_COPY_BYTES,
+  NO_BYTES,
+  partOf,
 } from '../../../protocol/bytes/byte-views.js';
 import { copied } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
@@ -42,7 +44,6 @@ import {
 } from './listpack-format.js';
 
 const TWO_32 = 2 ** 32;
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Whether two ranges of `length` bytes are equal. Compares whole words, so up to 3 bytes behind them must be equal too.
@@ -67,7 +68,7 @@ export class Listpack extends PackedContents {
   /** The result of `read`: `integer`, or the string `source[start, end)`. */
   isInteger = false;
   /** Rounded beyond 2^53. */
-  integer = 0;
+  integer = NaN;
   source: Uint8Array = NO_BYTES;
   start = 0;
   end = 0;
@@ -76,7 +77,7 @@ export class Listpack extends PackedContents {
   private readonly digits = fewBytes(MAX_INTEGER);
   /** The element to be written: see `chooseForm`. */
   private form: Form = Form.int7;
-  private value = 0;
+  private value = NaN;
   private big = 0n;
   /** For `load` only: a file is loaded from one buffer, for which the view is then found at once. */
   private readonly loadViews = new ByteViews();
@@ -484,7 +485,7 @@ export class Listpack extends PackedContents {
     const from = at + FORM_BYTES[this.form];
     if (length < SHORT_BYTES) for (let i = 0; i < length; i++) target[from + i] = bytes[start + i]!;
     else if (length < LONG_COPY_BYTES) copyWords(this.views.of(bytes), start, view, from, length);
-    else target.set(bytes.subarray(start, start + length), from);
+    else target.set(partOf(bytes, start, length), from);
   }
 
   /** Adds `change` to the number of elements, after `makeRoom`. */

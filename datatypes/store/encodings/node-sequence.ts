@@ -329,7 +329,8 @@ export class NodeSequence {
 
   /** Copies the entries from `entry` on to the new block `to`. */
   private copyEntries(from: Ref, entry: number, to: Ref): void {
-    const [source, target] = [this.wordsOf(from), this.wordsOf(to)];
+    const source = this.wordsOf(from);
+    const target = this.wordsOf(to);
     const count = this.countOf(from) - entry;
     const start = entryIn(from, entry);
     const into = entryIn(to, 0);

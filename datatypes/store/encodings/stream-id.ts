@@ -24,10 +24,10 @@ export const Sequence = { given: 0, missing: 1, auto: 2 } as const;
 export type Sequence = (typeof Sequence)[keyof typeof Sequence];
 
 export class StreamId {
-  msHigh: number;
-  msLow: number;
-  seqHigh: number;
-  seqLow: number;
+  msHigh = NaN;
+  msLow = NaN;
+  seqHigh = NaN;
+  seqLow = NaN;
   /** Set by `parse`. */
   sequence: Sequence = Sequence.given;
 

@@ -87,13 +87,13 @@ export class StreamNode {
     this.at = 0;
     let p = listpack.first();
     listpack.read(p);
-    this.count = listpack.integer;
+    this.count = listpack.integer | 0;
     p = listpack.next(p);
     listpack.read(p);
-    this.deleted = listpack.integer;
+    this.deleted = listpack.integer | 0;
     p = listpack.next(p);
     listpack.read(p);
-    this.masterCount = listpack.integer;
+    this.masterCount = listpack.integer | 0;
     this.masterFields = listpack.next(p);
     return this;
   }
@@ -122,11 +122,11 @@ export class StreamNode {
     this.appendDifference(id.msHigh, id.msLow, this.base.msHigh, this.base.msLow);
     this.appendDifference(id.seqHigh, id.seqLow, this.base.seqHigh, this.base.seqLow);
     const elements = data.to - data.from;
-    if (!same) listpack.appendInteger(elements / 2);
+    if (!same) listpack.appendInteger(elements >> 1);
     for (let i = same ? data.from + 1 : data.from; i < data.to; i += same ? 2 : 1) {
       listpack.append(data.bytes, data.starts[i]!, data.ends[i]!);
     }
-    listpack.appendInteger(FIXED_ELEMENTS + (same ? elements / 2 : elements + 1));
+    listpack.appendInteger(FIXED_ELEMENTS + (same ? elements >> 1 : elements + 1));
     listpack.replaceInteger(listpack.first(), ++this.count);
   }
 
@@ -220,7 +220,7 @@ export class StreamNode {
     if (p === 0) return false;
     const { listpack, id, base } = this;
     listpack.read(p);
-    this.flags = listpack.integer;
+    this.flags = listpack.integer | 0;
     let at = listpack.next(p);
     id.msHigh = this.sumHigh(at, base.msHigh, base.msLow);
     id.msLow = this.low;
@@ -231,7 +231,7 @@ export class StreamNode {
     this.fieldCount = this.masterCount;
     if (this.hasOwnFields) {
       listpack.read(at);
-      this.fieldCount = listpack.integer;
+      this.fieldCount = listpack.integer | 0;
       at = listpack.next(at);
     }
     this.contents = at;
@@ -239,7 +239,7 @@ export class StreamNode {
   }
 
   /** The low half of the last sum of `sumHigh`. */
-  private low = 0;
+  private low = NaN;
 
   /** Adds the signed difference at `p` to a number. Returns the high half, and sets `low`. */
   private sumHigh(p: number, baseHigh: number, baseLow: number): number {

@@ -1,5 +1,6 @@
 /** A client's query buffer: bytes that it sent and that are not parsed yet. */
 
+import { NO_BYTES, withView } from '../../../protocol/bytes/byte-views.js';
 import type { Request } from '../../../protocol/request.js';
 import { RequestParser } from '../../../protocol/request-parser.js';
 
@@ -8,7 +9,6 @@ const MIN_BYTES = 16 * 1024;
 const LARGE_REQUEST_BYTES = 1024 * 1024;
 /** Up to this size a client keeps its buffer while it is not idle. */
 const MAX_KEPT_BYTES = 32 * 1024;
-const NO_BYTES = new Uint8Array(0);
 
 /** Receives a client's input in place of the request parser, e.g. during a debugging session. */
 export interface InputHandler {
@@ -118,7 +118,7 @@ export class ClientInput {
   }
 
   private resize(length: number): void {
-    const resized = Buffer.allocUnsafeSlow(length);
+    const resized = withView(Buffer.allocUnsafeSlow(length));
     resized.set(this.bytes.subarray(0, this.end));
     this.bytes = resized;
   }

@@ -2,6 +2,7 @@ import t from 'tap';
 import type { Client } from '../../../server/clients/state/client.js';
 import { memoryOf } from '../../../server/clients/state/memory.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
+import { connect } from '../../helpers/wire.js';
 
 type Tap = Parameters<typeof startServer>[0];
 
@@ -30,6 +31,48 @@ t.test('EXEC runs all queued commands, even after an error, and returns all repl
   t.match(push, { message: /^WRONGTYPE/ });
   t.equal(get, 'v');
   t.equal(await refusalOf(call('EXEC')), 'ERR EXEC without MULTI');
+});
+
+t.test('a pipeline that has skipped the gate is still checked after MULTI', async (t) => {
+  const { call, port } = await startServer(t, { listen: true });
+  await call('ACL', 'SETUSER', 'app', 'on', 'nopass', '~app:*', '+@all');
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  const codes = async (...requests) =>
+    (await wire.pipeline(requests)).map((reply) => /^\S+/.exec(`${reply}`)[0]);
+  const [set, multi, exec] = [['SET', 'app:k', 'v'], ['MULTI'], ['EXEC']];
+  t.same(await codes(set, multi, set, multi, exec), [
+    '+OK',
+    '+OK',
+    '+QUEUED',
+    '-ERR',
+    '-EXECABORT',
+  ]);
+  t.same(await codes(set, multi, ['GET'], exec), ['+OK', '+OK', '-ERR', '-EXECABORT']);
+  await wire.send(['AUTH', 'app', 'any']);
+  t.same(await codes(multi, set, ['GET', 'other'], exec), [
+    '+OK',
+    '+QUEUED',
+    '-NOPERM',
+    '-EXECABORT',
+  ]);
+});
+
+t.test('the queued requests of one client stay its own while others run theirs', async (t) => {
+  const { call, other } = await startPair(t);
+  const transaction = async (...requests) => {
+    await other.call('MULTI');
+    for (const request of requests) await other.call(...request);
+    await other.call('EXEC');
+  };
+  await transaction(['SET', 'a', '1'], ['DEL', 'a']);
+  const many = Array.from({ length: 40 }, (_, i) => `${i}`);
+  await call('MULTI');
+  await call('RPUSH', 'list', ...many);
+  await call('LRANGE', 'list', 0, -1);
+  for (let i = 0; i < 200; i++) await transaction(['SET', 'b', 'x'.repeat(i)], ['INCR', 'n']);
+  t.same(await call('EXEC'), [40, many]);
+  t.equal(await call('GET', 'n'), '200');
 });
 
 t.test('EXEC runs nothing if a request could not be queued', async (t) => {
