@@ -2,6 +2,7 @@
 // It is made from TypeScript without a look at the types, in a fraction of a second.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { bundleConsole } from './console.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 
 const FOLDER = 'dist/bundle';
@@ -141,6 +142,7 @@ export async function bundleProgram() {
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
   const builds = [program, start, await bundleHttpPackages(build)];
   const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
   writeLicenses(FOLDER, inputs);
   const modules = await bundleModules(build, FOLDER);
   writeStamp(FOLDER, [...inputs, ...modules, '.ci/program.mjs', 'tsconfig.json']);

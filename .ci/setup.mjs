@@ -49,5 +49,6 @@ if (isLacking && !isAfterInstallHere) {
 if (isForProgram) await (await import('./program.mjs')).bundleProgram();
 else {
   run('node node_modules/typescript/bin/tsc -p .');
+  run('node node_modules/typescript/bin/tsc -p console');
   await import('./bundle.mjs');
 }

@@ -1,6 +1,7 @@
-/** Decodes replies of RESP2 and RESP3 into JavaScript values, for links, tests and the in-process API. */
+/** Decodes replies of RESP2 and RESP3 into JavaScript values, for links, the in-process API and the console. */
 
-import { bufferOver, SHORT_TEXT_BYTES, shortText } from './bytes/bytes.js';
+import { copied, SHORT_TEXT_BYTES, shortText } from './bytes/bytes.js';
+import { utf8Text } from './bytes/utf8.js';
 
 /** An error reply as an `Error`: `message` is its whole text, `code` its first word. */
 export class ReplyError extends Error {
@@ -43,7 +44,7 @@ export class Push {
 }
 
 const INCOMPLETE = Symbol('incomplete');
-const NO_BYTES = Buffer.alloc(0);
+const NO_BYTES = new Uint8Array(0);
 const CR = 0x0d;
 const MINUS = 0x2d;
 const ZERO = 0x30;
@@ -95,7 +96,9 @@ export class Decoder {
     this.ownsBytes = this.at < this.end;
     if (this.ownsBytes) {
       const rest = this.bytes.subarray(this.at, this.end);
-      this.bytes = Buffer.concat([rest, bytes.subarray(start, end)]);
+      this.bytes = new Uint8Array(rest.length + end - start);
+      this.bytes.set(rest);
+      this.bytes.set(bytes.subarray(start, end), rest.length);
       this.at = 0;
       this.end = this.bytes.length;
       return;
@@ -122,7 +125,7 @@ export class Decoder {
   private keep(start: number): void {
     const rest = this.bytes.subarray(start, this.end);
     if (start === this.end) this.bytes = NO_BYTES;
-    else this.bytes = this.ownsBytes ? rest : Buffer.from(rest);
+    else this.bytes = this.ownsBytes ? rest : copied(rest);
     this.ownsBytes = true;
     this.at = 0;
     this.end = this.bytes.length;
@@ -151,7 +154,7 @@ export class Decoder {
   private readResp3(mark: number): ReplyValue | Push {
     switch (mark) {
       case Mark.bulkError:
-        return new ReplyError(this.body(this.count()).toString());
+        return new ReplyError(utf8Text(this.body(this.count())));
       case Mark.bigNumber:
         return BigInt(this.line());
       case Mark.double:
@@ -162,7 +165,7 @@ export class Decoder {
         this.line();
         return null;
       case Mark.verbatim:
-        return this.body(this.count()).toString().slice(4);
+        return utf8Text(this.body(this.count())).slice(4);
       case Mark.set:
         return new Set(this.values(this.count()));
       case Mark.push:
@@ -182,7 +185,7 @@ export class Decoder {
   private bulk(): ReplyValue {
     const length = this.count();
     if (length < 0) return null;
-    if (this.buffers) return Uint8Array.from(this.body(length));
+    if (this.buffers) return new Uint8Array(this.body(length));
     const start = this.at;
     this.skip(length);
     return this.text(start, start + length);
@@ -244,7 +247,7 @@ export class Decoder {
     const { bytes } = this;
     return end - start <= SHORT_TEXT_BYTES && isAscii(bytes, start, end)
       ? shortText(bytes, start, end)
-      : bufferOver(bytes).toString('utf8', start, end);
+      : utf8Text(bytes, start, end);
   }
 
   /** The end of the next line, without its CRLF. */
@@ -256,10 +259,10 @@ export class Decoder {
     return end;
   }
 
-  private body(length: number): Buffer {
+  private body(length: number): Uint8Array {
     const start = this.at;
     this.skip(length);
-    return bufferOver(this.bytes).subarray(start, start + length);
+    return this.bytes.subarray(start, start + length);
   }
 
   /** Skips `length` bytes and the CRLF after them. */

@@ -80,9 +80,11 @@ export {
   stream,
 } from './in-process/plain-values.js';
 export type { Answer } from './in-process/reply-value.js';
+export type { ReportOptions } from './in-process/report/report.js';
 export type { ResetOptions } from './in-process/reset.js';
 export { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
 export type { Snapshot } from './in-process/snapshot.js';
+export type { OpenConsole } from './in-process/test-console.js';
 export {
   type ClientOptions,
   type DataOptions,

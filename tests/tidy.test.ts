@@ -1,5 +1,5 @@
 /** Rules about the sources that neither the compiler nor the linter knows. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -52,6 +52,14 @@ const FLOORS = [
   'modules/json/commands',
   'modules/json/module.ts',
   'modules/search/vector',
+  'console/data',
+  'console/connection',
+  'console/parts',
+  'console/pages/keys',
+  'console/pages/activity',
+  'console/pages/report',
+  'console/pages',
+  'console',
   'server/config/parameters',
   'server/log',
   'server/config',
@@ -89,6 +97,7 @@ const FLOORS = [
   'server/http/http-port.ts',
   'server/in-process/connection',
   'server/in-process/network',
+  'server/in-process/report',
   'server/in-process',
   'server/in-process/cluster',
   'server/in-process/sentinel',
@@ -116,7 +125,7 @@ function sourcesIn(folders: readonly string[]): string[] {
         (path) => `${folder}/${path.split(sep).join('/')}`,
       ),
     )
-    .filter((path) => path.endsWith('.ts'));
+    .filter((path) => /\.tsx?$/.test(path));
 }
 
 function read(file: string): string {
@@ -135,9 +144,9 @@ function linesWith(pattern: RegExp, files: readonly string[]): string[] {
 /** The sources that a file imports, types included. */
 function importsOf(file: string): string[] {
   const specifiers = read(file).matchAll(/(?:from|import)\s*\(?\s*'(\.{1,2}\/[^']+)\.js'/g);
-  return [...specifiers].map(
-    ([, specifier = '']) => `${posix.join(posix.dirname(file), specifier)}.ts`,
-  );
+  return [...specifiers]
+    .map(([, specifier = '']) => `${posix.join(posix.dirname(file), specifier)}.ts`)
+    .map((path) => (existsSync(`${ROOT}${path}x`) ? `${path}x` : path));
 }
 
 /** The number of the floor that a source stands on; -1 if its folder is not in the list. */
@@ -282,7 +291,8 @@ t.test('only these modules have an object that lives as long as the process', as
 const CLOCKS = ['clock', 'timers-clock', 'true-timers'].map((name) => `datatypes/${name}.ts`);
 
 t.test('time is handed in: only the clocks read it', async (t) => {
-  const files = SOURCES.filter((file) => !CLOCKS.includes(file));
+  // The console runs in a browser, in real time.
+  const files = SOURCES.filter((file) => !CLOCKS.includes(file) && !file.startsWith('console/'));
   const reading = /\bDate\.now\(|\bnew Date\(\)|\bperformance\.now\(|\bhrtime\b/;
   t.same(linesWith(reading, files), []);
   // A socket's own is how long its owner waits for the other end.

@@ -6,7 +6,7 @@
  * not deleted yet. Names are byte strings with one character per byte.
  */
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
-import { splitWords } from '../../protocol/request-parser.js';
+import { splitWords } from '../../protocol/split-words.js';
 
 export const AofFileType = { base: 'b', history: 'h', increment: 'i' } as const;
 export type AofFileType = (typeof AofFileType)[keyof typeof AofFileType];

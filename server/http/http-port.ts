@@ -1,9 +1,11 @@
-/** The HTTP port: health, readiness and metrics. */
+/** The HTTP port: health, readiness, metrics and the console. */
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Server } from '../server.js';
 import type { AcceptingTls } from '../tls/tls.js';
 import { type Answer, plain } from './answer.js';
+import { type ConsoleOptions, ConsoleRoutes } from './console-routes.js';
 import { type HttpHandler, HttpListener } from './http-listener.js';
 import { METRICS_TYPE, Scraper } from './metrics/scrape.js';
 import { whyNotReady } from './readiness.js';
@@ -14,24 +16,30 @@ export interface HttpPortOptions {
   readonly server: () => Server;
   /** Whether the server is a program of its own. */
   readonly ownsProcess: boolean;
+  /** For `server.console()`, which has a port of its own, and no TLS. */
+  readonly test?: ConsoleOptions;
 }
 
-const NOT_FOUND = plain(404, 'Not found. There are /healthz, /readyz and /metrics');
+const NOT_FOUND = plain(404, 'Not found. There are /, /healthz, /readyz and /metrics');
 const NO_CERTIFICATE = plain(403, 'A client certificate is needed: see tls-auth-clients');
 
 export class HttpPort implements HttpHandler {
   readonly listener = new HttpListener(this);
   private readonly options: HttpPortOptions;
   private readonly scraper: Scraper;
+  private readonly console: ConsoleRoutes;
+  private readonly upgraded = new Set<Socket>();
 
   constructor(options: HttpPortOptions) {
     this.options = options;
     this.scraper = new Scraper(options.ownsProcess);
+    const origins = options.server().context.config.values.httpOrigins;
+    this.console = new ConsoleRoutes(options.test ?? { origins });
   }
 
   tls(): AcceptingTls | null {
     const { config, network } = this.options.server().context;
-    return config.values.tlsPort === 0 ? null : network.tls.accepting;
+    return config.values.tlsPort === 0 || this.options.test ? null : network.tls.accepting;
   }
 
   async answer(request: IncomingMessage): Promise<Answer> {
@@ -46,6 +54,7 @@ export class HttpPort implements HttpHandler {
 
   private route(server: Server, request: IncomingMessage): Answer | Promise<Answer> {
     const { headers, method } = request;
+    if (server.clients.isClosed) return plain(503, 'The server is closed');
     if (method !== 'GET' && method !== 'HEAD') {
       return plain(405, 'Only GET and HEAD are allowed', { Allow: 'GET, HEAD' });
     }
@@ -53,6 +62,10 @@ export class HttpPort implements HttpHandler {
       return plain(413, 'A request must have no body');
     }
     switch (pathOf(request)) {
+      case '/':
+        return this.console.answer(request);
+      case '/resp':
+        return plain(426, 'This is a WebSocket', { Upgrade: 'websocket' });
       case '/healthz':
         return plain(200, 'ok');
       case '/readyz': {
@@ -73,8 +86,20 @@ export class HttpPort implements HttpHandler {
     return { status: 200, body, headers: { 'Content-Type': METRICS_TYPE } };
   }
 
-  upgrade(): Answer | null {
-    return NOT_FOUND;
+  upgrade(request: IncomingMessage, head: Buffer): Answer | null {
+    const server = this.options.server();
+    const refusal =
+      refuseWithoutCertificate(server, request) ?? this.console.upgrade(server, request, head);
+    if (refusal !== null) return refusal;
+    const { socket } = request;
+    this.upgraded.add(socket.once('close', () => this.upgraded.delete(socket)));
+    return null;
+  }
+
+  /** Stops listening, and closes all connections. */
+  close(): void {
+    this.listener.close();
+    for (const socket of this.upgraded) socket.destroy();
   }
 }
 

@@ -114,6 +114,8 @@ const AN_ADDRESS: Requirement = {
 };
 
 export class Faults {
+  /** Told when a fault of the whole server begins or ends. @internal */
+  onChange: (text: string) => void = () => {};
   private server: Server;
   private readonly claimAddress: ClaimAddress;
   private readonly rules = new Set<Rule>();
@@ -217,7 +219,7 @@ export class Faults {
   /** Stops the server until the fault is removed: it runs no requests and no timers. */
   freeze(): Fault {
     this.freezes++;
-    return this.other(() => {
+    return this.other('frozen', () => {
       this.freezes--;
       if (this.freezes === 0) this.thaw();
     });
@@ -234,7 +236,7 @@ export class Faults {
     const { address, code = 'ECONNREFUSED' } = match;
     const refused = address === undefined ? null : readAddress(address);
     const end = refused === null ? this.closePorts() : this.claimAddress(refused);
-    const fault = this.other(() => {
+    const fault = this.other('refusing connections', () => {
       this.refusals.delete(rule);
       end();
     });
@@ -326,8 +328,10 @@ export class Faults {
     return rule.fault;
   }
 
-  private other(end: () => void): Fault {
+  private other(state: string, end: () => void): Fault {
+    this.onChange(`fault: ${state}`);
     const fault = new Fault(() => {
+      this.onChange(`fault: no longer ${state}`);
       this.others.delete(fault);
       end();
     });

@@ -1,6 +1,7 @@
 /**
  * Intercepts the requests of clients, to record them, emit events and inject faults. It is installed when a test first
- * uses one of these features. Requests of the server itself, and of `server.call`, are not intercepted.
+ * uses one of these features. Requests of the server itself and of the console are not intercepted, and those of
+ * `server.call` are only recorded for a report.
  */
 import { EventEmitter } from 'node:events';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
@@ -10,8 +11,10 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { Interceptor } from '../execution/interceptor.js';
 import type { Server } from '../server.js';
 import type { CommandHistory, SentCommand } from './command-history.js';
-import { type ClaimAddress, Faults } from './faults.js';
+import { type ClaimAddress, type FaultAction, Faults } from './faults.js';
+import { LocalConnection } from './local-connection.js';
 import { RequestReader, type SentRequest, textOf } from './match.js';
+import { Recorder } from './report/recorder.js';
 
 /** The client in the events `client` and `disconnect`. */
 export interface ClientFacts {
@@ -37,6 +40,7 @@ export class Interception implements Interceptor {
   readonly faults: Faults;
   /** Null until `server.commands` is first used. */
   history: CommandHistory | null = null;
+  recorder: Recorder | null = null;
 
   private server: Server;
   private reader: RequestReader;
@@ -52,6 +56,7 @@ export class Interception implements Interceptor {
   attach(server: Server): void {
     this.server = server;
     this.faults.attach(server);
+    this.recorder?.attach(server);
     this.reader = new RequestReader(server);
     this.install();
   }
@@ -68,10 +73,19 @@ export class Interception implements Interceptor {
     this.faults.stop();
   }
 
+  /** Begins to record for a report, unless it does. */
+  startRecorder(): void {
+    this.recorder ??= new Recorder(this.server);
+    this.faults.onChange = (text) => this.recorder?.note(text);
+  }
+
   execute(client: Client, request: Request, entry: CommandEntry | undefined): void {
-    const { faults, server } = this;
+    const { faults, recorder, server } = this;
     const isObserved = this.history !== null || this.events.listenerCount('command') > 0;
-    if ((!isObserved && !faults.anyActive) || client.id === INTERNAL_CLIENT_ID) {
+    if (client.id === INTERNAL_CLIENT_ID && client.transport instanceof LocalConnection) {
+      recorder?.command(client, request, entry, this.reader.read(client, request, entry).keys);
+    }
+    if ((!isObserved && recorder === null && !faults.anyActive) || isExempt(client)) {
       return server.executor.execute(client, request, entry);
     }
     if (faults.holdWhileFrozen(client)) return;
@@ -82,6 +96,8 @@ export class Interception implements Interceptor {
     const wasDelayed = faults.wasDelayed(client);
     if (isObserved && !wasDelayed) this.record(client, request, sent);
     const action = faults.actionFor(sent, entry, wasDelayed);
+    const recorded = wasDelayed ? undefined : recorder?.command(client, request, entry, sent.keys);
+    if (recorded !== undefined && action !== null) recorded.fault = describe(action);
     if (action?.kind === 'delay') faults.delayRequest(client, action.ms);
     else if (action?.kind === 'drop' && action.when === 'before') server.clients.closeNow(client);
     else {
@@ -110,9 +126,18 @@ export class Interception implements Interceptor {
   private emitLater(event: 'client' | 'disconnect', client: Client): void {
     const { id, identity, transport } = client;
     // A client without a transport is not a connection: the server uses one to run the commands of the AOF.
-    if (this.events.listenerCount(event) === 0 || id === INTERNAL_CLIENT_ID || transport === null)
-      return;
+    if (this.events.listenerCount(event) === 0 || isExempt(client) || transport === null) return;
     const facts: ClientFacts = { id, name: identity.name, address: transport.remoteAddress };
     queueMicrotask(() => this.events.emit(event, facts));
   }
+}
+
+/** The server's own clients, and those of the console. */
+function isExempt({ id, transport }: Client): boolean {
+  return id === INTERNAL_CLIENT_ID || transport?.isWebSocket === true;
+}
+
+function describe(action: FaultAction): string {
+  if (action.kind === 'refuse') return 'injected';
+  return action.kind === 'delay' ? `delayed ${action.ms} ms` : `dropped ${action.when} it ran`;
 }

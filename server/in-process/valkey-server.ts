@@ -37,9 +37,11 @@ import type { Member } from './network/member.js';
 import type { PlainData } from './plain-values.js';
 import { type PortOptions, Ports } from './ports.js';
 import { followFromStart, inSync, resync } from './replica.js';
+import { type Reported, type ReportOptions, writeReport } from './report/report.js';
 import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } from './reset.js';
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
+import { type OpenConsole, TestConsole } from './test-console.js';
 import { WebPorts } from './web-ports.js';
 
 export interface DataOptions {
@@ -167,6 +169,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       engine.primaryLink.start();
       load(this.internalClient, data);
       if (recordCommands) this.commands.clear();
+      if (process.env.VALKEY_TS_REPORT) this.interception.startRecorder();
       if (this.web.isConfigured) await this.web.openConfigured();
       if (replicaOf === undefined) return;
       if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
@@ -342,6 +345,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     reset(engine, this.internalClient, { ...initial, data }, options);
     if (engine.cluster !== null) restoreReplication();
     this.installed?.history?.clear();
+    this.installed?.recorder?.clear();
   }
 
   /**
@@ -480,7 +484,42 @@ export class ValkeyServer<C extends Clock = Clock> {
   get commands(): CommandHistory {
     const { interception } = this;
     interception.history ??= new CommandHistory();
+    interception.startRecorder();
     return interception.history;
+  }
+
+  /**
+   * Opens the console on a free port of 127.0.0.1, to look at the server in the middle of a test. Its clients are left
+   * out of `commands`, of events and of faults. It keeps the process alive until `closed` resolves.
+   *
+   * @throws {Error} When the server is closed.
+   */
+  console(): Promise<OpenConsole> {
+    return TestConsole.open([this]);
+  }
+
+  /**
+   * Writes one HTML file with the data, and with the commands and replies since the last reset. Commands are recorded
+   * when `commands` are, or the environment variable `VALKEY_TS_REPORT` is set. Passwords are left out.
+   *
+   * @returns The absolute path.
+   * @throws {Error} When the file cannot be written.
+   */
+  report(path: string, options: ReportOptions = {}): string {
+    return writeReport(path, [this.reported('')], options);
+  }
+
+  /** @param node - Its name among several servers. @internal */
+  reported(node: string): Reported {
+    const { engine } = this;
+    const run: Reported['run'] = (db, words) =>
+      this.inDatabase(db, (client) => client.unchecked(() => client.runAll(words)));
+    return {
+      node,
+      engine,
+      recorder: this.installed?.recorder ?? null,
+      run: engine.sentinel ? null : run,
+    };
   }
 
   /** Starts and ends faults, such as delays and lost connections. */
@@ -545,6 +584,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.closes++;
     this.ports.release();
     await this.stopEngine();
+    for (const one of this.web.consoles) one.closeIfAllDown();
   }
 
   /** As `close`, but the addresses stay with the server, which refuses connections to them. @internal */

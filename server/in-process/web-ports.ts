@@ -2,9 +2,12 @@
 import { HttpPort } from '../http/http-port.js';
 import { bindAddress } from '../network/open-ports.js';
 import type { Server } from '../server.js';
+import type { TestConsole } from './test-console.js';
 
 /** @internal */
 export class WebPorts {
+  /** Those that a test has opened. They outlast a restart. */
+  readonly consoles = new Set<TestConsole>();
   private readonly owner: { readonly engine: Server };
   /** That of the parameter `http-port`, which is open while the engine runs. */
   private configured: HttpPort | null = null;
@@ -28,8 +31,14 @@ export class WebPorts {
   }
 
   closeConfigured(): void {
-    this.configured?.listener.close();
+    this.configured?.close();
     this.configured = null;
+  }
+
+  /** Closes all ports, after the last test. */
+  close(): void {
+    this.closeConfigured();
+    for (const one of this.consoles) one.close();
   }
 
   /** Lets the process end although `http-port` is open. */

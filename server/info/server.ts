@@ -58,7 +58,7 @@ function runtime(server: Server): string {
   return `process_id:${process.pid}\r
 process_supervised:no\r
 run_id:${runId}\r
-tcp_port:${values.port || values.tlsPort}\r
+tcp_port:${server.listener.portFor(false) || values.port || values.tlsPort}\r
 server_time_usec:${clock.nowMicros()}\r
 uptime_in_seconds:${uptimeSeconds}\r
 uptime_in_days:${Math.floor(uptimeSeconds / SECONDS_PER_DAY)}\r

@@ -2,7 +2,7 @@
  * The durations of one command's calls, for LATENCY HISTOGRAM and INFO latencystats.
  *
  * Most calls take a few microseconds. Those below 64 µs are counted in an array, so recording one is an increment.
- * Longer ones go to an HDR histogram. Both are merged when they are read. As in Valkey, the histogram works in
+ * Longer ones go to an HDR histogram. As in Valkey, the histogram works in
  * nanoseconds with a precision of two digits. Durations are measured in whole microseconds, so 5 µs is recorded as
  * 5,500 ns.
  * Source: HdrHistogram, Gil Tene.
@@ -78,15 +78,19 @@ export class LatencyHistogram {
 
   /** The buckets that contain calls. Each count includes the calls of all buckets before it. */
   buckets(): LatencyBucket[] {
-    const all = this.merged();
-    const total = all.totalCount;
+    const { long, short } = this;
+    const total = this.count;
     const buckets: LatencyBucket[] = [];
-    let before = 0;
-    for (let power = FIRST_BUCKET; before < total; power++) {
-      const endNs = bucketEndNs(power);
-      const count = countUpTo(all, endNs);
+    let [usec, index, count] = [0, 0, 0];
+    for (let power = FIRST_BUCKET; count < total; power++) {
+      const [endNs, before] = [bucketEndNs(power), count];
+      for (; usec < SHORT_USEC && usec * 1000 + 500 <= endNs; usec++)
+        count += short[usec] as number;
+      if (long !== null) {
+        const last = Math.min(long.countsArrayIndex(endNs), long.countsArrayLength - 1);
+        for (; index <= last; index++) count += long.getCountAtIndex(index);
+      }
       if (count > before) buckets.push({ usec: Math.floor(endNs / 1000), count });
-      before = count;
     }
     return buckets;
   }
@@ -94,16 +98,6 @@ export class LatencyHistogram {
   reset(): void {
     this.short.fill(0);
     this.long = null;
-  }
-
-  private merged(): Float64Histogram {
-    const all = emptyHistogram();
-    if (this.long) all.add(this.long);
-    for (let usec = 0; usec < SHORT_USEC; usec++) {
-      const count = this.short[usec] as number;
-      if (count > 0) all.recordValueWithCount(usec * 1000 + 500, count);
-    }
-    return all;
   }
 }
 
@@ -120,11 +114,4 @@ function lastDigitOf(durationNs: number): number {
 
 function emptyHistogram(): Float64Histogram {
   return new Float64Histogram(1, MAX_NS, 2);
-}
-
-function countUpTo(histogram: Float64Histogram, valueNs: number): number {
-  const last = Math.min(histogram.countsArrayIndex(valueNs), histogram.countsArrayLength - 1);
-  let count = 0;
-  for (let i = 0; i <= last; i++) count += histogram.getCountAtIndex(i);
-  return count;
 }

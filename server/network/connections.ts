@@ -1,6 +1,7 @@
 /** Accepted connections: who is let in, and how requests are read, with one shared buffer. */
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import type { WebSocket } from 'ws';
 import { withView } from '../../protocol/bytes/byte-views.js';
 import { MAX_CLIENTS, PROTECTED_MODE } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -17,6 +18,7 @@ import { type UserNames, userNamesIn } from '../tls/user-names.js';
 import { addressText, SocketTransport } from './socket-transport.js';
 import { TlsTransport } from './tls-transport.js';
 import type { Turns } from './turns.js';
+import { WebSocketTransport } from './web-socket-transport.js';
 
 const READ_BUFFER_BYTES = 64 * 1024;
 /** Clients of a Unix socket count as local. */
@@ -121,6 +123,31 @@ export class Connections {
           if (this.handshakes.delete(accepted)) this.logFailedHandshake(reason, remote, local);
         },
       });
+    });
+  }
+
+  /**
+   * Lets in the console, after the handshake of its WebSocket.
+   *
+   * @param mayBeLocal - False if protected mode must refuse it whatever its address is.
+   */
+  acceptWebSocket(channel: WebSocket, socket: net.Socket, mayBeLocal: boolean): void {
+    this.attempt(socket, () => {
+      const { clients, turns } = this.parts;
+      this.logAccepted(peerOf(socket));
+      const connection = new WebSocketTransport(channel, socket, (client) => turns.resume(client));
+      const refused = this.refuseClient(mayBeLocal ? socket.remoteAddress : '');
+      if (refused !== null) return this.refuseThrough(connection, refused);
+      const client = clients.connect(connection);
+      connection.client = client;
+      if (connection.isSecure) this.logInByPeerCertificate(client, socket as TLSSocket);
+      channel.on('message', (bytes: Buffer) => {
+        if (client.closed) return;
+        turns.receive(client, bytes, bytes.length);
+        if (!turns.roundRobin.readsOn(client, bytes.length >= READ_BUFFER_BYTES)) channel.pause();
+      });
+      this.countUntilClosed(socket);
+      this.watchSocket(socket, client);
     });
   }
 
@@ -239,10 +266,7 @@ export class Connections {
     const connection = new TlsTransport(socket, '', (client) => turns.resume(client));
     const client = clients.connect(connection);
     connection.client = client;
-    const { tlsAuthClientsUser: field } = this.context.config.values;
-    if (field !== 'off') {
-      this.logInByCertificate(client, userNamesIn(socket.getPeerCertificate(), field));
-    }
+    this.logInByPeerCertificate(client, socket);
     socket.on('data', (bytes: Buffer) => {
       turns.receive(client, this.inReadBuffer(bytes), bytes.length);
       const readsOn = turns.roundRobin.readsOn(client, bytes.length >= TLS_RECORD_BYTES);
@@ -257,6 +281,12 @@ export class Connections {
     if (bytes.length > READ_BUFFER_BYTES) return bytes;
     this.readBuffer.set(bytes);
     return this.readBuffer;
+  }
+
+  private logInByPeerCertificate(client: Client, socket: TLSSocket): void {
+    const { tlsAuthClientsUser: field } = this.context.config.values;
+    if (field === 'off') return;
+    this.logInByCertificate(client, userNamesIn(socket.getPeerCertificate(), field));
   }
 
   /** `tls-auth-clients-user`: the certificate can name the user, in place of AUTH. */
@@ -307,14 +337,14 @@ export class Connections {
     const refused = isSecure ? null : this.refuseClient(remoteIp);
     this.count++;
     if (isSecure && isFull) return this.refuseHandshake(connection);
-    if (refused !== null) return this.refuseInThread(connection, refused);
+    if (refused !== null) return this.refuseThrough(connection, refused);
     const { tcpKeepalive } = this.context.config.values;
     if (tcpKeepalive > 0) connection.keepAlive(tcpKeepalive);
     if (isSecure) this.handshakes.add(connection);
     else connection.client = this.parts.clients.connect(connection);
   }
 
-  private refuseInThread(connection: ThreadedConnection, refused: Refusal): void {
+  private refuseThrough(connection: Transport, refused: Refusal): void {
     this.context.stats.rejectedConnections++;
     connection.send(refused.bytes);
     connection.end();
@@ -323,7 +353,7 @@ export class Connections {
   private admitInThread(connection: ThreadedConnection, names: UserNames): void {
     if (!this.handshakes.delete(connection)) return;
     const refused = this.refuseByProtectedMode(connection.remoteIp);
-    if (refused !== null) return this.refuseInThread(connection, refused);
+    if (refused !== null) return this.refuseThrough(connection, refused);
     const client = this.parts.clients.connect(connection);
     connection.client = client;
     const { tlsAuthClientsUser: field } = this.context.config.values;

@@ -39,6 +39,11 @@ export class ClusterForTests<C extends Clock = Clock> {
     await this.begin();
   }
 
+  /** What the report of a failed test is about; null if there is no cluster. @internal */
+  get subject(): ValkeyCluster | null {
+    return this.started?.cluster ?? null;
+  }
+
   /** @internal */
   leave(): void {
     if (this.started !== null) linger(this.cluster.nodes, Boolean(this.options.port));

@@ -1,6 +1,7 @@
 /** `useServer` and `useCluster`, for the hooks of any test runner. */
 import type { ClusterOptions, ManualClock, ServerOptions } from '../index.js';
 import { ClusterForTests } from './cluster-for-tests.js';
+import { type Failure, reportFailure, reportFolder, tell } from './failure-reports.js';
 import { ServerForTests } from './server-for-tests.js';
 import { expectServer } from './server-in-use.js';
 
@@ -10,6 +11,14 @@ export interface Hooks {
   beforeEach(hook: () => Promise<void>): void;
   afterAll(hook: () => Promise<void>): void;
 }
+
+/**
+ * Has `report` called after each failed test of the present file or suite, before the next one begins.
+ *
+ * @param unknown - To be called if the runner does not tell whether a test has failed.
+ * @internal
+ */
+export type OnFailure = (report: (failure: Failure) => void, unknown: () => void) => void;
 
 /** The type of `useServer` for each test runner. */
 export interface UseServer {
@@ -34,11 +43,20 @@ export interface UseCluster {
 type ForTests = ServerForTests<ManualClock> | ClusterForTests<ManualClock>;
 
 /** @internal */
-export function helpersFor(hooks: Hooks): { useServer: UseServer; useCluster: UseCluster } {
+export function helpersFor(
+  hooks: Hooks,
+  onFailure: OnFailure,
+): { useServer: UseServer; useCluster: UseCluster } {
   // Code under test may create its clients before `useServer` is called: they wait for the server.
   expectServer();
   /** Those whose tests have ended, but which may still be running. */
   const finished: ForTests[] = [];
+  let hasApologized = false;
+  const apologize = () => {
+    if (!hasApologized)
+      tell('this runner does not tell which tests fail: call server.report() yourself');
+    hasApologized = true;
+  };
   const use = <T extends ForTests>(tests: T, { addresses }: ServerOptions): T => {
     // Code that is imported after this call may connect to the addresses at once.
     if (addresses !== undefined) tests.create();
@@ -48,6 +66,10 @@ export function helpersFor(hooks: Hooks): { useServer: UseServer; useCluster: Us
       await tests.begin();
     });
     hooks.beforeEach(() => tests.prepareTest());
+    const report = (failure: Failure) => {
+      if (tests.subject !== null) reportFailure(tests.subject, failure);
+    };
+    if (reportFolder() !== '') onFailure(report, apologize);
     hooks.afterAll(async () => {
       finished.push(tests);
       tests.leave();

@@ -26,7 +26,7 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
   for (const server of servers) {
     const { listener } = server.engine;
     server.leaveAddresses();
-    server.web.closeConfigured();
+    server.web.close();
     if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
   }
   forgetVacated();

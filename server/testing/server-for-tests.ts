@@ -74,6 +74,11 @@ export class ServerForTests<C extends Clock = Clock> {
     this.server.reset();
   }
 
+  /** What the report of a failed test is about; null if there is no server. @internal */
+  get subject(): ValkeyServer | null {
+    return this.started?.server ?? null;
+  }
+
   /** Call it after the tests: stops the server as soon as no client uses it. */
   leave(): void {
     if (this.started !== null) linger([this.started.server], Boolean(this.options.port));

@@ -12,10 +12,13 @@ import {
   ROOT,
   run,
 } from '../helpers/packed.js';
+import { leavesReports } from '../helpers/reports.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
 /** Projects whose tests run with the installed package. */
 const CONSUMERS = join(ROOT, 'tests/fixtures/consumers');
+/** A project whose tests fail. */
+const FAILING = join(ROOT, 'tests/fixtures/failing');
 const tarball = pack(t);
 const skip = LONG_RUN_ONLY.skip || offline();
 
@@ -100,6 +103,10 @@ t.test('useServer stops and starts, and useCluster resets', async (t) => {
   t.match(run(path, process.execPath, '--test'), /^# pass 5\n# fail 0$/m);
 });
 
+t.test('a failed test of node:test leaves a report', async (t) => {
+  leavesReports(t, projectBeside(t, FAILING), process.execPath, '--test', 'node.mjs');
+});
+
 t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
   const path = emptyProject(t);
   const lowest = Object.entries(MANIFEST.peerDependencies).map(
@@ -144,6 +151,14 @@ t.test('the package works with the latest runners and clients', { skip }, async 
       run(join(path, runner), 'npm', 'test', '--silent', '--', '--testTimeout=120000');
     });
   }
+
+  await t.test('failed tests leave reports', async (t) => {
+    const project = join(path, 'failing');
+    cpSync(FAILING, project, { recursive: true });
+    leavesReports(t, project, 'npx', 'jest', 'globals.test.js');
+    leavesReports(t, project, 'npx', 'vitest', 'run', 'vitest.test.mjs');
+    leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
+  });
 
   for (const project of readdirSync(CONSUMERS)) {
     await t.test(`the tests of the project ${project} pass`, async () => {

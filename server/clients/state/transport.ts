@@ -11,6 +11,8 @@ export interface Transport extends ReplySink {
   /** Whether there is a network connection: false for a client inside the process. */
   readonly isSocket: boolean;
   readonly isUnixSocket: boolean;
+  /** Whether the peer is a web page. */
+  readonly isWebSocket?: boolean;
   /** Whether it is encrypted. */
   readonly isSecure: boolean;
   /** The peer's address without its port; empty for a Unix socket. */

@@ -235,6 +235,23 @@ export function addresses(defaultValue: string, max: number) {
   return parameter;
 }
 
+/** Web origins such as `https://valkey.example.com`, or a port such as `:8081` for that port of the same host. */
+export function origins(): Parameter<readonly string[]> {
+  const isOrigin = (word: string) =>
+    /^(https?:\/\/([\w.-]+|\[[\da-f:]+\])(:\d+)?|:\d+)\/?$/i.test(word) &&
+    URL.canParse(word.replace(/^:/, 'http://localhost:'));
+  return {
+    default: '',
+    manyWords: true,
+    read(words) {
+      const value = withoutEmptyText(words);
+      if (value.every(isOrigin)) return { value, text: value.join(' ') };
+      throw new InvalidSetting('an origin must be like https://valkey.example.com:8443 or :8081');
+    },
+    lines: ({ text }) => (text === '' ? [] : [text]),
+  };
+}
+
 /** Options of SHUTDOWN, and of `shutdown-on-sigint` and `shutdown-on-sigterm`. */
 export const SHUTDOWN_OPTIONS = ['save', 'nosave', 'now', 'force', 'safe', 'failover'] as const;
 export type ShutdownOption = (typeof SHUTDOWN_OPTIONS)[number];

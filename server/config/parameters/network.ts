@@ -1,6 +1,6 @@
 /** Parameters of connections: addresses to listen on, TLS, authentication, limits for clients. */
 
-import { addresses, outputBufferLimits } from './composite.js';
+import { addresses, origins, outputBufferLimits } from './composite.js';
 import { INT_MAX, LONG_MAX, since, UINT_MAX, withoutEffect } from './parameter.js';
 import {
   bool,
@@ -37,6 +37,7 @@ export const network = {
     'http-bind': text('127.0.0.1', { immutable: true }, (host) =>
       host === '' ? 'argument must be an address, or * for all' : undefined,
     ),
+    'http-origins': { ...origins(), immutable: true },
   }),
 
   'tls-port': integer(0, 65535, 0),

@@ -1,6 +1,6 @@
 /** The syntax of lines in the configuration file: splits them into words, and quotes words of any bytes. */
 
-import { splitWords as splitInline } from '../../../protocol/request-parser.js';
+import { splitWords as splitInline } from '../../../protocol/split-words.js';
 
 const NAMED: Readonly<Record<string, string>> = {
   '\n': '\\n',
@@ -22,7 +22,7 @@ export function quoted(text: string): string {
 }
 
 /**
- * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/request-parser.ts.
+ * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/split-words.ts.
  *
  * @returns The words; null when a quote is not closed.
  */

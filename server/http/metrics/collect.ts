@@ -26,6 +26,9 @@ export function collectMetrics(server: Server): Family[] {
     addCommands(metrics, server, info);
     addCommandLog(metrics, server);
     addLatencySpikes(metrics, server);
+    metrics
+      .of('valkey_ts_hottest_key_qps', 'gauge', 'Requests per second of the first key of HOTKEYS')
+      .add(server.hotKeys.hottest()[0]?.qps ?? 0);
   }
   return metrics.all;
 }

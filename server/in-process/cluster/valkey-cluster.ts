@@ -1,4 +1,5 @@
 /** A whole cluster inside a test's process. */
+
 import type { Clock } from '../../../datatypes/clock.js';
 import { keySlot, SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import {
@@ -15,7 +16,9 @@ import { checkData } from '../load.js';
 import type { LocalNetwork } from '../network/local-network.js';
 import type { PlainData, PlainValue } from '../plain-values.js';
 import { withoutSyncDelay } from '../replica.js';
+import { type ReportOptions, writeReport } from '../report/report.js';
 import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
+import { type OpenConsole, TestConsole } from '../test-console.js';
 import type { DataOptions, ValkeyServer } from '../valkey-server.js';
 import { waitUntil } from '../wait.js';
 import { clusterOf, disagreement, idOf, patienceOf, settle, viewOf } from './agreement.js';
@@ -270,6 +273,21 @@ export class ValkeyCluster<C extends Clock = Clock> {
       what: 'a node of the cluster',
       fits: (value) => nodes.includes(value as ValkeyServer<C>),
     };
+  }
+
+  /** Opens the console for all nodes: see `ValkeyServer.console`. */
+  console(): Promise<OpenConsole> {
+    return TestConsole.open(this.nodes);
+  }
+
+  /** Writes one report with the commands of all nodes, and the data of the primaries: see `ValkeyServer.report`. */
+  report(path: string, options: ReportOptions = {}): string {
+    const nodes = this.nodes.map((node, i) => {
+      const reported = node.reported(`node ${i}`);
+      const hasData = !node.engine.context.isReplica && this.ownsSlots(node);
+      return hasData ? reported : { ...reported, run: null };
+    });
+    return writeReport(path, nodes, options);
   }
 
   /** Closes all nodes. */

@@ -141,6 +141,14 @@ function ownSettings(
   for (const name of PORTS) {
     if (config.text(name) !== '0') settings.set(name, Number(config.text(name)) + index);
   }
+  if (values.httpPort !== 0) {
+    // The console of each node connects to those of the others.
+    const ports = Array.from({ length: shards * (1 + replicas) }, (_, i) => values.httpPort + i);
+    settings.set(
+      'http-origins',
+      [...values.httpOrigins, ...ports.map((port) => `:${port}`)].join(' '),
+    );
+  }
   for (const name of SHARED_FILES) {
     const path = config.path(name);
     if (path !== '' && !existsSync(resolve(folder, path))) {

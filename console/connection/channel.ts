@@ -1,0 +1,104 @@
+/** One WebSocket to a server, logged in. It hands over replies as they come, without matching them to requests. */
+import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
+import { encodeRequest, type Request } from '../data/replies.js';
+import { arrayOfBytes } from '../data/text.js';
+
+/** Byte strings. They stay in the memory of the page. */
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface Target {
+  /** The origin of a node's console. */
+  readonly origin: string;
+  /** Null to be the default user, or that of a client certificate. */
+  readonly login: Login | null;
+}
+
+export interface ChannelListener {
+  received(value: ReplyValue | Push): void;
+  /** Not called after `close`. */
+  closed(reason: Error): void;
+}
+
+const MAX_MESSAGE_BYTES = 1024 * 1024;
+const MAX_REPLY_BYTES = 16 * 1024 * 1024;
+const CONNECT_TIMEOUT_MS = 10_000;
+
+export class Channel {
+  /** Resolves to the reply of HELLO. */
+  readonly opened: Promise<ReplyValue>;
+  private readonly socket: WebSocket;
+  private readonly decoder = new Decoder({ buffers: true });
+  private listener: ChannelListener | null;
+  private undecodedBytes = 0;
+
+  /** @param name - For CLIENT LIST. */
+  constructor({ login, origin }: Target, name: string, listener: ChannelListener) {
+    this.listener = listener;
+    const path = origin === location.origin ? new URL('resp', location.href).pathname : '/resp';
+    this.socket = new WebSocket(`${origin.replace('http', 'ws')}${path}`);
+    this.socket.binaryType = 'arraybuffer';
+    this.socket.onmessage = ({ data }) => this.receive(new Uint8Array(data));
+    this.socket.onclose = () => this.fail(new Error('The connection to the server was lost.'));
+    const auth = login === null ? [] : ['AUTH', login.user, login.password];
+    this.socket.onopen = () => this.send([['HELLO', 3, ...auth, 'SETNAME', name]]);
+    this.opened = this.greet(listener);
+  }
+
+  /** Takes the first reply, and then hands over to the listener. */
+  private greet(listener: ChannelListener): Promise<ReplyValue> {
+    const timer = setTimeout(() => this.fail(new Error(NO_ANSWER)), CONNECT_TIMEOUT_MS);
+    return new Promise<ReplyValue>((resolve, reject) => {
+      this.listener = {
+        received: (value) => {
+          if (value instanceof ReplyError) return this.fail(value);
+          this.listener = listener;
+          resolve(value as ReplyValue);
+        },
+        closed: (reason) => reject(reason instanceof ReplyError ? reason : UNREACHABLE),
+      };
+    }).finally(() => clearTimeout(timer));
+  }
+
+  send(requests: readonly Request[]): void {
+    const bytes = arrayOfBytes(requests.map(encodeRequest).join(''));
+    for (let at = 0; at < bytes.length; at += MAX_MESSAGE_BYTES) {
+      this.socket.send(bytes.subarray(at, at + MAX_MESSAGE_BYTES));
+    }
+  }
+
+  private receive(bytes: Uint8Array): void {
+    this.decoder.add(bytes);
+    this.undecodedBytes += bytes.length;
+    for (let value = this.decoder.next(); value !== undefined; value = this.decoder.next()) {
+      this.undecodedBytes = 0;
+      this.listener?.received(value);
+    }
+    if (this.undecodedBytes > MAX_REPLY_BYTES) {
+      this.fail(
+        new Error('The reply is larger than 16 MiB, which is more than the console reads.'),
+      );
+    }
+  }
+
+  /** Closes, and tells the listener why. */
+  fail(reason: Error): void {
+    const { listener } = this;
+    this.close();
+    listener?.closed(reason);
+  }
+
+  close(): void {
+    this.listener = null;
+    this.socket.onmessage = null;
+    this.socket.close();
+  }
+}
+
+export const NO_ANSWER = 'The server does not answer.';
+/** A browser does not tell a page why a WebSocket was refused. */
+const UNREACHABLE = new Error(
+  'Cannot connect. The server is down, or refuses this page: see http-origins and tls-auth-clients.',
+);

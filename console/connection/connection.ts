@@ -1,0 +1,92 @@
+/** Requests and their replies. A connection opens when it is needed, also again after it was lost. */
+import { Push, ReplyError } from '../../protocol/reply-decoder.js';
+import { plainReply, type Reply, type Request, withoutErrors } from '../data/replies.js';
+import type { Reading } from '../data/values.js';
+import { Channel, NO_ANSWER, type Target } from './channel.js';
+
+const REPLY_TIMEOUT_MS = 20_000;
+
+export class Connection {
+  /** The reply of the last HELLO. */
+  hello: Reply = null;
+  private readonly target: Target;
+  private channel: Channel | null = null;
+  private db = 0;
+  private receive: (reply: Reply | Error, isLost?: true) => void = () => {};
+  /** Work is done in turn, so that each has its database, and its transaction, to itself. */
+  private last: Promise<unknown> = Promise.resolve();
+
+  constructor(target: Target) {
+    this.target = target;
+  }
+
+  /** @throws {Error} Also for an error reply. */
+  async call(...request: Request): Promise<Reply> {
+    return withoutErrors(await this.batch([request]))[0] ?? null;
+  }
+
+  /** Errors are among the replies. @param db - Default: any. */
+  batch(requests: Request[], db?: number): Promise<Reply[]> {
+    return this.inTurn(db, () => this.exchange(requests));
+  }
+
+  /** Runs a reader or an edit. */
+  run<T>(reading: Reading<T>, db: number): Promise<T> {
+    return this.inTurn(db, async () => {
+      let step = reading.next();
+      while (!step.done) step = reading.next(await this.exchange(step.value));
+      return step.value;
+    });
+  }
+
+  close(): void {
+    this.channel?.fail(new Error('The connection was closed.'));
+  }
+
+  private inTurn<T>(db: number | undefined, work: () => Promise<T>): Promise<T> {
+    const result = this.last.then(async () => {
+      if (this.channel === null) await this.open();
+      if (db !== undefined && db !== this.db) {
+        withoutErrors(await this.exchange([['SELECT', db]]));
+        this.db = db;
+      }
+      return work();
+    });
+    this.last = result.catch(() => {});
+    return result;
+  }
+
+  private async open(): Promise<void> {
+    const channel = new Channel(this.target, 'console', {
+      received: (value) => value instanceof Push || this.receive(plainReply(value)),
+      closed: (reason) => {
+        this.channel = null;
+        this.receive(reason, true);
+      },
+    });
+    this.hello = plainReply(await channel.opened);
+    this.channel = channel;
+    this.db = 0;
+    // Looking at a key must not save it from eviction. If ACL forbids this, the console works without.
+    await this.exchange([['CLIENT', 'NO-TOUCH', 'ON']]);
+  }
+
+  private exchange(requests: readonly Request[]): Promise<Reply[]> {
+    const { channel } = this;
+    if (requests.length === 0) return Promise.resolve([]);
+    if (channel === null) return Promise.reject(new Error('The connection was lost.'));
+    const timer = setTimeout(() => channel.fail(new Error(NO_ANSWER)), REPLY_TIMEOUT_MS);
+    return new Promise<Reply[]>((resolve, reject) => {
+      const replies: Reply[] = [];
+      this.receive = (reply, isLost) => {
+        if (isLost) reject(reply);
+        else if (replies.push(reply as Reply) === requests.length) resolve(replies);
+      };
+      channel.send(requests);
+    }).finally(() => clearTimeout(timer));
+  }
+}
+
+export function hasCode(error: unknown, ...codes: string[]): error is ReplyError {
+  return error instanceof ReplyError && codes.includes(error.code);
+}

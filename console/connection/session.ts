@@ -1,0 +1,115 @@
+/** The servers that the page is signed in to: the one that served it, and the nodes of its cluster that have a console. */
+import { infoFields } from '../../protocol/info-fields.js';
+import { type ClusterNode, readClusterNodes } from '../data/cluster-nodes.js';
+import { fieldsOf, withoutErrors } from '../data/replies.js';
+import { Samples } from '../data/samples.js';
+import type { Login, Target } from './channel.js';
+import { Connection } from './connection.js';
+
+/** Above this many requests per second, scans leave the server time for them. */
+const BUSY_RATE = 2000;
+/** A SCAN of 1,000 keys takes a server 0.6 ms, so this keeps scans to 2 % of its time. */
+const SCAN_PAUSE_MS = 30;
+
+export class Node implements Target {
+  readonly origin: string;
+  readonly login: Login | null;
+  /** CLUSTER MYID; empty outside a cluster, and until the node has answered. */
+  id = '';
+  /** For statistics and scans. */
+  readonly main = new Connection(this);
+  /** For values, where a huge reply may end the connection. */
+  readonly values = new Connection(this);
+  readonly samples = new Samples();
+  private polledAtMs = 0;
+
+  constructor(origin: string, login: Login | null) {
+    this.origin = origin;
+    this.login = login;
+  }
+
+  async poll(): Promise<void> {
+    this.polledAtMs = Date.now();
+    const [info = null, histograms] = await this.main.batch([
+      ['INFO', 'ALL'],
+      ['LATENCY', 'HISTOGRAM'],
+    ]);
+    this.samples.add(Date.now(), infoFields(`${withoutErrors([info])[0]}`), histograms);
+  }
+
+  /** Waits between two steps of a scan, if the server is busy with other clients. */
+  async pace(): Promise<void> {
+    if (Date.now() - this.polledAtMs > 2000) await this.poll().catch(() => {});
+    // Scans and the search for large keys do not count.
+    const others = this.samples.commands.filter(({ name }) => !/^(scan|memory\|usage)$/.test(name));
+    if (others.reduce((sum, { rate }) => sum + rate, 0) > BUSY_RATE) await pause(SCAN_PAUSE_MS);
+  }
+}
+
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+export class Session {
+  readonly home: Node;
+  /** The name of the user. */
+  user: string;
+  mode: 'standalone' | 'cluster' | 'sentinel' = 'standalone';
+  /** CLUSTER NODES, as last read. */
+  members: readonly ClusterNode[] = [];
+  private readonly nodes: readonly Node[];
+  private identifying: Promise<unknown> | null = null;
+
+  private constructor(origins: readonly string[], login: Login | null) {
+    this.home = new Node(location.origin, login);
+    const others = [...new Set(origins)].filter((origin) => origin !== location.origin);
+    this.nodes = [this.home, ...others.map((origin) => new Node(origin, login))];
+    this.user = login?.user ?? 'default';
+  }
+
+  /** @throws {Error} When the server cannot be reached, or refuses the login. */
+  static async open(origins: readonly string[], login: Login | null): Promise<Session> {
+    const session = new Session(origins, login);
+    const { main } = session.home;
+    const [user] = await main.batch([['ACL', 'WHOAMI']]);
+    if (typeof user === 'string') session.user = user;
+    session.mode = fieldsOf(main.hello).mode as Session['mode'];
+    // The pages that need the members report why they cannot be read.
+    if (session.mode === 'cluster') await session.readMembers().catch(() => {});
+    return session;
+  }
+
+  /** Reads CLUSTER NODES, from another node if this page's own is down, and looks for the consoles of the members. */
+  async readMembers(): Promise<readonly ClusterNode[]> {
+    const ask = ({ main }: Node) => main.call('CLUSTER', 'NODES');
+    const text = await ask(this.home).catch((error) =>
+      Promise.any(this.nodes.slice(1).map(ask)).catch(() => Promise.reject(error)),
+    );
+    this.members = readClusterNodes(`${text}`);
+    const isComplete = this.members.every(({ id }) => this.nodeOf(id) !== undefined);
+    if (!isComplete) await this.identify();
+    return this.members;
+  }
+
+  /** An origin that cannot be reached is asked again, and holds up the page only for a moment. */
+  private async identify(): Promise<void> {
+    this.identifying ??= Promise.allSettled(
+      this.nodes.map(async (node) => {
+        node.id = `${await node.main.call('CLUSTER', 'MYID')}`;
+      }),
+    ).finally(() => {
+      this.identifying = null;
+    });
+    await Promise.race([this.identifying, pause(3000)]);
+  }
+
+  /** The console of a member of the cluster, if it has one that this page knows. */
+  nodeOf(id: string | undefined): Node | undefined {
+    return this.nodes.find((node) => node.id === id);
+  }
+
+  close(): void {
+    for (const { main, values } of this.nodes) {
+      main.close();
+      values.close();
+    }
+  }
+}

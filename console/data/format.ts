@@ -1,0 +1,75 @@
+/** Numbers and replies as the pages show them. */
+import { Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
+import { bytesOfText, quoted, stringOfBytes, textOf } from './text.js';
+
+const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
+const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
+
+/** What stands for a number that is not known. */
+export const NONE = '–';
+
+export const count = (value: number) => (Number.isFinite(value) ? WHOLE.format(value) : NONE);
+
+export function counted(value: number, unit: string): string {
+  return `${count(value)} ${value === 1 ? unit : `${unit.replace(/([^e])y$/, '$1ie')}s`}`;
+}
+
+function scaled(value: number, base: number, units: readonly string[]): string {
+  if (!Number.isFinite(value)) return NONE;
+  let step = 0;
+  while (Math.abs(value) >= 999.5 * base ** step && step < units.length - 1) step++;
+  return `${SHORT.format(Math.round((value / base ** step) * 100) / 100)}${units[step]}`;
+}
+
+export const short = (value: number) => scaled(value, 1000, ['', 'k', 'M', 'G']);
+export const size = (bytes: number) =>
+  scaled(Math.round(bytes), 1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB']);
+export const micros = (usec: number) => scaled(usec, 1000, [' µs', ' ms', ' s']);
+export const percent = (share: number) => scaled(Math.round(share * 1000) / 10, 1, [' %']);
+
+/** In the largest unit of which there are at least two. */
+export function duration(ms: number): string {
+  const units = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 };
+  const [unit, unitMs] = Object.entries(units).find(
+    ([name, one]) => ms >= (name === 's' ? one : 2 * one),
+  ) ?? [ms === 0 ? 's' : 'ms', 1];
+  return `${count(ms / unitMs)} ${unit}`;
+}
+
+const MAX_SHOWN_BYTES = 16 * 1024;
+const MAX_SHOWN_ELEMENTS = 1000;
+
+/** A reply in the layout of valkey-cli. What is very long is cut, and says so. */
+export function replyText(reply: ReplyValue | Push): string {
+  if (reply instanceof Push) return replyText(reply.values);
+  if (reply instanceof ReplyError) return `(error) ${textOf(bytesOfText(reply.message))}`;
+  if (reply === null) return '(nil)';
+  if (typeof reply === 'string') return textOf(bytesOfText(reply.replaceAll('\r\n', '\n')), true);
+  if (typeof reply === 'boolean') return `(${reply})`;
+  if (typeof reply !== 'object') {
+    return `(${typeof reply === 'bigint' || Number.isInteger(reply) ? 'integer' : 'double'}) ${reply}`;
+  }
+  if (!ArrayBuffer.isView(reply)) return aggregateText(reply);
+  const rest = reply.length - MAX_SHOWN_BYTES;
+  const text = quoted(stringOfBytes(reply.subarray(0, MAX_SHOWN_BYTES)));
+  return rest > 0 ? `${text} … and ${size(rest)} more` : text;
+}
+
+function aggregateText(reply: ReplyValue[] | Set<ReplyValue> | Map<ReplyValue, ReplyValue>) {
+  const isMap = 'get' in reply;
+  const elements = [...reply];
+  if (elements.length === 0) return '(empty)';
+  const shown = elements.slice(0, MAX_SHOWN_ELEMENTS);
+  const lines = shown.map((element, i) => {
+    const number = `${i + 1}`.padStart(`${shown.length}`.length) + (isMap ? '# ' : ') ');
+    const text = isMap ? pairText(element as ReplyValue[]) : replyText(element);
+    return number + text.replaceAll('\n', `\n${' '.repeat(number.length)}`);
+  });
+  const rest = elements.length - shown.length;
+  return [...lines, ...(rest > 0 ? [`… and ${count(rest)} more`] : [])].join('\n');
+}
+
+function pairText([name = null, value = null]: ReplyValue[]): string {
+  const text = replyText(value);
+  return `${replyText(name)} =>${text.includes('\n') ? '\n' : ' '}${text}`;
+}

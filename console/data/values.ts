@@ -1,0 +1,203 @@
+/**
+ * Reads the value of a key, a page at a time.
+ *
+ * A reader is a generator that yields requests and is given their replies. So the page can run it over a connection,
+ * and the server, for the report of a test, without one.
+ */
+import {
+  fieldsOf,
+  listOf,
+  pairsOf,
+  type Reply,
+  type Request,
+  stringsOf,
+  withoutErrors,
+} from './replies.js';
+
+export type Reading<T> = Generator<Request[], T, Reply[]>;
+
+export interface KeyFacts {
+  /** As TYPE names it; `none` if there is no such key. */
+  readonly type: string;
+  /** Negative without a time to live. */
+  readonly ttlMs: number;
+  /** MEMORY USAGE; null where that is not allowed. */
+  readonly bytes: number | null;
+}
+
+export interface Row {
+  readonly cells: readonly string[];
+  /** Of a hash field. */
+  readonly ttlMs?: number;
+  /** The size of a last cell that is too large to be read, or was cut. */
+  readonly hiddenBytes?: number;
+}
+
+export interface Value {
+  /** Bytes of a string or document, elements of a collection. */
+  readonly length: number;
+  /** Of a string or a JSON document. Null for other types, and for a document that is too large. */
+  readonly text: string | null;
+  readonly rows: readonly Row[];
+  /** Further properties, such as the consumer groups of a stream. */
+  readonly notes: readonly (readonly [name: string, value: string])[];
+  /** Where the next page begins; null after the last. */
+  readonly next: string | null;
+}
+
+export const JSON_TYPE = 'ReJSON-RL';
+export const BLOOM_TYPE = 'bloomfltr';
+
+const PAGE_BYTES = 64 * 1024;
+const PAGE_ROWS = 100;
+const MAX_JSON_BYTES = 4 * 1024 * 1024;
+const EMPTY: Value = { length: 0, text: null, rows: [], notes: [], next: null };
+
+function* ask(...requests: Request[]): Reading<Reply[]> {
+  return requests.length === 0 ? [] : withoutErrors(yield requests);
+}
+
+export function* readFacts(key: string): Reading<KeyFacts> {
+  const replies = yield [
+    ['TYPE', key],
+    ['PTTL', key],
+    ['MEMORY', 'USAGE', key],
+  ];
+  const [type, ttlMs] = withoutErrors(replies.slice(0, 2));
+  const bytes = typeof replies[2] === 'number' ? replies[2] : null;
+  return { type: `${type}`, ttlMs: Number(ttlMs), bytes };
+}
+
+/** @param cursor - `next` of the page before; empty for the first. */
+export function* readValue(key: string, type: string, cursor: string): Reading<Value> {
+  const read = READERS.get(type);
+  return read === undefined ? EMPTY : { ...EMPTY, ...(yield* read(key, cursor)) };
+}
+
+export function joinPages(before: Value, page: Value): Value {
+  const text = before.text === null ? null : before.text + page.text;
+  return { ...page, text, rows: [...before.rows, ...page.rows] };
+}
+
+type Reader = (key: string, cursor: string) => Reading<Partial<Value>>;
+
+const scanCursor = (reply: Reply | undefined) => (reply === '0' ? null : `${reply}`);
+const offsetAfter = (end: number, length: number) => (end < length ? `${end}` : null);
+
+function* readString(key: string, cursor: string): Reading<Partial<Value>> {
+  const end = Number(cursor) + PAGE_BYTES;
+  const [length, text] = yield* ask(['STRLEN', key], ['GETRANGE', key, Number(cursor), end - 1]);
+  return { length: Number(length), text: `${text}`, next: offsetAfter(end, Number(length)) };
+}
+
+/** Sizes are asked for first, because a hash often has one huge field among small ones. */
+function* readHash(key: string, cursor: string): Reading<Partial<Value>> {
+  const scan = ['HSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS, 'NOVALUES'];
+  const [length, page] = yield* ask(['HLEN', key], scan);
+  const [next, names] = listOf(page);
+  const fields = stringsOf(names);
+  const sizes = (yield* ask(...fields.map((field) => ['HSTRLEN', key, field]))).map(Number);
+  const small = fields.filter((_, i) => (sizes[i] ?? 0) <= PAGE_BYTES);
+  const [values] = small.length === 0 ? [] : yield* ask(['HMGET', key, ...small]);
+  const [ttls] =
+    fields.length === 0 ? [] : yield [['HPTTL', key, 'FIELDS', fields.length, ...fields]];
+  const valueOfField = new Map(small.map((field, i) => [field, listOf(values)[i]]));
+  const rows = fields.map((field, i) => ({
+    cells: [field, `${valueOfField.get(field) ?? ''}`],
+    ttlMs: Number(listOf(ttls)[i] ?? -1),
+    hiddenBytes: valueOfField.has(field) ? 0 : (sizes[i] ?? 0),
+  }));
+  return { length: Number(length), rows, next: scanCursor(next) };
+}
+
+function* readList(key: string, cursor: string): Reading<Partial<Value>> {
+  const [start, end] = [Number(cursor), Number(cursor) + PAGE_ROWS];
+  const [length, elements] = yield* ask(['LLEN', key], ['LRANGE', key, start, end - 1]);
+  const rows = stringsOf(elements).map((element, i) => ({ cells: [`${start + i}`, element] }));
+  return { length: Number(length), rows, next: offsetAfter(end, Number(length)) };
+}
+
+function* readSet(key: string, cursor: string): Reading<Partial<Value>> {
+  const [length, page] = yield* ask(
+    ['SCARD', key],
+    ['SSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS],
+  );
+  const [next, members] = listOf(page);
+  const rows = stringsOf(members).map((member) => ({ cells: [member] }));
+  return { length: Number(length), rows, next: scanCursor(next) };
+}
+
+/** The same text for a double of RESP3 and a string of RESP2. */
+export const scoreText = (score: Reply | undefined) => `${score}`.replace('Infinity', 'inf');
+
+function* readSortedSet(key: string, cursor: string): Reading<Partial<Value>> {
+  const [start, end] = [Number(cursor), Number(cursor) + PAGE_ROWS];
+  const [length, page] = yield* ask(['ZCARD', key], ['ZRANGE', key, start, end - 1, 'WITHSCORES']);
+  const pairs = pairsOf(listOf(page).flat());
+  const rows = pairs.map(([member, score]) => ({ cells: [scoreText(score), `${member}`] }));
+  return { length: Number(length), rows, next: offsetAfter(end, Number(length)) };
+}
+
+/** The newest entries first. A row has the ID, and then fields and values in turn. */
+function* readStream(key: string, cursor: string): Reading<Partial<Value>> {
+  const range = ['XREVRANGE', key, cursor || '+', '-', 'COUNT', PAGE_ROWS + 1];
+  const [length, entries] = yield* ask(['XLEN', key], range);
+  const rows = listOf(entries).map((entry) => ({ cells: stringsOf(listOf(entry).flat()) }));
+  const [groups] = yield [['XINFO', 'GROUPS', key]];
+  const notes = listOf(groups)
+    .map(fieldsOf)
+    .map(({ consumers, lag, name, pending }) => {
+      const state = `consumers ${consumers}, pending ${pending}, lag ${lag ?? 'unknown'}`;
+      return [`Group ${name}`, state] as const;
+    });
+  const next = rows[PAGE_ROWS]?.cells[0] ?? null;
+  return { length: Number(length), rows: rows.slice(0, PAGE_ROWS), notes, next };
+}
+
+function* readJson(key: string): Reading<Partial<Value>> {
+  const [bytes] = yield [['JSON.DEBUG', 'MEMORY', key]];
+  if (typeof bytes === 'number' && bytes > MAX_JSON_BYTES) return { length: bytes };
+  const [text] = yield* ask(['JSON.GET', key]);
+  return { length: `${text}`.length, text: `${text}` };
+}
+
+function* readBloom(key: string): Reading<Partial<Value>> {
+  const [items, info] = yield* ask(['BF.CARD', key], ['BF.INFO', key]);
+  const notes = pairsOf(listOf(info)).map(
+    ([name, value]) => [`${name}`, `${value ?? '-'}`] as const,
+  );
+  return { length: Number(items), notes };
+}
+
+/** The cursor of the paths, and those of the paths whose fields are not all read yet. */
+type PathCursor = [paths: string | null, open: [path: string, cursor: string][]];
+
+function* readPathHash(key: string, cursor: string): Reading<Partial<Value>> {
+  let [paths, open]: PathCursor = cursor === '' ? ['0', []] : JSON.parse(cursor);
+  if (open.length === 0) {
+    const [page] = yield* ask(['PHPATHSCAN', key, paths ?? '0', 'COUNT', 25]);
+    paths = scanCursor(listOf(page)[0]);
+    open = stringsOf(listOf(page)[1]).map((path) => [path, '0']);
+  }
+  const scans = open.map(([path, at]) => ['PHSCAN', key, path, at, 'COUNT', 40]);
+  const [length, ...pages] = yield* ask(['PHPATHCOUNT', key], ...scans);
+  const read = open.map(([path], i) => ({ path, page: listOf(pages[i]) }));
+  const rows = read.flatMap(({ path, page }) =>
+    pairsOf(stringsOf(page[1])).map((pair) => ({ cells: [path, ...pair] })),
+  );
+  const rest = read.flatMap(({ path, page: [at] }) => (at === '0' ? [] : [[path, at]]));
+  const next = paths === null && rest.length === 0 ? null : JSON.stringify([paths, rest]);
+  return { length: Number(length), rows, next };
+}
+
+const READERS: ReadonlyMap<string, Reader> = new Map([
+  ['string', readString],
+  ['hash', readHash],
+  ['list', readList],
+  ['set', readSet],
+  ['zset', readSortedSet],
+  ['stream', readStream],
+  ['pathhash', readPathHash],
+  [JSON_TYPE, readJson],
+  [BLOOM_TYPE, readBloom],
+]);

@@ -1,0 +1,21 @@
+/** The entry point of the page: the console of a server, or the report of a test. */
+import { render } from 'preact';
+import { utf8Text } from '../protocol/bytes/utf8.js';
+import type { Setup } from './data/setup.js';
+import { arrayOfBytes } from './data/text.js';
+import { Console } from './pages/console.js';
+import { ReportPage } from './pages/report/report-page.js';
+import { restoreTheme } from './parts/frame.js';
+
+const encoded = document.getElementById('setup')?.textContent ?? '';
+const setup: Setup = JSON.parse(utf8Text(arrayOfBytes(atob(encoded))));
+
+restoreTheme();
+if ('isAwaited' in setup && setup.isAwaited) {
+  // The listener keeps the socket from being collected.
+  new WebSocket(`ws://${location.host}/tab`).addEventListener('close', () => {});
+}
+render(
+  'report' in setup ? <ReportPage report={setup.report} /> : <Console origins={setup.origins} />,
+  document.getElementById('app') as HTMLElement,
+);

@@ -1,0 +1,110 @@
+/** The connected clients, by CLIENT LIST. */
+import { useState } from 'preact/hooks';
+import type { Node } from '../../connection/session.js';
+import { count, counted, duration, size } from '../../data/format.js';
+import type { Request } from '../../data/replies.js';
+import { textOf } from '../../data/text.js';
+import { Card, Empty, Problem, Table } from '../../parts/basics.js';
+import { FormDialog } from '../../parts/form-dialog.js';
+import { useLoad } from '../../parts/hooks.js';
+import { IconButton } from '../../parts/icons.js';
+
+const MAX_SHOWN = 200;
+const COLUMNS = [
+  '>ID',
+  'Address',
+  'Name',
+  'User',
+  'State',
+  'Last command',
+  '>Commands',
+  '>Age',
+  '>Idle',
+  '>Memory',
+  '.Actions',
+];
+/** By the letters of the field `flags`. */
+const STATES = {
+  b: 'blocked',
+  P: 'subscribed',
+  x: 'in MULTI',
+  S: 'replica',
+  M: 'primary',
+  O: 'monitor',
+};
+
+type Client = Readonly<Record<string, string | undefined>>;
+
+function clientOf(line: string): Client {
+  return Object.fromEntries(
+    [...textOf(line).matchAll(/([^ =]+)=(\S*)/g)].map((pair) => pair.slice(1)),
+  );
+}
+
+export function Clients({ node }: { node: Node }) {
+  const read = async () => `${await node.main.call('CLIENT', 'LIST')}`.trim().split('\n');
+  const { error, reload, value: lines = [] } = useLoad(read, [node], 3000);
+  const [filter, setFilter] = useState('');
+  const [victim, setVictim] = useState<string>();
+  const matching = lines.filter((line) => line.toLowerCase().includes(filter.toLowerCase()));
+  const note =
+    matching.length > MAX_SHOWN
+      ? `The first ${MAX_SHOWN} of ${count(matching.length)}`
+      : counted(matching.length, 'connection');
+  const search = (
+    <input
+      type="search"
+      aria-label="Filter clients"
+      placeholder="Filter"
+      onInput={({ currentTarget }) => setFilter(currentTarget.value)}
+    />
+  );
+  const kill = {
+    title: 'Disconnect this client?',
+    inputs: [],
+    action: 'Disconnect',
+    isDestructive: true,
+    plan: () => ({ requests: [['CLIENT', 'KILL', 'ID', `${victim}`, 'SKIPME', 'no']] }),
+    run: ({ requests: [request = []] }: { requests: Request[] }) =>
+      node.main.call(...request).then(reload),
+  };
+  return (
+    <Card title="Clients" note={lines.length > 0 && note} tools={search}>
+      <Problem error={error} />
+      {lines.length > 0 && matching.length === 0 && <Empty title="No client matches" />}
+      {matching.length > 0 && (
+        <Table label="Connections" columns={COLUMNS}>
+          {matching
+            .slice(0, MAX_SHOWN)
+            .map(clientOf)
+            .map((client) => (
+              <ClientRow key={client.id} client={client} onKill={() => setVictim(client.id)} />
+            ))}
+        </Table>
+      )}
+      {victim && <FormDialog form={kill} onClose={() => setVictim(undefined)} />}
+    </Card>
+  );
+}
+
+function ClientRow({ client, onKill }: { client: Client; onKill(): void }) {
+  const { addr, age, cmd = '', flags = '', id, idle, name, user } = client;
+  const states = Object.entries(STATES).filter(([flag]) => flags.includes(flag));
+  return (
+    <tr>
+      <td class="number muted">{id}</td>
+      <td class="code">{addr}</td>
+      <td>{(name || client['lib-name'])?.slice(0, 60)}</td>
+      <td>{user}</td>
+      <td>{states.map(([, text]) => text).join(', ')}</td>
+      <td class="code">{cmd === 'NULL' ? '' : cmd.replace('|', ' ').toUpperCase()}</td>
+      <td class="number">{count(Number(client['tot-cmds']))}</td>
+      <td class="number">{duration(Number(age) * 1000)}</td>
+      <td class="number">{duration(Number(idle) * 1000)}</td>
+      <td class="number">{size(Number(client['tot-mem']))}</td>
+      <td class="actions">
+        <IconButton icon="close" label={`Disconnect client ${id}`} onClick={onKill} />
+      </td>
+    </tr>
+  );
+}

@@ -1,0 +1,74 @@
+/** Slow commands, large requests and large replies, by COMMANDLOG. */
+import type { Node } from '../../connection/session.js';
+import { micros, size } from '../../data/format.js';
+import { fieldsOf, listOf, stringsOf, withoutErrors } from '../../data/replies.js';
+import { briefCommandText, textOf } from '../../data/text.js';
+import { Card, Problem, Table } from '../../parts/basics.js';
+import { useLoad } from '../../parts/hooks.js';
+
+const ENTRIES = 25;
+const LOGS = [
+  {
+    kind: 'slow',
+    title: 'Slow commands',
+    limit: 'execution-slower-than',
+    column: '>Duration',
+    format: micros,
+  },
+  {
+    kind: 'large-request',
+    title: 'Large requests',
+    limit: 'request-larger-than',
+    column: '>Size',
+    format: size,
+  },
+  {
+    kind: 'large-reply',
+    title: 'Large replies',
+    limit: 'reply-larger-than',
+    column: '>Size',
+    format: size,
+  },
+];
+
+async function readLogs({ main }: Node) {
+  const requests = LOGS.map(({ kind }) => ['COMMANDLOG', 'GET', ENTRIES, kind]);
+  const [config, ...logs] = await main.batch([['CONFIG', 'GET', 'commandlog-*'], ...requests]);
+  return { settings: fieldsOf(config), logs: withoutErrors(logs).map(listOf) };
+}
+
+export function CommandLog({ node }: { node: Node }) {
+  const { error, value } = useLoad(() => readLogs(node), [node], 2000);
+  return (
+    <>
+      <Problem error={error} />
+      {value &&
+        LOGS.map(({ column, format, kind, limit, title }, i) => {
+          const entries = value.logs[i] ?? [];
+          const least = Number(value.settings[`commandlog-${limit}`]);
+          return (
+            <Card
+              key={kind}
+              title={title}
+              note={least < 0 ? 'Off' : least >= 0 && `From ${format(least)}`}
+            >
+              {entries.length === 0 ? (
+                <p class="nothing">None so far.</p>
+              ) : (
+                <Table label={title} columns={['Time', column, 'Command', 'Client']}>
+                  {entries.map(listOf).map(([id, seconds, amount, words, address, name]) => (
+                    <tr key={id}>
+                      <td class="muted">{new Date(Number(seconds) * 1000).toLocaleString('sv')}</td>
+                      <td class="number">{format(Number(amount))}</td>
+                      <td class="code wide">{briefCommandText(stringsOf(words))}</td>
+                      <td class="muted">{textOf(`${name || address}`)}</td>
+                    </tr>
+                  ))}
+                </Table>
+              )}
+            </Card>
+          );
+        })}
+    </>
+  );
+}

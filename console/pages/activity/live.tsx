@@ -1,0 +1,115 @@
+/** Commands as they run, by MONITOR. That closes the fast path for all clients, so it runs only on request, and briefly. */
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { ReplyError } from '../../../protocol/reply-decoder.js';
+import { Channel } from '../../connection/channel.js';
+import type { Node } from '../../connection/session.js';
+import { counted } from '../../data/format.js';
+import { briefCommandText, wordsOf } from '../../data/text.js';
+import { Card, Empty, Problem, Table } from '../../parts/basics.js';
+import { useRedraw } from '../../parts/hooks.js';
+
+const MAX_MS = 10_000;
+const MAX_LINES = 5000;
+const MAX_LINE_LENGTH = 1000;
+const MAX_SHOWN = 200;
+/** The console's own polling. */
+const POLLING = /\] "(INFO" "ALL|LATENCY" "HISTOGRAM)"$/;
+
+class Capture {
+  lines: string[] | null = null;
+  error: Error | undefined;
+  channel: Channel | null = null;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private readonly changed: () => void;
+
+  constructor(changed: () => void) {
+    this.changed = changed;
+  }
+
+  start(node: Node): void {
+    const lines: string[] = [];
+    const received = (value: unknown) => {
+      if (value instanceof ReplyError) return this.stop(value);
+      const line = `${value}`.slice(0, MAX_LINE_LENGTH);
+      if (line !== 'OK' && !POLLING.test(line) && lines.push(line) >= MAX_LINES) this.stop();
+      this.changed();
+    };
+    const closed = (error: Error) => this.stop(error);
+    const channel = new Channel(node, 'console-live', { received, closed });
+    channel.opened.then(() => channel.send([['MONITOR']]), closed);
+    Object.assign(this, { channel, lines, error: undefined });
+    this.timer = setTimeout(() => this.stop(), MAX_MS);
+    this.changed();
+  }
+
+  stop(error?: Error): void {
+    clearTimeout(this.timer);
+    this.channel?.close();
+    Object.assign(this, { channel: null, error });
+    this.changed();
+  }
+}
+
+export function Live({ node }: { node: Node }) {
+  const redraw = useRedraw(100);
+  const capture = useMemo(() => new Capture(redraw), [node]);
+  useEffect(() => () => capture.stop(), [capture]);
+  const [filter, setFilter] = useState('');
+  const { channel, error, lines } = capture;
+  const matching = lines?.filter((line) => line.toLowerCase().includes(filter.toLowerCase())) ?? [];
+  const button = (
+    <button
+      type="button"
+      class={lines ? '' : 'primary'}
+      onClick={() => (channel ? capture.stop() : capture.start(node))}
+    >
+      {channel ? 'Stop' : 'Capture'}
+    </button>
+  );
+  const tools = lines && (
+    <>
+      <input
+        type="search"
+        aria-label="Filter commands"
+        placeholder="Filter"
+        onInput={({ currentTarget }) => setFilter(currentTarget.value)}
+      />
+      {button}
+    </>
+  );
+  const shown = matching.length > MAX_SHOWN ? `, of which the newest ${MAX_SHOWN} are shown` : '';
+  return (
+    <Card title="Live" note={lines && counted(matching.length, 'command') + shown} tools={tools}>
+      <Problem error={error} />
+      {lines === null && (
+        <Empty title="Watch commands as they run">
+          This runs MONITOR for 10 seconds or 5,000 commands. Meanwhile every command takes about
+          twice as long.
+          {button}
+        </Empty>
+      )}
+      {lines && matching.length === 0 && (
+        <Empty title={channel ? 'Waiting for commands' : 'No commands'} />
+      )}
+      {matching.length > 0 && (
+        <Table label="Captured commands" columns={['Time', 'Client', 'Database', 'Command']}>
+          {matching.slice(-MAX_SHOWN).reverse().map(rowOf)}
+        </Table>
+      )}
+    </Card>
+  );
+}
+
+function rowOf(line: string) {
+  const [, seconds, ms, db, client, request = ''] =
+    /^(\d+)\.(\d{3})\d* \[(\d+) (.*?)\] (".*)/.exec(line) ?? [];
+  const words = wordsOf(request);
+  return (
+    <tr>
+      <td class="muted">{`${new Date(Number(seconds) * 1000).toLocaleTimeString('en-GB')}.${ms}`}</td>
+      <td class="muted">{client}</td>
+      <td class="muted">db{db}</td>
+      <td class="code wide">{words === null ? `${request}…` : briefCommandText(words)}</td>
+    </tr>
+  );
+}

@@ -1,0 +1,92 @@
+/** The dialogs that change a key. */
+import {
+  type Change,
+  createKey,
+  deleteKey,
+  expireKey,
+  type Kind,
+  renameKey,
+} from '../../data/edits.js';
+import { indentedJson } from '../../data/text.js';
+import type { Row } from '../../data/values.js';
+import type { Input } from '../../parts/form-dialog.js';
+
+/** A form, without the way to run it. */
+export interface KeyForm {
+  readonly title: string;
+  readonly inputs: readonly Input[];
+  readonly action: string;
+  readonly isDestructive?: boolean;
+  plan(values: string[]): Change;
+}
+
+function inputOf(label: string, value = ''): Input {
+  return {
+    label,
+    value,
+    isMultiline: /^(Value|Document)$/.test(label),
+    isNumber: label === 'Score',
+  };
+}
+
+export const newKeyForm = (kind: Kind): KeyForm => ({
+  title: 'New key',
+  inputs: ['Key', ...kind.inputs].map((label) => inputOf(label)),
+  action: 'Create',
+  plan: ([key = '', ...values]) => createKey(key, kind, values),
+});
+
+export const deleteForm = (key: string): KeyForm => ({
+  title: 'Delete this key?',
+  inputs: [],
+  action: 'Delete',
+  isDestructive: true,
+  plan: () => deleteKey(key),
+});
+
+export const renameForm = (key: string): KeyForm => ({
+  title: 'Rename',
+  inputs: [inputOf('New name', key)],
+  action: 'Rename',
+  plan: ([name = '']) => renameKey(key, name),
+});
+
+export const expiryForm = (key: string, ttlMs: number): KeyForm => ({
+  title: 'Time to live',
+  inputs: [
+    {
+      label: 'Seconds, or nothing for no expiry',
+      value: ttlMs < 0 ? '' : `${Math.ceil(ttlMs / 1000)}`,
+      isNumber: true,
+    },
+  ],
+  action: 'Save',
+  plan: ([seconds = '']) => expireKey(key, seconds),
+});
+
+export const addForm = (key: string, kind: Kind): KeyForm => ({
+  title: `Add ${kind.unit}`,
+  inputs: kind.inputs.map((label) => inputOf(label)),
+  action: 'Add',
+  plan: (values) => kind.add(key, values),
+});
+
+/** Null for a type whose elements cannot be changed. */
+export function editForm(key: string, kind: Kind, row: Row): KeyForm | null {
+  const { edit, editedCell = 0 } = kind;
+  if (edit === undefined) return null;
+  const label = kind.columns[editedCell] ?? kind.inputs[0] ?? '';
+  const old = row.cells[editedCell] ?? '';
+  return {
+    title: `Edit ${label.toLowerCase()}`,
+    inputs: [inputOf(label, label === 'Document' ? (indentedJson(old) ?? old) : old)],
+    action: 'Save',
+    plan: ([text = '']) => edit(key, row, text),
+  };
+}
+
+export function removeForm(key: string, { remove }: Kind, row: Row): KeyForm | null {
+  if (remove === undefined) return null;
+  const plan = () => remove(key, row);
+  return { title: 'Remove this?', inputs: [], action: 'Remove', isDestructive: true, plan };
+}

@@ -1,0 +1,70 @@
+/** Scans keys into a tree, to the end, and tells how far it is. */
+import { useEffect, useMemo } from 'preact/hooks';
+import type { Databases, KeyQuery, KeySource } from '../../connection/key-source.js';
+import { Folder } from '../../data/key-tree.js';
+import { literalGlob } from '../../data/text.js';
+import { useRedraw } from '../../parts/hooks.js';
+
+export class Scan {
+  readonly root = new Folder('');
+  state: 'running' | 'done' | 'stopped' = 'running';
+  visited = 0;
+  databases: Databases | null = null;
+  error: Error | undefined;
+  readonly query: KeyQuery;
+  readonly changed: () => void;
+  private readonly source: KeySource;
+  /** Counts starts and stops: a scan goes on while this is its number. */
+  private number = 0;
+
+  constructor(source: KeySource, query: KeyQuery, changed: () => void) {
+    this.source = source;
+    this.query = query;
+    this.changed = changed;
+  }
+
+  /** Fills a folder, which must be empty. */
+  async fill(folder: Folder): Promise<void> {
+    const { query, source } = this;
+    const number = ++this.number;
+    const match = query.match === '*' ? `${literalGlob(folder.prefix)}*` : query.match;
+    Object.assign(this, { state: 'running', visited: 0, error: undefined });
+    try {
+      this.databases = await source.databases();
+      for await (const { keys, visited } of source.scan({ ...query, match })) {
+        if (this.number !== number) return;
+        for (const key of keys) if (key.startsWith(folder.prefix)) folder.add(key);
+        this.visited += visited;
+        this.changed();
+      }
+      if (this.number === number) this.state = 'done';
+    } catch (error) {
+      if (this.number === number) Object.assign(this, { state: 'stopped', error });
+    }
+    this.changed();
+  }
+
+  showMore(folder: Folder): void {
+    if (this.state === 'running') return;
+    folder.enlarge();
+    void this.fill(folder);
+  }
+
+  stop(): void {
+    this.number++;
+    if (this.state === 'running') this.state = 'stopped';
+    this.changed();
+  }
+}
+
+/** @param round - A change of it starts the scan again. */
+export function useScan(source: KeySource, query: KeyQuery, round: number): Scan {
+  const redraw = useRedraw(100);
+  const inputs = [source, query.db, query.match, query.type, round];
+  const scan = useMemo(() => new Scan(source, query, redraw), inputs);
+  useEffect(() => {
+    void scan.fill(scan.root);
+    return () => scan.stop();
+  }, [scan]);
+  return scan;
+}

@@ -1,0 +1,47 @@
+/** The events of a report, prepared for the timeline. */
+import { Decoder, Push, ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js';
+import { count, replyText, size } from '../../data/format.js';
+import type { CommandEvent } from '../../data/setup.js';
+import { arrayOfBytes, commandText, textOf } from '../../data/text.js';
+
+export function requestText({ cutBytes, words }: CommandEvent): string {
+  return commandText(words) + (cutBytes > 0 ? ` … and ${size(cutBytes)} more` : '');
+}
+
+export interface ShownReply {
+  readonly text: string;
+  /** The same in one line. */
+  readonly line: string;
+  readonly isError: boolean;
+}
+
+export function replyOf({ cutReplyBytes, reply }: CommandEvent): ShownReply {
+  if (cutReplyBytes > 0) {
+    // Half a reply cannot be decoded, so its lines are shown without the headers of RESP.
+    const lines = reply.split('\r\n').filter((line) => !/^[*$%~>=]\d*$/.test(line));
+    const text = `${textOf(lines.join('\n'), true)}\n… and ${size(cutReplyBytes)} more`;
+    return { text, line: text.replaceAll('\n', ' '), isError: false };
+  }
+  const decoder = new Decoder({ buffers: true });
+  decoder.add(arrayOfBytes(reply));
+  const values: (ReplyValue | Push)[] = [];
+  for (let value = decoder.next(); value !== undefined; value = decoder.next()) values.push(value);
+  if (values.length === 0) return { text: '(no reply)', line: '(no reply)', isError: false };
+  return {
+    text: values.map(replyText).join('\n'),
+    line: values.map(lineOf).join('  '),
+    isError: values[0] instanceof ReplyError,
+  };
+}
+
+function lineOf(value: ReplyValue | Push): string {
+  if (value instanceof Push) return lineOf(value.values);
+  if (value instanceof ReplyError || value === null) return replyText(value);
+  if (typeof value === 'string' || ArrayBuffer.isView(value))
+    return replyText(value).replaceAll('\n', ' ');
+  if (typeof value !== 'object') return `${value}`;
+  if (!('get' in value)) return `[${[...value].map(lineOf).join(', ')}]`;
+  return `{${[...value].map((pair) => pair.map(lineOf).join(': ')).join(', ')}}`;
+}
+
+export const offsetText = (ms: number) => `${ms < 0 ? '−' : '+'}${count(Math.abs(ms))} ms`;

@@ -1,0 +1,53 @@
+/** The report of a test. */
+import { useEffect, useMemo } from 'preact/hooks';
+import { RecordedKeys } from '../../connection/recorded-keys.js';
+import { counted, duration } from '../../data/format.js';
+import type { Report } from '../../data/setup.js';
+import { Badge, Scroller, Tabs } from '../../parts/basics.js';
+import { TopBar } from '../../parts/frame.js';
+import { useRoute } from '../../parts/hooks.js';
+import { KeysPage } from '../keys/keys-page.js';
+import { Timeline } from './timeline.js';
+
+const TABS = { timeline: 'Timeline', keys: 'Data at the end' };
+
+export function ReportPage({ report }: { report: Report }) {
+  const [wanted, ...route] = useRoute();
+  const keys = useMemo(() => new RecordedKeys(report), []);
+  const { endMs, events, failure, isClockManual, startMs, title } = report;
+  useEffect(() => {
+    document.title = `${title} · valkey-ts`;
+  }, []);
+  const commands = events?.filter(({ kind }) => kind === 'command').length;
+  const summary = [
+    commands !== undefined && counted(commands, 'command'),
+    counted(report.keys.length + report.droppedKeys, 'key'),
+    events &&
+      `${duration(Math.abs(endMs - startMs))}${isClockManual ? " on the test's clock" : ''}`,
+  ];
+  const tab = wanted === 'keys' ? 'keys' : 'timeline';
+  return (
+    <>
+      <TopBar tabs={<Tabs label="Pages" tabs={TABS} current={tab} />} />
+      <section class="verdict" aria-label="Result">
+        <div>
+          {failure !== null && <Badge tone="bad">failed</Badge>}
+          <h1>{title}</h1>
+          <span class="muted">{summary.filter(Boolean).join(' · ')}</span>
+        </div>
+        {failure && (
+          <Scroller label="Why it failed" class="failure">
+            <pre>{failure}</pre>
+          </Scroller>
+        )}
+      </section>
+      {tab === 'keys' ? (
+        <KeysPage route={route} source={keys} />
+      ) : (
+        <main class="fill">
+          <Timeline report={report} keys={keys} />
+        </main>
+      )}
+    </>
+  );
+}

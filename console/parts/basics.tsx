@@ -1,0 +1,183 @@
+/** What all pages are made of. */
+import type { ComponentChildren as Children } from 'preact';
+import { hasCode } from '../connection/connection.js';
+import { KINDS } from '../data/edits.js';
+import { size } from '../data/format.js';
+import { runsOf } from '../data/text.js';
+import { linkTo } from './hooks.js';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'plain';
+
+/** A byte string, always as text nodes. @param max - Beyond this many bytes it is cut. */
+export function Bytes({ of, max = 300, multiline = false }: BytesProps) {
+  if (of === '') return <span class="muted">(empty)</span>;
+  const runs = runsOf(of.slice(0, max), multiline);
+  return (
+    <span class="bytes">
+      {runs.map((run, i) => (i % 2 === 0 ? run : <span class="escape">{run}</span>))}
+      {of.length > max && <span class="muted">… {size(of.length)}</span>}
+    </span>
+  );
+}
+
+interface BytesProps {
+  readonly of: string;
+  readonly max?: number;
+  readonly multiline?: boolean;
+}
+
+export function KeyLink({ db, name }: { db: number; name: string }) {
+  return (
+    <a href={linkTo('keys', db, name)}>
+      <Bytes of={name} />
+    </a>
+  );
+}
+
+export function TypeTag({ type }: { type: string }) {
+  const label = KINDS.get(type)?.label ?? type;
+  return (
+    <span class="tag" data-type={label}>
+      {label === 'none' ? 'gone' : label}
+    </span>
+  );
+}
+
+export function Badge({ tone, children }: { tone: Tone; children: Children }) {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+export function Card(props: {
+  title: Children;
+  note?: Children;
+  tools?: Children;
+  children: Children;
+}) {
+  return (
+    <section class="card">
+      <div class="card-head">
+        <h2>{props.title}</h2>
+        {props.note && <span class="muted">{props.note}</span>}
+        {props.tools && <div class="tools">{props.tools}</div>}
+      </div>
+      {props.children}
+    </section>
+  );
+}
+
+export function Empty({ title, children }: { title: string; children?: Children }) {
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      {children}
+    </div>
+  );
+}
+
+/** An error, if there is one. What ACL forbids is no malfunction, and is shown as a plain fact. */
+export function Problem({ error }: { error: Error | undefined }) {
+  if (error === undefined) return null;
+  const isForbidden = hasCode(error, 'NOPERM');
+  return (
+    <p class={`notice ${isForbidden ? 'plain' : 'bad'}`} role="alert">
+      {isForbidden && <strong>Not allowed. </strong>}
+      {isForbidden ? error.message.replace('NOPERM ', '') : error.message}
+    </p>
+  );
+}
+
+/** @param columns - A `>` before a heading aligns a column of numbers; a `.` hides the heading from the eye. */
+export function Table(props: { label: string; columns: readonly string[]; children: Children }) {
+  return (
+    <Scroller label={props.label} class="table">
+      <table>
+        <thead>
+          <tr>
+            {props.columns.map((column) => (
+              <th key={column} class={column.startsWith('>') ? 'number' : ''}>
+                <span class={column.startsWith('.') ? 'unseen' : ''}>
+                  {column.replace(/^[>.]/, '')}
+                </span>
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{props.children}</tbody>
+      </table>
+    </Scroller>
+  );
+}
+
+/** A region that may scroll, and so must be reachable by keyboard. */
+export function Scroller(props: { label: string; class: string; children: Children }) {
+  return (
+    <section class={props.class} aria-label={props.label} tabIndex={0}>
+      {props.children}
+    </section>
+  );
+}
+
+/** A share from 0 to 1, beside a text that states it. */
+export function Bar({ share }: { share: number }) {
+  return (
+    <span class="bar" aria-hidden="true">
+      <span style={{ width: `${Math.min(1, share || 0) * 100}%` }} />
+    </span>
+  );
+}
+
+export function Facts({ of }: { of: readonly (readonly [name: string, value: Children])[] }) {
+  return (
+    <dl class="facts">
+      {of.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** @param tabs - The text of each link, by the last part of its address. */
+export function Tabs(props: TabsProps) {
+  const { base = [], current, label, tabs } = props;
+  return (
+    <nav class="tabs" aria-label={label}>
+      {Object.entries(tabs).map(([id, text]) => (
+        <a key={id} href={linkTo(...base, id)} aria-current={id === current ? 'page' : undefined}>
+          {text}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+interface TabsProps {
+  readonly label: string;
+  readonly tabs: Readonly<Record<string, string>>;
+  readonly current: string;
+  readonly base?: readonly string[];
+}
+
+/** One of a few. */
+export function Choice<T extends string>(props: {
+  of: readonly T[];
+  value: T;
+  onChange(value: T): void;
+}) {
+  return (
+    <span class="choice">
+      {props.of.map((one) => (
+        <button
+          key={one}
+          type="button"
+          aria-pressed={one === props.value}
+          onClick={() => props.onChange(one)}
+        >
+          {one}
+        </button>
+      ))}
+    </span>
+  );
+}

@@ -1,0 +1,190 @@
+/** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
+import fc from 'fast-check';
+import t from 'tap';
+import { firstSecret, lookUp, readCommandDocs } from '../../console/data/command-docs.js';
+import { applyChange, createKey, expireKey, KINDS } from '../../console/data/edits.js';
+import { Folder, treeRows } from '../../console/data/key-tree.js';
+import { encodeRequest, plainReply } from '../../console/data/replies.js';
+import { Samples } from '../../console/data/samples.js';
+import * as text from '../../console/data/text.js';
+import { joinPages, readValue } from '../../console/data/values.js';
+import { globMatch } from '../../protocol/bytes/bytes.js';
+import { infoFields } from '../../protocol/info-fields.js';
+import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';
+import { startServer } from '../helpers/server.js';
+import { connect } from '../helpers/wire.js';
+
+const utf8 = text.bytesOfText;
+
+t.test('any bytes survive being shown, typed and matched', async (t) => {
+  const part = fc.oneof(
+    fc.uint8Array().map(text.stringOfBytes),
+    fc.string({ unit: 'binary' }).map(utf8),
+    fc.constantFrom('\\', '\\x41', '"', '\\x0a', '\r\n', '*[', ' ', '\xef\xbb\xbf'),
+  );
+  const holds = (parts: string[]) => {
+    const bytes = parts.join('');
+    const glob = text.arrayOfBytes(text.literalGlob(bytes));
+    return (
+      text.unescaped(text.escaped(bytes, true)) === bytes &&
+      text.wordsOf(text.commandText(['SET', bytes]))?.[1] === bytes &&
+      (!text.isReadable(bytes, true) || utf8(text.textOf(bytes, true)) === bytes) &&
+      globMatch(glob, 0, glob.length, text.arrayOfBytes(bytes), 0, bytes.length, false)
+    );
+  };
+  t.doesNotThrow(() => fc.assert(fc.property(fc.array(part), holds), { seed: 1, numRuns: 500 }));
+});
+
+t.test('what is invalid or invisible is escaped', async (t) => {
+  t.equal(text.textOf(utf8('é 👩‍🔬 \u202e')), 'é 👩‍🔬 \\xe2\\x80\\xae');
+  t.equal(text.textOf('\x80\xc3\xed\xa0\x80\0\n'), '\\x80\\xc3\\xed\\xa0\\x80\\x00\\x0a');
+  const indented = text.indentedJson('{"a":[12345678901234567890,{}],"b, c":"\\"{"}');
+  t.equal(indented, '{\n  "a": [\n    12345678901234567890,\n    {}\n  ],\n  "b, c": "\\"{"\n}');
+  t.equal(text.indentedJson('{'), null);
+});
+
+t.test('the tree counts all keys, keeps the first, and shows a rare prefix', async (t) => {
+  const root = new Folder('');
+  for (let i = 0; i < 5000; i++) {
+    for (const prefix of ['flat', 'user:']) root.add(`${prefix}${(i * 2731) % 5000}`);
+  }
+  for (const key of ['rare:a:1', 'rare:a:2', 'lone:x:y', '', ':']) root.add(key);
+  const shown = (isOpen) =>
+    treeRows(root, isOpen).map(({ folder, kind, label }) =>
+      kind === 'key' ? label : `${kind} ${label} ${kind === 'more' ? folder.hidden : folder.count}`,
+    );
+  const closed = shown(() => false);
+  t.same(closed.slice(0, 6), ['folder rare:a: 2', 'folder user: 5000', '', ':', 'flat0', 'flat1']);
+  t.same(closed.slice(-3), ['flat498', 'lone:x:y', 'more  4501']);
+  const users = shown(({ prefix }) => prefix === 'user:').slice(2, 503);
+  t.same(users, [...Array.from({ length: 500 }, (_, i) => `${i}`), 'more  4500']);
+  root.remove('rare:a:1');
+  t.ok(shown(() => false).includes('rare:a:2'));
+  t.equal(root.count, 10_004);
+});
+
+t.test('rates and percentiles are those of the last interval', async (t) => {
+  const samples = new Samples();
+  const add = (atMs, calls, buckets) => {
+    const stats = (n) => `calls=${n},usec=${n * 2},rejected_calls=0,failed_calls=1`;
+    const lines = ['used_memory:1', `total_commands_processed:${calls}`];
+    lines.push(`cmdstat_get:${stats(calls)}`, `cmdstat_info:${stats(atMs)}`);
+    samples.add(atMs, infoFields(lines.join('\r\n')), ['get', ['histogram_usec', buckets]]);
+  };
+  add(0, 1000, [1, 1000]);
+  add(2000, 1100, [1, 1000, 4, 1090, 66, 1100]);
+  t.match(samples.points, [{ requests: 50, p50: 4, p99: 66 }]);
+  t.same(samples.commands, [{ name: 'get', rate: 50, share: 1, p99: 66, calls: 1100, errors: 1 }]);
+  add(3000, 5, [1, 5]);
+  t.equal(samples.points.length, 1, 'a reset of the statistics is no negative rate');
+});
+
+/** A server, and a function that runs a reader or an edit against it as the page does. */
+async function withRunner(t) {
+  const started = await startServer(t, { listen: true, modules: ['json', 'bloom'] });
+  const wire = await connect(started.port);
+  t.teardown(() => wire.close());
+  const ask = async (request) => {
+    const decoder = new Decoder({ buffers: true });
+    decoder.add(await wire.send(request.map((word) => text.arrayOfBytes(`${word}`))));
+    return plainReply(decoder.next());
+  };
+  await ask(['HELLO', 3]);
+  const run = async (reading, beforeStep = (_) => {}) => {
+    let step = reading.next();
+    while (!step.done) {
+      await beforeStep(step.value);
+      const replies = [];
+      for (const request of step.value) replies.push(await ask(request));
+      step = reading.next(replies);
+    }
+    return step.value;
+  };
+  const readAll = async (key, type) => {
+    let value = await run(readValue(key, type, ''));
+    while (value.next !== null)
+      value = joinPages(value, await run(readValue(key, type, value.next)));
+    return value;
+  };
+  return { ...started, ask, run, readAll };
+}
+
+t.test('pages have each element once', async (t) => {
+  const { call, readAll } = await withRunner(t);
+  for (let i = 0; i < 650; i++) {
+    await call('HSET', 'hash', i, 'v');
+    await call('RPUSH', 'list', i);
+    await call('SADD', 'set', `m${i}`);
+    await call('ZADD', 'zset', i, i);
+    await call('XADD', 'stream', '*', 'n', i);
+    await call('PHSET', 'pathhash', i < 600 ? 'big' : `/${i}`, 'FIELDS', 1, i, 'v');
+  }
+  for (const type of ['hash', 'list', 'set', 'zset', 'stream', 'pathhash']) {
+    const { length, rows } = await readAll(type, type);
+    const distinct = new Set(rows.map(({ cells }) => cells.join())).size;
+    t.same([length, rows.length, distinct], [type === 'pathhash' ? 51 : 650, 650, 650], type);
+  }
+  const long = 'abc'.repeat(50_000);
+  await call('SET', 'string', long);
+  t.equal((await readAll('string', 'string')).text, long);
+  await call('HSET', 'wide', 'f', long);
+  t.match((await readAll('wide', 'hash')).rows, [{ cells: ['f', /^$/], hiddenBytes: 150_000 }]);
+});
+
+const EDITS = [
+  ['string', ['old'], 'new', ['SET', 'k', 'other', 'KEEPTTL']],
+  ['hash', ['f', 'old'], 'new', ['HSET', 'k', 'f', 'other']],
+  ['list', ['old'], 'new', ['LPUSH', 'k', 'other']],
+  ['set', ['old'], 'new', ['SMOVE', 'k', 'elsewhere', 'new']],
+  ['zset', ['inf', 'm'], '2.5', ['ZADD', 'k', 7, 'm']],
+  ['pathhash', ['/a', 'f', 'old'], 'new', ['PHSET', 'k', '/a', 'FIELDS', 1, 'f', 'other']],
+  ['ReJSON-RL', ['{"a":1}'], '{"a":2}', ['JSON.SET', 'k', '$.a', 3]],
+];
+
+for (const [type, inputs, edited, interference] of EDITS) {
+  t.test(`an edit of a ${type} keeps its time to live, and the changes of others`, async (t) => {
+    const { call, readAll, run } = await withRunner(t);
+    const kind = KINDS.get(type);
+    const row = async () => {
+      const value = await readAll('k', type);
+      return value.rows[0] ?? { cells: [value.text] };
+    };
+    await run(applyChange(createKey('k', kind, inputs)));
+    await t.rejects(run(applyChange(createKey('k', kind, inputs))), /That key exists/);
+    await run(applyChange(expireKey('k', '60')));
+    await run(applyChange(kind.edit('k', await row(), edited)));
+    const seen = await row();
+    t.equal(seen.cells[kind.editedCell ?? 0], edited);
+    t.equal(await call('TTL', 'k'), 60);
+
+    // At the last moment: after the check, if there is one.
+    const pending = [interference];
+    const interfere = ([[name]]) => /MULTI|^SET/.test(name) && pending[0] && call(...pending.pop());
+    await t.rejects(run(applyChange(kind.edit('k', seen, '5')), interfere), /Somebody else/);
+  });
+}
+
+t.test('special edits', async (t) => {
+  const { ask, call, readAll, run } = await withRunner(t);
+  await call('HSETEX', 'h', 'EX', 50, 'FIELDS', 1, 'f', 'old');
+  await run(applyChange(KINDS.get('hash').edit('h', (await readAll('h', 'hash')).rows[0], 'new')));
+  t.same(await call('HTTL', 'h', 'FIELDS', 1, 'f'), [50], 'a field keeps its time to live');
+
+  await call('RPUSH', 'l', 'a', 'b', 'a');
+  const remove = () => applyChange(KINDS.get('list').remove('l', { cells: ['2', 'a'] }));
+  await call('ACL', 'SETUSER', 'default', '-lrem');
+  await t.rejects(run(remove()), /NOPERM/);
+  t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b', 'a'], 'half a removal is not done');
+  await call('ACL', 'SETUSER', 'default', '+lrem');
+  await run(remove());
+  t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b'], 'the element at that index is removed');
+  t.throws(() => expireKey('l', '0'), /above 0/);
+
+  const docs = readCommandDocs(await ask(['COMMAND', 'DOCS']));
+  t.equal(lookUp(docs, 'hset k').named.syntax, 'key field value …');
+  t.equal(lookUp(docs, 'client no-t').begun[0].name, 'CLIENT NO-TOUCH');
+  const lines = ['auth u p', 'hello 3 auth u p', 'config set requirepass p', 'get pass'];
+  t.same(lines.map(text.wordsOf).map(firstSecret), [1, 3, 3, 2]);
+  t.equal(encodeRequest(['GET', '\xff']), '*2\r\n$3\r\nGET\r\n$1\r\n\xff\r\n');
+  t.type(await ask(['NOPE']), ReplyError);
+});

@@ -1,0 +1,144 @@
+/** The Keys page in a browser. tests/console/data.test.ts has the details of reading and editing. */
+import t from 'tap';
+import {
+  enter,
+  goTo,
+  openConsole,
+  openPage,
+  press,
+  shows,
+  textIn,
+  WITH_BROWSER,
+} from '../helpers/browser.js';
+import { startWithHttp } from '../helpers/http.js';
+import { IS_LONG_RUN, runSize } from '../helpers/long-run.js';
+import { untilReply } from '../helpers/until.js';
+
+t.jobs = 3;
+
+/** Fills the inputs of the open dialog, and submits it. */
+async function submit(page, ...values: string[]) {
+  const inputs = page.locator('dialog').getByRole('textbox');
+  for (const [i, value] of values.entries()) await inputs.nth(i).fill(value);
+  await page.locator('dialog [type=submit]').click();
+  await page.locator('dialog').waitFor({ state: 'detached' });
+}
+
+/** The type, the inputs for a new key, an edit, and how the page shows the value then. */
+const TYPES = [
+  ['hash', ['f', 'old'], 'new', /1 field.* f new/],
+  ['JSON', ['{"n":1}'], '{"n": [2]}', /\{ "n": \[ 2 \] \}/],
+  ['string', ['old'], 'new', /3 bytes.* new$/],
+  ['list', ['old'], 'new', /1 element.* 0 new/],
+  ['set', ['old'], 'new', /1 member.* new/],
+  ['zset', ['1', 'm'], '2.5', /2.5 m/],
+  ['pathhash', ['/a', 'f', 'old'], 'new', /1 path.* \/a f new/],
+  ['stream', ['name "Ada L"'], null, /1 entry.* name Ada L/],
+  ['bloom', ['item'], null, /1 item.*Capacity 100/],
+];
+
+t.test('keys of each type are created, edited and removed', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t, {}, '#keys');
+  for (const [label, inputs, edited, shown] of TYPES.slice(0, runSize(2, TYPES.length))) {
+    await press(page, 'New key');
+    await page.locator('dialog select').selectOption({ label });
+    await submit(page, label, ...inputs);
+    await shows(page, '.key-view', new RegExp(`^${label} .* ${label} \\d`));
+    if (edited !== null) {
+      await press(page, /^Edit/);
+      await submit(page, edited);
+    }
+    await shows(page, '.key-view', shown);
+  }
+  t.equal(await call('JSON.GET', 'JSON'), '{"n":[2]}');
+
+  await page.getByRole('treeitem', { name: /^hash/ }).click();
+  await press(page, 'Add field');
+  await submit(page, 'g', 'second');
+  await press(page, 'Remove f');
+  await submit(page);
+  await press(page, 'Expiry');
+  await submit(page, '7200');
+  await shows(page, '.key-line', /1 field .* expires in (120 min|2 h)/);
+  await press(page, 'Rename');
+  await submit(page, 'a:b');
+  await shows(page, '.key-view', /^a:b .* g second/);
+  t.same(await call('HGETALL', 'a:b'), ['g', 'second']);
+
+  await press(page, 'Edit g');
+  await call('HSET', 'a:b', 'g', 'theirs');
+  await press(page, 'Save');
+  await shows(page, 'dialog', /Somebody else has changed this/);
+  await page.keyboard.press('Escape');
+  await press(page, 'Delete');
+  await submit(page);
+  await shows(page, '.detail', /No key selected/);
+  t.notMatch(await textIn(page, '[role=tree]'), 'a:b');
+  t.equal(await call('EXISTS', 'a:b'), 0);
+});
+
+t.test('keys and values stay text, and keep their bytes', WITH_BROWSER, async (t) => {
+  const { call, page, server } = await openConsole(t, {}, '#keys');
+  const html = '<img src=x onerror=alert(1)>';
+  const key = Buffer.concat([Buffer.from(`${html}/%\u202e`), Buffer.from([0x80, 0xff])]);
+  const value = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
+  await call('SET', key, value);
+  await call('HSET', '', html, `${html}\r\n`);
+  await press(page, 'Scan again');
+  await shows(page, '[role=tree]', /^\(empty\) hash <img.*>\/%\\xe2\\x80\\xae\\x80\\xff string$/);
+  await page.getByRole('treeitem').first().focus();
+  await page.keyboard.press('Enter');
+  await shows(page, '.key-view tbody', /^<img.*> <img.*>\\x0d\\x0a$/);
+  t.equal(await page.locator('img').count(), 0);
+  await page.keyboard.press('ArrowDown');
+  await page.keyboard.press('Enter');
+  await shows(page, '.text', /^00000000 00 01 02 .* fe ff /);
+  await press(page, 'Edit');
+  await submit(page, `${await page.locator('textarea').inputValue()}é\\x00`);
+  const [stored] = Object.values(server.dump({ match: '<*' }));
+  t.same(Buffer.from(stored), Buffer.concat([value, Buffer.from('é\0')]));
+});
+
+t.test('the tree covers all keys, and finds a rare prefix', WITH_BROWSER, async (t) => {
+  const half = runSize(5000, 500_000);
+  const { call, url } = await startWithHttp(t, '--enable-debug-command', 'yes');
+  for (const prefix of ['user', 'a[1]*']) await call('DEBUG', 'POPULATE', half, prefix);
+  await call('MSET', 'rare:1', 'v', 'rare:2', 'v');
+  const page = await openPage(t, `${url}#keys`);
+  const count = (n: number) => n.toLocaleString('en');
+  await shows(page, 'output', new RegExp(`^${count(2 * half + 2)} keys$`));
+  t.equal(await textIn(page, '[role=tree]'), `a[1]*: ${count(half)} rare: 2 user: ${count(half)}`);
+
+  await page.getByRole('treeitem').first().focus();
+  await page.keyboard.press('ArrowRight');
+  await shows(
+    page,
+    '[role=tree]',
+    new RegExp(` 0 string 1 string .* 499 ${count(half - 500)} more keys`),
+  );
+  const hits = Number(/keyspace_hits:(\d+)/.exec(await call('INFO'))[1]);
+  t.ok(hits > 0 && hits < 50, 'only the rows in view were looked at');
+  await page.getByRole('treeitem', { name: 'more keys' }).click();
+  await shows(page, '[role=tree]', new RegExp(` 999 ${count(half - 1000)} more keys: show`));
+  await page.getByLabel('Filter keys').fill('rare');
+  await shows(page, '.list', /2 keys of .* rare: 2 1 string 2 string$/);
+});
+
+t.test('a huge value is read in parts, or refused', WITH_BROWSER, async (t) => {
+  const bytes = IS_LONG_RUN ? 100 * 2 ** 20 : 18 * 2 ** 20;
+  const { call, page } = await openConsole(t);
+  await call('SETRANGE', 'string', bytes - 1, 'x');
+  await call('SETRANGE', 'string', 0, 'x'.repeat(200_000));
+  await call('RPUSH', 'list', Buffer.alloc(bytes));
+  await goTo(page, '#keys/0/list');
+  await shows(page, '.key-view', /larger than 16 MiB/);
+  await goTo(page, '#keys/0/string');
+  await shows(page, '.value-tools', /^Text Hex The first 64 KiB of \d+ MiB. Only a whole/);
+  await press(page, 'Load more');
+  await shows(page, '.value-tools', /The first 128 KiB/);
+  await enter(page, 'get string');
+  await shows(page, '[role=log]', /larger than 16 MiB/);
+  await enter(page, 'del string list');
+  await untilReply(() => call('DBSIZE'), /^0$/);
+  t.notMatch(await textIn(page, 'header'), 'reconnecting');
+});

@@ -1,0 +1,193 @@
+/** The console in a browser: sign-in, Overview, the command line, Activity and Nodes. */
+import t from 'tap';
+import {
+  enter,
+  goTo,
+  openConsole,
+  openPage,
+  press,
+  shows,
+  textIn,
+  WITH_BROWSER,
+} from '../helpers/browser.js';
+import { callerAt, startWithHttp } from '../helpers/http.js';
+import { startCluster, startSentinel, startServer } from '../helpers/library.js';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { freePorts } from '../helpers/ports.js';
+import { startProgram } from '../helpers/program.js';
+import { untilReply } from '../helpers/until.js';
+
+t.jobs = 3;
+
+const LONG = { skip: WITH_BROWSER.skip || LONG_RUN_ONLY.skip };
+
+async function signIn(page, user: string, password: string) {
+  await page.getByLabel('User', { exact: true }).fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
+}
+
+t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (t) => {
+  const { call, url } = await startWithHttp(t);
+  await call('MSET', 'ada:1', 'mine', 'bob:1', 'hidden');
+  await call('ACL', 'SETUSER', 'ada', 'on', '>pä', '~ada:*', '+@read', '+@connection');
+  await call('CONFIG', 'SET', 'requirepass', 'secret');
+  const page = await openPage(t, url);
+  await signIn(page, 'ada', 'wrong');
+  await shows(page, 'main', /WRONGPASS/);
+  await signIn(page, 'ada', 'pä');
+  await shows(page, 'main', /Not allowed.*'info'/);
+  await goTo(page, '#keys/0/ada:1');
+  await shows(page, 'main', /ada:1 string bob:1 no access.*mine/);
+  await press(page, 'Edit');
+  await press(page, 'Save');
+  await shows(page, 'dialog', /Not allowed.*'set'/);
+  await press(page, 'Cancel');
+  const stored = 'JSON.stringify([localStorage, sessionStorage, document.cookie])';
+  t.equal(await page.evaluate(stored), '[{},{},""]');
+
+  await page.getByTitle('Sign in as another user').click();
+  await signIn(page, '', 'secret');
+  await shows(page, 'header', /ready default/);
+  await call('CLIENT', 'KILL', 'TYPE', 'normal');
+  await call('SET', 'third', 'v');
+  await goTo(page, '#overview');
+  await shows(page, 'main', /Keys 3 /);
+  await call('CONFIG', 'SET', 'requirepass', 'changed');
+  await call('CLIENT', 'KILL', 'TYPE', 'normal');
+  await shows(page, 'main', /Password.*WRONGPASS/);
+});
+
+t.test('the command line', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t);
+  await shows(page, 'header', /ready/);
+  await page.keyboard.press('`');
+  await page.keyboard.type('hgeta');
+  await shows(page, '.hint', /HGETALL/);
+  await page.keyboard.press('Tab');
+  await shows(page, '.hint', /^HGETALL key Returns/);
+  await enter(page, 'hset "k \\xff" é \'<b>\'');
+  await enter(page, 'hgetall "k \\xff"');
+  await shows(page, '[role=log]', /\(integer\) 1.*1# "é" => "<b>"$/);
+  await enter(page, 'auth nobody hunter2');
+  await shows(page, '[role=log]', /auth \(redacted\) \(error\) WRONGPASS/);
+  await page.keyboard.press('ArrowUp');
+  t.equal(await page.getByRole('textbox').inputValue(), 'hgetall "k \\xff"');
+
+  await enter(page, 'blpop jobs 0');
+  await untilReply(() => call('INFO'), /blocked_clients:1/);
+  await shows(page, 'main', /1 blocked.*BLPOP|1 blocked.*HGETALL/);
+  await press(page, 'Stop');
+  await untilReply(() => call('INFO'), /blocked_clients:0/);
+  await enter(page, 'subscribe news');
+  await untilReply(() => call('PUBLISH', 'news', 'extra'), /1/);
+  await shows(page, '[role=log]', /"message" 2\) "news" 3\) "extra"$/);
+});
+
+t.test('Activity', WITH_BROWSER, async (t) => {
+  const config = { 'hotkeys-sampling-percentage': 100, 'commandlog-request-larger-than': 5000 };
+  const { call, page, server } = await openConsole(t, { config }, '#activity');
+  const client = server.client();
+  await client.call('CLIENT', 'SETNAME', 'worker');
+  await client.call('MSET', 'small', 'v', 'large', 'v'.repeat(9000));
+  await press(page, 'Turn on');
+  const heated = () => client.call('GET', 'small').then(() => textIn(page, 'main'));
+  await untilReply(heated, /small db0 \d/);
+
+  await goTo(page, '#activity/largest');
+  await press(page, 'Measure');
+  await shows(page, 'main', /Of all 2 keys.* large string db0 .*KiB small/);
+  await goTo(page, '#activity/slow');
+  await shows(page, 'main', /Large requests.* MSET small v large v+… worker/);
+  await goTo(page, '#activity/live');
+  await press(page, 'Capture');
+  await untilReply(heated, /db0 GET small/);
+  await goTo(page, '#activity/clients');
+  await untilReply(() => call('CLIENT', 'LIST', 'FLAGS', 'O'), /^$/);
+  await page.getByRole('row', { name: 'worker' }).getByRole('button').click();
+  await press(page, 'Disconnect');
+  await untilReply(() => client.isClosed, /true/);
+  t.equal(await call('CLIENT', 'LIST', 'NAME', 'worker'), '');
+});
+
+t.test('a cluster is browsed as a whole, also after a failover', WITH_BROWSER, async (t) => {
+  const cluster = await startCluster(t, {
+    shards: 3,
+    replicas: 1,
+    data: { a: '1', b: '2', c: '3' },
+  });
+  const page = await openPage(t, `${(await cluster.console()).url}#keys`);
+  await shows(page, '[role=tree]', /^a string b string c string$/);
+  await enter(page, 'get a');
+  await shows(page, '[role=log]', /Slot 15495 is at .* "1"$/);
+  const old = cluster.primaryOf('a');
+  const promoted = await cluster.failover(old);
+  await goTo(page, '#keys/0/a');
+  await shows(page, '.text', /^1$/);
+
+  await goTo(page, '#nodes');
+  await shows(
+    page,
+    'main',
+    new RegExp(`16,384 of 16,384 served.*:${promoted.port} primary up 1 key`),
+  );
+  await Promise.all([old.close(), promoted.close()]);
+  await cluster.clock.advance(40_000);
+  await shows(page, 'main', new RegExp(`10,923 of .*:${promoted.port} primary failed not browsed`));
+  await goTo(page, '#keys');
+  await shows(
+    page,
+    'main',
+    new RegExp(`keys of 1 primary are not shown: 127.0.0.1:${promoted.port}`),
+  );
+  t.match(await textIn(page, 'main'), '2 keys');
+});
+
+t.test('a Sentinel has Overview and Nodes', WITH_BROWSER, async (t) => {
+  const { server } = await startServer(t, { listen: true });
+  const replica = await startServer(t, { listen: true, replicaOf: server });
+  const sentinel = await startSentinel(t, { primaries: { main: server } });
+  const page = await openPage(t, (await sentinel.console()).url);
+  await shows(page, 'main', /1 watched, 0 down/);
+  t.equal(await textIn(page, 'nav'), 'Overview Nodes');
+  await goTo(page, '#nodes');
+  await shows(
+    page,
+    'main',
+    new RegExp(`main quorum 1 .* primary up .*:${replica.port} replica up`),
+  );
+});
+
+t.test('--shards 3 with a password', LONG, async (t) => {
+  const [port, bus, http] = [await freePorts(3), await freePorts(3), await freePorts(3)];
+  const ports = ['--port', port, '--cluster-port', bus, '--http-port', http].map(String);
+  const program = startProgram(t, ['--shards', '3', '--requirepass', 'secret', ...ports]);
+  t.teardown(() => program.process.kill('SIGTERM') && program.ended());
+  await program.says('Ready: a cluster');
+  const page = await openPage(t, `http://localhost:${http + 1}/#keys`);
+  await signIn(page, '', 'secret');
+  for (const key of ['a', 'b', 'c']) {
+    await press(page, 'New key');
+    await page.getByLabel('Key', { exact: true }).fill(key);
+    await press(page, 'Create');
+    await shows(page, '.key-head', new RegExp(`^${key} `));
+  }
+  await shows(page, '[role=tree]', /^a string b string c string$/);
+  const call = await callerAt(t, port + 2);
+  await call('AUTH', 'secret');
+  t.same(await call('KEYS', '*'), ['a']);
+  await page.getByLabel('Node', { exact: true }).selectOption({ index: 2 });
+  await enter(page, 'config get port');
+  await shows(page, '[role=log]', new RegExp(`"${port + 2}"`));
+});
+
+t.test('a test waits for its last tab, but not for a reload', LONG, async (t) => {
+  const { server } = await startServer(t, { config: { requirepass: 'secret' } });
+  const { closed, url } = await server.console();
+  const page = await openPage(t, url);
+  await page.reload();
+  await signIn(page, '', 'secret');
+  await shows(page, 'main', /last 10 s.*Clients last 10 s 1/);
+  await page.close();
+  await t.resolves(closed);
+});

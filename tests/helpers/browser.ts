@@ -1,0 +1,90 @@
+/** Chromium, for the tests of the console. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import axe from 'axe-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import tap, { type Test } from 'tap';
+import { startServer } from './library.js';
+import { USER_ENV } from './packed.js';
+import { untilReply } from './until.js';
+
+const CHROMIUM = (process.env.PATH ?? '')
+  .split(delimiter)
+  .map((folder) => join(folder, 'chromium'))
+  .find((path) => existsSync(path) && spawnSync(path, ['--version']).status === 0);
+
+/** Options for a test that needs the browser. */
+export const WITH_BROWSER = { skip: !CHROMIUM && 'SKIPPED: chromium is not on this machine' };
+
+const launched: { browser?: Promise<Browser> } = {};
+tap.teardown(async () => (await launched.browser)?.close());
+
+/**
+ * Opens a page. The test fails if the page throws, or breaks its content security policy.
+ *
+ * @param options - Those of Playwright's `newContext`.
+ */
+export async function openPage(t: Test, url: string, options = {}): Promise<Page> {
+  launched.browser ??= chromium.launch({ executablePath: CHROMIUM, env: USER_ENV });
+  const context = await (await launched.browser).newContext(options);
+  context.setDefaultTimeout(60_000);
+  const page = await context.newPage();
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(`${error.stack}`));
+  page.on('dialog', (dialog) => problems.push(`alert: ${dialog.message()}`));
+  page.on('console', (message) => {
+    if (/Content Security Policy|Trusted/.test(message.text())) problems.push(message.text());
+  });
+  t.teardown(async () => {
+    await context.close();
+    if (problems.length > 0) throw new Error(problems.join('\n'));
+  });
+  await page.goto(url);
+  return page;
+}
+
+/** An in-process server in real time, and a page of its console. */
+export async function openConsole(t: Test, options = {}, hash = '') {
+  const started = await startServer(t, { clock: 'system', modules: ['json', 'bloom'], ...options });
+  const { url } = await started.server.console();
+  return { ...started, url, page: await openPage(t, url + hash) };
+}
+
+export function goTo(page: Page, hash: string): Promise<unknown> {
+  return page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
+}
+
+/** Resolves when the visible text of an element matches. Runs of white space count as one blank. */
+export function shows(page: Page, selector: string, wanted: RegExp): Promise<void> {
+  return untilReply(() => textIn(page, selector), wanted);
+}
+
+export async function textIn(page: Page, selector: string): Promise<string> {
+  return (await page.locator(selector).allInnerTexts()).join(' ').replace(/\s+/g, ' ').trim();
+}
+
+export function press(page: Page, name: string | RegExp): Promise<void> {
+  return page.getByRole('button', { name, exact: true }).last().click();
+}
+
+/** Runs a line in the command line. */
+export async function enter(page: Page, line: string): Promise<void> {
+  await page.getByRole('textbox', { name: 'Command' }).fill(line);
+  await page.keyboard.press('Enter');
+}
+
+/** What axe finds wrong with the page as it is, and whether it is wider than its window. */
+export async function findings(page: Page): Promise<string[]> {
+  if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate("axe.run({ resultTypes: ['violations'] })");
+  const isWide = await page.evaluate(
+    "[document.documentElement, document.querySelector('main')].some((one) => one.scrollWidth > innerWidth)",
+  );
+  return [
+    ...violations.map(
+      ({ id, nodes: [{ html, failureSummary }] }) => `${id}: ${html} ${failureSummary}`,
+    ),
+    ...(isWide ? ['it is wider than its window'] : []),
+  ];
+}

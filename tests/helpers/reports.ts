@@ -1,0 +1,33 @@
+/** Reads the reports of tests. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Test } from 'tap';
+import { USER_ENV } from './packed.js';
+import { temporaryFolder } from './program.js';
+
+/** The recording in a report's file. */
+export function recordingIn(path: string) {
+  const [, data] = /id="setup">([^<]*)</.exec(readFileSync(path, 'utf8'));
+  return JSON.parse(Buffer.from(data, 'base64').toString()).report;
+}
+
+/** Runs a runner in a copy of tests/fixtures/failing, and checks what its failed tests leave. */
+export function leavesReports(t: Test, cwd: string, program: string, ...args: string[]): void {
+  const folder = join(temporaryFolder(t), 'reports');
+  const env = { ...USER_ENV, VALKEY_TS_REPORT: folder };
+  const { status, stderr, stdout } = spawnSync(program, args, { cwd, env, encoding: 'utf8' });
+  t.equal(status, 1);
+  const files = readdirSync(folder).sort();
+  t.match(files, [/a-login-ends-2.html$/, /a-login-ends.html$/]);
+  t.equal(files.length, 2);
+  for (const file of files) t.match(stdout + stderr, `file://${join(folder, file)}`);
+  const [closed, first] = files.map((file) => recordingIn(join(folder, file)));
+  t.match(first, {
+    title: /a login ends$/,
+    failure: /'open' !== null|open[\s\S]*null/,
+    events: [{ words: ['SET'] }, { words: ['GET', 'session'], reply: '$4\r\nopen\r\n' }],
+    keys: [{ name: 'session', ttlMs: 1000 }],
+  });
+  t.same([closed.failure, closed.events], ['closed early', []]);
+}
