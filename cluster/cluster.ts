@@ -164,6 +164,11 @@ export class Cluster {
   /** Continues a failover, and updates `cluster_state`. Valkey: `clusterBeforeSleep`. */
   private afterEvent(): void {
     const { state } = this;
+    // With `if-empty`, the flag follows the offset.
+    if (state.myself.has(NodeFlag.noFailover) !== state.declinesFailover) {
+      state.myself.setFlag(NodeFlag.noFailover, state.declinesFailover);
+      state.changed();
+    }
     continueManualFailover(state);
     continueElection(state);
     if (state.changes === this.seenChanges) return;

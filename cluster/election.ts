@@ -85,8 +85,8 @@ function logCantFailover(
   host.log('notice', `Needed quorum: ${nodes.quorum}. ${votes}`);
 }
 
-function needsFailover({ manualFailover, settings }: ClusterState, primary: ClusterNode): boolean {
-  return manualFailover?.canStart === true || (primary.isFailed && !settings.replicaNoFailover);
+function needsFailover(state: ClusterState, primary: ClusterNode): boolean {
+  return state.manualFailover?.canStart === true || (primary.isFailed && !state.declinesFailover);
 }
 
 /** Whether a promotion would end a load, or find the data gone that a manual failover has counted on. */
@@ -168,16 +168,17 @@ function logNewRanks(state: ClusterState, election: Election): void {
   log('Failed primary', primaryRank, primaryRank - election.primaryRank);
 }
 
-/** How many replicas of the same primary should be preferred. */
+/** How many replicas of the same primary should be preferred: by their offset, then their priority, then their ID. */
 function rankOf({ host, myself }: ClusterState): number {
   const offset = host.replicationOffset();
   const rivals = [...(myself.primary?.replicas ?? [])].filter(
     (other) => other !== myself && !other.has(NodeFlag.fail | NodeFlag.noFailover),
   );
-  return rivals.filter(
-    ({ id, replicationOffset }) =>
-      replicationOffset > offset || (replicationOffset === offset && id < myself.id),
-  ).length;
+  return rivals.filter(({ extensions, id, replicationOffset }) => {
+    const lead =
+      replicationOffset - offset || myself.extensions.replicaPriority - extensions.replicaPriority;
+    return lead > 0 || (lead === 0 && id < myself.id);
+  }).length;
 }
 
 /** How many other failed primaries are replaced first, so that their replicas do not take votes from each other. */

@@ -11,6 +11,7 @@ export const NO_EXTENSIONS: Extensions = {
   clientIpv6: '',
   clientPort: 0,
   clientTlsPort: 0,
+  replicaPriority: 0,
   forgotten: [],
 };
 

@@ -63,6 +63,8 @@ export interface Extensions {
   readonly clientIpv6: string;
   readonly clientPort: number;
   readonly clientTlsPort: number;
+  /** `cluster-replica-priority`: of replicas with the same offset, that with the smaller number ranks first. */
+  readonly replicaPriority: number;
   /** The blacklist of CLUSTER FORGET, with the seconds that remain. */
   readonly forgotten: readonly { readonly id: string; readonly seconds: number }[];
 }

@@ -23,7 +23,8 @@ export interface ClusterSettings {
   /** Replica migration leaves a primary at least this many replicas. */
   migrationBarrier: number;
   allowReplicaMigration: boolean;
-  replicaNoFailover: boolean;
+  /** `if-empty`: while the replication offset is 0. */
+  replicaNoFailover: 'no' | 'yes' | 'if-empty';
   requireFullCoverage: boolean;
   allowReadsWhenDown: boolean;
   allowPubsubshardWhenDown: boolean;
@@ -47,7 +48,7 @@ export const DEFAULT_SETTINGS: ClusterSettings = {
   replicaValidityFactor: 10,
   migrationBarrier: 1,
   allowReplicaMigration: true,
-  replicaNoFailover: false,
+  replicaNoFailover: 'no',
   requireFullCoverage: true,
   allowReadsWhenDown: false,
   allowPubsubshardWhenDown: true,
@@ -205,6 +206,13 @@ export class ClusterState {
       isPaused: myself.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
       forceAck,
     };
+  }
+
+  /** Whether `cluster-replica-no-failover` keeps this node from an automatic failover now. */
+  get declinesFailover(): boolean {
+    const { replicaNoFailover } = this.settings;
+    if (replicaNoFailover !== 'if-empty') return replicaNoFailover === 'yes';
+    return this.myself.isReplica && this.host.replicationOffset() === 0;
   }
 
   /** Sends a packet to a node if there is a link to it. */

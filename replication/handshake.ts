@@ -22,6 +22,9 @@ export interface PrimaryAddress {
   readonly port: number;
 }
 
+/** A capability of our own, which Valkey ignores: the replica reads both forms of `persistence/rdb/back-lengths.ts`. */
+export const ANY_BACK_LENGTHS = 'any-back-lengths';
+
 /** Length of the EOF mark that ends a diskless RDB transfer. */
 export const EOF_MARK_BYTES = 40;
 
@@ -249,7 +252,7 @@ export class ReplicaHandshake {
       ...(this.host.skipsChecksum ? ['capa', 'skip-rdb-checksum'] : []),
       ...(this.host.isDualChannelEnabled ? ['capa', 'dual-channel'] : []),
     ];
-    replconf('capa', 'capa', 'eof', 'capa', 'psync2', ...optionalCapas);
+    replconf('capa', 'capa', 'eof', 'capa', 'psync2', 'capa', ANY_BACK_LENGTHS, ...optionalCapas);
     replconf('VERSION', 'version', version);
     if (nodeId !== '') replconf('SET-CLUSTER-NODE-ID', 'set-cluster-node-id', nodeId);
     const last = replies.pop() as LineReader;

@@ -21,6 +21,8 @@ export interface Replconf {
   capaPsync2: boolean;
   /** It needs no checksum in a diskless transfer. Granted over TLS only. */
   capaSkipRdbChecksum: boolean;
+  /** It reads listpacks of any version, so it gets those that SAVE writes, and Valkey 9.1 can load its RDB file. */
+  capaAnyBackLengths: boolean;
   /** `rdb-only`: it wants the RDB, and no replication stream. */
   isRdbOnly: boolean;
   /** Its version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it was not sent, as before 8.0. */
@@ -43,6 +45,7 @@ export function newReplconf(): Replconf {
     address: '',
     capaEof: false,
     capaPsync2: false,
+    capaAnyBackLengths: false,
     isRdbOnly: false,
     version: 0,
     parts: 'all',
@@ -65,14 +68,15 @@ export function isOlderServer({ capaPsync2, version }: Replconf): boolean {
   return version === 0 ? capaPsync2 : version < FIRST_WITH_PATH_HASHES;
 }
 
-/** The RDB for a replica. Without `capa eof` it gets the file on disk, which always has the newest RDB version. */
-function contentsFor({ parts, capaEof, version, isRdbOnly }: Replconf): RdbContents {
+/** The RDB for a replica. Without `capa eof` it gets the file on disk, which never has the older RDB version. */
+function contentsFor(replconf: Replconf): RdbContents {
+  const { parts, capaAnyBackLengths, capaEof, version, isRdbOnly } = replconf;
   const needsOlderRdb = capaEof && version < FIRST_WITH_NEW_RDB;
   // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes.
   const isBackup = isRdbOnly && version === 0;
   return {
     version: needsOlderRdb ? OLDER_RDB_VERSION : ALL_CONTENTS.version,
-    padsBackLengths: !isBackup && expectsPadding(version),
+    padsBackLengths: !isBackup && !capaAnyBackLengths && expectsPadding(version),
     parts,
   };
 }
@@ -349,7 +353,7 @@ export class Replicas {
     const { replDisklessSync, replDisklessSyncDelay, replDisklessSyncMaxReplicas } =
       this.host.settings;
     const able = waiting.filter(({ replconf }) => replconf.capaEof);
-    // The file on disk is never filtered, and always has the newest RDB version.
+    // The file on disk is never filtered, and never has the older RDB version.
     const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
     if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
       this.host.startBgsave(waiting, 'disk', contents);

@@ -29,6 +29,7 @@ const FLOORS = [
   'datatypes/geo',
   'datatypes/sort',
   'persistence/rdb',
+  'persistence/compressed',
   'persistence/values',
   'persistence',
   'persistence/aof',

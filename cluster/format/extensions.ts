@@ -20,12 +20,13 @@ const ExtensionType = {
   clientPort: 6,
   clientTlsPort: 7,
   availabilityZone: 8,
+  replicaPriority: 9,
 } as const;
 
 const HEAD_BYTES = 8;
 const SHARD_ID_BYTES = HEAD_BYTES + ID_BYTES;
 const FORGOTTEN_BYTES = HEAD_BYTES + ID_BYTES + 8;
-/** A text with its zero byte, or a port. */
+/** A text with its zero byte, or a number. */
 const MIN_BYTES = HEAD_BYTES + 8;
 
 type TextName = 'hostname' | 'nodename' | 'availabilityZone' | 'clientIpv4' | 'clientIpv6';
@@ -37,7 +38,7 @@ interface Found extends Writable<Omit<Extensions, 'forgotten'>> {
 
 /** The least length of an extension, with its head. Types that are not known here may consist of the head only. */
 function minBytes(type: number): number {
-  if (type > ExtensionType.availabilityZone) return HEAD_BYTES;
+  if (type > ExtensionType.replicaPriority) return HEAD_BYTES;
   if (type === ExtensionType.shardId) return SHARD_ID_BYTES;
   return type === ExtensionType.forgotten ? FORGOTTEN_BYTES : MIN_BYTES;
 }
@@ -61,6 +62,7 @@ export function readExtensions(
     clientIpv6: '',
     clientPort: 0,
     clientTlsPort: 0,
+    replicaPriority: 0,
     forgotten: [],
   };
   let at = from;
@@ -110,6 +112,9 @@ function readExtension(
     case ExtensionType.clientTlsPort:
       found.clientTlsPort = bytes.readUInt16BE(at);
       return true;
+    case ExtensionType.replicaPriority:
+      found.replicaPriority = bytes.readUInt32BE(at);
+      return true;
     case ExtensionType.shardId:
       found.shardId = toLatin1(bytes, at, at + ID_BYTES);
       return isNodeId(bytes, at);
@@ -157,6 +162,11 @@ export function writeExtensions(extensions: Extensions): Buffer[] {
   addPort('clientPort');
   addPort('clientTlsPort');
   addText('availabilityZone');
+  if (extensions.replicaPriority !== 0) {
+    const data = Buffer.alloc(4);
+    data.writeUInt32BE(extensions.replicaPriority);
+    add('replicaPriority', data);
+  }
   for (const { id, seconds } of extensions.forgotten) {
     const data = Buffer.alloc(ID_BYTES + 8);
     data.write(id, 'latin1');

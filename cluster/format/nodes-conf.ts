@@ -88,6 +88,7 @@ function openSlots({ migrating, importing }: OpenSlots): string {
 /** The hostname, which may be empty, and the values with their names, each after a comma. */
 function values({ extensions, ports }: SavedNode): string {
   const named = [
+    ['replica-priority', extensions.replicaPriority || ''],
     ['availability-zone', extensions.availabilityZone],
     ['client-tls-port', extensions.clientTlsPort || ''],
     ['client-tcp-port', extensions.clientPort || ''],
@@ -251,6 +252,7 @@ function readAddress(
       clientIpv6: value('client-ipv6'),
       clientPort: portOf('client-tcp-port'),
       clientTlsPort: portOf('client-tls-port'),
+      replicaPriority: Number(value('replica-priority')),
       forgotten: [],
     },
   };
@@ -260,6 +262,7 @@ const isPort = (value: string) => /^\d{1,5}$/.test(value) && Number(value) <= 65
 
 /** The names of the values, with what a value must be. */
 const VALUES: ReadonlyMap<string, (value: string) => boolean> = new Map([
+  ['replica-priority', (value) => /^\d{1,10}$/.test(value) && Number(value) < 2 ** 32],
   ['availability-zone', isPlainText],
   ['client-tls-port', isPort],
   ['client-tcp-port', isPort],

@@ -23,7 +23,8 @@ export interface KeyspaceSettings {
   readonly streamNodeMaxBytes: number;
   readonly streamNodeMaxEntries: number;
   readonly hllSparseMaxBytes: number;
-  readonly rdbcompression: boolean;
+  /** Anything but `no` stands for LZF. */
+  readonly rdbcompression: 'no' | 'yes' | 'lzf' | 'lz4' | 'zstd';
   readonly rdbVersionCheck: 'strict' | 'relaxed';
 }
 
@@ -47,6 +48,6 @@ export const DEFAULT_SETTINGS: KeyspaceSettings = {
   streamNodeMaxBytes: 4096,
   streamNodeMaxEntries: 100,
   hllSparseMaxBytes: 3000,
-  rdbcompression: true,
+  rdbcompression: 'yes',
   rdbVersionCheck: 'strict',
 };

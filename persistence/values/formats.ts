@@ -56,5 +56,5 @@ export function valueWriterOf(keyspace: Keyspace, ref: Ref): ValueWriter {
 
 /** The compressor for strings; null under `rdbcompression no`. */
 export function compressorOf(keyspace: Keyspace): LzfCompressor | null {
-  return keyspace.settings.rdbcompression ? keyspace.singleton(LzfCompressor) : null;
+  return keyspace.settings.rdbcompression === 'no' ? null : keyspace.singleton(LzfCompressor);
 }

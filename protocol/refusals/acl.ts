@@ -39,9 +39,9 @@ export function noLongerPermitted(reason: string): Refusal {
 export const BAD_USER_NAME = refusal('ERR', "Usernames can't contain spaces or null characters");
 export const DEFAULT_USER_STAYS = refusal('ERR', "The 'default' user cannot be removed");
 
-/** A rule of ACL SETUSER that is not valid. @param reason - A text of `server/acl/invalid-rule.ts`. */
-export function badAclRule(rule: string, reason: string): Refusal {
-  return refusal('ERR', `Error in ACL SETUSER modifier '${quoted(rule)}': ${reason}`);
+/** A rule of ACL SETUSER or SETROLE that is not valid. @param reason - A text of `server/acl/invalid-rule.ts`. */
+export function badAclRule(rule: string, reason: string, subcommand = 'SETUSER'): Refusal {
+  return refusal('ERR', `Error in ACL ${subcommand} modifier '${quoted(rule)}': ${reason}`);
 }
 
 export function unmatchedParenthesis(rule: string): Refusal {
@@ -83,3 +83,15 @@ export const NOT_A_USER_OF_PEER = refusal(
   'NOPERM',
   'Another node of the cluster does not have this user, enabled and with the same password',
 );
+
+/** @param reason - A text of `faultOfRoleName`. */
+export function badRoleName(reason: string): Refusal {
+  return refusal('ERR', reason);
+}
+
+export function roleInUse(name: string): Refusal {
+  return refusal(
+    'ERR',
+    `Role '${name}' is assigned to one or more users. Remove it from them first.`,
+  );
+}

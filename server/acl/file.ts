@@ -1,4 +1,4 @@
-/** The ACL file: a line `user NAME RULE ...` for each user, and comment lines. It has no quoting. */
+/** The ACL file: a line `user NAME RULE ...` for each user, `role NAME RULE ...` for each role, and comment lines. It has no quoting. */
 import { FileFailure, type FileStep } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
@@ -14,12 +14,14 @@ import {
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
+import type { FaultyRule } from './rights.js';
+import { faultOfRoleName, type Role } from './role.js';
 import { splitIntoRules } from './rules.js';
 import { DEFAULT_USER, type User } from './user.js';
-import { overriddenPassword, type Users } from './users.js';
+import { overriddenPassword, type Users, type UsersAndRoles } from './users.js';
 
-/** What an ACL file holds: its users, or all errors in one text. */
-export type AclFileContents = { readonly users: readonly User[] } | { readonly errors: string };
+/** What an ACL file holds: its users and roles, or all errors in one text. */
+export type AclFileContents = UsersAndRoles | { readonly errors: string };
 
 const NOTHING_CHANGED =
   'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
@@ -66,15 +68,12 @@ export class AclFile {
   }
 
   /**
-   * Replaces the file by one with the present users, and keeps its mode and comments. Returns whether it worked; else
+   * Replaces the file by one with the present users and roles, and keeps its mode and comments. Returns whether it worked; else
    * the log has the reason.
    */
   write(): boolean {
     const { above, atEnd } = commentsIn(this.presentText());
-    const lines = this.users.all.flatMap((user) => [
-      ...(above.get(user.name) ?? []),
-      `user ${user.name} ${user}`,
-    ]);
+    const lines = this.users.lines.flatMap((line) => [...(above.get(subjectOf(line)) ?? []), line]);
     try {
       replaceFile(this.path, `${[...lines, ...atEnd].join('\n')}\n`);
       return true;
@@ -101,15 +100,21 @@ export class AclFile {
   }
 }
 
-/** The comment lines above each user, by name, and those after the last user. */
+/** The comment lines above each user and role, by `subjectOf`, and those after the last one. */
 function commentsIn(text: string) {
   const above = new Map<string, readonly string[]>();
   const pending: string[] = [];
   for (const line of text.split('\n').map(trimmed)) {
     if (isComment(line)) pending.push(line);
-    else if (line !== '') above.set(wordsOf(line)[1] ?? '', pending.splice(0));
+    else if (line !== '') above.set(subjectOf(line), pending.splice(0));
   }
   return { above, atEnd: pending };
+}
+
+/** What a line declares, such as `user ada`. */
+function subjectOf(line: string): string {
+  const [keyword = '', name = ''] = wordsOf(line);
+  return `${keyword.toLowerCase()} ${name}`;
 }
 
 /** A user may have the empty name: ACL SAVE then writes two spaces before `on` or `off`. */
@@ -142,13 +147,24 @@ function readAclFile(
   warn: (warning: string) => void,
 ): AclFileContents {
   const found = new Map<string, User>();
+  const roles = new Map<string, Role>();
+  const lines = [...contentLines(text)];
+  const isRole = (line: { readonly text: string }) => /^role\s+\S/i.test(line.text);
   let errors = '';
-  for (const line of contentLines(text)) {
+  // Roles come first, as a user may name one from a later line.
+  for (const line of [...lines.filter(isRole), ...lines.filter((one) => !isRole(one))]) {
     const words = wordsOf(line.text);
     const [keyword = '', name, ...rules] = words;
     const place = `${path}:${line.number}`;
     let error: string;
-    if (keyword.toLowerCase() !== 'user' || name === undefined) {
+    if (isRole(line) && name !== undefined) {
+      const role = users.makeRole(name);
+      const fault = roles.has(name) ? RuleFault.duplicateRole : faultOfRoleName(name);
+      roles.set(name, role);
+      error = fault
+        ? `${place}: ${fault}. `
+        : applyRules((all) => role.changeEach(all), rules, place);
+    } else if (keyword.toLowerCase() !== 'user' || name === undefined) {
       error = `${place} should start with user keyword followed by the username. `;
     } else if (hasBlanks(name)) {
       error = `'${place}: username '${name}' contains invalid characters. `;
@@ -157,25 +173,30 @@ function readAclFile(
     } else {
       const user = users.make(name);
       found.set(name, user);
-      error = applyRules(user, rules, place);
+      error = applyRules((all) => user.changeEach(all, roles), rules, place);
     }
     const suspicion = suspicionOf(line.text, words);
     if (suspicion !== undefined && error === '') warn(`${place}: ${suspicion}.`);
     else if (suspicion !== undefined) error += `${place}: ${suspicion}. `;
     errors += error;
   }
-  return errors === '' ? { users: [...found.values()] } : { errors: errors + NOTHING_CHANGED };
+  if (errors !== '') return { errors: errors + NOTHING_CHANGED };
+  return { roles: [...roles.values()], users: [...found.values()] };
 }
 
 /** Applies the rules of one line. Returns what is wrong with them. */
-function applyRules(user: User, words: readonly string[], place: string): string {
+function applyRules(
+  changeEach: (rules: readonly string[]) => FaultyRule[],
+  words: readonly string[],
+  place: string,
+): string {
   const split = splitIntoRules(words);
   if ('open' in split) return `${place}: Unmatched parenthesis in selector definition.`;
   let errors = '';
   let hasOtherFault = false;
-  for (const { rule, fault } of user.changeEach(split.rules)) {
-    // Rules may hold passwords: only those with an unknown command are shown.
-    if (fault === RuleFault.unknownCommand) {
+  for (const { rule, fault } of changeEach(split.rules)) {
+    // Rules may hold passwords: only those with an unknown command or role are shown.
+    if (fault === RuleFault.unknownCommand || fault === RuleFault.unknownRole) {
       errors += `${place}: Error in applying operation '${rule}': ${fault}. `;
     } else if (!hasOtherFault) {
       errors += `${place}: ${fault}. `;

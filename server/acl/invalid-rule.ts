@@ -11,6 +11,8 @@ export const RuleFault = {
   badHash:
     'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters',
   duplicateUser: 'Duplicate user found. A user can only be defined once in config files',
+  duplicateRole: 'Duplicate role found. A role can only be defined once in config files',
+  unknownRole: 'The specified ACL role does not exist',
   argumentOfSubcommand: 'Allowing first-arg of a subcommand is not supported',
   databaseOutOfRange: 'The provided database ID is out of range',
 } as const;

@@ -1,68 +1,60 @@
 /** A user: passwords and rights. ACL SETUSER changes them rule by rule. */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { CommandTable } from '../command-table/table.js';
-import { splitWords } from '../config/parameters/quoting.js';
 import { InvalidRule, RuleFault } from './invalid-rule.js';
-import { Selector } from './selector.js';
+import { type FaultyRule, faultsOf, Rights, type Selectors } from './rights.js';
+import type { Role, Roles } from './role.js';
 
 export const DEFAULT_USER = 'default';
 
-/** What all users of a server have in common. */
-export interface UserSettings {
-  readonly commands: CommandTable;
-  /** Whether new selectors allow all channels: `acl-pubsub-default`. */
-  readonly allChannels: () => boolean;
-}
+const NO_ROLES: Roles = new Map();
 
 /** Flags that older versions had: accepted, without effect. */
 const OBSOLETE: ReadonlySet<string> = new Set(['sanitize-payload', 'skip-sanitize-payload']);
 
-export class User {
-  readonly name: string;
+/** A new user has no right, and cannot log in. */
+export class User extends Rights {
   /** Whether clients may log in as this user. Those that have logged in before stay. */
   isOn = false;
   /** Whether any password is right. */
   needsNoPassword = false;
-  /** The first holds the rules that stand outside of parentheses. */
-  selectors: [Selector, ...Selector[]];
+  roles: readonly Role[] = [];
+  /** Its own, and then those of its roles. */
+  selectors: Selectors = this.ownSelectors;
   /** Whether it may do everything: then no request has to be checked. */
   isUnlimited = false;
 
-  private readonly settings: UserSettings;
   private hashes = new Set<string>();
-
-  /** Makes a user without any right, who cannot log in. */
-  constructor(name: string, settings: UserSettings) {
-    this.name = name;
-    this.settings = settings;
-    this.selectors = [this.newSelector()];
-  }
 
   /**
    * Applies rules one after the other.
    *
+   * @param roles - Those that `role=` may name.
    * @returns The first rule that is not valid, and why: nothing has changed then. Undefined when all are valid.
    */
-  change(
-    rules: readonly string[],
-  ): { readonly rule: string; readonly fault: RuleFault } | undefined {
+  change(rules: readonly string[], roles = NO_ROLES): FaultyRule | undefined {
     const draft = this.copy();
-    for (const rule of rules) {
-      const fault = draft.tryApply(rule);
-      if (fault !== undefined) return { rule, fault };
-    }
-    this.become(draft);
-    return undefined;
+    const [faulty] = draft.changeEach(rules, roles);
+    if (faulty === undefined) this.become(draft);
+    return faulty;
   }
 
   /** Applies the valid rules, and returns the others. For a user who is thrown away if there are any. */
-  changeEach(rules: readonly string[]): { readonly rule: string; readonly fault: RuleFault }[] {
-    const faulty = rules.flatMap((rule) => {
-      const fault = this.tryApply(rule);
-      return fault === undefined ? [] : [{ rule, fault }];
-    });
+  changeEach(rules: readonly string[], roles = NO_ROLES): FaultyRule[] {
+    const faulty = faultsOf(rules, (rule) => this.apply(rule, roles));
     this.updateLimits();
     return faulty;
+  }
+
+  hasRole(name: string): boolean {
+    return this.roles.some((role) => role.name === name);
+  }
+
+  /** A copy that has `role` in place of the one with the same name. */
+  withChangedRole(role: Role): User {
+    const copy = this.copy();
+    copy.roles = this.roles.map((one) => (one.name === role.name ? role : one));
+    copy.updateLimits();
+    return copy;
   }
 
   /** SHA-256 hashes in hexadecimal digits. */
@@ -81,14 +73,13 @@ export class User {
     this.isOn = other.isOn;
     this.needsNoPassword = other.needsNoPassword;
     this.hashes = new Set(other.hashes);
-    const [first, ...others] = other.selectors;
-    this.selectors = [first.copy(), ...others.map((selector) => selector.copy())];
+    this.roles = other.roles;
+    this.copySelectorsOf(other);
     this.updateLimits();
   }
 
-  /** The commands of the server have changed. */
-  commandsChanged(): void {
-    for (const { commands } of this.selectors) commands.recompute();
+  override commandsChanged(): void {
+    super.commandsChanged();
     this.updateLimits();
   }
 
@@ -105,13 +96,13 @@ export class User {
   }
 
   /** The rules that make this user, as ACL LIST and the ACL file have them. */
-  toString(): string {
-    const [first, ...others] = this.selectors;
+  override toString(): string {
+    const roles = this.roles.map(({ name }) => name);
     return [
       ...this.flags,
       ...this.passwords.map((hash) => `#${hash}`),
-      first,
-      ...others.map((selector) => `(${selector})`),
+      super.toString(),
+      ...(roles.length === 0 ? [] : [`role=${roles.join(',')}`]),
     ].join(' ');
   }
 
@@ -119,43 +110,30 @@ export class User {
     return [this.isOn ? 'on' : 'off', ...(this.needsNoPassword ? ['nopass'] : [])];
   }
 
-  private newSelector(): Selector {
-    const { allChannels, commands } = this.settings;
-    return Selector.create(commands, allChannels());
-  }
-
   private updateLimits(): void {
+    this.selectors = [...this.ownSelectors, ...this.roles.flatMap((role) => role.ownSelectors)];
     this.isUnlimited = this.selectors.some((selector) => selector.isUnlimited);
   }
 
-  private tryApply(rule: string): RuleFault | undefined {
-    try {
-      this.apply(rule);
-      return undefined;
-    } catch (error) {
-      if (error instanceof InvalidRule) return error.fault;
-      throw error;
-    }
-  }
-
   /** Applies one rule. @throws {InvalidRule} */
-  private apply(rule: string): void {
+  private apply(rule: string, roles: Roles): void {
     const word = rule.toLowerCase();
-    if (word === '' || OBSOLETE.has(word)) return;
+    if (OBSOLETE.has(word)) return;
     if (word === 'on' || word === 'off') this.isOn = word === 'on';
     else if (word === 'nopass' || word === 'resetpass') {
       this.needsNoPassword = word === 'nopass';
       this.hashes.clear();
     } else if (/^[>#]/.test(rule)) this.addPassword(hashIn(rule));
     else if (/^[<!]/.test(rule)) this.removePassword(hashIn(rule));
-    else if (rule.startsWith('(') && rule.endsWith(')')) this.addSelector(rule.slice(1, -1));
-    else if (word === 'clearselectors') this.selectors = [this.selectors[0]];
+    else if (word.startsWith('role=')) this.roles = namedRoles(rule.slice('role='.length), roles);
+    else if (word === 'resetroles') this.roles = [];
     else if (word === 'reset') {
       this.isOn = false;
       this.needsNoPassword = false;
       this.hashes.clear();
-      this.selectors = [this.newSelector()];
-    } else this.selectors[0].apply(rule);
+      this.roles = [];
+      this.ownSelectors = [this.newSelector()];
+    } else this.applyToSelectors(rule);
   }
 
   private addPassword(hash: string): void {
@@ -166,13 +144,17 @@ export class User {
   private removePassword(hash: string): void {
     if (!this.hashes.delete(hash)) throw new InvalidRule(RuleFault.unknownPassword);
   }
+}
 
-  /** @param rules - What stands between the parentheses. */
-  private addSelector(rules: string): void {
-    const selector = this.newSelector();
-    for (const rule of splitWords(rules) ?? []) selector.apply(rule);
-    this.selectors.push(selector);
-  }
+/** @param list - Names with commas between them. */
+function namedRoles(list: string, roles: Roles): Role[] {
+  const names = new Set(list.split(','));
+  if (names.has('')) throw new InvalidRule(RuleFault.syntax);
+  return [...names].map((name) => {
+    const role = roles.get(name);
+    if (role === undefined) throw new InvalidRule(RuleFault.unknownRole);
+    return role;
+  });
 }
 
 /** The hash that a rule for a password gives: as `#` and `!` have it, or of the text after `>` and `<`. */

@@ -1,14 +1,17 @@
-/** The users of a server, by name. */
+/** The users and roles of a server, by name. */
 import type { CommandTable } from '../command-table/table.js';
 import type { Config } from '../config/config.js';
-import type { RuleFault } from './invalid-rule.js';
-import { DEFAULT_USER, User, type UserSettings } from './user.js';
+import type { UserSettings } from './rights.js';
+import { Role } from './role.js';
+import { DEFAULT_USER, User } from './user.js';
 
-/** A rule that is not valid. */
-export interface FaultyRule {
-  readonly rule: string;
-  readonly fault: RuleFault;
+/** Users with the roles that they may have, as a file declares them. */
+export interface UsersAndRoles {
+  readonly roles: readonly Role[];
+  readonly users: readonly User[];
 }
+
+const byName = (a: { name: string }, b: { name: string }) => (a.name < b.name ? -1 : 1);
 
 /** The rules of the user `default` before anything is set: new connections may do everything. */
 const EVERYTHING = ['on', 'nopass', '+@all', '~*', '&*'];
@@ -37,6 +40,7 @@ export function overriddenPassword(
 export class Users {
   /** The user of clients that have not logged in. It is never replaced or removed. */
   readonly default: User;
+  readonly roles = new Map<string, Role>();
   private readonly settings: UserSettings;
   private readonly byName = new Map<string, User>();
 
@@ -45,7 +49,7 @@ export class Users {
     this.default = this.newDefault();
     this.byName.set(DEFAULT_USER, this.default);
     commands.onAdded = () => {
-      for (const user of this.byName.values()) user.commandsChanged();
+      for (const one of [...this.roles.values(), ...this.byName.values()]) one.commandsChanged();
     };
   }
 
@@ -55,7 +59,29 @@ export class Users {
 
   /** All users, in the order of their names' bytes. */
   get all(): readonly User[] {
-    return [...this.byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.byName.values()].sort(byName);
+  }
+
+  get allRoles(): readonly Role[] {
+    return [...this.roles.values()].sort(byName);
+  }
+
+  /** The lines of an ACL file that declare all roles and users. */
+  get lines(): readonly string[] {
+    return [
+      ...this.allRoles.map((role) => `role ${role.name} ${role}`),
+      ...this.all.map((user) => `user ${user.name} ${user}`),
+    ];
+  }
+
+  /** The users that have a role. */
+  membersOf(role: string): readonly User[] {
+    return this.all.filter((user) => user.hasRole(role));
+  }
+
+  /** Makes a role that is not among the others yet. */
+  makeRole(name: string): Role {
+    return new Role(name, this.settings);
   }
 
   /** Makes a user who is not among the others yet. */

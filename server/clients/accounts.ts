@@ -1,8 +1,9 @@
-/** Changes ACL users, and disconnects clients that have lost their user or a subscribed channel. */
+/** Changes ACL users and roles, and disconnects clients that have lost their user or a subscribed channel. */
 
 import { allowsChannel } from '../acl/patterns.js';
+import type { FaultyRule } from '../acl/rights.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';
-import type { FaultyRule, Users } from '../acl/users.js';
+import type { Users, UsersAndRoles } from '../acl/users.js';
 import type { Authentication } from './authentication.js';
 import type { Clients } from './clients.js';
 import type { Replies } from './replies.js';
@@ -33,9 +34,20 @@ export class Accounts {
   set(name: string, rules: readonly string[]): FaultyRule | undefined {
     const known = this.users.get(name);
     const user = known?.copy() ?? this.users.make(name);
-    const faulty = user.change(rules);
+    const faulty = user.change(rules, this.users.roles);
     if (faulty !== undefined) return faulty;
     this.put(user);
+    return undefined;
+  }
+
+  /** As `set`, for a role. The change holds for its users at once. */
+  setRole(name: string, rules: readonly string[]): FaultyRule | undefined {
+    const { users } = this;
+    const role = users.roles.get(name)?.copy() ?? users.makeRole(name);
+    const [faulty] = role.changeEach(rules);
+    if (faulty !== undefined) return faulty;
+    users.roles.set(name, role);
+    for (const user of users.membersOf(name)) this.put(user.withChangedRole(role));
     return undefined;
   }
 
@@ -55,8 +67,10 @@ export class Accounts {
     return true;
   }
 
-  /** Replaces all users. Without a user `default` in the list, that one gets all rights and needs no password. */
-  replaceAll(users: readonly User[]): void {
+  /** Replaces all users and roles. Without a user `default` in the list, that one gets all rights and needs no password. */
+  replaceAll({ roles, users }: UsersAndRoles): void {
+    this.users.roles.clear();
+    for (const role of roles) this.users.roles.set(role.name, role);
     const names = new Set(users.map(({ name }) => name));
     for (const { name } of this.users.all) {
       if (names.has(name)) continue;

@@ -268,7 +268,7 @@ export class ServerCluster {
     const clientPorts = this.clientPorts();
     myself.ports = ownPorts(values, clientPorts);
     myself.extensions = ownExtensions(values);
-    myself.setFlag(NodeFlag.noFailover, settings.replicaNoFailover);
+    myself.setFlag(NodeFlag.noFailover, state.declinesFailover);
     if (describe() !== before) state.changed();
   }
 }

@@ -49,6 +49,7 @@ export function ownExtensions(values: ConfigValues): Extensions {
     clientIpv6: values.clusterAnnounceClientIpv6,
     clientPort: values.clusterAnnounceClientPort,
     clientTlsPort: values.clusterAnnounceClientTlsPort,
+    replicaPriority: values.clusterReplicaPriority,
     // The cluster's logic adds these.
     shardId: '',
     forgotten: [],

@@ -9,12 +9,16 @@ export function secretArguments(entry: CommandEntry, request: Request): Set<numb
   switch (entry.fullName) {
     case 'auth':
       return from(1, request);
+    // A password among the rules of a role is refused, but is a password all the same.
+    case 'acl|setrole':
     case 'acl|setuser':
     case 'acl|getuser':
     case 'acl|deluser':
       return from(2, request);
     case 'hello':
       return afterWord(request, 2, 'auth', 2);
+    case 'cluster|migrateslots':
+      return afterWord(request, 2, 'auth', request.argc);
     case 'migrate':
       return secretsOfMigrate(request);
     case 'config|set':

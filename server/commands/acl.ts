@@ -1,4 +1,5 @@
 /** ACL: users and their rights. */
+import { createHash } from 'node:crypto';
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
@@ -10,15 +11,18 @@ import {
   BAD_PASSWORD_BITS,
   BAD_USER_NAME,
   badAclRule,
+  badRoleName,
   DEFAULT_USER_STAYS,
   NO_ACL_FILE,
+  roleInUse,
   unknownAclCategory,
   unmatchedParenthesis,
 } from '../../protocol/refusals/acl.js';
 import { wrongArity, wrongSubcommandArity } from '../../protocol/refusals/common.js';
-
 import { integer, oneOf, text, word } from '../../protocol/spec.js';
 import { hasBlanks } from '../acl/invalid-rule.js';
+import type { Rights } from '../acl/rights.js';
+import { faultOfRoleName } from '../acl/role.js';
 import { splitIntoRules } from '../acl/rules.js';
 import type { Selector } from '../acl/selector.js';
 import { DEFAULT_USER } from '../acl/user.js';
@@ -68,6 +72,17 @@ function replyTexts({ reply }: ServerCall, texts: readonly string[]): void {
   for (const one of texts) reply.bulk(latin1Bytes(one));
 }
 
+function textsFrom(call: ServerCall, first: number): string[] {
+  return Array.from({ length: call.argc - first }, (_, i) => call.text(i + first));
+}
+
+/** The rules of SETUSER or SETROLE. */
+function readRules(call: ServerCall): readonly string[] {
+  const split = splitIntoRules(textsFrom(call, 3));
+  if ('open' in split) throw unmatchedParenthesis(split.open);
+  return split.rules;
+}
+
 const setuser = command(
   {
     ...ADMIN,
@@ -80,15 +95,13 @@ const setuser = command(
     history: [
       ['6.2.0', 'Rules for channels of Pub/Sub.'],
       ['7.0.0', 'Selectors, and patterns for keys that may only be read or written.'],
+      ['9.2.0', 'The rules `role=` and `resetroles`.'],
     ],
   },
   (call: ServerCall) => {
     const name = call.text(2);
     if (hasBlanks(name)) throw BAD_USER_NAME;
-    const words = Array.from({ length: call.argc - 3 }, (_, i) => call.text(i + 3));
-    const split = splitIntoRules(words);
-    if ('open' in split) throw unmatchedParenthesis(split.open);
-    const faulty = call.server.accounts.set(name, split.rules);
+    const faulty = call.server.accounts.set(name, readRules(call));
     if (faulty !== undefined) throw badAclRule(faulty.rule, faulty.fault);
     call.reply.ok();
   },
@@ -105,7 +118,7 @@ const deluser = command(
     summary: 'Removes users, and closes their connections.',
   },
   (call: ServerCall) => {
-    const names = Array.from({ length: call.argc - 2 }, (_, i) => call.text(i + 2));
+    const names = textsFrom(call, 2);
     if (names.includes(DEFAULT_USER)) throw DEFAULT_USER_STAYS;
     const removed = names.filter((name) => call.server.accounts.remove(name));
     call.reply.integer(removed.length);
@@ -129,22 +142,38 @@ const getuser = command(
     const { reply, server } = call;
     const user = server.acl.users.get(call.text(2));
     if (user === undefined) return reply.nil();
-    const [first, ...others] = user.selectors;
-    reply.map(7);
+    // Programs written for Valkey 9.1 expect seven fields.
+    reply.map(user.roles.length === 0 ? 7 : 8);
     reply.text('flags');
     reply.set(user.flags.length);
     for (const flag of user.flags) reply.text(flag);
     reply.text('passwords');
     replyTexts(call, user.passwords);
-    replySelector(call, first);
-    reply.text('selectors');
-    reply.array(others.length);
-    for (const selector of others) {
-      reply.map(4);
-      replySelector(call, selector);
-    }
+    replyRights(call, user);
+    if (user.roles.length === 0) return;
+    reply.text('roles');
+    replyNames(call, user.roles);
   },
 );
+
+function replyNames(call: ServerCall, all: readonly Rights[]): void {
+  replyTexts(
+    call,
+    all.map(({ name }) => name),
+  );
+}
+
+/** Writes five fields with their values. */
+function replyRights(call: ServerCall, { ownSelectors: [first, ...others] }: Rights): void {
+  const { reply } = call;
+  replySelector(call, first);
+  reply.text('selectors');
+  reply.array(others.length);
+  for (const selector of others) {
+    reply.map(4);
+    replySelector(call, selector);
+  }
+}
 
 /** Writes four fields with their values. */
 function replySelector({ reply }: ServerCall, selector: Selector): void {
@@ -166,15 +195,9 @@ const list = command(
     name: 'acl|list',
     arity: 2,
     complexity: FOR_EACH_USER,
-    summary: 'Shows all users as lines of an ACL file.',
+    summary: 'Shows all roles and users as lines of an ACL file.',
   },
-  (call: ServerCall) => {
-    const { all } = call.server.acl.users;
-    replyTexts(
-      call,
-      all.map((user) => `user ${user.name} ${user}`),
-    );
-  },
+  (call: ServerCall) => replyTexts(call, call.server.acl.users.lines),
 );
 
 const users = command(
@@ -185,12 +208,97 @@ const users = command(
     complexity: FOR_EACH_USER,
     summary: 'Lists the names of all users.',
   },
-  (call: ServerCall) => {
-    replyTexts(
-      call,
-      call.server.acl.users.all.map(({ name }) => name),
-    );
+  (call: ServerCall) => replyNames(call, call.server.acl.users.all),
+);
+
+const digest = command(
+  {
+    ...ADMIN,
+    name: 'acl|digest',
+    since: '9.2.0',
+    arity: 2,
+    complexity: FOR_EACH_USER,
+    summary: 'Returns a digest of all roles and users, by which servers can be compared.',
   },
+  ({ reply, server }: ServerCall) => {
+    const hashOf = (line: string) => createHash('sha256').update(line, 'latin1').digest('hex');
+    const sum = server.acl.users.lines.reduce(
+      (bits, line) => bits ^ BigInt(`0x${hashOf(line)}`),
+      0n,
+    );
+    reply.text(sum.toString(16).padStart(64, '0'));
+  },
+);
+
+const OF_ROLES = { ...ADMIN, since: '9.2.0' } as const;
+
+const setrole = command(
+  {
+    ...OF_ROLES,
+    name: 'acl|setrole',
+    arity: -3,
+    tips: ON_ALL_NODES,
+    args: [text('rolename'), text('rule', { optional: true, multiple: true })],
+    complexity: 'O(N + M) for N rules and M users.',
+    summary: 'Makes a role, or changes one, by rules.',
+  },
+  (call: ServerCall) => {
+    const fault = faultOfRoleName(call.text(2));
+    if (fault !== undefined) throw badRoleName(fault);
+    const faulty = call.server.accounts.setRole(call.text(2), readRules(call));
+    if (faulty !== undefined) throw badAclRule(faulty.rule, faulty.fault, 'SETROLE');
+    call.reply.ok();
+  },
+);
+
+const delrole = command(
+  {
+    ...OF_ROLES,
+    name: 'acl|delrole',
+    arity: -3,
+    tips: ON_ALL_NODES,
+    args: [text('rolename', { multiple: true })],
+    complexity: FOR_EACH_USER,
+    summary: 'Removes roles that no user has.',
+  },
+  (call: ServerCall) => {
+    const { users } = call.server.acl;
+    const names = textsFrom(call, 2);
+    const used = names.find((name) => users.roles.has(name) && users.membersOf(name).length > 0);
+    if (used !== undefined) throw roleInUse(used);
+    call.reply.integer(names.filter((name) => users.roles.delete(name)).length);
+  },
+);
+
+const getrole = command(
+  {
+    ...OF_ROLES,
+    name: 'acl|getrole',
+    arity: 3,
+    args: [text('rolename')],
+    complexity: FOR_EACH_USER,
+    summary: 'Shows the rules and users of a role.',
+  },
+  (call: ServerCall) => {
+    const { reply, server } = call;
+    const role = server.acl.users.roles.get(call.text(2));
+    if (role === undefined) return reply.nil();
+    reply.map(6);
+    replyRights(call, role);
+    reply.text('users');
+    replyNames(call, server.acl.users.membersOf(role.name));
+  },
+);
+
+const roles = command(
+  {
+    ...OF_ROLES,
+    name: 'acl|roles',
+    arity: 2,
+    complexity: 'O(N) for N roles.',
+    summary: 'Lists the names of all roles.',
+  },
+  (call: ServerCall) => replyNames(call, call.server.acl.users.allRoles),
 );
 
 const whoami = command(
@@ -217,7 +325,7 @@ const load = command(
     if (!acl.file.isSet) throw NO_ACL_FILE;
     const contents = acl.file.read();
     if ('errors' in contents) throw aclLoadFailed(contents.errors);
-    accounts.replaceAll(contents.users);
+    accounts.replaceAll(contents);
     reply.ok();
   },
 );
@@ -347,22 +455,32 @@ const help = command(
 const HELP = [
   'CAT [<category>]',
   '    List the categories of commands, or the commands of one category.',
+  'DELROLE <rolename> [<rolename> ...]',
+  '    Remove roles that no user has.',
   'DELUSER <username> [<username> ...]',
   '    Remove users and close their connections.',
+  'DIGEST',
+  '    Show a digest of all roles and users.',
   'DRYRUN <username> <command> [<arg> ...]',
   '    Tell whether a user may run a request, without running it.',
+  'GETROLE <rolename>',
+  '    Show the rules and users of a role.',
   'GETUSER <username>',
   '    Show the passwords and rules of a user.',
   'GENPASS [<bits>]',
   '    Make up a password of 256 bits, or of as many as given.',
   'LIST',
-  '    Show all users as lines of an ACL file.',
+  '    Show all roles and users as lines of an ACL file.',
   'LOAD',
   '    Replace all users by those of the ACL file.',
   'LOG [<count> | RESET]',
   '    Show what was denied last, or forget it.',
+  'ROLES',
+  '    List the names of all roles.',
   'SAVE',
   '    Write all users to the ACL file.',
+  'SETROLE <rolename> <rule> [<rule> ...]',
+  '    Make a role, or change one, by rules.',
   'SETUSER <username> <rule> [<rule> ...]',
   '    Make a user, or change one, by rules.',
   'USERS',
@@ -381,7 +499,23 @@ export const acl: Command = container(
     summary: 'Holds the commands about users and their rights.',
   },
   [
-    ...[cat, deluser, dryrun, genpass, getuser, help, list, load],
-    ...[log, save, setuser, users, whoami],
+    cat,
+    delrole,
+    deluser,
+    digest,
+    dryrun,
+    genpass,
+    getrole,
+    getuser,
+    help,
+    list,
+    load,
+    log,
+    roles,
+    save,
+    setrole,
+    setuser,
+    users,
+    whoami,
   ],
 );

@@ -1,4 +1,5 @@
 /** CONFIG: reads and changes the settings of the running server, and writes them to the configuration file. */
+
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { systemErrorText } from '../../persistence/strerror.js';
@@ -8,7 +9,9 @@ import { configRewriteFailed, NO_CONFIG_FILE } from '../../protocol/refusals/ser
 import { block, text } from '../../protocol/spec.js';
 import { isLocal } from '../clients/is-local.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
+import { warnOfUnusedSettings } from '../config/startup-checks.js';
 import type { ServerCall } from '../server.js';
+import { configInfo } from './config-info.js';
 
 const ADMIN = {
   group: 'server',
@@ -21,6 +24,8 @@ const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded
 const HELP = [
   'GET <pattern>',
   '    Show the parameters whose names match a glob, with their values.',
+  'INFO <pattern> [<pattern> ...]',
+  '    Show the type, flags and possible values of parameters.',
   'SET <directive> <value>',
   '    Change parameters: all of them, or none.',
   'RESETSTAT',
@@ -78,7 +83,7 @@ const configSet = command(
   },
   (call: ServerCall) => {
     const pairs = readPairs(call);
-    const { config } = call.server.context;
+    const { config, log } = call.server.context;
     const { enableProtectedConfigs } = config.values;
     const protectedAllowed =
       enableProtectedConfigs === 'yes' ||
@@ -87,6 +92,11 @@ const configSet = command(
     const loading = isLoading || isAsyncLoading;
     const refused = config.set(pairs, { protectedAllowed, loading });
     if (refused !== undefined) throw refused;
+    warnOfUnusedSettings(
+      config,
+      log,
+      pairs.map(([name]) => config.nameOf(name)),
+    );
     call.reply.ok();
   },
 );
@@ -106,11 +116,11 @@ const configRewrite = command(
     if (config.file === undefined) throw NO_CONFIG_FILE;
     try {
       const { file, users } = call.server.acl;
-      const lines = file.isSet ? [] : users.all.map((user) => `${user.name} ${user}`);
+      const lines = file.isSet ? [] : users.lines;
       const modules = call.server.modules.loaded.flatMap(({ args, path }) =>
         path === null ? [] : [[path, ...args]],
       );
-      rewriteConfigFile(config.file, config, { users: lines, modules });
+      rewriteConfigFile(config.file, config, { acl: lines, modules });
     } catch (error) {
       const reason = systemErrorText(error);
       log.warning(`CONFIG REWRITE failed: ${reason}`);
@@ -160,5 +170,5 @@ export const config = container(
     complexity: 'That of the subcommand.',
     summary: 'A container for commands about the settings.',
   },
-  [configGet, configSet, configRewrite, configResetStat, configHelp],
+  [configGet, configInfo, configSet, configRewrite, configResetStat, configHelp],
 );

@@ -1,4 +1,5 @@
 /** REPLICAOF and ROLE; SYNC, PSYNC and REPLCONF, which replicas and primaries send. */
+
 import { isNodeIdText } from '../../cluster/format/texts.js';
 import { command } from '../../datatypes/command/command.js';
 import { NO_CLUSTER } from '../../protocol/refusals/cluster.js';
@@ -35,6 +36,7 @@ import {
   unknownVersionFormat,
 } from '../../protocol/refusals/replication.js';
 import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
+import { ANY_BACK_LENGTHS } from '../../replication/handshake.js';
 import type { Replconf } from '../../replication/replicas.js';
 import { splitWords } from '../config/parameters/quoting.js';
 import type { FailoverOptions } from '../replication/failover.js';
@@ -154,6 +156,7 @@ const REPLCONF_OPTIONS: ReadonlyMap<string, ReplconfReader> = new Map<string, Re
       // Unknown capabilities are ignored, as newer replicas announce more.
       if (call.is(i, 'eof')) replconf.capaEof = true;
       else if (call.is(i, 'psync2')) replconf.capaPsync2 = true;
+      else if (call.is(i, ANY_BACK_LENGTHS)) replconf.capaAnyBackLengths = true;
       else if (call.is(i, 'dual-channel')) replconf.capaDualChannel = true;
       else if (call.is(i, 'skip-rdb-checksum')) {
         replconf.capaSkipRdbChecksum = call.client.transport?.isSecure === true;

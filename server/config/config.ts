@@ -250,7 +250,7 @@ export class Config {
     Object.assign(values, { [field]: setting.value });
   }
 
-  private parameterOf(name: AnyName): Parameter<unknown> {
+  parameterOf(name: AnyName): Parameter<unknown> {
     const parameter = PARAMETERS.get(name as ParameterName) ?? this.ofModules.get(name)?.parameter;
     if (parameter === undefined) throw new Error(`Cannot find the parameter ${name}`);
     return parameter;

@@ -48,6 +48,7 @@ export type ShardLines = Partial<Record<(typeof SHARD_DIRECTIVES)[number], strin
 export interface Directives {
   readonly 'rename-command': (readonly string[])[];
   readonly user: (readonly string[])[];
+  readonly role: (readonly string[])[];
   readonly loadmodule: (readonly string[])[];
 }
 
@@ -113,7 +114,7 @@ const OBSOLETE = [
 /** @param wordCount - Words of the line, its name included. */
 function isDirective(name: string, wordCount: number): name is keyof Directives {
   if (name === 'rename-command') return wordCount === 3;
-  return (name === 'user' || name === 'loadmodule') && wordCount >= 2;
+  return (name === 'user' || name === 'role' || name === 'loadmodule') && wordCount >= 2;
 }
 
 /**
@@ -208,7 +209,7 @@ interface WordsOfLine {
 }
 
 class Loader {
-  readonly directives: Directives = { 'rename-command': [], user: [], loadmodule: [] };
+  readonly directives: Directives = { 'rename-command': [], user: [], role: [], loadmodule: [] };
   readonly warnings: string[] = [];
   /** These two are complete after `finish`. */
   sentinel: readonly SentinelDirective[] = [];
@@ -218,8 +219,8 @@ class Loader {
   /** Parameters that an earlier line has set. */
   private readonly seen = new Set<string>();
   private readonly sentinelLines: WordsOfLine[] = [];
-  /** The `user` lines that a Sentinel has appended to its file. */
-  private readonly savedUsers: WordsOfLine[] = [];
+  /** The `user` and `role` lines that a Sentinel has appended to its file. */
+  private readonly savedAcl: Record<'role' | 'user', WordsOfLine[]> = { role: [], user: [] };
   /** The number of the main file's line after which rewrites append. */
   private signatureLine = Number.POSITIVE_INFINITY;
   private includeDepth = 0;
@@ -246,9 +247,11 @@ class Loader {
    * next start it has that twice. Of a primary, the main file knows the present state; a user is as its author says.
    */
   finish(): void {
-    const declared = new Set(this.directives.user.map(([name]) => name));
-    for (const { line, words } of this.savedUsers) {
-      if (!declared.has(words[0])) this.check(line, this.addDirective('user', words));
+    for (const directive of ['role', 'user'] as const) {
+      const declared = new Set(this.directives[directive].map(([name]) => name));
+      for (const { line, words } of this.savedAcl[directive]) {
+        if (!declared.has(words[0])) this.check(line, this.addDirective(directive, words));
+      }
     }
     const optionOf = ({ words }: WordsOfLine) => words[0]?.toLowerCase() ?? '';
     const inMainFile = this.sentinelLines.filter(({ line }) => line.isInMainFile);
@@ -316,10 +319,10 @@ class Loader {
     }
     if (!isDirective(name, words.length)) return BAD_DIRECTIVE;
     const isAppended = line.isInMainFile && line.number > this.signatureLine;
-    if (name !== 'user' || !isAppended || !this.sources.isSentinel) {
+    if ((name !== 'user' && name !== 'role') || !isAppended || !this.sources.isSentinel) {
       return this.addDirective(name, values);
     }
-    this.savedUsers.push({ words: values, line });
+    this.savedAcl[name].push({ words: values, line });
     return undefined;
   }
 

@@ -25,12 +25,13 @@ export const SHARD_DIRECTIVES = ['shards', 'replicas', 'join'] as const;
 const KEPT = ['include', 'rename-command', ...SHARD_DIRECTIVES];
 /** A `bundle` line is rewritten as a `loadmodule` line for each of its modules. */
 const MODULE_DIRECTIVES = ['loadmodule', 'bundle'];
+const ACL_DIRECTIVES = ['role', 'user'];
 /** Words that need no quotation marks: printable ASCII without quotes and backslashes. */
 const PLAIN = /^[!#-&(-[\]-~]+$/;
 
 export interface RewriteOptions {
-  /** The text after `user` for each user. When left out, the `user` lines stay as they are. */
-  readonly users?: readonly string[];
+  /** The `role` and `user` lines. When left out, they stay as they are. */
+  readonly acl?: readonly string[];
   /** The lines of a Sentinel. When left out, the `sentinel` lines stay as they are. */
   readonly sentinel?: readonly ConfigurationLine[];
   /** The path and arguments of each module. When left out, the `loadmodule` lines stay as they are. */
@@ -45,11 +46,11 @@ export function rewrittenText(
   config: Config,
   options: RewriteOptions = {},
 ): string {
-  const { sentinel = [], users = [] } = options;
+  const { acl = [], sentinel = [] } = options;
   const file = new ConfigLines(before, [
     ...KEPT,
     ...config.notRewritten,
-    ...(options.users ? [] : ['user']),
+    ...(options.acl ? [] : ACL_DIRECTIVES),
     ...(options.modules ? [] : MODULE_DIRECTIVES),
     ...(options.sentinel ? [] : ['sentinel']),
   ]);
@@ -66,7 +67,10 @@ export function rewrittenText(
   for (const words of options.modules ?? []) {
     file.put('loadmodule', words.map(fileWord).join(' '), true);
   }
-  for (const user of users) file.put('user', user.split(' ').map(fileWord).join(' '), true);
+  for (const line of acl) {
+    const [directive = '', ...words] = line.split(' ');
+    file.put(directive, words.map(fileWord).join(' '), true);
+  }
   for (const line of sentinel) {
     const values = line.values.map((value, i) =>
       i >= line.quotedFrom || !PLAIN.test(value) || isComment(value) ? quoted(value) : value,
@@ -158,7 +162,8 @@ function nameOf(line: string, keptNames: readonly string[]): string | null {
   const [first = '', option = ''] = splitWords(start) ?? [];
   const given = first.toLowerCase();
   if (given === 'sentinel' && !keptNames.includes(given)) return `${given} ${option.toLowerCase()}`;
-  if (given === 'user' || given === 'sentinel' || keptNames.includes(given)) return given;
+  if (ACL_DIRECTIVES.includes(given) || given === 'sentinel' || keptNames.includes(given))
+    return given;
   // The line of a module's parameter is dropped if the module is not loaded: it would stop the next start.
   if (MODULE_DIRECTIVES.includes(given) || given.includes('.')) return given;
   return parameterNamed(given) ?? null;

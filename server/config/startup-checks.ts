@@ -81,8 +81,17 @@ export function reduceMaxClients(
 }
 
 /** Logs a warning for each parameter that was set but has no effect in this server. */
-export function warnOfUnusedSettings(config: Config, log: WarningLog): void {
-  for (const [name, { effect }] of PARAMETERS) {
+export function warnOfUnusedSettings(
+  config: Config,
+  log: WarningLog,
+  among: readonly (string | undefined)[] = config.names,
+): void {
+  for (const [name, { effect, substitutes }] of PARAMETERS) {
+    if (!among.includes(name)) continue;
+    const instead = substitutes?.[config.text(name)];
+    if (instead !== undefined) {
+      log.warning(`The parameter '${name}' is set to ${config.text(name)}, but ${instead}.`);
+    }
     // An empty text, as in `tls-cert-file ""`, asks for nothing.
     if (effect !== 'none' || config.isDefault(name) || config.text(name) === '') continue;
     log.warning(`The parameter '${name}' is set, but nothing in this server depends on it yet.`);

@@ -156,7 +156,7 @@ function makeUsers({ accounts, acl }: Server, users: Readonly<Record<string, str
   if (acl.file.isSet) {
     const contents = acl.file.read();
     if ('errors' in contents) throw new RangeError(`Cannot start server: ${contents.errors}`);
-    accounts.replaceAll(contents.users);
+    accounts.replaceAll(contents);
   }
   for (const [name, rules] of Object.entries(users)) {
     const split = splitIntoRules(byteString(rules).split(' '));

@@ -1,7 +1,9 @@
 /** Resets a server to its initial state, for the next test: faster than starting a new one. */
+
 import type { Clock } from '../../datatypes/clock.js';
 import { ManualClock } from '../../datatypes/clock.js';
 import { type Requirements, TRUE_OR_FALSE } from '../../protocol/checks.js';
+import type { Role } from '../acl/role.js';
 import type { User } from '../acl/user.js';
 import type { Client } from '../clients/state/client.js';
 import type { Settings } from '../config/config.js';
@@ -16,6 +18,7 @@ export interface InitialState {
   readonly data: PlainData;
   readonly settings: Settings;
   readonly users: readonly User[];
+  readonly roles: readonly Role[];
 }
 
 export interface ResetOptions {
@@ -60,7 +63,10 @@ export function reset(
   // A replica of a cluster keeps its role: its primary sends it the flush.
   const { isReplica } = server.context;
   server.context.config.restore(initial.settings);
-  server.accounts.replaceAll(initial.users.map((user) => user.copy()));
+  server.accounts.replaceAll({
+    roles: initial.roles,
+    users: initial.users.map((user) => user.copy()),
+  });
   for (const { state } of server.modules.loaded) state.peer?.reset();
   if (!isReplica) internalClient.unchecked(() => flush(internalClient));
   for (const [name, ...request] of CLEARING_COMMANDS) {

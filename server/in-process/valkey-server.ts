@@ -125,7 +125,12 @@ export class ValkeyServer<C extends Clock = Clock> {
     const seed = setup.seed === undefined ? undefined : setup.seed + shift;
     const engine = makeEngine(setup, { log, member, seed, exit: () => void this.stopEngine() });
     const users = engine.acl.users.all.map((user) => user.copy());
-    const initial = { seed, users, settings: engine.context.config.settings() };
+    const initial = {
+      seed,
+      users,
+      roles: engine.acl.users.allRoles,
+      settings: engine.context.config.settings(),
+    };
     return { engine, initial, testConnection: new TestConnection(engine), internal: null };
   }
 

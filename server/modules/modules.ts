@@ -108,7 +108,8 @@ export class Modules implements ModuleTraffic {
     if ((one.module.types ?? []).length > 0 || one.state.aux !== undefined) throw MODULE_HAS_TYPES;
     if (one.host.scheduler.hasTasks) throw MODULE_HAS_BLOCKED_CLIENTS;
     const names = one.module.commands.map(({ spec }) => spec.name.toLowerCase());
-    const selectors = this.parts.acl.users.all.flatMap((user) => user.selectors);
+    const { all, allRoles } = this.parts.acl.users;
+    const selectors = [...all, ...allRoles].flatMap(({ ownSelectors }) => ownSelectors);
     if (selectors.some(({ commands }) => names.some((each) => commands.mentions(each)))) {
       throw MODULE_IN_ACL;
     }

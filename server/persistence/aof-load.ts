@@ -12,6 +12,7 @@ import type { AofManifest } from '../../persistence/aof/manifest.js';
 import { readPositionLine, type StreamPosition } from '../../persistence/aof/position-line.js';
 import { AofRead, AofReader } from '../../persistence/aof/reader.js';
 import { readFully, withFile } from '../../persistence/disk.js';
+import { RdbFile } from '../../persistence/rdb-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { DB_OUT_OF_RANGE, wrongArity } from '../../protocol/refusals/common.js';
@@ -28,7 +29,7 @@ import type { Aof } from './aof.js';
 import { LoadFailure, type Loading } from './loading.js';
 
 /** The start of an RDB file: a name, then the version of the format. */
-const RDB_HEAD = /^(REDIS|VALKEY)[0-9]{3}/;
+const RDB_HEAD = /^((REDIS|VALKEY)[0-9]{3}|VCS)/;
 const RDB_HEAD_BYTES = 9;
 /** Number of commands between two updates of the progress. */
 const COMMANDS_PER_PROGRESS = 1024;
@@ -193,17 +194,15 @@ export class AofLoader {
     const file = openSync(path, 'r');
     const rules = { empties: false, replaces: false, dropsExpired: false };
     try {
-      const loader = loading.makeLoader(rules);
+      const source = new RdbFile(file);
+      const loader = loading.makeLoader(rules, source);
       while (!loader.isDone) {
-        const room = loader.room();
-        const count = readFully(file, room, 0, room.length, null);
-        if (count === 0) loader.finish();
-        else loader.take(count);
-        loading.loadedBytes = this.loadedFilesBytes + loader.bytesTaken;
+        source.feed(loader);
+        loading.loadedBytes = this.loadedFilesBytes + source.offset;
         yield 0;
       }
-      loading.summarize(loader);
-      return loader.bytesTaken - loader.rest.length;
+      loading.summarize(loader, source);
+      return source.offset;
     } catch (error) {
       throw loading.failure(error);
     } finally {

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { sleep } from '../../datatypes/clock.js';
 import { loopIterations } from '../../datatypes/event-loop.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { readFully } from '../../persistence/disk.js';
+import { RdbFile } from '../../persistence/rdb-file.js';
 import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { AuxiliaryLoad } from '../../persistence/values/module.js';
@@ -134,13 +134,15 @@ export class Loading {
     if (file === null) return false;
     try {
       const generation = this.begin(fs.fstatSync(file).size);
-      const loader = this.makeLoader(rules);
+      const source = new RdbFile(file);
+      const loader = this.makeLoader(rules, source);
       const interval = config.values.loadingProcessEventsIntervalBytes;
       let untilBytes = interval;
       let owedMs = 0;
       while (!loader.isDone) {
         const keys = loader.keysLoaded;
-        this.readSome(file, loader, Math.max(1024, untilBytes - loader.bytesTaken));
+        source.feed(loader, Math.max(1024, untilBytes - loader.bytesTaken));
+        this.loadedBytes = source.offset;
         owedMs += this.delayMs(loader.keysLoaded - keys);
         if (loader.bytesTaken < untilBytes) continue;
         untilBytes = loader.bytesTaken + interval;
@@ -148,7 +150,7 @@ export class Loading {
         owedMs = 0;
         clock.refresh();
       }
-      this.summarize(loader);
+      this.summarize(loader, source);
     } catch (error) {
       throw error instanceof LoadFailure ? error : this.failure(error, endsServer);
     } finally {
@@ -179,9 +181,10 @@ export class Loading {
     if (file === null) throw new LoadFailure();
     this.begin(fs.fstatSync(file).size);
     try {
-      const loader = this.makeLoader(rules);
-      while (!loader.isDone) this.readSome(file, loader, Infinity);
-      this.summarize(loader);
+      const source = new RdbFile(file);
+      const loader = this.makeLoader(rules, source);
+      while (!loader.isDone) source.feed(loader);
+      this.summarize(loader, source);
     } catch (error) {
       throw this.failure(error);
     } finally {
@@ -235,20 +238,13 @@ export class Loading {
     }
   }
 
-  private readSome(file: number, loader: RdbLoader, maxBytes: number): void {
-    const room = loader.room();
-    const count = readFully(file, room, 0, Math.min(room.length, maxBytes), null);
-    if (count === 0) loader.finish();
-    else loader.take(count);
-    this.loadedBytes = loader.bytesTaken;
-  }
-
   /** The pause after `keys` keys according to the setting `key-load-delay`. ms. */
   delayMs(keys: number): number {
     return (Math.max(0, this.context.config.values.keyLoadDelay) * keys) / 1000;
   }
 
-  makeLoader(rules: LoadRules): RdbLoader {
+  /** @param source - Left out for what comes from a socket. */
+  makeLoader(rules: LoadRules, source?: RdbFile): RdbLoader {
     const { config, keyspace } = this.context;
     const { rdbVersionCheck, rdbchecksum } = config.values;
     const loader = new RdbLoader({
@@ -257,7 +253,7 @@ export class Loading {
         databases: rules.tempData.databases,
         auxiliaryLoads: rules.tempData.auxiliaryLoads,
       }),
-      listener: this.listener(rules),
+      listener: this.listener(rules, Boolean(source?.codec)),
       relaxed: rdbVersionCheck === 'relaxed',
       verifiesChecksum: rdbchecksum && !keyspace.skipsChecksums,
       dropsExpired: rules.dropsExpired,
@@ -268,7 +264,7 @@ export class Loading {
     return loader;
   }
 
-  private listener(rules: LoadRules): LoadListener {
+  private listener(rules: LoadRules, isCompressed: boolean): LoadListener {
     const { config, effects, lifecycle, log } = this.context;
     const { functions } = this.parts.scripts;
     const { tempData } = rules;
@@ -297,6 +293,8 @@ export class Loading {
         log.notice(`rdbLoadObject skipping empty key${shown}`);
       },
       noChecksum: () => {
+        // Its frame has the checksum.
+        if (isCompressed) return;
         const outcome = rules.mayLackChecksum
           ? 'skipped checksum for this transfer'
           : 'no check performed.';
@@ -342,7 +340,11 @@ export class Loading {
   }
 
   /** Stores and logs the number of keys loaded. */
-  summarize(loader: RdbLoader): void {
+  summarize(loader: RdbLoader, source?: RdbFile): void {
+    if (source?.codec) {
+      const checksum = source.isVerified ? 'its checksum is right' : 'it has no checksum';
+      this.context.log.notice(`The RDB file is compressed with ${source.codec}; ${checksum}.`);
+    }
     const { keysLoaded, keysExpired, emptyKeys, expiredHashes } = loader;
     const empty = emptyKeys > 0 ? `, empty keys skipped: ${emptyKeys}` : '';
     this.context.log.notice(

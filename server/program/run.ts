@@ -84,6 +84,7 @@ export async function run(invocation: Invocation): Promise<Outcome> {
       checkDirective: (directive, words) => {
         const [from = '', to = ''] = words;
         if (directive === 'rename-command') return commands.rename(from, to);
+        if (directive === 'role') return users.addRole(words);
         return directive === 'user' ? users.add(words) : undefined;
       },
     });

@@ -13,8 +13,10 @@ export function loadUsers({ accounts, acl, context }: Server, declared: Declared
     );
     return false;
   }
-  const users = declared.make(log);
-  if (users === null) return false;
+  const made = declared.make(log);
+  if (made === null) return false;
+  const { roles, users } = made;
+  for (const role of roles) acl.users.roles.set(role.name, role);
   for (const user of users) accounts.put(user);
   const user = users.find(({ name }) => name === DEFAULT_USER);
   const { requirepass } = context.config.values;
@@ -26,6 +28,6 @@ export function loadUsers({ accounts, acl, context }: Server, declared: Declared
     log.warning(`Aborting Valkey startup because of ACL errors: ${contents.errors}`);
     return false;
   }
-  accounts.replaceAll(contents.users);
+  accounts.replaceAll(contents);
   return true;
 }

@@ -138,7 +138,7 @@ export class SentinelService implements SentinelHost {
     if (config.file === undefined) return true;
     try {
       rewriteConfigFile(config.file, config, {
-        users: file.isSet ? [] : users.all.map((user) => `${user.name} ${user}`),
+        acl: file.isSet ? [] : users.lines,
         sentinel: configurationLines(this.logic.state),
       });
     } catch (error) {

@@ -403,3 +403,36 @@ t.test('a replica stops reporting a failed primary when it gets another one', as
   change(replica, (state) => replicate(state, known(replica, other)));
   t.notOk(myself.has(NodeFlag.myPrimaryFail));
 });
+
+t.test('of replicas with the same offset, that with the smaller priority takes over', async (t) => {
+  for (const preferred of [0, 1]) {
+    const world = new World(11, { primaries: 3, replicas: 4 });
+    const [primary, , , one, , , other] = world.nodes;
+    const replicas = [one, other];
+    for (const [i, { state }] of replicas.entries()) {
+      state.myself.extensions = { ...NO_EXTENSIONS, replicaPriority: i === preferred ? 1 : 2 };
+    }
+    world.time.advance(3000);
+    world.toggle(primary);
+    world.time.advance(TIMEOUT_MS * 4);
+    t.equal(one.offset > 0 && other.offset > 0, true);
+    t.same(
+      replicas.map(({ state }) => state.myself.isPrimary),
+      [preferred === 0, preferred === 1],
+    );
+  }
+});
+
+t.test('with `if-empty`, only a replica that has data takes over', async (t) => {
+  for (const isEmpty of [true, false]) {
+    const world = new World(12, { primaries: 3, replicas: 1 });
+    const [primary, other, , replica] = world.nodes;
+    replica.state.settings.replicaNoFailover = 'if-empty';
+    world.time.advance(3000);
+    world.toggle(primary);
+    if (isEmpty) replica.offset = 0;
+    world.time.advance(TIMEOUT_MS * 4);
+    t.equal(replica.state.myself.isPrimary, !isEmpty);
+    t.equal(known(other, replica).has(NodeFlag.noFailover), isEmpty);
+  }
+});

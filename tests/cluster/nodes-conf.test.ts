@@ -54,6 +54,7 @@ t.test('A file tells all about a node', async (t) => {
       hostname: 'a.example.com',
       nodename: 'first',
       availabilityZone: 'zone-1',
+      replicaPriority: 0,
       clientIpv4: '10.1.2.3',
       clientIpv6: 'fd00::1',
       clientPort: 7001,
@@ -124,4 +125,14 @@ t.test('A file damaged at random is refused, or can be written again', async (t)
     }
   }
   t.ok(refused > 0 && refused < 1000, `${refused} of 1000 refused`);
+});
+
+t.test('the priority of a replica is kept, and left out when it is 0', async (t) => {
+  const file = (pair: string) =>
+    `${'a'.repeat(40)} 10.0.0.1:1@2,${pair},tls-port=0,shard-id=${'b'.repeat(40)} myself,master - 0 0 1 connected\nvars currentEpoch 1 lastVoteEpoch 0\n`;
+  const saved = readNodesConf(file(',replica-priority=7'), false);
+  t.equal(saved.nodes[0].extensions.replicaPriority, 7);
+  t.equal(writeNodesConf(saved), file(',replica-priority=7'));
+  t.equal(writeNodesConf(readNodesConf(file(',replica-priority=0'), false)), file(''));
+  t.throws(() => readNodesConf(file(',replica-priority=-1'), false), /is no value/);
 });

@@ -1,8 +1,11 @@
 /** Packets of the cluster bus: recorded ones, our own, and damaged ones. */
+
 import t from 'tap';
+import { readExtensions, writeExtensions } from '../../cluster/format/extensions.js';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
+import { NO_EXTENSIONS } from '../../cluster/node.js';
 import { IdSet } from '../../cluster/node-table.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { Random } from '../../datatypes/random.js';
@@ -81,6 +84,7 @@ t.test('Extensions tell how a node announces itself', async (t) => {
     nodename: 'first',
     shardId: nodeById(recordedOf('a', 0)[0]?.from.id ?? '')?.shardId,
     availabilityZone: 'zone-1',
+    replicaPriority: 0,
     clientIpv4: '10.1.2.3',
     clientIpv6: 'fd00::1',
     clientPort: 7001,
@@ -270,4 +274,11 @@ t.test('Damaged packets are refused, or all in them can be used', async (t) => {
   }
   t.comment(JSON.stringify([...refusals].sort(([, a], [, b]) => b - a)));
   t.ok(refusals.size > 10 || COUNT < 5000, 'all checks were met');
+});
+
+t.test('the priority of a replica is extension 9, of 16 bytes', async (t) => {
+  const extensions = { ...NO_EXTENSIONS, replicaPriority: 0x01020304 };
+  const bytes = Buffer.concat(writeExtensions(extensions));
+  t.equal(bytes.toString('hex'), '00000010000900000102030400000000');
+  t.same(readExtensions(bytes, 0, 1), extensions);
 });

@@ -22,10 +22,11 @@ const LONG_VALUES: readonly Words[] = [
   ['ZADD', 'zset', 1, long('a'), 2, 'b'],
   ['HSET', 'hash', 'a', long('a'), 'b', 2],
   ['XADD', 'stream', '1-1', 'field', long('a')],
+  ['PHMSET', 'tree', long('p'), 'FIELDS', 1, 'a', 1, 'p', 'FIELDS', 1, 'a', long('a')],
 ];
 
 const REQUESTS: readonly Words[] = [
-  ...['text', 'list', 'set', 'zset', 'hash', 'stream'].flatMap((key): Words[] => [
+  ...['text', 'list', 'set', 'zset', 'hash', 'stream', 'tree'].flatMap((key): Words[] => [
     ['RENAME', key, 'short'],
     ['RENAME', key, 'new'],
     ['MOVE', key, 1],
@@ -70,6 +71,9 @@ const REQUESTS: readonly Words[] = [
   ['HSETEX', 'hash', 'EX', 50, 'FIELDS', 1, 'a', long('x')],
   ['HEXPIRE', 'hash', 50, 'FIELDS', 1, 'a'],
   ['XADD', 'stream', '2-1', 'field', long('x')],
+  ['PHSET', 'tree', long('p'), 'FIELDS', 1, 'b', long('x')],
+  ['PHSET', 'tree', long('q'), 'FIELDS', 1, 'b', long('x')],
+  ['PHSET', 'new', 'p', 'FIELDS', 1, long('f'), long('x')],
   ['XADD', 'new', '2-1', 'field', long('x')],
   ['XGROUP', 'CREATE', 'new', long('g'), 0, 'MKSTREAM'],
   ['XADD', 'stream', 'MAXLEN', 1, '2-1', 'field', long('x'), 'other', long('y')],

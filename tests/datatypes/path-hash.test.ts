@@ -4,6 +4,7 @@ import { expiring, pathHash } from '../../server/index.js';
 import { peek } from '../helpers/contents.js';
 import { startForLines } from '../helpers/lines.js';
 import { runSize } from '../helpers/long-run.js';
+import { beginSnapshot, loadBytes, MemorySink } from '../helpers/rdb.js';
 import { oneOf } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 
@@ -242,4 +243,40 @@ t.test(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t
   const plain = (model) =>
     pathHash(new Map([...model].map(([name, one]) => [name, Object.fromEntries(one)])));
   t.same(server.dump(), Object.fromEntries([...models].map(([key, model]) => [key, plain(model)])));
+});
+
+t.test('a snapshot has a large path hash as it was, whatever changes meanwhile', async (t) => {
+  const config = { 'enable-debug-command': 'yes' };
+  const [{ call, server }, copy] = [
+    await startServer(t, { config }),
+    await startServer(t, { config }),
+  ];
+  const many = (value: unknown) =>
+    Object.fromEntries(Array.from({ length: 3000 }, (_, i) => [i, value]));
+  server.load({ tree: pathHash({ ...many({ f: 'v' }), large: many('v') }) });
+  const before = await call('DEBUG', 'DIGEST');
+  const sink = new MemorySink();
+  const snapshot = beginSnapshot(server.engine, sink);
+  let steps = 0;
+  for (; !snapshot.step(() => true); steps++) {
+    await call(
+      'PHMSET',
+      'tree',
+      2999 - steps,
+      'FIELDS',
+      1,
+      'f',
+      'w',
+      'large',
+      'FIELDS',
+      1,
+      steps,
+      'w',
+    );
+    await call('PHPATHDEL', 'tree', steps + 50, 'WITHSUBPATHS');
+    if (steps === 18) await call('DEL', 'tree');
+  }
+  t.ok(steps > 20, `it took ${steps} steps`);
+  loadBytes(copy.server.engine, sink.bytes);
+  t.equal(await copy.call('DEBUG', 'DIGEST'), before);
 });

@@ -1,6 +1,8 @@
 /** The keys of a trial. Each is used mostly for one type, so that most requests find a value of their type. */
+
 import { HASH_FORMAT } from '../../persistence/values/hash.js';
 import { LIST_FORMAT } from '../../persistence/values/list.js';
+import { PATH_HASH_FORMAT } from '../../persistence/values/path-hash.js';
 import { SET_FORMAT } from '../../persistence/values/set.js';
 import { SORTED_SET_FORMAT } from '../../persistence/values/sorted-set.js';
 import { STREAM_FORMAT } from '../../persistence/values/stream.js';
@@ -15,6 +17,7 @@ const KEYS_BY_GROUP: Readonly<Record<string, readonly string[]>> = {
   'sorted-set': ['z1', 'z2', 'z3'],
   hash: ['h1', 'h2', 'h3'],
   stream: ['s1', 's2', 's3'],
+  pathhash: ['p1', 'p2'],
 };
 const SAME_GROUP: Readonly<Record<string, string>> = {
   bitmap: 'string',
@@ -28,6 +31,7 @@ const READERS = [
   ['sorted-set', SORTED_SET_FORMAT.readers],
   ['hash', HASH_FORMAT.readers],
   ['stream', STREAM_FORMAT.readers],
+  ['pathhash', PATH_HASH_FORMAT.readers],
 ] as const;
 
 const anyKey = oneOf(...Object.values(KEYS_BY_GROUP).flat());

@@ -3,7 +3,8 @@ import type { Random } from '../../datatypes/random.js';
 import { CommandTable } from '../../server/command-table/table.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { ALL_NAMES } from '../../server/config/parameters/table.js';
-import { storedFacts } from '../helpers/command-facts.js';
+import { createServer } from '../../server/index.js';
+import { commandFacts } from '../helpers/command-facts.js';
 import { type Pool, RequestGenerator } from '../helpers/request-generator.js';
 import {
   between,
@@ -39,7 +40,12 @@ const KEY_ARGUMENTS = [
   ...['source', 'destination', 'src', 'dst'],
 ];
 
-const FACTS = storedFacts();
+/** Our own descriptions, which also have the commands and options that Valkey 9.1 lacks. */
+const FACTS = await createServer({ listen: false }).then(async (server) => {
+  const facts = commandFacts(await server.call('COMMAND'), await server.call('COMMAND', 'DOCS'));
+  await server.close();
+  return facts;
+});
 
 const KEY_POOLS = Object.fromEntries(
   [...FACTS].flatMap(([name, { docs }]) =>
@@ -64,6 +70,7 @@ const POOLS: Readonly<Record<string, Pool>> = {
   parameter: oneOf(...ALL_NAMES, '*', 'max*'),
   protover: oneOf('2', '3', '4'),
   few: between(0, 5),
+  path: oneOf('f', 'g', 'a', '', 'xx'),
   'function-code': SCRIPT_POOLS.library as Pool,
   'debug-word': oneOf('0', '1', 'merge', 'noflush', 'nosave', 'full', 'fast', 'never', 'resizing'),
 };
@@ -80,7 +87,18 @@ const LEFT_OUT = new Set([
 ]);
 
 const DATA_GROUPS = new Set([
-  ...['string', 'generic', 'list', 'set', 'sorted-set', 'hash', 'stream', 'bitmap', 'geo'],
+  ...[
+    'string',
+    'generic',
+    'list',
+    'set',
+    'sorted-set',
+    'hash',
+    'stream',
+    'pathhash',
+    'bitmap',
+    'geo',
+  ],
 ]);
 
 const TEMPLATES: readonly (readonly [number, string])[] = [
@@ -91,6 +109,7 @@ const TEMPLATES: readonly (readonly [number, string])[] = [
   [10, 'hset {hset.key} {field} {string} {field} {string}'],
   [10, 'rpush {rpush.key} {string} {string} {string}'],
   [10, 'zadd {zadd.key} {score} {member} {score} {member}'],
+  [10, 'phset {phset.key} {field} fields 2 {field} {string} {string} {string}'],
   [5, 'hpexpire {hset.key} {few} fields 2 {field} {field}'],
   [5, 'pexpire {key} {few}'],
   ...['object', 'listpack', 'quicklist', 'sdslen', 'htstats-key', 'digest-value'].map(

@@ -42,7 +42,14 @@ export function isNewerParameter(name: string): boolean {
 }
 
 /** Parameters that take more values than the reference's, so that their errors differ too. */
-export const WIDENED_PARAMETERS: readonly string[] = ['notify-keyspace-events'];
+export const WIDENED_PARAMETERS: readonly string[] = [
+  'cluster-replica-no-failover',
+  'cluster-slave-no-failover',
+  'commandlog-reply-larger-than',
+  'commandlog-request-larger-than',
+  'notify-keyspace-events',
+  'rdbcompression',
+];
 
 /** The names and aliases of the parameters that both servers have. */
 export const SHARED_PARAMETERS: readonly string[] = ALL_NAMES.filter(

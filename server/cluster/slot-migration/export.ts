@@ -42,6 +42,8 @@ export interface ExportParts {
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
   readonly pause: Pause;
   readonly rdbSave: Pick<RdbSave, 'facts'>;
+  /** See `Move`. */
+  readonly login: readonly string[] | null;
   /** DEBUG SLOTMIGRATION PREVENT-PAUSE. */
   readonly debug: { readonly preventsPause: boolean };
   /** Called when the job has ended. */
@@ -149,9 +151,13 @@ export class SlotExport implements SnapshotJob {
     this.client = parts.clients.connect(new TargetTransport(this.link, socket));
     this.client.isSlotTarget = true;
     const { primaryauth, primaryuser } = context.config.values;
-    if (primaryauth === '') return this.establish();
+    const { login } = this.parts;
+    if (login === null && primaryauth === '') return this.establish();
     job.moveTo('sending-auth-command');
-    this.link.send('AUTH', ...(primaryuser === '' ? [] : [primaryuser]), primaryauth);
+    this.link.send(
+      'AUTH',
+      ...(login ?? (primaryuser === '' ? [primaryauth] : [primaryuser, primaryauth])),
+    );
     job.moveTo('reading-auth-response');
   }
 

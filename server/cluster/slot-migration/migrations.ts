@@ -41,6 +41,14 @@ function memoryOf(all: ReadonlyMap<SlotJob, { readonly memoryBytes: number }>): 
   return bytes;
 }
 
+/** One group of CLUSTER MIGRATESLOTS. */
+export interface Move {
+  readonly ranges: SlotRanges;
+  readonly target: ClusterNode;
+  /** The user and password for the target; null for `primaryuser` and `primaryauth`. */
+  readonly login: readonly string[] | null;
+}
+
 export class SlotMigrations {
   /** The latest first. */
   jobs: readonly SlotJob[] = [];
@@ -120,10 +128,7 @@ export class SlotMigrations {
    *
    * @param askedBy - For the log.
    */
-  begin(
-    moves: readonly { readonly ranges: SlotRanges; readonly target: ClusterNode }[],
-    askedBy: string,
-  ): void {
+  begin(moves: readonly Move[], askedBy: string): void {
     const { context, debug, parts } = this;
     const source = parts.cluster.state.myself.id;
     const jobs = moves.map(({ ranges, target }) => {
@@ -137,7 +142,7 @@ export class SlotMigrations {
       );
     });
     this.jobs = [...jobs, ...this.jobs];
-    for (const job of jobs) {
+    for (const [i, job] of jobs.entries()) {
       context.log.notice(
         `Slot migration initiated through CLUSTER MIGRATESLOTS command: ${job} (user ${askedBy})`,
       );
@@ -145,7 +150,11 @@ export class SlotMigrations {
         this.exports.delete(job);
         this.endPause();
       };
-      const one = new SlotExport(context, { ...parts, debug, ended }, job);
+      const one = new SlotExport(
+        context,
+        { ...parts, debug, ended, login: moves[i]?.login ?? null },
+        job,
+      );
       this.exports.set(job, one);
       one.connect();
     }

@@ -41,7 +41,7 @@ export const CLUSTER_HELP: readonly string[] = [
   'SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)',
   '    Marks a slot as importing, migrating or stable, or assigns it to a node.',
   'MIGRATESLOTS SLOTSRANGE <first> <last> [<first> <last> ...] NODE <node-id> [SLOTSRANGE ...]',
-  '    Moves slots with their keys to other nodes.',
+  '    Moves slots with their keys to other nodes. AUTH <user> <password> may follow each node.',
   'GETSLOTMIGRATIONS',
   '    Lists the moves of slots from and to this node.',
   'CANCELSLOTMIGRATIONS',

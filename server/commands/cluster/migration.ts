@@ -14,8 +14,7 @@ import {
   unknownNodeName,
 } from '../../../protocol/refusals/slot-migration.js';
 import { block, integer, text, word } from '../../../protocol/spec.js';
-import type { SlotMigrations } from '../../cluster/slot-migration/migrations.js';
-import type { SlotRanges } from '../../cluster/slot-migration/ranges.js';
+import type { Move, SlotMigrations } from '../../cluster/slot-migration/migrations.js';
 import type { ServerCall } from '../../server.js';
 import { ADMINISTRATION, inCluster, type NodeCommand, requesterOf } from './in-cluster.js';
 import { replyFields } from './reports.js';
@@ -59,25 +58,23 @@ const migrate: NodeCommand = (call, { state }) => {
   call.reply.ok();
 };
 
-/** Reads `SLOTSRANGE first last … NODE id`, once or several times. All is checked before anything begins. */
+/** Reads `SLOTSRANGE first last … NODE id [AUTH user password]`, once or several times. All is checked before anything begins. */
 function readMoves(call: ServerCall, state: ClusterState, migrations: SlotMigrations): Move[] {
   const moves: Move[] = [];
-  for (let i = 2; i < call.argc; i += 2) {
+  for (let i = 2; i < call.argc; ) {
     if (!call.is(i, 'slotsrange')) throw SYNTAX_ERROR;
     const { next, owner, ranges } = readSlotRanges(call, i + 1, state);
     if (!owner.isMyself) throw SLOTS_NOT_OWN;
     for (const slot of ranges) if (migrations.isExporting(slot)) throw slotIsMigrating(slot);
     if (moves.some((move) => move.ranges.overlaps(ranges))) throw MIGRATIONS_OVERLAP;
     if (next + 1 >= call.argc || !call.is(next, 'node')) throw SYNTAX_ERROR;
-    moves.push({ ranges, target: targetAt(call, next + 1, state) });
-    i = next;
+    const target = targetAt(call, next + 1, state);
+    const hasLogin = next + 4 < call.argc && call.is(next + 2, 'auth');
+    const login = hasLogin ? [call.text(next + 3), call.text(next + 4)] : null;
+    moves.push({ ranges, target, login });
+    i = next + (hasLogin ? 5 : 2);
   }
   return moves;
-}
-
-interface Move {
-  readonly ranges: SlotRanges;
-  readonly target: ClusterNode;
 }
 
 function targetAt(call: ServerCall, i: number, { nodes }: ClusterState): ClusterNode {
@@ -127,6 +124,11 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
             block('range', [integer('start-slot'), integer('end-slot')], { multiple: true }),
             word('NODE', { name: 'node-token' }),
             text('node-id'),
+            block('auth', [text('username'), text('password')], {
+              token: 'AUTH',
+              optional: true,
+              since: '9.2.0',
+            }),
           ],
           { multiple: true },
         ),

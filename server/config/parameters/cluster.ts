@@ -22,7 +22,10 @@ export const cluster = {
   'cluster-allow-pubsubshard-when-down': bool(true),
   'cluster-allow-replica-migration': bool(true),
   'cluster-migration-barrier': integer(0, INT_MAX, 1),
-  'cluster-replica-no-failover': bool(false, { alias: 'cluster-slave-no-failover' }),
+  'cluster-replica-no-failover': oneOf(['no', 'yes', 'if-empty'], 'no', {
+    alias: 'cluster-slave-no-failover',
+  }),
+  'cluster-replica-priority': integer(0, INT_MAX, 0, { since: '9.2.0' }),
   'cluster-replica-validity-factor': integer(0, INT_MAX, 10, {
     alias: 'cluster-slave-validity-factor',
   }),

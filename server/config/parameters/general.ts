@@ -3,7 +3,7 @@
 import { localeName, titleTemplate } from './checks.js';
 import { directory, percentiles, scoreAdjustments, shutdownOptions } from './composite.js';
 import { INT_MAX, LONG_MAX, since, withoutEffect } from './parameter.js';
-import { adjusted, bool, integer, oneOf, optionalText, text } from './types.js';
+import { adjusted, bool, integer, oneOf, optionalText, text, threshold } from './types.js';
 
 const ALLOWED = ['no', 'yes', 'local'] as const;
 const FACILITIES = ['user', ...Array.from({ length: 8 }, (_, i) => `local${i}`)];
@@ -39,9 +39,9 @@ export const general = {
     alias: 'slowlog-log-slower-than',
   }),
   'commandlog-slow-execution-max-len': integer(0, LONG_MAX, 128, { alias: 'slowlog-max-len' }),
-  'commandlog-request-larger-than': integer(-1, LONG_MAX, 1_048_576),
+  'commandlog-request-larger-than': threshold(1_048_576),
   'commandlog-large-request-max-len': integer(0, LONG_MAX, 128),
-  'commandlog-reply-larger-than': integer(-1, LONG_MAX, 1_048_576),
+  'commandlog-reply-larger-than': threshold(1_048_576),
   'commandlog-large-reply-max-len': integer(0, LONG_MAX, 128),
   'latency-monitor-threshold': integer(0, LONG_MAX, 0),
   'latency-tracking': bool(true),

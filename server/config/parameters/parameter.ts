@@ -44,14 +44,27 @@ export interface Flags {
   readonly refused?: string;
   /** `none`: accepted and shown, but nothing reads it. docs/compatibility.md lists these parameters. */
   readonly effect?: 'none';
+  /** Values that are accepted and shown, but do not do what they say, with what is done instead. */
+  readonly substitutes?: Readonly<Record<string, string>>;
   /** Set if Valkey 9.1 lacks it: the version of Valkey that added it, or `valkey-ts` if only this server has it. */
   readonly since?: '9.2.0' | 'valkey-ts';
 }
+
+/** What CONFIG INFO says of a type of parameters. */
+export type TypeFacts =
+  | { readonly type: 'bool' | 'string' | 'special' }
+  | { readonly type: 'enum'; readonly values: readonly string[] }
+  | {
+      readonly type: 'numeric';
+      readonly range: readonly [min: number | bigint, max: number | bigint];
+    };
 
 /** A type of parameters: reads and writes their words. */
 export interface ParameterType<T> {
   /** The default value, as CONFIG GET shows it. */
   readonly default: string;
+  /** Left out for `special`. */
+  readonly facts?: TypeFacts;
   /** Takes several words: in a line of the file, or in one CONFIG SET argument, which is split at each blank. */
   readonly manyWords?: boolean;
   /**

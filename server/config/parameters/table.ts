@@ -4,11 +4,20 @@ import { cluster } from './cluster.js';
 import { general } from './general.js';
 import { keyspace } from './keyspace.js';
 import { network } from './network.js';
+import { newer } from './newer.js';
 import type { Parameter, Parameters } from './parameter.js';
 import { persistence } from './persistence.js';
 import { replication } from './replication.js';
 
-const TABLE = { ...general, ...network, ...keyspace, ...persistence, ...replication, ...cluster };
+const TABLE = {
+  ...general,
+  ...network,
+  ...keyspace,
+  ...persistence,
+  ...replication,
+  ...cluster,
+  ...newer,
+};
 
 type Table = typeof TABLE;
 

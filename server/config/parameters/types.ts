@@ -1,7 +1,7 @@
 /** The simple types of parameters: yes/no, integers, sizes, enumerations, texts. */
 
 import { untilZero } from '../../../protocol/bytes/bytes.js';
-import { type Flags, InvalidSetting, type Parameter } from './parameter.js';
+import { type Flags, InvalidSetting, LONG_MAX, type Parameter } from './parameter.js';
 import { quoted } from './quoting.js';
 
 /** Checks a value that was parsed. Returns why it is not allowed; undefined when it is. */
@@ -29,6 +29,7 @@ export function bool(
 ): Parameter<boolean> {
   return {
     ...flags,
+    facts: { type: 'bool' },
     default: defaultValue ? 'yes' : 'no',
     read(words) {
       const text = untilZero(onlyWord(words)).toLowerCase();
@@ -68,6 +69,7 @@ export function integer(
 ): Parameter<number> {
   return {
     ...flags,
+    facts: { type: 'numeric', range: [min, max] },
     default: String(defaultValue),
     read(words) {
       const exact = inRange(readInteger(onlyWord(words)), BigInt(min), BigInt(max));
@@ -96,6 +98,7 @@ export function adjusted(
 export function octal(max: number, defaultValue: number, flags?: Flags): Parameter<number> {
   return {
     ...flags,
+    facts: { type: 'numeric', range: [0, max] },
     default: defaultValue.toString(8),
     read(words) {
       const word = onlyWord(words);
@@ -149,6 +152,7 @@ export function memory(
 ): Parameter<number> {
   return {
     ...flags,
+    facts: { type: 'numeric', range: [min, max] },
     default: String(defaultValue),
     read(words) {
       const word = untilZero(onlyWord(words));
@@ -161,6 +165,11 @@ export function memory(
     },
     lines: ({ text }) => [bytesText(BigInt(text))],
   };
+}
+
+/** A size, or -1 for none. CONFIG REWRITE writes it without a unit, which Valkey 9.1 would refuse. */
+export function threshold(defaultValue: number): Parameter<number> {
+  return { ...memory(-1, LONG_MAX, defaultValue), lines: ({ text }) => [text] };
 }
 
 /** A limit in bytes, or in percent of `maxmemory`. */
@@ -185,6 +194,7 @@ function readMemoryOrPercent(word: string): MemoryOrPercent & { exact: bigint } 
 export function memoryOrPercent(defaultValue: number, flags?: Flags): Parameter<MemoryOrPercent> {
   return {
     ...flags,
+    facts: { type: 'numeric', range: [-100, LONG_MAX] },
     default: String(defaultValue),
     read(words) {
       const { amount, unit, exact } = readMemoryOrPercent(onlyWord(words));
@@ -203,6 +213,7 @@ export function oneOf<const W extends string>(
 ): Parameter<W> {
   return {
     ...flags,
+    facts: { type: 'enum', values: words },
     default: defaultValue,
     read(given) {
       const sought = untilZero(onlyWord(given)).toLowerCase();
@@ -235,6 +246,7 @@ export function text(
 ): Parameter<string> {
   return {
     ...flags,
+    facts: { type: 'string' },
     default: defaultValue,
     read(words) {
       const value = checked(onlyWord(words), check);

@@ -5,9 +5,14 @@
  * After REPLCONF and SYNC the primary sends `$ENDOFF`, with the RDB's position in the stream and this channel's client
  * ID.
  */
+
 import type net from 'node:net';
 import { encodeWords } from '../../../protocol/request-writer.js';
-import { authRequests, type ReplicaIdentity } from '../../../replication/handshake.js';
+import {
+  ANY_BACK_LENGTHS,
+  authRequests,
+  type ReplicaIdentity,
+} from '../../../replication/handshake.js';
 import type { ReplicationPosition } from '../../../replication/replication-ids.js';
 import { LineInput } from '../line-input.js';
 
@@ -57,6 +62,8 @@ export class RdbChannel {
       'REPLCONF',
       'capa',
       'eof',
+      'capa',
+      ANY_BACK_LENGTHS,
       'rdb-only',
       '1',
       'rdb-channel',

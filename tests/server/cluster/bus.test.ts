@@ -18,6 +18,7 @@ const EXTENSIONS = {
   nodename: '',
   shardId: 'c'.repeat(40),
   availabilityZone: '',
+  replicaPriority: 0,
   clientIpv4: '',
   clientIpv6: '',
   clientPort: 0,

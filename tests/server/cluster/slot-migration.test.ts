@@ -248,3 +248,16 @@ t.test(
     );
   },
 );
+
+t.test('AUTH of MIGRATESLOTS logs in at the target, and is not shown', async (t) => {
+  const [source, target] = await Promise.all([1, 2].map(() => startClusterNode(t, 'ours')));
+  await formCluster(SLOT < 8192 ? [source, target] : [target, source]);
+  await target.ask('ACL SETUSER mover on >secret +@all ~*');
+  await target.ask('ACL SETUSER default resetpass');
+  await source.ask('CONFIG SET slowlog-log-slower-than 0');
+  const move = `CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE ${target.id} AUTH mover`;
+  t.match(await source.ask(move), '-ERR syntax error');
+  t.match(await source.ask(`${move} secret`), '+OK');
+  t.notMatch(await source.ask('SLOWLOG GET'), 'secret');
+  await untilState(source, 'success');
+});

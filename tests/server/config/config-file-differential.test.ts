@@ -217,10 +217,10 @@ async function compareRewrite(t: Test, { file, set = [], args = [] }: Rewrite): 
   if (set.length > 0) t.equal(`${await wire.send(['CONFIG', 'SET', ...set.flat()])}`, '+OK\r\n');
   t.equal(config.set(set), undefined);
   t.equal(`${await wire.send(['CONFIG', 'REWRITE'])}`, '+OK\r\n');
-  const once = rewrittenText(file, config, { users: [] });
+  const once = rewrittenText(file, config, { acl: [] });
   t.same(newLinesSorted(once), newLinesSorted(readFileSync(path, 'latin1')));
   t.equal(`${await wire.send(['CONFIG', 'REWRITE'])}`, '+OK\r\n');
-  const twice = rewrittenText(once, config, { users: [] });
+  const twice = rewrittenText(once, config, { acl: [] });
   t.same(newLinesSorted(twice), newLinesSorted(readFileSync(path, 'latin1')));
 }
 
@@ -236,7 +236,7 @@ t.test('DEBUG CONFIG-REWRITE-FORCE-ALL writes the same lines as Valkey', options
   const config = new Config(directory);
   loadConfiguration(config, all, { version: '9.1.2', readStdin: () => '' });
   t.equal(`${await wire.send(['DEBUG', 'CONFIG-REWRITE-FORCE-ALL'])}`, '+OK\r\n');
-  const ours = rewrittenText('enable-debug-command yes\n', config, { users: [], all: true });
+  const ours = rewrittenText('enable-debug-command yes\n', config, { acl: [], all: true });
   t.same(newLinesSorted(ours), newLinesSorted(readFileSync(path, 'latin1')));
 });
 

@@ -103,12 +103,13 @@ t.test('include loads a file, or all files that match a glob pattern', async (t)
 });
 
 t.test('loadConfiguration returns the lines for users, commands and modules', async (t) => {
-  const lines = 'rename-command GET ""\nuser ann on "+@all"\nloadmodule /x.so 1\n';
+  const lines = 'rename-command GET ""\nuser ann on "+@all"\nrole r +get\nloadmodule /x.so 1\n';
   const config = new Config();
   const seen = loadConfiguration(config, ['-'], { ...SOURCES, readStdin: () => lines });
   t.same(seen.directives, {
     'rename-command': [['GET', '']],
     user: [['ann', 'on', '+@all']],
+    role: [['r', '+get']],
     loadmodule: [['/x.so', '1']],
   });
   const refuse = () => 'No such command in rename-command';
@@ -148,7 +149,9 @@ t.test('a rewrite keeps comments and order, and appends new parameters', async (
     ['client-output-buffer-limit', 'replica 1gb 1mb 5'],
   ]);
   const users = ['ann off', 'default on nopass'];
-  const lines = rewrittenText(before, config, { users }).split('\n');
+  const lines = rewrittenText(before, config, { acl: users.map((user) => `user ${user}`) }).split(
+    '\n',
+  );
   t.same(lines.slice(0, 14), [
     '# a comment',
     'port 7000',

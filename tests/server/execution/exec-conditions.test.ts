@@ -1,4 +1,5 @@
 import t from 'tap';
+import { freePort } from '../../helpers/ports.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -90,3 +91,12 @@ t.test(
     t.same(await execInOne(), ['OK']);
   },
 );
+
+t.test('a replica that must not serve stale data refuses conditions', async (t) => {
+  const { call } = await start(t, { config: { 'replica-serve-stale-data': 'no' } });
+  await call('REPLICAOF', '127.0.0.1', await freePort());
+  await call('MULTI');
+  t.match(await refusalOf(call('EXEC', 'NX', 'k')), `${ABORTED}MASTERDOWN`);
+  await call('MULTI');
+  t.same(await call('EXEC'), []);
+});

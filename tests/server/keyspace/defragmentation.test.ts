@@ -108,3 +108,25 @@ t.test('a write that waits for defragmentation waits the longer the more it brin
   };
   t.same([waitedMs(50), waitedMs(20 * 1024)], [0.1, 2]);
 });
+
+t.test('a path hash is moved in steps while it is copied and changed', async (t) => {
+  const FILL = `for i = 1, 12000 do
+    server.call('PHSET', KEYS[1], i, 'FIELDS', 1, 'f', ('v'):rep(50))
+    server.call('PHSET', KEYS[1], 'large', 'FIELDS', 1, i, ('v'):rep(50))
+  end
+  for i = 1, 12000 do
+    if i % 4 > 0 then server.call('PHDEL', KEYS[1], i) server.call('PHDEL', KEYS[1], 'large', i) end
+  end`;
+  let call: Call;
+  const { relocations, sliceAfter } = await startPass(t, async (given) => {
+    call = given;
+    await call('EVAL', FILL, 1, 'tree');
+  });
+  // The replay at the end compares the data.
+  for (let i = 1; sliceAfter(1) > 0; i++) {
+    if (i % 10 < 2) await call(...(i % 10 === 0 ? ['COPY', 'tree', 'copy'] : ['DEL', 'copy']));
+    await call('PHSET', 'tree', 'large', 'FIELDS', 1, `new ${i}`, 'v');
+    await call('PHPATHDEL', 'tree', i * 4);
+  }
+  t.ok(relocations.moved > 500, `${relocations.moved} blocks were moved`);
+});

@@ -282,3 +282,15 @@ t.test('a slot with a path hash stays here when its target is Valkey 9.1', optio
   t.match(await ours('CLUSTER GETSLOTMIGRATIONS'), '\r\nfailed\r\n');
   t.equal(await ours('PHGET tree p f'), '*1\r\n$1\r\nv\r\n');
 });
+
+t.test(
+  'Valkey 9.1 loads the file of a sync between two of ours, whatever its listpacks hold',
+  options,
+  async (t) => {
+    const [primary, replica] = [await startOurs(t), await startOurs(t)];
+    await primary.server.call('XADD', 's', '1', 'f', 'v'.repeat(16_378));
+    await follow(replica, primary);
+    const old = await startValkey(t, '--dir', replica.dir);
+    t.equal(await old.ask('DEBUG DIGEST'), await primary.ask('DEBUG DIGEST'));
+  },
+);

@@ -1,0 +1,20 @@
+/** What the readers of compressed frames share. */
+
+/** The frame is not valid, or has a feature that cannot be read. */
+export class FrameError extends Error {}
+
+/** Returns the next `count` bytes of the frame, in memory of their own. Throws if there are fewer. */
+export type FrameInput = (count: number) => Buffer;
+
+/**
+ * Yields the contents of one frame in pieces, each valid until the next one is asked for. It reads no byte behind the
+ * frame, and ends after it has verified the frame's checksum.
+ *
+ * @returns Whether there was a checksum of the contents.
+ * @throws {FrameError}
+ */
+export type FrameReader = (input: FrameInput) => Generator<Uint8Array, boolean>;
+
+export function check(holds: boolean, fault: string): void {
+  if (!holds) throw new FrameError(fault);
+}

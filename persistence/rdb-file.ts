@@ -1,0 +1,110 @@
+/**
+ * Reads an RDB file into a loader: a plain one, or one that Valkey 9.2 has compressed as a whole.
+ *
+ * A compressed file begins with an envelope of seven bytes: `VCS`, the version 1, the codec, 0, and 1 for RDB. One frame
+ * of that codec follows, of which only a block and the codec's window are in memory. An AOF may go on behind it.
+ */
+import { FrameError, type FrameReader } from './compressed/frame.js';
+import { readLz4Frame } from './compressed/lz4.js';
+import { readZstdFrame } from './compressed/zstd.js';
+import { readFully } from './disk.js';
+import { RdbFailure, type RdbLoader } from './rdb-load.js';
+
+const ENVELOPE_MAGIC = 'VCS';
+const ENVELOPE_BYTES = 7;
+/** By the rest of the envelope, in hexadecimal digits. */
+const CODECS: ReadonlyMap<string, readonly [name: string, read: FrameReader]> = new Map([
+  ['01010001', ['LZ4', readLz4Frame]],
+  ['01020001', ['Zstd', readZstdFrame]],
+]);
+const NOTHING = new Uint8Array(0);
+
+export class RdbFile {
+  /** Empty for a plain file. */
+  readonly codec: string = '';
+  /** Whether a compressed file had a checksum of its contents, which was right. */
+  isVerified = false;
+  /** How much of the file was read. When the loader is done: where the RDB ends. */
+  offset = 0;
+
+  private readonly descriptor: number;
+  private readonly frame: Generator<Uint8Array, boolean> | null = null;
+  private isFrameRead = false;
+  /** What was read or decoded, and has not been given to the loader. */
+  private decoded: Uint8Array = NOTHING;
+
+  /** @throws {RdbFailure} For an envelope that is not known. */
+  constructor(descriptor: number) {
+    this.descriptor = descriptor;
+    const envelope = Buffer.alloc(ENVELOPE_BYTES);
+    const count = this.read(envelope);
+    if (!envelope.toString('latin1').startsWith(ENVELOPE_MAGIC)) {
+      this.decoded = envelope.subarray(0, count);
+      return;
+    }
+    const codec = CODECS.get(envelope.toString('hex', ENVELOPE_MAGIC.length, count));
+    if (codec === undefined) {
+      throw new RdbFailure('Invalid or unsupported RDB stream envelope', { isIncompatible: true });
+    }
+    this.codec = codec[0];
+    this.frame = codec[1]((bytes) => this.readExactly(bytes));
+  }
+
+  /** Gives the loader up to `maxBytes` more of the RDB. @throws {RdbFailure} */
+  feed(loader: RdbLoader, maxBytes = Infinity): void {
+    const room = loader.room();
+    const into = room.subarray(0, Math.min(room.length, maxBytes));
+    // The size of the file says nothing of that of its contents.
+    if (this.frame !== null) loader.bytesLeft = Infinity;
+    let count = this.decode(into);
+    if (this.frame === null) count += this.read(into.subarray(count));
+    if (count === 0) loader.finish();
+    else loader.take(count);
+    if (!loader.isDone) return;
+    if (this.frame === null) this.offset -= loader.rest.length;
+    // The checksum is at the end of the frame.
+    else while (this.decodeBlock());
+  }
+
+  private read(into: Uint8Array): number {
+    const count = readFully(this.descriptor, into, 0, into.length, null);
+    this.offset += count;
+    return count;
+  }
+
+  private readExactly(count: number): Buffer {
+    const bytes = Buffer.allocUnsafe(count);
+    if (this.read(bytes) === count) return bytes;
+    throw new RdbFailure(`Unexpected EOF reading the ${this.codec} frame of the RDB file`, {
+      isTruncated: true,
+    });
+  }
+
+  /** Fills all of `into` if it can: the loader reads a value from its start each time that it gets more of it. */
+  private decode(into: Uint8Array): number {
+    let count = 0;
+    while (count < into.length && (this.decoded.length > 0 || this.decodeBlock())) {
+      const piece = this.decoded.subarray(0, into.length - count);
+      into.set(piece, count);
+      count += piece.length;
+      this.decoded = this.decoded.subarray(piece.length);
+    }
+    return count;
+  }
+
+  /** Returns false at the end of the frame. */
+  private decodeBlock(): boolean {
+    if (this.frame === null || this.isFrameRead) return false;
+    try {
+      const next = this.frame.next();
+      if (next.done) [this.isFrameRead, this.isVerified] = [true, next.value];
+      else this.decoded = next.value;
+      return !next.done;
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error;
+      throw new RdbFailure(
+        `Cannot read the ${this.codec} frame of the RDB file before offset ${this.offset}: ${error.message}`,
+      );
+    }
+  }
+}

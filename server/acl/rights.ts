@@ -1,0 +1,77 @@
+/** What users and roles have in common: a name, and selectors that rules change. */
+import type { CommandTable } from '../command-table/table.js';
+import { splitWords } from '../config/parameters/quoting.js';
+import { InvalidRule, type RuleFault } from './invalid-rule.js';
+import { Selector } from './selector.js';
+
+/** What all users and roles of a server have in common. */
+export interface UserSettings {
+  readonly commands: CommandTable;
+  /** Whether new selectors allow all channels: `acl-pubsub-default`. */
+  readonly allChannels: () => boolean;
+}
+
+/** A rule that is not valid. */
+export interface FaultyRule {
+  readonly rule: string;
+  readonly fault: RuleFault;
+}
+
+/** The first holds the rules that stand outside of parentheses. */
+export type Selectors = [Selector, ...Selector[]];
+
+export abstract class Rights {
+  readonly name: string;
+  ownSelectors: Selectors;
+  protected readonly settings: UserSettings;
+
+  /** Begins without any right. */
+  constructor(name: string, settings: UserSettings) {
+    this.name = name;
+    this.settings = settings;
+    this.ownSelectors = [this.newSelector()];
+  }
+
+  /** The commands of the server have changed. */
+  commandsChanged(): void {
+    for (const { commands } of this.ownSelectors) commands.recompute();
+  }
+
+  /** The rules that make the selectors. */
+  toString(): string {
+    const [first, ...others] = this.ownSelectors;
+    return [first, ...others.map((selector) => `(${selector})`)].join(' ');
+  }
+
+  protected copySelectorsOf({ ownSelectors: [first, ...others] }: Rights): void {
+    this.ownSelectors = [first.copy(), ...others.map((selector) => selector.copy())];
+  }
+
+  protected newSelector(): Selector {
+    const { allChannels, commands } = this.settings;
+    return Selector.create(commands, allChannels());
+  }
+
+  /** Applies a rule for the first selector, or one that adds or removes others. @throws {InvalidRule} */
+  protected applyToSelectors(rule: string): void {
+    if (rule.toLowerCase() === 'clearselectors') this.ownSelectors = [this.ownSelectors[0]];
+    else if (rule.startsWith('(') && rule.endsWith(')')) {
+      const selector = this.newSelector();
+      for (const inner of splitWords(rule.slice(1, -1)) ?? []) selector.apply(inner);
+      this.ownSelectors.push(selector);
+    } else if (rule !== '') this.ownSelectors[0].apply(rule);
+  }
+}
+
+/** Calls `apply` with each rule, and returns those for which it has thrown InvalidRule. */
+export function faultsOf(rules: readonly string[], apply: (rule: string) => void): FaultyRule[] {
+  return rules.flatMap((rule) => {
+    try {
+      apply(rule);
+      return [];
+    } catch (error) {
+      if (error instanceof InvalidRule) return [{ rule, fault: error.fault }];
+      throw error;
+    }
+  });
+}

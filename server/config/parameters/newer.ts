@@ -1,0 +1,50 @@
+/** Parameters of features of Valkey 9.2 that this server lacks. They are known, so that its configuration files load. */
+
+import { isIP } from 'node:net';
+import {
+  INT_MAX,
+  InvalidSetting,
+  type Parameter,
+  since,
+  UINT_MAX,
+  withoutEffect,
+} from './parameter.js';
+import { bool, integer, memoryOrPercent, oneOf, optionalText } from './types.js';
+
+function isSubnet(word: string): boolean {
+  const [, address = '', bits = '0'] = /^([^/]+)(?:\/(\d+))?$/.exec(word) ?? [];
+  const family = isIP(address);
+  return family !== 0 && Number(bits) <= (family === 4 ? 32 : 128);
+}
+
+/** Addresses, or networks in CIDR notation, with commas or blanks between them. */
+const SUBNETS: Parameter<string> = {
+  facts: { type: 'string' },
+  default: '',
+  manyWords: true,
+  read(words) {
+    const text = words.join(' ');
+    if (!text.split(/[, ]/).every((word) => word === '' || isSubnet(word))) {
+      throw new InvalidSetting('argument must be a list of IP addresses or CIDR subnets');
+    }
+    return { value: text, text };
+  },
+  lines: ({ text }) => (text === '' ? [] : [text]),
+};
+
+export const newer = withoutEffect(
+  since('9.2.0', {
+    // Hidden, as programs for 9.1 set all that `CONFIG GET *` shows, but for the immutable ones that they know.
+    'forkless-infrastructure-enabled': bool(false, { immutable: true, hidden: true }),
+    'forkless-policy': oneOf(['require-fork', 'prefer-forkless'], 'require-fork'),
+    'maxclients-reserved': integer(0, UINT_MAX, 0),
+    'maxmemory-scripts': memoryOrPercent(0),
+    'priority-preemptive-poll-interval-us': integer(0, INT_MAX, 2000),
+    'priority-subnets': SUBNETS,
+    'repl-compression': oneOf(['no', 'yes', 'lz4', 'zstd'], 'no'),
+    'repl-throttling-enabled': bool(false),
+    'tls-alt-cert-file': optionalText(),
+    'tls-alt-key-file': optionalText(),
+    'tls-alt-key-file-pass': optionalText({ sensitive: true }),
+  }),
+);
