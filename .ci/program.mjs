@@ -84,7 +84,7 @@ export const modulesApart = {
 
 /** Writes the files that code-in-package.ts loads. Returns their sources. */
 export async function bundleModules(build, folder) {
-  const names = ['json', 'bloom'];
+  const names = ['json', 'bloom', 'search'];
   const { metafile } = await build({
     ...COMMON_JS,
     entryPoints: names.map((name) => ({ in: `modules/${name}/module.ts`, out: `module-${name}` })),

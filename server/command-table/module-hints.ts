@@ -11,7 +11,7 @@ const turnOn = (name: string) =>
 const HINTS = new Map([
   ['json', ['json.get', turnOn('json')]],
   ['bf', ['bf.add', turnOn('bloom')]],
-  ['ft', ['ft.search', 'this server has no search module. --bundle turns on JSON and Bloom only']],
+  ['ft', ['ft.search', turnOn('search')]],
 ]);
 const MAX_PREFIX_BYTES = 5;
 

@@ -62,10 +62,10 @@ export interface ServerOptions {
    */
   readonly users?: Readonly<Record<string, string>>;
   /**
-   * The modules to load: `json`, `bloom`, or one made with `valkey-ts/module`. Their settings go into `config`, as
-   * `json.max-path-limit`. Default: none, or those of `replicaOf`.
+   * The modules to load: `json`, `bloom`, `search`, or one made with `valkey-ts/module`. Their settings go into
+   * `config`, as `json.max-path-limit`. Default: none, or those of `replicaOf`.
    */
-  readonly modules?: readonly ('json' | 'bloom' | object)[];
+  readonly modules?: readonly ('json' | 'bloom' | 'search' | object)[];
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */

@@ -1,7 +1,7 @@
 /** The names of the built-in modules. */
 import type { Module, ModuleState } from '../../modules/module.js';
 
-export const BUILT_IN_MODULES = ['json', 'bloom'] as const;
+export const BUILT_IN_MODULES = ['json', 'bloom', 'search'] as const;
 export type BuiltInModuleName = (typeof BUILT_IN_MODULES)[number];
 
 /** A module, whatever the types of its settings and state. */

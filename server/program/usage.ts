@@ -10,7 +10,7 @@ import { versionLine } from '../context/version.js';
 const SETTINGS_AND_EXAMPLES = `
 Settings:
   --parameter value  any line of a configuration file; valkey.conf explains them all
-  --bundle           turns on the built-in modules, JSON and Bloom: see docs/modules.md
+  --bundle           turns on the built-in modules, JSON, Bloom and Search: see docs/modules.md
   -                  reads further lines from standard input
 
 A cluster on this machine (also as lines of the file):

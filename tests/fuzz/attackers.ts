@@ -8,6 +8,7 @@ import { payloadAttacker } from './attackers/payloads.js';
 import { protocolAttacker } from './attackers/protocol.js';
 import { requestAttacker } from './attackers/requests.js';
 import { scriptAttacker } from './attackers/scripts.js';
+import { searchAttacker } from './attackers/search.js';
 import { settingAttacker } from './attackers/settings.js';
 import type { Settable } from './settings.js';
 import type { Step, Words } from './step.js';
@@ -42,5 +43,6 @@ export function makeAttackers(means: Means): readonly Attacker[] {
     payloadAttacker(means),
     fileAttacker(means),
     moduleAttacker(means),
+    searchAttacker(means),
   ];
 }

@@ -30,7 +30,7 @@ t.test('their settings are given in config', async (t) => {
   await refused({ modules: ['json'], config }, /no parameter is called "bf\..*`modules`/);
   await refused({ config: { loadmodule: 'json' } }, /`modules`/);
   await refused({ modules, config: { 'json.max-path-limit': -1 } }, /json.max-path-limit/);
-  await refused({ modules: ['search'] }, /modules must be an array of 'json', 'bloom'/);
+  await refused({ modules: ['graph'] }, /modules must be an array of 'json', 'bloom'/);
   await refused({ modules: [{ name: 'mine' }] }, /Cannot load module mine: version/);
 });
 

@@ -39,8 +39,8 @@ t.test('without modules, the log says once how to turn them on', async (t) => {
   for (const name of ['JSON.GET', 'JSON.SET', 'bf.add', 'FT.SEARCH']) {
     t.match(await ask(name, 'k'), /^-ERR unknown command/);
   }
-  await program.says('no search module');
-  t.equal(program.stdout().match(/"loadmodule (json|bloom)"/g)?.length, 2);
+  await program.says('loadmodule search');
+  t.equal(program.stdout().match(/"loadmodule (json|bloom|search)"/g)?.length, 3);
   t.match(await ask('MODULE', 'LOAD', 'json'), /^-ERR MODULE command not allowed/);
 });
 
@@ -111,7 +111,7 @@ t.test(
 
 t.test('a module that cannot be loaded stops the start', async (t) => {
   const cases: [string[], RegExp][] = [
-    [['--loadmodule', '/usr/lib/valkey/libsearch.so'], /loads no C libraries/],
+    [['--loadmodule', '/usr/lib/valkey/libvalkey_ldap.so'], /loads no C libraries/],
     [['--loadmodule', fileWith(t, 'empty.mjs', 'export {}')], /no default export/],
     [['--json.max-path-limit', '5'], /Unused Module Configuration: json.max-path-limit/],
   ];

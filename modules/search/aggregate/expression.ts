@@ -1,0 +1,170 @@
+/** Compiles an expression of APPLY, FILTER, SORTBY or REDUCE into a function of a row's values. */
+import { parseNumber } from '../syntax/numbers.js';
+import { explained, failure, isBlank } from '../syntax/words.js';
+import { FUNCTIONS, OPERATORS, type Operator } from './functions.js';
+import { isTrue, type Value } from './values.js';
+
+export type Expression = (values: readonly Value[]) => Value;
+
+export interface ExpressionContext {
+  /** The position of `@name` among a row's values. @throws {Refusal} When there is no such name. */
+  columnOf(name: string): number;
+  /** Those of the PARAMS before the expression. */
+  readonly parameters: ReadonlyMap<string, string>;
+  readonly maxBytes: number;
+}
+
+/** Each level takes several frames of the stack. */
+const MAX_DEPTH = 256;
+const NUMBER = /[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?|[+-]inf(inity)?/iy;
+const NAME = /[\w.\x80-\xff]*/y;
+const INVALID = failure('Invalid or missing expression');
+const TOO_COMPLEX = failure('Expression too complex');
+
+/** @throws {Refusal} */
+export function compile(text: string, context: ExpressionContext): Expression {
+  if (text.length > context.maxBytes) {
+    throw failure(`Expression is too long, max length is ${context.maxBytes} bytes.`);
+  }
+  return new ExpressionParser(text, context).parse();
+}
+
+class ExpressionParser {
+  private readonly text: string;
+  private readonly context: ExpressionContext;
+  private at = 0;
+  private depth = 0;
+
+  constructor(text: string, context: ExpressionContext) {
+    this.text = text;
+    this.context = context;
+  }
+
+  /** The position of the next character that is no blank. */
+  private get nextAt(): number {
+    let { at } = this;
+    while (isBlank(this.text.charCodeAt(at))) at++;
+    return at;
+  }
+
+  private accept(symbol: string): boolean {
+    const { nextAt } = this;
+    if (!this.text.startsWith(symbol, nextAt)) return false;
+    this.at = nextAt + symbol.length;
+    return true;
+  }
+
+  private take(pattern: RegExp): string {
+    pattern.lastIndex = this.at;
+    const found = pattern.exec(this.text)?.[0] ?? '';
+    this.at += found.length;
+    return found;
+  }
+
+  parse(): Expression {
+    const expression = this.chain(0);
+    if (this.nextAt < this.text.length) {
+      throw failure(`Extra characters at or near position ${this.at}`);
+    }
+    return expression;
+  }
+
+  /** Operands joined by the operators of one precedence. */
+  private chain(level: number): Expression {
+    const operators = OPERATORS[level];
+    if (operators === undefined) return this.operand();
+    const first = this.chain(level + 1);
+    const links: [Operator, Expression][] = [];
+    for (;;) {
+      const operator = Object.entries(operators).find(([symbol]) => this.accept(symbol))?.[1];
+      if (operator === undefined) break;
+      links.push([operator, this.chain(level + 1)]);
+    }
+    if (links.length === 0) return first;
+    return (values) => {
+      let result = first(values);
+      for (const [operator, operand] of links) result = operator(result, operand(values));
+      return result;
+    };
+  }
+
+  private operand(): Expression {
+    if (++this.depth > MAX_DEPTH) throw TOO_COMPLEX;
+    const operand = this.primary();
+    this.depth--;
+    return operand;
+  }
+
+  private primary(): Expression {
+    if (this.accept('!')) {
+      const operand = this.operand();
+      return (values) => Number(!isTrue(operand(values)));
+    }
+    if (this.accept('(')) {
+      const inner = this.chain(0);
+      if (!this.accept(')')) throw failure(`Expected ')' at or near position ${this.at}`);
+      return inner;
+    }
+    if (this.accept('@')) return this.column();
+    const constant = this.constant();
+    return constant === undefined ? this.call() : () => constant;
+  }
+
+  private column(): Expression {
+    const where = `;  near position ${this.at}`;
+    const name = this.take(NAME);
+    if (name === '') return () => undefined;
+    const column = explained('', () => this.context.columnOf(name), where);
+    return (values) => values[column];
+  }
+
+  private constant(): Value {
+    if (this.accept('$')) {
+      const name = this.take(NAME);
+      const value = this.context.parameters.get(name);
+      if (value === undefined) throw failure(`parameter ${name} not found.`);
+      return value;
+    }
+    const quote = ['"', "'"].find((one) => this.accept(one));
+    if (quote !== undefined) return this.string(quote);
+    this.at = this.nextAt;
+    const number = this.take(NUMBER);
+    return number === '' ? undefined : parseNumber(number);
+  }
+
+  private string(quote: string): string {
+    const { text } = this;
+    let string = '';
+    for (; text[this.at] !== quote; this.at++) {
+      if (text[this.at] === '\\') this.at++;
+      if (this.at >= text.length) throw failure('Missing trailing quote');
+      string += text[this.at];
+    }
+    this.at++;
+    return string;
+  }
+
+  private call(): Expression {
+    const name = this.take(NAME);
+    if (name === '' || !this.accept('(')) throw INVALID;
+    const operands: Expression[] = [];
+    while (!this.accept(')')) {
+      if (operands.length > 0 && !this.accept(',')) {
+        throw failure(`Expected , or ) near position ${this.at}`);
+      }
+      operands.push(this.chain(0));
+    }
+    const called = FUNCTIONS.get(name);
+    if (called === undefined) throw failure(`Function ${name} is unknown`);
+    const { maxArguments: max, minArguments: min, run } = called;
+    const expects = `Function ${name} expects`;
+    const { length } = operands;
+    if (length < min) {
+      throw failure(`${expects} at least ${min} arguments, but only ${length} were found.`);
+    }
+    if (length > max) {
+      throw failure(`${expects} no more than ${max} arguments, but ${length} were found.`);
+    }
+    return (values) => run(operands.map((operand) => operand(values)));
+  }
+}

@@ -1,0 +1,147 @@
+/** The operators and functions of expressions. An argument of the wrong type makes the result nil. */
+import { failure, lowerAscii, upperAscii } from '../syntax/words.js';
+import { dayOfYear, formatTime, ISO_FORMAT, parseTime } from './time.js';
+import { asNumber, asText, compare, isTrue, type Value } from './values.js';
+
+export type Operator = (a: Value, b: Value) => Value;
+
+function arithmetic(operation: (a: number, b: number) => number): Operator {
+  return (a, b) => {
+    const [x, y] = [asNumber(a), asNumber(b)];
+    return x === undefined || y === undefined ? undefined : operation(x, y);
+  };
+}
+
+function comparison(holds: (order: number) => boolean): Operator {
+  return (a, b) => Number(holds(compare(a, b)));
+}
+
+/** By precedence, the weakest first. All associate to the left. A longer symbol stands before its beginning. */
+export const OPERATORS: readonly Readonly<Record<string, Operator>>[] = [
+  {
+    '||': (a, b) => Number(isTrue(a) || isTrue(b)),
+    '&&': (a, b) => Number(isTrue(a) && isTrue(b)),
+  },
+  {
+    '<=': comparison((order) => order <= 0),
+    '>=': comparison((order) => order >= 0),
+    '==': comparison((order) => order === 0),
+    '!=': comparison((order) => order !== 0),
+    '<': comparison((order) => order < 0),
+    '>': comparison((order) => order > 0),
+  },
+  { '+': arithmetic((a, b) => a + b), '-': arithmetic((a, b) => a - b) },
+  {
+    '*': arithmetic((a, b) => a * b),
+    '/': arithmetic((a, b) => (b === 0 ? NaN : a / b)),
+    '^': arithmetic((a, b) => a ** b),
+  },
+];
+
+export interface ExpressionFunction {
+  readonly minArguments: number;
+  readonly maxArguments: number;
+  run(values: readonly Value[]): Value;
+}
+
+/** Each APPLY could otherwise multiply the length of a string. */
+const MAX_STRING_BYTES = 1024 * 1024;
+const MAX_CONCATENATED = 50;
+
+function checkLength(length: number): void {
+  if (length <= MAX_STRING_BYTES) return;
+  throw failure(`Expression makes a string of more than ${MAX_STRING_BYTES} bytes`);
+}
+
+function ofNumber(run: (number: number) => Value): ExpressionFunction {
+  return {
+    minArguments: 1,
+    maxArguments: 1,
+    run([value]) {
+      const number = asNumber(value);
+      return number === undefined ? undefined : run(number);
+    },
+  };
+}
+
+function ofTexts(min: number, max: number, run: (...texts: string[]) => Value): ExpressionFunction {
+  return {
+    minArguments: min,
+    maxArguments: max,
+    run: (values) =>
+      values.every((one) => one !== undefined) ? run(...values.map(asText)) : undefined,
+  };
+}
+
+function dateOf(seconds: Value): Date | undefined {
+  const date = new Date(Math.trunc(asNumber(seconds) ?? NaN) * 1000);
+  return Number.isNaN(date.getTime()) ? undefined : date;
+}
+
+function ofDate(run: (date: Date) => number): ExpressionFunction {
+  return ofNumber((seconds) => {
+    const date = dateOf(seconds);
+    return date && run(date);
+  });
+}
+
+function roundedDown(unitSeconds: number): ExpressionFunction {
+  return ofDate((date) => Math.floor(date.getTime() / 1000 / unitSeconds) * unitSeconds);
+}
+
+/** A negative offset counts from the end; a negative length leaves out so many at the end. */
+function substring([value, offsetValue, lengthValue]: readonly Value[]): Value {
+  const [offset, length] = [asNumber(offsetValue), asNumber(lengthValue)];
+  if (value === undefined || offset === undefined || length === undefined) return undefined;
+  const rest = asText(value).slice(offset);
+  return rest.slice(0, length);
+}
+
+function occurrences(text: string, part: string): number {
+  return part === '' ? text.length + 1 : text.split(part).length - 1;
+}
+
+function concatenated(...texts: string[]): string {
+  checkLength(texts.reduce((sum, text) => sum + text.length, 0));
+  return texts.join('');
+}
+
+function timeText(values: readonly Value[]): Value {
+  const [date, format] = [dateOf(values[0]), values.length > 1 ? values[1] : ISO_FORMAT];
+  if (date === undefined || format === undefined) return undefined;
+  const text = formatTime(date, asText(format));
+  checkLength(text.length);
+  return text;
+}
+
+export const FUNCTIONS: ReadonlyMap<string, ExpressionFunction> = new Map(
+  Object.entries({
+    abs: ofNumber(Math.abs),
+    ceil: ofNumber(Math.ceil),
+    floor: ofNumber(Math.floor),
+    exp: ofNumber(Math.exp),
+    log: ofNumber(Math.log),
+    log2: ofNumber(Math.log2),
+    sqrt: ofNumber(Math.sqrt),
+    exists: { minArguments: 1, maxArguments: 1, run: ([value]) => Number(value !== undefined) },
+    strlen: ofTexts(1, 1, (text) => text.length),
+    upper: ofTexts(1, 1, upperAscii),
+    lower: ofTexts(1, 1, lowerAscii),
+    startswith: ofTexts(2, 2, (text, start) => Number(text.startsWith(start))),
+    contains: ofTexts(2, 2, occurrences),
+    concat: ofTexts(0, MAX_CONCATENATED, concatenated),
+    substr: { minArguments: 3, maxArguments: 3, run: substring },
+    timefmt: { minArguments: 1, maxArguments: 2, run: timeText },
+    parsetime: ofTexts(2, 2, parseTime),
+    year: ofDate((date) => date.getUTCFullYear()),
+    monthofyear: ofDate((date) => date.getUTCMonth()),
+    dayofmonth: ofDate((date) => date.getUTCDate()),
+    dayofweek: ofDate((date) => date.getUTCDay()),
+    dayofyear: ofDate(dayOfYear),
+    // As in valkey-search, this is the day before the first of the month. It is the same for all times in a month.
+    month: ofDate((date) => new Date(date.setUTCDate(0)).setUTCHours(0, 0, 0) / 1000),
+    day: roundedDown(86_400),
+    hour: roundedDown(3600),
+    minute: roundedDown(60),
+  } satisfies Record<string, ExpressionFunction>),
+);

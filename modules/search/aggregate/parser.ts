@@ -1,0 +1,224 @@
+/** Parses FT.AGGREGATE into the columns to load and the stages to run. */
+import { type Field, fieldNamed, type Schema } from '../index/schema.js';
+import type { Scope } from '../query/matches.js';
+import { type Query, QueryOptions } from '../query/query.js';
+import { readLimit } from '../query/search.js';
+import { Cost } from '../store/pace.js';
+import { explained, failure, MAX_UINT32, optionValue, upperAscii, Words } from '../syntax/words.js';
+import { compile, type Expression, type ExpressionContext } from './expression.js';
+import { REDUCERS } from './reducers.js';
+import type { Reduction, SortKey, Stage } from './stages.js';
+
+export interface Column {
+  readonly name: string;
+  /** Where its values come from; null if a stage makes them. */
+  readonly source: Field | 'key' | 'score' | null;
+  /** Whether replies have it. */
+  readonly isShown: boolean;
+}
+
+export interface AggregatePlan {
+  readonly query: Query;
+  /** `LOAD *`. */
+  readonly loadsAll: boolean;
+  readonly columns: readonly Column[];
+  readonly stages: readonly Stage[];
+}
+
+const KEY_NAME = '__key';
+/** Without MAX, SORTBY keeps so many rows, as in valkey-search. */
+const DEFAULT_SORT_MAX = 10;
+const MAX_STAGES = 1000;
+
+/** @param given - The words after the name of the index. */
+export function parseAggregate(scope: Scope, given: readonly string[]): AggregatePlan {
+  return new AggregateParser(scope, given).parse();
+}
+
+class AggregateParser implements ExpressionContext {
+  readonly parameters: ReadonlyMap<string, string>;
+  readonly maxBytes: number;
+  private readonly schema: Schema;
+  private readonly words: Words;
+  private readonly text: string;
+  private readonly options: QueryOptions;
+  private readonly scoreName: string | undefined;
+  private readonly columns = new Map<string, { position: number; source: Column['source'] }>();
+  /** The columns that LOAD names, or a stage makes. */
+  private readonly named = new Set<string>();
+  private readonly loaded: string[] = [];
+  private loadsAll = false;
+  /** Of the stage that is being read. */
+  private cost = 0;
+
+  constructor({ index, settings }: Scope, given: readonly string[]) {
+    this.schema = index.schema;
+    this.words = new Words(given);
+    this.text = this.words.next();
+    this.options = new QueryOptions(index, settings);
+    this.parameters = this.options.parameters;
+    this.maxBytes = settings['query-string-bytes'];
+    this.scoreName = this.options.scoreNameIn(this.text);
+  }
+
+  /** Reads all that follows the query string. */
+  private readStages(): Stage[] {
+    const { options, words } = this;
+    const stages: Stage[] = [];
+    while (words.remaining > 0) {
+      if (words.accept('LOAD')) optionValue('LOAD', () => this.readLoad());
+      // It adds nothing, as nothing is ranked.
+      else if (words.accept('ADDSCORES')) continue;
+      else {
+        const stage = this.readStage();
+        if (stage === null) options.read(words);
+        else if (stages.push(stage) > MAX_STAGES)
+          throw failure(`Pipeline has more than ${MAX_STAGES} stages`);
+      }
+    }
+    return stages;
+  }
+
+  parse(): AggregatePlan {
+    const { loaded, named, options } = this;
+    let stages: Stage[];
+    try {
+      stages = this.readStages();
+    } catch (error) {
+      // A mistake in the query string is reported first.
+      options.checkFilter(this.text);
+      throw error;
+    }
+    const query = options.parse(this.text);
+    for (const name of loaded) {
+      const source = this.sourceOf(name);
+      if (typeof source === 'object' && source.type === 'VECTOR') {
+        throw failure(`Loading of vector fields is not supported (field \`${name}\`)`);
+      }
+      this.columns.set(name, { position: this.define(name), source });
+    }
+    const { loadsAll } = this;
+    const columns = [...this.columns].map(([name, { source }]) => {
+      // With `LOAD *`, the fields are in the reply as they are stored.
+      const isStored = loadsAll && typeof source === 'object' && !named.has(name);
+      return { name, source, isShown: !isStored };
+    });
+    return { query, loadsAll, columns, stages };
+  }
+
+  private sourceOf(name: string): Field | 'key' | 'score' {
+    if (name === this.scoreName) return 'score';
+    return name === KEY_NAME ? 'key' : fieldNamed(this.schema, name);
+  }
+
+  /** A field of the schema is loaded when a stage uses it. */
+  columnOf(name: string): number {
+    const known = this.columns.get(name);
+    if (known !== undefined) return known.position;
+    const source = this.sourceOf(name);
+    if (typeof source === 'object' && (source.type === 'TEXT' || source.type === 'VECTOR')) {
+      throw failure(`Invalid data type for @${name}`);
+    }
+    return this.add(name, source);
+  }
+
+  private add(name: string, source: Column['source']): number {
+    const position = this.columns.size;
+    this.columns.set(name, { position, source });
+    return position;
+  }
+
+  /** The column for a result. */
+  private define(name: string): number {
+    this.named.add(name);
+    return this.columns.get(name)?.position ?? this.add(name, null);
+  }
+
+  private readLoad(): void {
+    const { words } = this;
+    if (words.accept('*')) this.loadsAll = true;
+    else {
+      for (const word of words.take(words.count(MAX_UINT32))) {
+        const name = word.replace(/^@/, '');
+        if (name === '') throw failure('Empty argument in LOAD clause not allowed');
+        this.loaded.push(name);
+      }
+    }
+  }
+
+  private expression(text: string): Expression {
+    this.cost += text.length;
+    return compile(text, this);
+  }
+
+  /** Null if the next word begins no stage. */
+  private readStage(): Stage | null {
+    const { words } = this;
+    this.cost = Cost.lookup;
+    if (words.accept('LIMIT')) {
+      const [first, count] = readLimit(words);
+      return { kind: 'limit', first, count, cost: 0 };
+    }
+    if (words.accept('APPLY')) return optionValue('APPLY', () => this.readApply());
+    if (words.accept('SORTBY')) return optionValue('SORTBY', () => this.readSort());
+    if (words.accept('GROUPBY')) return optionValue('GROUPBY', () => this.readGroup());
+    if (!words.accept('FILTER')) return null;
+    const expression = optionValue('FILTER', () => this.expression(words.next()));
+    return { kind: 'filter', expression, cost: this.cost };
+  }
+
+  private readApply(): Stage {
+    const { words } = this;
+    const expression = this.expression(words.next());
+    if (!words.accept('AS')) throw failure('`AS` argument to APPLY clause is missing/invalid');
+    return { kind: 'apply', expression, column: this.define(words.next()), cost: this.cost };
+  }
+
+  private readSort(): Stage {
+    const { words } = this;
+    const keys: SortKey[] = [];
+    for (let left = words.count(MAX_UINT32); left > 0; left--) {
+      const expression = explained('', () => this.expression(words.next()), ';  in SORTBY stage');
+      const direction = left > 1 ? ['ASC', 'DESC'].find((one) => words.accept(one)) : undefined;
+      if (direction !== undefined) left--;
+      keys.push({ expression, isDescending: direction === 'DESC' });
+    }
+    const max = words.accept('MAX') ? words.count() : DEFAULT_SORT_MAX;
+    return { kind: 'sort', keys, max, cost: this.cost };
+  }
+
+  private readGroup(): Stage {
+    const { words } = this;
+    const count = words.count(MAX_UINT32);
+    if (count === 0) throw failure('Groupby requires arguments');
+    const columns = words.take(count).map((word) => {
+      if (!word.startsWith('@')) throw failure("Group field reference must start with '@'");
+      const column = this.columnOf(word.slice(1));
+      this.named.add(word.slice(1));
+      return column;
+    });
+    const reductions: Reduction[] = [];
+    while (words.accept('REDUCE')) reductions.push(this.readReduction());
+    return { kind: 'group', columns, reductions, cost: this.cost + count + reductions.length };
+  }
+
+  private readReduction(): Reduction {
+    const { words } = this;
+    if (words.remaining === 0) throw failure('Missing Reducer name');
+    const word = words.next();
+    const name = upperAscii(word);
+    const reducer = REDUCERS.get(name);
+    if (reducer === undefined) throw failure(`reducer function \`${word}\` not found`);
+    const count = words.count(MAX_UINT32);
+    if (count !== reducer.argumentCount) {
+      throw failure(`incorrect number of arguments (${count}) to reducer ${name}`);
+    }
+    const [text] = words.take(count);
+    // GLIDE's guides name a field without its `@` here.
+    const read = (one: string) => this.expression(/^[a-z_]\w*$/i.test(one) ? `@${one}` : one);
+    const argument =
+      text === undefined ? text : explained('', () => read(text), ';  in GROUPBY stage');
+    const column = this.define(words.accept('AS') ? words.next() : `${name}(${text ?? ''})`);
+    return { reducer, argument, column };
+  }
+}

@@ -1,0 +1,92 @@
+/** The functions of REDUCE. */
+import { asNumber, compare, type Value } from './values.js';
+
+/** The state of one reducer for one group. */
+export interface Accumulator {
+  add(value: Value): void;
+  result(): Value;
+}
+
+export interface Reducer {
+  readonly argumentCount: 0 | 1;
+  start(): Accumulator;
+}
+
+class Count implements Accumulator {
+  private count = 0;
+
+  add(): void {
+    this.count++;
+  }
+
+  result(): Value {
+    return this.count;
+  }
+}
+
+class Distinct implements Accumulator {
+  private readonly values = new Set<Value>();
+
+  add(value: Value): void {
+    if (value !== undefined) this.values.add(value);
+  }
+
+  result(): Value {
+    return this.values.size;
+  }
+}
+
+class Extreme implements Accumulator {
+  private readonly sign: 1 | -1;
+  private value: Value;
+
+  constructor(sign: 1 | -1) {
+    this.sign = sign;
+  }
+
+  add(value: Value): void {
+    if (this.value === undefined || compare(value, this.value) * this.sign > 0) this.value = value;
+  }
+
+  result(): Value {
+    return this.value;
+  }
+}
+
+/** Of the values that are numbers. The deviation is that of a sample, by Welford's method. */
+class Statistic implements Accumulator {
+  private readonly kind: 'sum' | 'mean' | 'deviation';
+  private count = 0;
+  private sum = 0;
+  private mean = 0;
+  private squares = 0;
+
+  constructor(kind: Statistic['kind']) {
+    this.kind = kind;
+  }
+
+  add(value: Value): void {
+    const number = asNumber(value);
+    if (number === undefined) return;
+    const difference = number - this.mean;
+    this.sum += number;
+    this.mean += difference / ++this.count;
+    this.squares += difference * (number - this.mean);
+  }
+
+  result(): Value {
+    const { count, kind, sum } = this;
+    if (kind === 'deviation') return count < 2 ? 0 : Math.sqrt(this.squares / (count - 1));
+    return kind === 'mean' && count > 0 ? sum / count : sum;
+  }
+}
+
+export const REDUCERS: ReadonlyMap<string, Reducer> = new Map<string, Reducer>([
+  ['COUNT', { argumentCount: 0, start: () => new Count() }],
+  ['COUNT_DISTINCT', { argumentCount: 1, start: () => new Distinct() }],
+  ['MIN', { argumentCount: 1, start: () => new Extreme(-1) }],
+  ['MAX', { argumentCount: 1, start: () => new Extreme(1) }],
+  ['SUM', { argumentCount: 1, start: () => new Statistic('sum') }],
+  ['AVG', { argumentCount: 1, start: () => new Statistic('mean') }],
+  ['STDDEV', { argumentCount: 1, start: () => new Statistic('deviation') }],
+]);

@@ -1,0 +1,70 @@
+/** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
+import type { ReplyWriter } from '../../module.js';
+import type { NumericFieldIndex } from '../index/fields.js';
+import type { SearchIndex } from '../index/search-index.js';
+import { type Scope, withMatches } from '../query/matches.js';
+import type { Steps } from '../store/pace.js';
+import { writeName } from '../syntax/replies.js';
+import type { AggregatePlan, Column } from './parser.js';
+import type { Row } from './stages.js';
+import { asText, type Value } from './values.js';
+
+type Reader = (document: number, key: string, distance: number | undefined) => Value;
+
+/** Numbers come from the index; other fields from the key, which must be open. */
+function readerOf(index: SearchIndex, { source }: Column): Reader {
+  if (source === null) return () => undefined;
+  if (source === 'key') return (_, key) => key;
+  if (source === 'score') return (_, _key, distance) => distance;
+  if (source.type !== 'NUMERIC') return () => index.source.value(source.identifier);
+  const { numbers } = index.field<NumericFieldIndex>(source.alias);
+  return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
+}
+
+/** One row for each match: by distance, or in the order of the documents' numbers. */
+export function loadRows(scope: Scope, { columns, loadsAll, query }: AggregatePlan): Steps<Row[]> {
+  const { index } = scope;
+  const readers = columns.map((column) => readerOf(index, column));
+  const readsKeys =
+    loadsAll ||
+    columns.some(({ source }) => typeof source === 'object' && source && source.type !== 'NUMERIC');
+  return withMatches(scope, query, function* (matches) {
+    const rows: Row[] = [];
+    yield* matches.visit((document, distance) => {
+      if (readsKeys && !index.open(document)) return true;
+      const key = index.documents.keyOf(document);
+      const values = readers.map((read) => read(document, key, distance));
+      rows.push({
+        key,
+        distance,
+        values,
+        fields: loadsAll ? index.source.everything() : undefined,
+      });
+      return true;
+    });
+    return rows;
+  });
+}
+
+export function writeRows(
+  reply: ReplyWriter,
+  { columns }: AggregatePlan,
+  rows: readonly Row[],
+): void {
+  reply.array(1 + rows.length);
+  reply.integer(rows.length);
+  for (const { fields = [], values } of rows) {
+    const pairs = new Map<string, string>();
+    for (let i = 0; i < fields.length; i += 2)
+      pairs.set(fields[i] as string, fields[i + 1] as string);
+    for (const [i, { isShown, name }] of columns.entries()) {
+      const value = values[i];
+      if (isShown && value !== undefined) pairs.set(name, asText(value));
+    }
+    reply.array(2 * pairs.size);
+    for (const [name, text] of pairs) {
+      writeName(reply, name);
+      reply.latin1(text);
+    }
+  }
+}

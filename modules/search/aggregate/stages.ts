@@ -1,0 +1,148 @@
+/** The stages of FT.AGGREGATE. They work on rows alone, wherever those were loaded. */
+import { Best } from '../store/best.js';
+import { Cost, Pace, type Steps } from '../store/pace.js';
+import type { Expression } from './expression.js';
+import type { Accumulator, Reducer } from './reducers.js';
+import { compare, isTrue, type Value } from './values.js';
+
+/** Plain data. */
+export interface Row {
+  /** That of the document; empty for a group. */
+  readonly key: string;
+  /** With KNN. */
+  readonly distance: number | undefined;
+  /** By column. */
+  readonly values: Value[];
+  /** With `LOAD *`: names and values of the document's fields, in turns. */
+  readonly fields: readonly string[] | undefined;
+}
+
+export interface Reduction {
+  readonly reducer: Reducer;
+  readonly argument: Expression | undefined;
+  readonly column: number;
+}
+
+export interface SortKey {
+  readonly expression: Expression;
+  readonly isDescending: boolean;
+}
+
+export type Stage = (
+  | { readonly kind: 'apply'; readonly expression: Expression; readonly column: number }
+  | { readonly kind: 'filter'; readonly expression: Expression }
+  | { readonly kind: 'limit'; readonly first: number; readonly count: number }
+  | { readonly kind: 'sort'; readonly keys: readonly SortKey[]; readonly max: number }
+  | {
+      readonly kind: 'group';
+      readonly columns: readonly number[];
+      readonly reductions: readonly Reduction[];
+    }
+) & {
+  /** The work for one row, in the units of `Pace`. */
+  readonly cost: number;
+};
+
+type StageOf<Kind> = Stage & { kind: Kind };
+
+/** It may change the rows. */
+export function* runStages(
+  stages: readonly Stage[],
+  loaded: readonly Row[],
+): Steps<readonly Row[]> {
+  const pace = new Pace();
+  let rows = loaded;
+  for (const stage of stages) {
+    if (stage.kind === 'limit') rows = rows.slice(stage.first, stage.first + stage.count);
+    else if (stage.kind === 'sort') rows = yield* sorted(stage, rows, pace);
+    else if (stage.kind === 'group') rows = yield* grouped(stage, rows, pace);
+    else rows = yield* evaluated(stage, rows, pace);
+    if (pace.isDue(rows.length)) yield;
+  }
+  return rows;
+}
+
+function* evaluated(
+  stage: StageOf<'apply' | 'filter'>,
+  rows: readonly Row[],
+  pace: Pace,
+): Steps<Row[]> {
+  const kept: Row[] = [];
+  for (const row of rows) {
+    const value = stage.expression(row.values);
+    if (stage.kind === 'apply') row.values[stage.column] = value;
+    if (stage.kind === 'apply' || isTrue(value)) kept.push(row);
+    if (pace.isDue(stage.cost)) yield;
+  }
+  return kept;
+}
+
+interface SortedRow {
+  readonly row: Row;
+  readonly position: number;
+  readonly values: readonly Value[];
+}
+
+/** Rows without a value come last in both directions. Equal rows keep their order. */
+function* sorted(
+  { cost, keys, max }: StageOf<'sort'>,
+  rows: readonly Row[],
+  pace: Pace,
+): Steps<Row[]> {
+  const best = new Best<SortedRow>(max, (a, b) => {
+    for (let i = 0; i < keys.length; i++) {
+      const [x, y] = [a.values[i], b.values[i]];
+      const order =
+        Number(isMissing(x)) - Number(isMissing(y)) ||
+        compare(x, y) * (keys[i]?.isDescending ? -1 : 1);
+      if (order !== 0) return order;
+    }
+    return a.position - b.position;
+  });
+  for (const [position, row] of rows.entries()) {
+    best.offer({ row, position, values: keys.map(({ expression }) => expression(row.values)) });
+    if (pace.isDue(cost + Cost.lookup)) yield;
+  }
+  return (yield* best.sorted(pace)).map(({ row }) => row);
+}
+
+function isMissing(value: Value): boolean {
+  return value === undefined || Number.isNaN(value);
+}
+
+interface Group {
+  readonly values: Value[];
+  readonly accumulators: readonly Accumulator[];
+}
+
+/** Rows that lack a value form a group of their own. */
+function* grouped(stage: StageOf<'group'>, rows: readonly Row[], pace: Pace): Steps<Row[]> {
+  const { columns, cost, reductions } = stage;
+  const groups = new Map<Value, Group>();
+  for (const { values } of rows) {
+    const name = groupName(columns, values);
+    let group = groups.get(name);
+    if (group === undefined) {
+      group = { values: [], accumulators: reductions.map(({ reducer }) => reducer.start()) };
+      for (const column of columns) group.values[column] = values[column];
+      groups.set(name, group);
+    }
+    for (let i = 0; i < reductions.length; i++) {
+      group.accumulators[i]?.add(reductions[i]?.argument?.(values));
+    }
+    if (pace.isDue(cost)) yield;
+  }
+  const results: Row[] = [];
+  for (const { accumulators, values } of groups.values()) {
+    for (const [i, { column }] of reductions.entries()) values[column] = accumulators[i]?.result();
+    results.push({ key: '', distance: undefined, values, fields: undefined });
+    if (pace.isDue(cost)) yield;
+  }
+  return results;
+}
+
+function groupName(columns: readonly number[], values: readonly Value[]): Value {
+  if (columns.length === 1) return values[columns[0] as number];
+  const parts = columns.map((column) => values[column]);
+  return parts.map((one) => (typeof one === 'string' ? `${one.length}:${one}` : one)).join();
+}

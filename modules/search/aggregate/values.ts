@@ -1,0 +1,30 @@
+/** The values of FT.AGGREGATE, and how they convert and compare. */
+import { formatNumber, parseNumber } from '../syntax/numbers.js';
+
+/** Undefined is nil. Conditions are 1 and 0. */
+export type Value = number | string | undefined;
+
+const DIGITS = 11;
+
+export function asNumber(value: Value): number | undefined {
+  if (typeof value !== 'string') return value;
+  const number = parseNumber(value);
+  return Number.isNaN(number) ? undefined : number;
+}
+
+export function asText(value: number | string): string {
+  return typeof value === 'string' ? value : formatNumber(value, DIGITS);
+}
+
+/** Only what is a number other than 0. */
+export function isTrue(value: Value): boolean {
+  return (asNumber(value) ?? 0) !== 0;
+}
+
+/** Two strings compare as strings, and so does a number with a string that is none. Nil and NaN equal everything. */
+export function compare(a: Value, b: Value): number {
+  if (a === undefined || b === undefined) return 0;
+  if (typeof a === typeof b) return Number(a > b) - Number(a < b);
+  const [x, y] = [asNumber(a), asNumber(b)];
+  return x === undefined || y === undefined ? compare(asText(a), asText(b)) : compare(x, y);
+}

@@ -1,0 +1,244 @@
+/** Parses FT.CREATE. */
+import { parseNumber } from '../syntax/numbers.js';
+import { PARAMETERS, type SearchSettings } from '../syntax/settings.js';
+import {
+  checkPositive,
+  checkRange,
+  explained,
+  failure,
+  MAX_UINT32,
+  optionValue,
+  unexpected,
+  Words,
+} from '../syntax/words.js';
+import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
+import { type Field, METRICS, type Schema, VECTOR_DEFAULTS, type VectorField } from './schema.js';
+
+const MAX_TEXT_FIELDS = 64;
+/** valkey-search also refuses the dot, which LangChain has in the names of its fields. */
+const NOT_IN_ALIAS = DEFAULT_TEXT_OPTIONS.punctuation.replace('.', '');
+
+/** The widest limits that can be configured: for definitions from a primary or a file, which must not be refused. */
+export const WIDEST_LIMITS = Object.fromEntries(
+  Object.entries(PARAMETERS).map(([name, one]) => [name, 'max' in one ? one.max : one.default]),
+) as SearchSettings;
+
+type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
+
+/** @param given - The words after FT.CREATE. */
+export function parseCreate(given: readonly string[], limits: SearchSettings): Schema {
+  const words = new Words(given);
+  const schema: Draft<Schema> = {
+    ...DEFAULT_TEXT_OPTIONS,
+    name: words.next(),
+    keyType: 'HASH',
+    prefixes: [''],
+    skipsInitialScan: false,
+    fields: [],
+  };
+  while (!words.accept('SCHEMA')) readOption(words, schema, limits);
+  checkHashTags(schema);
+  if (words.remaining === 0) throw failure('Index schema must have at least one attribute');
+  schema.fields = readFields(words, limits);
+  return schema;
+}
+
+function readOption(words: Words, schema: Draft<Schema>, limits: SearchSettings): void {
+  const { keyword } = words;
+  const word = words.next();
+  const argument = <T>(read: () => T) => explained(`Bad arguments for ${keyword}: `, read);
+  switch (keyword) {
+    case 'ON':
+      schema.keyType = argument(() => words.choice(['HASH', 'JSON']));
+      return;
+    case 'PREFIX': {
+      const count = argument(() => words.count(MAX_UINT32));
+      if (count > words.remaining) {
+        throw failure(`Bad arguments for PREFIX: \`${count}\` is outside acceptable bounds`);
+      }
+      const max = limits['max-prefixes'];
+      if (count > max) {
+        throw failure(`Number of prefixes (${count}) exceeds the maximum allowed (${max})`);
+      }
+      schema.prefixes = count === 0 ? [''] : words.take(count);
+      return;
+    }
+    case 'LANGUAGE':
+      argument(() => words.choice(['ENGLISH']));
+      return;
+    case 'SCORE': {
+      const score = argument(() => words.next());
+      if (parseNumber(score) === 1) return;
+      throw failure(
+        `\`SCORE\` parameter with a value \`${score}\` is not supported. The only supported value is \`1.0\``,
+      );
+    }
+    case 'SKIPINITIALSCAN':
+      schema.skipsInitialScan = true;
+      return;
+    case 'MINSTEMSIZE':
+      schema.minStemSize = optionValue(keyword, () => {
+        const size = words.count(MAX_UINT32);
+        if (size === 0) throw failure('MINSTEMSIZE must be positive');
+        return size;
+      });
+      return;
+    case 'WITHOFFSETS':
+    case 'NOOFFSETS':
+      schema.hasOffsets = keyword === 'WITHOFFSETS';
+      return;
+    case 'NOSTOPWORDS':
+      schema.stopWords = [];
+      return;
+    case 'STOPWORDS':
+      schema.stopWords = optionValue(keyword, () => words.take(words.count(MAX_UINT32)));
+      return;
+    case 'PUNCTUATION':
+      schema.punctuation = optionValue(keyword, () => words.next());
+      if (schema.punctuation === '') throw failure('PUNCTUATION string cannot be empty');
+      return;
+    case 'FILTER':
+    case 'PAYLOAD_FIELD':
+      throw failure(`The parameter \`${keyword}\` is not supported`);
+    default:
+      throw failure(`Unexpected parameter \`${word}\`, expecting \`SCHEMA\``);
+  }
+}
+
+/** The part of a name that decides its hash slot, if it has one. */
+export function hashTagOf(name: string): string | undefined {
+  return /^[^{]*\{([^}]+)\}/.exec(name)?.[1];
+}
+
+function checkHashTags({ name, prefixes }: Schema): void {
+  const tag = hashTagOf(name);
+  if (prefixes.every((prefix) => hashTagOf(prefix) === tag)) return;
+  if (tag === undefined) throw failure('PREFIX argument(s) must not contain a hash tag');
+  if (prefixes.join() === '') throw failure('PREFIX parameter is required for hash-tagged indexes');
+  throw failure('All PREFIX arguments must contain the same hash tag as the index');
+}
+
+function readFields(words: Words, limits: SearchSettings): Field[] {
+  const fields = new Map<string, Field>();
+  const identifiers = new Set<string>();
+  let textCount = 0;
+  while (words.remaining > 0) {
+    const identifier = words.next();
+    const field = explained(`Invalid field type for field \`${identifier}\`: `, () =>
+      readField(identifier, words, limits),
+    );
+    if (identifiers.has(identifier)) throw failure(`Duplicate field in schema - ${identifier}`);
+    if (fields.has(field.alias)) throw failure(`Index field \`${field.alias}\` already exists`);
+    identifiers.add(identifier);
+    fields.set(field.alias, field);
+    if (field.type === 'TEXT') textCount++;
+    checkCount('attributes', fields.size, limits['max-attributes']);
+    checkCount('text fields', textCount, MAX_TEXT_FIELDS);
+  }
+  return [...fields.values()].sort((a, b) => (a.alias < b.alias ? -1 : 1));
+}
+
+function checkCount(what: string, count: number, max: number): void {
+  checkRange(count, 0, max, `The maximum number of ${what} cannot exceed ${max}.`);
+}
+
+function readField(identifier: string, words: Words, limits: SearchSettings): Field {
+  const alias = words.accept('AS') ? words.next() : identifier;
+  const mark = [...alias].find((one) => NOT_IN_ALIAS.includes(one));
+  // Files of older versions of valkey-search have such aliases.
+  if (mark !== undefined && limits !== WIDEST_LIMITS) {
+    throw failure(`Attribute alias \`${alias}\` contains invalid character \`${mark}\``);
+  }
+  const type = words.choice(['NUMERIC', 'TAG', 'TEXT', 'VECTOR']);
+  if (type === 'NUMERIC' || type === 'TAG') {
+    const kind = type === 'TAG' ? 'tag' : 'numeric';
+    const max = limits[`max-${kind}-field-length`];
+    checkRange(identifier.length, 0, max, `A ${kind} field can have a maximum length of ${max}.`);
+  }
+  const names = { alias, identifier };
+  let field: Field;
+  if (type === 'NUMERIC') field = { ...names, type };
+  else if (type === 'TAG') field = { ...names, type, ...readTag(words) };
+  else if (type === 'TEXT') field = { ...names, type, ...readText(words) };
+  else field = { ...names, type, ...readVector(words, limits) };
+  // Every field can be sorted by, as it was stored.
+  if (words.accept('SORTABLE')) words.accept('UNF');
+  return field;
+}
+
+function readTag(words: Words) {
+  const tag = { separator: ',', isCaseSensitive: false };
+  for (;;) {
+    if (words.accept('SEPARATOR')) tag.separator = optionValue('SEPARATOR', () => words.next());
+    else if (words.accept('CASESENSITIVE')) tag.isCaseSensitive = true;
+    else break;
+  }
+  if (tag.separator.length === 1) return tag;
+  throw failure(`The separator must be a single character, but got \`${tag.separator}\``);
+}
+
+function readText(words: Words) {
+  const text = { isStemmed: true, hasSuffixes: false };
+  for (;;) {
+    if (words.accept('NOSTEM')) text.isStemmed = false;
+    else if (words.accept('WITHSUFFIXTRIE')) text.hasSuffixes = true;
+    else if (words.accept('NOSUFFIXTRIE')) text.hasSuffixes = false;
+    else if (!words.accept('WEIGHT')) return text;
+    else if (parseNumber(optionValue('WEIGHT', () => words.next())) !== 1) {
+      throw failure('The `WEIGHT` clause with a value other than `1.0` is not supported.');
+    }
+  }
+}
+
+const COMMON_NUMBERS = { DIM: 'dimensions', INITIAL_CAP: 'initialCapacity' } as const;
+const VECTOR_NUMBERS = {
+  FLAT: { ...COMMON_NUMBERS, BLOCK_SIZE: 'blockSize' },
+  HNSW: { ...COMMON_NUMBERS, M: 'm', EF_CONSTRUCTION: 'efConstruction', EF_RUNTIME: 'efRuntime' },
+} as const;
+
+function readVector(outer: Words, limits: SearchSettings) {
+  const algorithm = outer.choice(['FLAT', 'HNSW']);
+  const count = outer.count(MAX_UINT32);
+  if (count === 0) throw failure('distance must be positive');
+  if (count > outer.remaining) {
+    throw failure(
+      `Expected ${count} parameters for ${algorithm}, but got ${outer.remaining} parameters.`,
+    );
+  }
+  const words = new Words(outer.take(count));
+  const numbers = { ...VECTOR_DEFAULTS, dimensions: NaN };
+  let metric: VectorField['metric'] | undefined;
+  let hasType = false;
+  while (words.remaining > 0) {
+    const { keyword } = words;
+    const word = words.next();
+    const number = Object.entries(VECTOR_NUMBERS[algorithm]).find(
+      ([name]) => name === keyword,
+    )?.[1];
+    if (number !== undefined) numbers[number] = optionValue(keyword, () => words.count(MAX_UINT32));
+    else if (keyword === 'DISTANCE_METRIC')
+      metric = optionValue(keyword, () => words.choice(METRICS));
+    else if (keyword === 'TYPE') hasType = optionValue(keyword, () => !!words.choice(['FLOAT32']));
+    else throw unexpected(word);
+  }
+  if (Number.isNaN(numbers.dimensions)) throw failure('Missing dimensions parameter.');
+  checkVectorNumbers(numbers, limits);
+  if (!hasType) throw failure('Missing vector TYPE parameter.');
+  if (metric === undefined) throw failure('Missing DISTANCE_METRIC parameter.');
+  return { algorithm, metric, ...numbers };
+}
+
+function checkVectorNumbers(
+  numbers: typeof VECTOR_DEFAULTS & { dimensions: number },
+  limits: SearchSettings,
+): void {
+  const { 'max-vector-dimensions': maxDimensions, 'max-vector-m': maxM } = limits;
+  const dimensionsRule = `The dimensions value must be a positive integer greater than 0 and less than or equal to ${maxDimensions}.`;
+  checkRange(numbers.dimensions, 1, maxDimensions, dimensionsRule);
+  const mRule = `M must be a positive integer greater than 2 and cannot exceed ${maxM}.`;
+  checkRange(numbers.m, 2, maxM, mRule);
+  checkPositive('EF_CONSTRUCTION', numbers.efConstruction, limits['max-vector-ef-construction']);
+  checkPositive('EF_RUNTIME', numbers.efRuntime, limits['max-vector-ef-runtime']);
+  checkPositive('INITIAL_CAP', numbers.initialCapacity, MAX_UINT32);
+  checkPositive('BLOCK_SIZE', numbers.blockSize, MAX_UINT32);
+}

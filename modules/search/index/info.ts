@@ -1,0 +1,115 @@
+/** The reply of FT.INFO as data. */
+import type { Info } from '../syntax/replies.js';
+import type { Field, VectorField } from './schema.js';
+import type { SearchIndex } from './search-index.js';
+
+/** The figures of an index on one server. Plain data, and all of them can be summed over shards. */
+export interface IndexCounts {
+  /** In the order of the schema's fields. */
+  readonly fields: readonly { readonly documents: number; readonly bytes: number }[];
+  readonly documents: number;
+  readonly occurrences: number;
+  readonly terms: number;
+  readonly failures: number;
+  /** 1 while the backfill runs. */
+  readonly backfills: number;
+  readonly keys: number;
+  readonly unscannedKeys: number;
+}
+
+export function countsOf(index: SearchIndex): IndexCounts {
+  const { terms } = index.vocabulary;
+  return {
+    fields: index.schema.fields.map(({ alias }) => ({ ...index.field(alias).usage })),
+    documents: index.documents.size,
+    occurrences: terms.occurrences,
+    terms: terms.size,
+    failures: index.failures,
+    backfills: Number(!index.isReady),
+    keys: index.database.keys.size,
+    unscannedKeys: index.unscannedKeys,
+  };
+}
+
+const bulk = (value: string | number): Info => ({ bulk: String(value) });
+const flag = (isSet: boolean) => (isSet ? '1' : '0');
+const pairs = (record: Record<string, Info>): Info[] => Object.entries(record).flat();
+
+/** Names and values, in turns. */
+export function infoOf(index: SearchIndex, counts = countsOf(index)): Info[] {
+  const { schema } = index;
+  const { backfills, fields, keys, unscannedKeys } = counts;
+  return pairs({
+    index_name: schema.name,
+    index_definition: pairs({
+      key_type: schema.keyType,
+      prefixes: schema.prefixes,
+      default_score: bulk(1),
+    }),
+    attributes: schema.fields.map((field, i) =>
+      pairs({
+        identifier: field.identifier,
+        attribute: field.alias,
+        user_indexed_memory: fields[i]?.bytes ?? 0,
+        type: field.type,
+        ...fieldInfo(field, fields[i]?.documents ?? 0),
+      }),
+    ),
+    num_docs: counts.documents,
+    num_records: fields.reduce((sum, { documents }) => sum + documents, 0),
+    total_term_occurrences: counts.occurrences,
+    num_terms: counts.terms,
+    hash_indexing_failures: bulk(counts.failures),
+    backfill_in_progress: bulk(flag(backfills > 0)),
+    backfill_complete_percent: bulk(Math.max(1 - unscannedKeys / (keys || 1), 0).toFixed(6)),
+    // A write is indexed before its reply, so there is no queue.
+    mutation_queue_size: bulk(0),
+    recent_mutations_queue_delay: bulk('0 sec'),
+    state: backfills > 0 ? 'backfill_in_progress' : 'ready',
+    ...(index.vocabulary.fields.length > 0 && {
+      punctuation: schema.punctuation,
+      stop_words: schema.stopWords,
+      with_offsets: flag(schema.hasOffsets),
+      min_stem_size: schema.minStemSize,
+    }),
+    language: 'english',
+  });
+}
+
+function fieldInfo(field: Field, size: number): Record<string, Info> {
+  switch (field.type) {
+    case 'NUMERIC':
+      return { size: bulk(size) };
+    case 'TAG':
+      return {
+        SEPARATOR: field.separator,
+        CASESENSITIVE: flag(field.isCaseSensitive),
+        size: bulk(size),
+      };
+    case 'TEXT':
+      return {
+        WITH_SUFFIX_TRIE: flag(field.hasSuffixes),
+        NO_STEM: flag(!field.isStemmed),
+        WEIGHT: '1',
+      };
+    case 'VECTOR':
+      return { index: vectorInfo(field, size) };
+  }
+}
+
+function vectorInfo(field: VectorField, size: number): Info {
+  const { algorithm, blockSize, efConstruction, efRuntime, m } = field;
+  return pairs({
+    capacity: Math.max(field.initialCapacity, size),
+    dimensions: field.dimensions,
+    distance_metric: field.metric,
+    size: bulk(size),
+    data_type: 'FLOAT32',
+    algorithm: pairs({
+      name: algorithm,
+      ...(algorithm === 'FLAT'
+        ? { block_size: blockSize }
+        : { m, ef_construction: efConstruction, ef_runtime: efRuntime }),
+    }),
+  });
+}

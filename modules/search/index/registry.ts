@@ -1,0 +1,114 @@
+/** The indexes and aliases of one server. Names belong to a database. */
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import type { Database, ModuleHost } from '../../module.js';
+import { failure } from '../syntax/words.js';
+import type { Schema } from './schema.js';
+import { noSuchIndex, SearchIndex } from './search-index.js';
+import { HashSource, JsonSource } from './sources.js';
+
+/** What one database has. */
+class Catalog {
+  readonly indexes = new Map<string, SearchIndex>();
+  readonly aliases = new Map<string, SearchIndex>();
+}
+
+export class Registry {
+  private readonly catalogs = new Map<Database, Catalog>();
+  private readonly host: ModuleHost<unknown>;
+
+  constructor(host: ModuleHost<unknown>) {
+    this.host = host;
+  }
+
+  private catalog(database: Database): Catalog {
+    const catalog = this.catalogs.get(database) ?? new Catalog();
+    this.catalogs.set(database, catalog);
+    return catalog;
+  }
+
+  get all(): SearchIndex[] {
+    return [...this.catalogs.values()].flatMap(({ indexes }) => [...indexes.values()]);
+  }
+
+  indexesIn(database: Database): SearchIndex[] {
+    return [...this.catalog(database).indexes.values()];
+  }
+
+  aliasesIn(database: Database): ReadonlyMap<string, SearchIndex> {
+    return this.catalog(database).aliases;
+  }
+
+  aliasesOf(index: SearchIndex): string[] {
+    return [...this.aliasesIn(index.database)].flatMap(([name, one]) =>
+      one === index ? name : [],
+    );
+  }
+
+  /** By the name of an index, or by an alias. */
+  find(database: Database, name: string): SearchIndex | undefined {
+    const { aliases, indexes } = this.catalog(database);
+    return indexes.get(name) ?? aliases.get(name);
+  }
+
+  /** @throws {Refusal} When there is none. */
+  get(database: Database, name: string): SearchIndex {
+    const index = this.find(database, name);
+    if (index === undefined) throw noSuchIndex(name, database);
+    return index;
+  }
+
+  /** @param needsBackfill - Whether to index the keys that are there. */
+  create(
+    database: Database,
+    schema: Schema,
+    needsBackfill = !schema.skipsInitialScan,
+  ): SearchIndex {
+    if (this.find(database, schema.name) !== undefined) {
+      throw failure(`Index ${schema.name} in database ${database.id} already exists.`);
+    }
+    if (schema.keyType === 'JSON' && !JsonSource.isAvailable(database.keyspace)) {
+      throw failure('JSON module is not loaded.');
+    }
+    const { keyspace } = database;
+    const source =
+      schema.keyType === 'HASH'
+        ? new HashSource(keyspace, this.host.newHashReader())
+        : new JsonSource(keyspace);
+    const index = new SearchIndex(schema, database, source, needsBackfill);
+    this.catalog(database).indexes.set(schema.name, index);
+    return index;
+  }
+
+  /** Its aliases go with it. */
+  drop(index: SearchIndex, atOnce = false): void {
+    const { aliases, indexes } = this.catalog(index.database);
+    for (const alias of this.aliasesOf(index)) aliases.delete(alias);
+    indexes.delete(index.schema.name);
+    index.close(atOnce);
+  }
+
+  /** Adds an alias, or gives it to another index. */
+  setAlias(alias: string, index: SearchIndex): void {
+    const { aliases, indexes } = this.catalog(index.database);
+    if (indexes.has(alias)) throw failure(`Alias '${alias}' is the name of an index`);
+    aliases.set(alias, index);
+  }
+
+  deleteAlias(database: Database, alias: string): void {
+    if (!this.catalog(database).aliases.delete(alias)) throw failure('Alias does not exist');
+  }
+
+  keyChanged(database: Database, bytes: Uint8Array): void {
+    const indexes = this.catalogs.get(database)?.indexes;
+    if (indexes === undefined || indexes.size === 0) return;
+    const key = toLatin1(bytes, 0, bytes.length);
+    for (const index of indexes.values()) if (index.covers(key)) index.update(key, bytes);
+  }
+
+  swap(one: Database, other: Database): void {
+    const [ofOne, ofOther] = [this.catalog(one), this.catalog(other)];
+    this.catalogs.set(one, ofOther).set(other, ofOne);
+    for (const index of ofOne.indexes.values()) index.database = other;
+    for (const index of ofOther.indexes.values()) index.database = one;
+  }
+}

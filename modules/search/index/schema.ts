@@ -1,0 +1,122 @@
+/** The definition of an index: what FT.CREATE says. Plain data. */
+import { failure } from '../syntax/words.js';
+import type { TextOptions } from '../text/analyzer.js';
+
+interface Named {
+  /** The name in queries. */
+  readonly alias: string;
+  /** The field of a hash, or the path in a JSON document. */
+  readonly identifier: string;
+}
+
+export interface NumericField extends Named {
+  readonly type: 'NUMERIC';
+}
+
+export interface TagField extends Named {
+  readonly type: 'TAG';
+  readonly separator: string;
+  readonly isCaseSensitive: boolean;
+}
+
+export interface TextField extends Named {
+  readonly type: 'TEXT';
+  readonly isStemmed: boolean;
+  readonly hasSuffixes: boolean;
+}
+
+export const METRICS = ['L2', 'IP', 'COSINE'] as const;
+
+export interface VectorField extends Named {
+  readonly type: 'VECTOR';
+  readonly algorithm: 'FLAT' | 'HNSW';
+  readonly dimensions: number;
+  readonly metric: (typeof METRICS)[number];
+  readonly m: number;
+  readonly efConstruction: number;
+  readonly efRuntime: number;
+  /** These two are only kept for FT.INFO and for valkey-search: memory grows as it is needed. */
+  readonly initialCapacity: number;
+  readonly blockSize: number;
+}
+
+export const VECTOR_DEFAULTS = {
+  m: 16,
+  efConstruction: 200,
+  efRuntime: 10,
+  initialCapacity: 10240,
+  blockSize: 1024,
+};
+
+export type Field = NumericField | TagField | TextField | VectorField;
+
+export interface Schema extends TextOptions {
+  readonly name: string;
+  readonly keyType: 'HASH' | 'JSON';
+  /** At least one. The empty prefix stands for all keys. */
+  readonly prefixes: readonly string[];
+  readonly skipsInitialScan: boolean;
+  /** In the order of their aliases. */
+  readonly fields: readonly Field[];
+}
+
+export function findField(schema: Schema, alias: string): Field | undefined {
+  return schema.fields.find((field) => field.alias === alias);
+}
+
+/** @throws {Refusal} When there is none. */
+export function fieldNamed(schema: Schema, alias: string): Field {
+  const field = findField(schema, alias);
+  if (field === undefined) throw failure(`Index field \`${alias}\` does not exist`);
+  return field;
+}
+
+export function textFields(schema: Schema): TextField[] {
+  return schema.fields.filter((field) => field.type === 'TEXT');
+}
+
+/** The words after FT.CREATE that make this schema. Equal schemas give equal words. */
+export function schemaWords(schema: Schema): string[] {
+  const { prefixes, stopWords } = schema;
+  return [
+    [schema.name, 'ON', schema.keyType, 'PREFIX', prefixes.length, prefixes],
+    schema.skipsInitialScan ? ['SKIPINITIALSCAN'] : [],
+    ['MINSTEMSIZE', schema.minStemSize, schema.hasOffsets ? 'WITHOFFSETS' : 'NOOFFSETS'],
+    ['PUNCTUATION', schema.punctuation, 'STOPWORDS', stopWords.length, stopWords, 'SCHEMA'],
+    schema.fields.flatMap((one) => [
+      one.identifier,
+      'AS',
+      one.alias,
+      one.type,
+      ...optionWords(one),
+    ]),
+  ]
+    .flat(2)
+    .map(String);
+}
+
+function optionWords(field: Field): (string | number)[] {
+  switch (field.type) {
+    case 'NUMERIC':
+      return [];
+    case 'TAG':
+      return ['SEPARATOR', field.separator, ...(field.isCaseSensitive ? ['CASESENSITIVE'] : [])];
+    case 'TEXT':
+      return [
+        field.hasSuffixes ? 'WITHSUFFIXTRIE' : 'NOSUFFIXTRIE',
+        ...(field.isStemmed ? [] : ['NOSTEM']),
+      ];
+    case 'VECTOR': {
+      const words = Object.entries({
+        TYPE: 'FLOAT32',
+        DIM: field.dimensions,
+        DISTANCE_METRIC: field.metric,
+        INITIAL_CAP: field.initialCapacity,
+        ...(field.algorithm === 'FLAT'
+          ? { BLOCK_SIZE: field.blockSize }
+          : { M: field.m, EF_CONSTRUCTION: field.efConstruction, EF_RUNTIME: field.efRuntime }),
+      }).flat();
+      return [field.algorithm, words.length, ...words];
+    }
+  }
+}

@@ -1,0 +1,208 @@
+/**
+ * An index: its documents and the structures of its fields, kept equal to the keys of one database.
+ *
+ * A write is indexed when its command ends, in place. Keys that were there before the index are read in the background,
+ * the backfill; a query finishes that first, so it never answers from a part of the keys.
+ */
+import { expiredBefore } from '../../../datatypes/clock.js';
+import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
+import { NEVER } from '../../../datatypes/store/entry.js';
+import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import type { Database, Keyspace, Ref } from '../../module.js';
+import { NONE } from '../../values.js';
+import { Documents } from '../store/documents.js';
+import { NumberIndex } from '../store/number-index.js';
+import type { Steps } from '../store/pace.js';
+import { failure } from '../syntax/words.js';
+import {
+  type FieldIndex,
+  NumericFieldIndex,
+  TagFieldIndex,
+  TextFieldIndex,
+  VectorFieldIndex,
+} from './fields.js';
+import type { Field, Schema } from './schema.js';
+import type { Source } from './sources.js';
+import { Vocabulary } from './vocabulary.js';
+
+const KEYS_PER_SCAN = 64;
+
+export function noSuchIndex(name: string, database: Database) {
+  return failure(`Index with name '${name}' not found in database ${database.id}`);
+}
+
+function keyOf({ entries }: Keyspace, entry: Ref): string {
+  const bytes = entries.key(entry);
+  return toLatin1(bytes, 0, bytes.length);
+}
+
+interface Backfill {
+  /** Null after the last scan. */
+  cursor: number | null;
+  scanned: number;
+  /** Keys that were scanned, and are still to be indexed. */
+  readonly pending: string[];
+}
+
+export class SearchIndex {
+  readonly schema: Schema;
+  /** Changes with SWAPDB. */
+  database: Database;
+  readonly documents: Documents;
+  readonly vocabulary: Vocabulary;
+  /** Shows the key that `open` was called for. */
+  readonly source: Source;
+  /** Each running query has a set here, which gets the documents that change. */
+  readonly watchers = new Set<Set<number>>();
+  /** How often a value did not fit its field. */
+  failures = 0;
+  private isClosed = false;
+  private readonly keyspace: Keyspace;
+  private readonly fields: ReadonlyMap<string, FieldIndex>;
+  /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
+  private readonly deadlines: NumberIndex;
+  private backfill: Backfill | null;
+
+  constructor(schema: Schema, database: Database, source: Source, needsBackfill: boolean) {
+    const { keyspace } = database;
+    this.schema = schema;
+    this.database = database;
+    this.keyspace = keyspace;
+    this.documents = new Documents(keyspace);
+    this.vocabulary = new Vocabulary(keyspace, schema);
+    this.source = source;
+    this.fields = new Map(schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]));
+    this.deadlines = new NumberIndex(keyspace.arena);
+    this.backfill = needsBackfill ? { cursor: 0, scanned: 0, pending: [] } : null;
+  }
+
+  private newFieldIndex(field: Field): FieldIndex {
+    if (field.type === 'NUMERIC') return new NumericFieldIndex(this.keyspace, field);
+    if (field.type === 'TAG') return new TagFieldIndex(this.keyspace, field);
+    if (field.type === 'TEXT') return new TextFieldIndex(this.vocabulary, field);
+    return new VectorFieldIndex(this.keyspace, field);
+  }
+
+  /** The index of a field of the schema, whose type the caller knows. */
+  field<T extends FieldIndex>(alias: string): T {
+    return this.fields.get(alias) as T;
+  }
+
+  /** Whether a key has one of the prefixes. */
+  covers(key: string): boolean {
+    return this.schema.prefixes.some((prefix) => key.startsWith(prefix));
+  }
+
+  /** Turns `source` to the key of a document. False if the key is gone. */
+  open(document: number): boolean {
+    const key = this.documents.keyBytes(document);
+    const entry = this.database.entryOf(key, 0, key.length);
+    return entry !== NONE && this.source.open(entry);
+  }
+
+  /** Makes the index agree with a key that it covers. */
+  update(key: string, bytes = latin1(key)): void {
+    const { database, documents, source } = this;
+    const entry = database.entryOf(bytes, 0, bytes.length);
+    const known = documents.find(key);
+    if (entry === NONE || database.isExpired(entry) || !source.open(entry)) {
+      if (known >= 0) this.remove(known);
+      return;
+    }
+    const document = known >= 0 ? known : documents.add(key);
+    for (const changed of this.watchers) changed.add(document);
+    for (const field of this.fields.values()) if (!field.update(document, source)) this.failures++;
+    const atMs = this.keyspace.entries.expireAtMs(entry);
+    const deadline = Math.min(source.expireAtMs, atMs === NEVER ? Infinity : atMs);
+    this.deadlines.set(document, deadline === Infinity ? NaN : deadline);
+  }
+
+  private remove(document: number): void {
+    for (const changed of this.watchers) changed.add(document);
+    for (const field of this.fields.values()) field.update(document, null);
+    this.deadlines.set(document, NaN);
+    this.documents.remove(document);
+  }
+
+  /** The keys of all documents, and those that the backfill is still to add. */
+  keys(): Set<string> {
+    const { documents, keyspace, source } = this;
+    const keys = new Set<string>();
+    for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));
+    if (this.isReady) return keys;
+    this.database.keys.forEach((entry) => {
+      const key = keyOf(keyspace, entry);
+      if (this.covers(key) && source.open(entry)) keys.add(key);
+    });
+    return keys;
+  }
+
+  get isReady(): boolean {
+    return this.backfill === null;
+  }
+
+  /** About how many keys of the database the backfill has not seen. */
+  get unscannedKeys(): number {
+    const { backfill, database } = this;
+    if (backfill === null) return 0;
+    return Math.max(database.keys.size - backfill.scanned, 0) + backfill.pending.length;
+  }
+
+  /** Indexes one key, or scans for the next few. */
+  backfillStep(): void {
+    const { backfill, keyspace } = this;
+    if (backfill === null) return;
+    const key = backfill.pending.pop();
+    if (key !== undefined) this.update(key);
+    else if (backfill.cursor !== null) {
+      const next = this.database.keys.scan(backfill.cursor, KEYS_PER_SCAN, (entry) => {
+        const name = keyOf(keyspace, entry);
+        if (this.covers(name)) backfill.pending.push(name);
+        backfill.scanned++;
+      });
+      backfill.cursor = next === 0 ? null : next;
+    }
+    if (backfill.cursor === null && backfill.pending.length === 0) this.backfill = null;
+  }
+
+  /** Finishes the backfill, and takes out what has expired. */
+  *catchUp(): Steps {
+    for (; !this.isReady; yield) this.backfillStep();
+    const { deadlines, documents } = this;
+    const nowMs = expiredBefore(this.keyspace.clock);
+    for (; deadlines.size > 0 && deadlines.get(deadlines.first) < nowMs; yield) {
+      const document = deadlines.first;
+      this.update(documents.keyOf(document));
+      // An import source still sees expired keys.
+      if (deadlines.get(document) < nowMs) return;
+    }
+  }
+
+  /** Runs work on the index. @throws {Refusal} When the index is dropped between two steps. */
+  *whileOpen<Result>(steps: Steps<Result>): Steps<Result> {
+    try {
+      for (;;) {
+        if (this.isClosed) throw noSuchIndex(this.schema.name, this.database);
+        const step = steps.next();
+        if (step.done) return step.value;
+        yield;
+      }
+    } finally {
+      steps.return(undefined as Result);
+    }
+  }
+
+  /** Frees the index; a large one in the background, unless `atOnce`. */
+  close(atOnce = false): void {
+    this.isClosed = true;
+    const steps = this.free();
+    const reason = atOnce ? RemovalReason.flushed : RemovalReason.unlinked;
+    this.keyspace.free(this.documents.end, () => steps.next().done === true, reason);
+  }
+
+  private *free(): Steps {
+    for (const field of this.fields.values()) yield* field.free();
+    yield* this.deadlines.free();
+    yield* this.documents.free();
+  }
+}

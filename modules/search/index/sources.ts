@@ -1,0 +1,169 @@
+/** Reads the fields of documents from their keys: hashes, or values of the JSON module. */
+import type { HashValue } from '../../../datatypes/hash/value.js';
+import { NEVER, Type, type ValueView } from '../../../datatypes/store/entry.js';
+import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { JSON_TYPE } from '../../json/format.js';
+import { Selection } from '../../json/path/walker.js';
+import { Children } from '../../json/tree/children.js';
+import { rootOf } from '../../json/tree/document.js';
+import { isArray, isString, type Node } from '../../json/tree/nodes.js';
+import { contentsOf } from '../../json/tree/strings.js';
+import { JsonWriter } from '../../json/tree/writer.js';
+import { type Workspace, workspaceOf } from '../../json/workspace.js';
+import type { Keyspace, Ref } from '../../module.js';
+import { parseNumber } from '../syntax/numbers.js';
+import { trimBlanks } from '../syntax/words.js';
+
+/** Shows one key after the other. It must be opened anew after any key has changed. */
+export interface Source {
+  /** Turns to an entry. False if its type is another. */
+  open(entry: Ref): boolean;
+  /** When the first of the fields expires that were read since `open`; Infinity for never. */
+  readonly expireAtMs: number;
+  /** The value of a field as replies show it. */
+  value(identifier: string): string | undefined;
+  /** The texts of a field: more than one for a JSON array, or a path with several matches. */
+  values(identifier: string): string[];
+  /** The value as 32-bit floats, valid until the next call; null if it is no list of numbers. */
+  vector(identifier: string): Uint8Array | null | undefined;
+  /** Names and values of all fields, in turns. */
+  everything(): string[];
+}
+
+const textOf = ({ bytes, start, end }: ValueView) => toLatin1(bytes, start, end);
+const MAX_CACHED_NAMES = 256;
+
+export class HashSource implements Source {
+  expireAtMs = Infinity;
+  private readonly keyspace: Keyspace;
+  private readonly hash: HashValue;
+  private readonly names = new Map<string, Uint8Array>();
+
+  constructor(keyspace: Keyspace, hash: HashValue) {
+    this.keyspace = keyspace;
+    this.hash = hash;
+  }
+
+  open(entry: Ref): boolean {
+    if (this.keyspace.entries.type(entry) !== Type.hash) return false;
+    this.hash.open(this.keyspace, entry);
+    this.expireAtMs = Infinity;
+    return true;
+  }
+
+  private find(identifier: string): ValueView | undefined {
+    const { hash, names } = this;
+    let name = names.get(identifier);
+    if (name === undefined) {
+      name = latin1(identifier);
+      if (names.size === MAX_CACHED_NAMES) names.clear();
+      if (name.length <= MAX_CACHED_NAMES) names.set(identifier, name);
+    }
+    if (!hash.find(name, 0, name.length)) return undefined;
+    const atMs = Number(hash.foundExpireTime);
+    if (atMs !== NEVER) this.expireAtMs = Math.min(this.expireAtMs, atMs);
+    return hash.value;
+  }
+
+  value(identifier: string): string | undefined {
+    const view = this.find(identifier);
+    return view && textOf(view);
+  }
+
+  values(identifier: string): string[] {
+    const value = this.value(identifier);
+    return value === undefined ? [] : [value];
+  }
+
+  vector(identifier: string): Uint8Array | undefined {
+    const view = this.find(identifier);
+    return view?.bytes.subarray(view.start, view.end);
+  }
+
+  everything(): string[] {
+    const pairs: string[] = [];
+    this.hash.forEach((field, value) => {
+      pairs.push(textOf(field), textOf(value));
+    });
+    return pairs;
+  }
+}
+
+export class JsonSource implements Source {
+  readonly expireAtMs = Infinity;
+  private readonly keyspace: Keyspace;
+  private readonly workspace: Workspace;
+  private readonly writer: JsonWriter;
+  private root: Node = { bytes: new Uint8Array(0), at: 0 };
+
+  constructor(keyspace: Keyspace) {
+    this.keyspace = keyspace;
+    this.workspace = workspaceOf(keyspace);
+    this.writer = new JsonWriter(this.workspace.blocks);
+  }
+
+  static isAvailable(keyspace: Keyspace): boolean {
+    return keyspace.typeNames.includes(JSON_TYPE.name);
+  }
+
+  open(entry: Ref): boolean {
+    const { entries, typeNames } = this.keyspace;
+    if (typeNames[entries.type(entry)] !== JSON_TYPE.name) return false;
+    this.root = rootOf(this.workspace.blocks, entries.value(entry));
+    return true;
+  }
+
+  /** An invalid path selects nothing. */
+  private select(identifier: string): Node[] {
+    const { workspace } = this;
+    return new Selection(workspace.blocks, this.root, workspace.path(identifier), 'read').matches;
+  }
+
+  private json(node: Node): string {
+    const { writer } = this;
+    writer.value(node);
+    const text = toLatin1(writer.bytes, 0, writer.used);
+    writer.empty();
+    return text;
+  }
+
+  /** A string without its quotes and escapes; any other value as JSON. */
+  private text(node: Node): string {
+    if (!isString(node)) return this.json(node);
+    const contents = contentsOf(node);
+    return toLatin1(contents, 0, contents.length);
+  }
+
+  value(identifier: string): string | undefined {
+    const matches = this.select(identifier);
+    if (matches.length <= 1) return matches[0] && this.text(matches[0]);
+    // As in valkey-search, and clients test for it: the inside of the array of matches, less the outermost quotes.
+    if (matches.every(isString)) return matches.map((node) => this.text(node)).join('","');
+    return matches.map((node) => this.json(node)).join(',');
+  }
+
+  values(identifier: string): string[] {
+    const texts: string[] = [];
+    for (const node of this.select(identifier)) {
+      if (!isArray(node)) texts.push(this.text(node));
+      else {
+        const elements = new Children(this.workspace.blocks, node);
+        while (elements.next()) texts.push(this.text(elements));
+      }
+    }
+    return texts;
+  }
+
+  /** From an array of numbers, or a string with the text of one. */
+  vector(identifier: string): Uint8Array | null | undefined {
+    const text = this.value(identifier);
+    if (text === undefined) return undefined;
+    const parts = text.replace(/^\[|\]$/g, '').split(',');
+    const numbers = parts.filter((part) => trimBlanks(part) !== '').map(parseNumber);
+    return numbers.some(Number.isNaN) ? null : new Uint8Array(Float32Array.from(numbers).buffer);
+  }
+
+  everything(): string[] {
+    return ['$', this.json(this.root)];
+  }
+}

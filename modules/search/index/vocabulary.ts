@@ -1,0 +1,94 @@
+/** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
+import type { Arena, Keyspace } from '../../module.js';
+import { NONE } from '../../values.js';
+import { newName, SortedNames } from '../store/names.js';
+import { Cost, type Pace, type Steps } from '../store/pace.js';
+import { type TermListener, Terms } from '../store/terms.js';
+import { Analyzer } from '../text/analyzer.js';
+import { EditDistance } from '../text/edit-distance.js';
+import { type Schema, type TextField, textFields } from './schema.js';
+
+/** Sorts after every byte of a word, as UTF-8 never has it. */
+const LAST_BYTE = '\xff';
+
+const reversed = (word: string) => [...word].reverse().join('');
+
+export class Vocabulary implements TermListener {
+  readonly analyzer: Analyzer;
+  /** The position of a field here is its number in `terms`. */
+  readonly fields: readonly TextField[];
+  readonly terms: Terms;
+  private readonly arena: Arena;
+  /** For each word that differs from its stem: the stem, `LAST_BYTE` and the word. Null if no field is stemmed. */
+  private readonly stems: SortedNames | null;
+  /** Each word backwards. Null if no field has WITHSUFFIXTRIE. */
+  private readonly endings: SortedNames | null;
+
+  constructor(keyspace: Keyspace, schema: Schema) {
+    const { arena } = keyspace;
+    this.arena = arena;
+    this.analyzer = new Analyzer(schema);
+    this.fields = textFields(schema);
+    this.terms = new Terms(keyspace, this.fields.length, this);
+    this.stems = this.fields.some((one) => one.isStemmed) ? new SortedNames(arena) : null;
+    this.endings = this.fields.some((one) => one.hasSuffixes) ? new SortedNames(arena) : null;
+  }
+
+  private *entriesOf(word: string): Generator<[SortedNames, string], void> {
+    if (this.endings !== null) yield [this.endings, reversed(word)];
+    if (this.stems === null) return;
+    const stem = this.analyzer.indexedStem(word);
+    if (stem !== word) yield [this.stems, stem + LAST_BYTE + word];
+  }
+
+  added(word: string): void {
+    for (const [list, name] of this.entriesOf(word)) {
+      const block = newName(this.arena, name);
+      try {
+        list.add(name, block);
+      } catch (error) {
+        this.arena.release(block);
+        throw error;
+      }
+    }
+  }
+
+  removed(word: string): void {
+    for (const [list, name] of this.entriesOf(word)) {
+      const block = list.remove(name);
+      if (block !== NONE) this.arena.release(block);
+    }
+  }
+
+  /** The stem itself, whether a document has it or not, and the words that have this stem. */
+  *withStem(stem: string): Generator<string, void> {
+    yield stem;
+    for (const name of this.stems?.withPrefix(stem + LAST_BYTE) ?? []) {
+      yield name.slice(stem.length + 1);
+    }
+  }
+
+  *withSuffix(suffix: string): Generator<string, void> {
+    for (const name of this.endings?.withPrefix(reversed(suffix)) ?? []) yield reversed(name);
+  }
+
+  /** Words within an edit distance, at most `limit`. It skips all words with a beginning that is too far already. */
+  *near(pattern: string, distance: number, limit: number, pace: Pace): Steps<string[]> {
+    const { sorted } = this.terms;
+    const edits = new EditDistance(pattern, distance);
+    const found: string[] = [];
+    for (let word = sorted.from(''); word !== undefined && found.length < limit; ) {
+      if (edits.isNear(word)) found.push(word);
+      const { hopelessLength } = edits;
+      const next = hopelessLength > 0 ? word.slice(0, hopelessLength) + LAST_BYTE : `${word}\0`;
+      if (pace.isDue(Cost.document)) yield;
+      word = sorted.from(next);
+    }
+    return found;
+  }
+
+  *free(): Steps {
+    yield* this.terms.free();
+    for (const list of [this.stems, this.endings]) if (list !== null) yield* list.free();
+  }
+}

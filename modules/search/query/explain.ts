@@ -1,0 +1,58 @@
+/** A parsed query as lines of text, for FT.EXPLAIN and FT.EXPLAINCLI. */
+import { formatDouble } from '../../../protocol/bytes/doubles.js';
+import { stemOf } from '../text/analyzer.js';
+import { type AndFilter, type Filter, operandsOf, type WordFilter } from './filter.js';
+import type { Query } from './query.js';
+
+export function explain({ filter, knn }: Query): string[] {
+  const lines: string[] = [];
+  if (knn === null) describe(filter, '', lines);
+  else {
+    lines.push(`KNN ${knn.k} @${knn.field} AS ${knn.scoreName} {`);
+    describe(filter, '  ', lines);
+    lines.push('}');
+  }
+  return lines;
+}
+
+function describe(filter: Filter, indent: string, lines: string[]): void {
+  if (filter.kind === 'all' || filter.kind === 'word') {
+    lines.push(indent + (filter.kind === 'all' ? '*' : wordText(filter)));
+    return;
+  }
+  const inner = `${indent}  `;
+  const [head, ...values] = headOf(filter);
+  lines.push(`${indent}${head} {`, ...values.map((value) => inner + value));
+  for (const operand of operandsOf(filter)) describe(operand, inner, lines);
+  lines.push(`${indent}}`);
+}
+
+function headOf(filter: Filter): string[] {
+  if (filter.kind === 'tags') {
+    return ['TAG', filter.field, ...filter.tags, ...filter.prefixes.map((prefix) => `${prefix}*`)];
+  }
+  if (filter.kind === 'range') {
+    const { isMaxOpen, isMinOpen, max, min } = filter.range;
+    const bound = (value: number, isOpen: boolean) => (isOpen ? '(' : '') + formatDouble(value);
+    return ['NUMERIC', filter.field, bound(min, isMinOpen), bound(max, isMaxOpen)];
+  }
+  return [filter.kind === 'and' ? andText(filter) : filter.kind.toUpperCase()];
+}
+
+function andText({ proximity }: AndFilter): string {
+  const slop = proximity === null || proximity.slop === Infinity ? '' : ` SLOP ${proximity.slop}`;
+  return `AND${slop}${proximity?.isInOrder ? ' INORDER' : ''}`;
+}
+
+function wordText({ distance, field, form, text }: WordFilter): string {
+  const marks = '%'.repeat(distance);
+  const forms = {
+    exact: `"${text}"`,
+    root: `${text} (or ${stemOf(text)})`,
+    stemmed: `${text} (any word with the stem ${stemOf(text)})`,
+    prefix: `${text}*`,
+    suffix: `*${text}`,
+    fuzzy: marks + text + marks,
+  };
+  return (field === null ? '' : `@${field}:`) + forms[form];
+}

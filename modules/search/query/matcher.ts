@@ -1,0 +1,158 @@
+/** Tells whether a single document matches a filter, from the values and lists of terms that the index has of it. */
+import type { Ref } from '../../module.js';
+import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
+import type { SearchIndex } from '../index/search-index.js';
+import type { Vocabulary } from '../index/vocabulary.js';
+import { isInRange } from '../store/number-index.js';
+import { Cost } from '../store/pace.js';
+import { stemOf } from '../text/analyzer.js';
+import { EditDistance } from '../text/edit-distance.js';
+import type { AndFilter, Filter, TagFilter, WordFilter } from './filter.js';
+import { FIELD_STRIDE, nearSpans, type Span } from './proximity.js';
+
+const MAX_CACHED_TERMS = 4096;
+
+/** By the number of a text field: whether a word is looked for in it. */
+export function searchedFields({ fields }: Vocabulary, { field, form }: WordFilter): boolean[] {
+  return fields.map(
+    (one) => (field ?? one.alias) === one.alias && (form !== 'suffix' || one.hasSuffixes),
+  );
+}
+
+/** Whether a word of a document fits a filter's. */
+function wordTest({ analyzer }: Vocabulary, filter: WordFilter): (word: string) => boolean {
+  const { form, text } = filter;
+  if (form === 'prefix') return (word) => word.startsWith(text);
+  if (form === 'suffix') return (word) => word.endsWith(text);
+  if (form === 'fuzzy') {
+    const edits = new EditDistance(text, filter.distance);
+    return (word) => edits.isNear(word);
+  }
+  const stem = stemOf(text);
+  if (form === 'root') return (word) => word === text || word === stem;
+  return (word) => word === text || word === stem || analyzer.indexedStem(word) === stem;
+}
+
+class WordMatcher {
+  private readonly vocabulary: Vocabulary;
+  private readonly filter: WordFilter;
+  private readonly fields: readonly boolean[];
+  private readonly test: (word: string) => boolean;
+  private readonly cache = new Map<Ref, boolean>();
+  private removals = 0;
+
+  constructor(vocabulary: Vocabulary, filter: WordFilter) {
+    this.vocabulary = vocabulary;
+    this.filter = filter;
+    this.fields = searchedFields(vocabulary, filter);
+    this.test = wordTest(vocabulary, filter);
+  }
+
+  spans(document: number, matcher: { work: number }): Span[] {
+    const { fields, terms } = this.vocabulary;
+    const { form, text } = this.filter;
+    if (this.removals !== terms.removals || this.cache.size > MAX_CACHED_TERMS) this.cache.clear();
+    this.removals = terms.removals;
+    const itself = terms.find(text);
+    const spans: Span[] = [];
+    for (const [number, field] of fields.entries()) {
+      if (!this.fields[number]) continue;
+      const isExact =
+        form === 'exact' || ((form === 'stemmed' || form === 'root') && !field.isStemmed);
+      const list = terms.termsOf(document, number);
+      matcher.work += Cost.lookup + list.length * (isExact ? 1 : Cost.lookup);
+      for (let i = 0; i < list.length; i++) {
+        if (isExact ? list[i] !== itself : !this.fits(list[i] as Ref)) continue;
+        spans.push([number * FIELD_STRIDE + i, number * FIELD_STRIDE + i]);
+      }
+    }
+    return spans;
+  }
+
+  private fits(term: Ref): boolean {
+    const fits = this.cache.get(term) ?? this.test(this.vocabulary.terms.nameOf(term));
+    this.cache.set(term, fits);
+    return fits;
+  }
+}
+
+/** Where a filter matches in the text; true if it matches without positions. */
+type Outcome = Span[] | boolean;
+
+export class Matcher {
+  /** The work of the last `matches`, in the units of `Pace`. */
+  work = 0;
+  private readonly index: SearchIndex;
+  private readonly words = new Map<WordFilter, WordMatcher>();
+  private document = 0;
+
+  constructor(index: SearchIndex) {
+    this.index = index;
+  }
+
+  matches(filter: Filter, document: number): boolean {
+    this.document = document;
+    this.work = Cost.lookup;
+    return this.index.documents.has(document) && this.outcome(filter) !== false;
+  }
+
+  private outcome(filter: Filter): Outcome {
+    switch (filter.kind) {
+      case 'all':
+        return true;
+      case 'range': {
+        const { numbers } = this.index.field<NumericFieldIndex>(filter.field);
+        return isInRange(numbers.get(this.document), filter.range);
+      }
+      case 'tags':
+        return this.hasTag(filter);
+      case 'word':
+        return this.word(filter);
+      case 'not':
+        return this.outcome(filter.operand) === false;
+      case 'and':
+        return this.and(filter);
+      case 'or':
+        return this.or(filter.operands);
+    }
+  }
+
+  private hasTag({ field, prefixes, tags }: TagFilter): boolean {
+    const { terms } = this.index.field<TagFieldIndex>(field);
+    return terms.termsOf(this.document, 0).some((term) => {
+      const tag = terms.nameOf(term);
+      this.work += Cost.lookup + tags.length + prefixes.length;
+      return tags.includes(tag) || prefixes.some((prefix) => tag.startsWith(prefix));
+    });
+  }
+
+  private word(filter: WordFilter): Outcome {
+    const matcher = this.words.get(filter) ?? new WordMatcher(this.index.vocabulary, filter);
+    this.words.set(filter, matcher);
+    const spans = matcher.spans(this.document, this);
+    return spans.length > 0 && spans;
+  }
+
+  private and({ operands, proximity }: AndFilter): Outcome {
+    const placed: Span[][] = [];
+    for (const operand of operands) {
+      const outcome = this.outcome(operand);
+      if (outcome === false) return false;
+      if (outcome !== true) placed.push(outcome);
+    }
+    if (placed.length <= 1) return placed[0] ?? true;
+    if (proximity === null) return true;
+    const spans = nearSpans(placed, proximity);
+    return spans.length > 0 && spans;
+  }
+
+  private or(operands: readonly Filter[]): Outcome {
+    const placed: Span[][] = [];
+    for (const operand of operands) {
+      const outcome = this.outcome(operand);
+      if (outcome === true) return true;
+      if (outcome !== false) placed.push(outcome);
+    }
+    return placed.length > 0 && placed.flat().sort((a, b) => a[0] - b[0] || a[1] - b[1]);
+  }
+}

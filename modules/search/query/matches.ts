@@ -1,0 +1,136 @@
+/**
+ * The documents that a query selects on this server.
+ *
+ * A query runs in steps, and keys change between them. The index tells it which documents did, and it judges those
+ * again. So the matches are exactly those of one moment, and a document that is read later still matches then.
+ */
+import { latin1 } from '../../../protocol/bytes/bytes.js';
+import type { VectorFieldIndex } from '../index/fields.js';
+import type { SearchIndex } from '../index/search-index.js';
+import type { DocumentSet } from '../store/document-set.js';
+import { Cost, Pace, type Steps } from '../store/pace.js';
+import { parseNumber } from '../syntax/numbers.js';
+import type { SearchSettings } from '../syntax/settings.js';
+import { Evaluation } from './evaluation.js';
+import type { Filter } from './filter.js';
+import { Matcher } from './matcher.js';
+import type { Knn, Query } from './query.js';
+
+/** Where a query runs. */
+export interface Scope {
+  readonly index: SearchIndex;
+  readonly settings: SearchSettings;
+  /** Whether a key counts, e.g. by its slot. It is asked before counting, KNN, sorting and LIMIT. */
+  readonly accepts?: (key: Uint8Array) => boolean;
+}
+
+export interface Match {
+  readonly document: number;
+  /** With KNN. */
+  readonly distance: number | undefined;
+}
+
+/** Finds the matches of a query, and hands them to `use`. */
+export function withMatches<Result>(
+  scope: Scope,
+  query: Query,
+  use: (matches: Matches) => Steps<Result>,
+): Steps<Result> {
+  const { index } = scope;
+  function* steps(): Steps<Result> {
+    yield* index.catchUp();
+    const matches = new Matches(scope, query.filter);
+    index.watchers.add(matches.changed);
+    try {
+      yield* matches.find(query.knn);
+      return yield* use(matches);
+    } finally {
+      index.watchers.delete(matches.changed);
+    }
+  }
+  return index.whileOpen(steps());
+}
+
+export class Matches {
+  readonly pace = new Pace();
+  /** The documents that have changed since they were judged. */
+  readonly changed = new Set<number>();
+  private readonly scope: Scope;
+  private readonly filter: Filter;
+  private readonly matcher: Matcher;
+  private found: DocumentSet | Match[] = [];
+
+  constructor(scope: Scope, filter: Filter) {
+    this.scope = scope;
+    this.filter = filter;
+    this.matcher = new Matcher(scope.index);
+  }
+
+  get count(): number {
+    return Array.isArray(this.found) ? this.found.length : this.found.size;
+  }
+
+  *find(knn: Knn | null): Steps {
+    this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
+  }
+
+  private *filtered(): Steps<DocumentSet> {
+    const { changed, matcher, pace } = this;
+    const { accepts, index, settings } = this.scope;
+    const evaluation = new Evaluation(index, matcher, pace, settings['max-term-expansions']);
+    const set = yield* evaluation.run(this.filter);
+    for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
+      if (!changed.has(at) && !this.isAccepted(at)) set.delete(at);
+      if (pace.isDue(Cost.lookup)) yield;
+    }
+    for (const document of changed) {
+      changed.delete(document);
+      if (this.judge(document)) set.add(document);
+      else set.delete(document);
+      if (pace.isDue(matcher.work)) yield;
+    }
+    return set;
+  }
+
+  private *nearest({ efRuntime, field, k, vector }: Knn): Steps<Match[]> {
+    const { accepts, index, settings } = this.scope;
+    const isFiltered = this.filter.kind !== 'all' || accepts !== undefined;
+    const neighbors = yield* index.field<VectorFieldIndex>(field).vectors.nearest({
+      vector: latin1(vector),
+      k,
+      prefilterRatio: parseNumber(settings['prefiltering-threshold-ratio']),
+      ...(efRuntime !== undefined && { efRuntime }),
+      ...(isFiltered && { filter: yield* this.filtered() }),
+    });
+    return neighbors.filter(({ document }) => this.stillMatches(document));
+  }
+
+  private isAccepted(document: number): boolean {
+    const { accepts, index } = this.scope;
+    return accepts?.(index.documents.keyBytes(document)) ?? true;
+  }
+
+  private judge(document: number): boolean {
+    return this.matcher.matches(this.filter, document) && this.isAccepted(document);
+  }
+
+  stillMatches(document: number): boolean {
+    return !this.changed.has(document) || this.judge(document);
+  }
+
+  /** Visits the matches that are still there, by distance or by number, until `visit` returns false. */
+  *visit(visit: (document: number, distance: number | undefined) => boolean): Steps {
+    const { found, pace } = this;
+    if (Array.isArray(found)) {
+      for (const { distance, document } of found) {
+        if (this.stillMatches(document) && !visit(document, distance)) return;
+        if (pace.isDue(Cost.document)) yield;
+      }
+      return;
+    }
+    for (let document = found.next(0); document >= 0; document = found.next(document + 1)) {
+      if (this.stillMatches(document) && !visit(document, undefined)) return;
+      if (pace.isDue(Cost.document)) yield;
+    }
+  }
+}

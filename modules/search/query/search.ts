@@ -1,0 +1,233 @@
+/** FT.SEARCH in three steps: parsing the request, running it on this server, and writing the reply. */
+import type { ReplyWriter } from '../../module.js';
+import type { NumericFieldIndex } from '../index/fields.js';
+import { fieldNamed, findField, type Schema } from '../index/schema.js';
+import type { SearchIndex } from '../index/search-index.js';
+import { Best } from '../store/best.js';
+import { Cost, type Steps } from '../store/pace.js';
+import { formatNumber } from '../syntax/numbers.js';
+import { explained, failure, MAX_UINT32, optionValue, Words } from '../syntax/words.js';
+import { type Matches, type Scope, withMatches } from './matches.js';
+import { type Query, QueryOptions } from './query.js';
+
+const SCORE_DIGITS = 12;
+
+interface Returned {
+  /** An alias, an identifier, or the name of the KNN score. */
+  readonly source: string;
+  readonly name: string;
+}
+
+export interface SearchPlan {
+  readonly query: Query;
+  /** LIMIT. */
+  readonly first: number;
+  readonly count: number;
+  /** Null for all fields; empty for NOCONTENT. */
+  readonly returned: readonly Returned[] | null;
+  /** An alias, or the name of the KNN score. */
+  readonly sortBy: string | null;
+  readonly isDescending: boolean;
+  readonly hasSortKeys: boolean;
+}
+
+/** What hits are ordered by. */
+export interface Ranked {
+  readonly key: string;
+  readonly distance: number | undefined;
+  readonly sortValue: number | string | undefined;
+}
+
+export interface Hit extends Ranked {
+  /** The sort value as it is stored. */
+  readonly sortKey: string;
+  /** Names and values, in turns. */
+  readonly fields: readonly string[];
+}
+
+export interface SearchResult {
+  /** Before LIMIT. */
+  readonly total: number;
+  readonly hits: readonly Hit[];
+}
+
+/** @param given - The words after the name of the index. */
+export function parseSearch({ index, settings }: Scope, given: readonly string[]): SearchPlan {
+  const words = new Words(given);
+  const text = words.next();
+  const options = new QueryOptions(index, settings);
+  let [first, count] = [0, 10];
+  let returned: Returned[] | null = null;
+  let sortBy: string | null = null;
+  let [hasContent, isDescending, hasSortKeys] = [true, false, false];
+  while (words.remaining > 0) {
+    if (words.accept('NOCONTENT')) hasContent = false;
+    else if (words.accept('WITHSORTKEYS')) hasSortKeys = true;
+    else if (words.accept('RETURN')) returned = optionValue('RETURN', () => readReturned(words));
+    else if (words.accept('LIMIT')) [first, count] = readLimit(words);
+    else if (words.accept('SORTBY')) {
+      sortBy = optionValue('SORTBY', () => words.next());
+      isDescending = !words.accept('ASC') && words.accept('DESC');
+    } else options.read(words);
+  }
+  const query = options.parse(text);
+  if (sortBy !== null && sortBy !== query.knn?.scoreName) fieldNamed(index.schema, sortBy);
+  options.checkAllUsed();
+  return {
+    query,
+    first,
+    count,
+    returned: hasContent ? returned : [],
+    sortBy,
+    isDescending,
+    hasSortKeys,
+  };
+}
+
+export function readLimit(words: Words): [first: number, count: number] {
+  return optionValue('LIMIT', () => [words.count(), words.count()]);
+}
+
+function readReturned(outer: Words): Returned[] {
+  const words = new Words(outer.take(outer.count(MAX_UINT32)));
+  const returned: Returned[] = [];
+  while (words.remaining > 0) {
+    const source = words.next();
+    const isRenamed = words.accept('AS');
+    if (!isRenamed && words.remaining === 0 && outer.keyword === 'AS') {
+      throw failure('Unexpected parameter `AS` ');
+    }
+    const name = isRenamed ? explained('Bad arguments for AS: ', () => words.next()) : source;
+    returned.push({ source, name });
+  }
+  return returned;
+}
+
+function compareValues<T extends number | string>(a: T, b: T): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
+
+/** By SORTBY, with documents that lack the field last; then by distance; then by key, so that `k9` precedes `k10`. */
+export function hitOrder({ isDescending }: SearchPlan): (a: Ranked, b: Ranked) => number {
+  return (a, b) => {
+    if (a.sortValue === b.sortValue) {
+      return (
+        (a.distance ?? 0) - (b.distance ?? 0) ||
+        a.key.length - b.key.length ||
+        compareValues(a.key, b.key)
+      );
+    }
+    if (a.sortValue === undefined || b.sortValue === undefined)
+      return a.sortValue === undefined ? 1 : -1;
+    return compareValues(a.sortValue, b.sortValue) * (isDescending ? -1 : 1);
+  };
+}
+
+interface Candidate extends Ranked {
+  readonly document: number;
+}
+
+/** Without SORTBY and KNN, hits are in the order of their documents' numbers. */
+export function runSearch(scope: Scope, plan: SearchPlan): Steps<SearchResult> {
+  const { index } = scope;
+  return withMatches(scope, plan.query, function* (matches) {
+    const total = matches.count;
+    const hits: Hit[] = [];
+    const load = hitLoader(index, plan);
+    for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
+      const { document, key } = candidate;
+      const isThere = matches.stillMatches(document) && index.documents.keyOf(document) === key;
+      if (isThere && index.open(document)) hits.push(load(candidate));
+      if (matches.pace.isDue(Cost.document)) yield;
+    }
+    return { total, hits };
+  });
+}
+
+/** The matches within LIMIT. */
+function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): Steps<Candidate[]> {
+  const { count, first, query, sortBy } = plan;
+  const sortValueOf = sortValueReader(index, plan);
+  const candidate = (document: number, distance: number | undefined) => {
+    const sortValue = sortValueOf(document, distance);
+    return { document, key: index.documents.keyOf(document), distance, sortValue };
+  };
+  if (sortBy === null && query.knn === null) {
+    const candidates: Candidate[] = [];
+    let skipped = 0;
+    yield* matches.visit(
+      (document) => skipped++ < first || candidates.push(candidate(document, undefined)) < count,
+    );
+    return candidates;
+  }
+  const best = new Best<Candidate>(first + count, hitOrder(plan));
+  yield* matches.visit((document, distance) => {
+    best.offer(candidate(document, distance));
+    return true;
+  });
+  return (yield* best.sorted(matches.pace)).slice(first);
+}
+
+function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
+  return sortBy === null || sortBy === query.knn?.scoreName ? undefined : findField(schema, sortBy);
+}
+
+function sortValueReader(
+  index: SearchIndex,
+  plan: SearchPlan,
+): (document: number, distance: number | undefined) => Ranked['sortValue'] {
+  const field = sortField(index.schema, plan);
+  if (field === undefined) return (_, distance) => (plan.sortBy === null ? undefined : distance);
+  if (field.type !== 'NUMERIC') {
+    return (document) => (index.open(document) ? index.source.value(field.identifier) : undefined);
+  }
+  const { numbers } = index.field<NumericFieldIndex>(field.alias);
+  return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
+}
+
+/** Returns what makes a hit of the document that the index's source shows. */
+function hitLoader({ schema, source }: SearchIndex, plan: SearchPlan): (one: Candidate) => Hit {
+  const scoreName = plan.query.knn?.scoreName;
+  const sorted = sortField(schema, plan);
+  const returned = plan.returned?.map(({ name, source }) => {
+    return {
+      name,
+      isScore: source === scoreName,
+      identifier: findField(schema, source)?.identifier ?? source,
+    };
+  });
+  return ({ distance, key, sortValue }) => {
+    const score = distance === undefined ? '' : formatNumber(distance, SCORE_DIGITS);
+    const sortKey = plan.sortBy === scoreName ? score : sorted && source.value(sorted.identifier);
+    let fields: string[] = [];
+    for (const { identifier, isScore, name } of returned ?? []) {
+      const value = isScore ? score : source.value(identifier);
+      if (value !== undefined) fields.push(name, value);
+    }
+    if (returned === undefined) {
+      fields = source.everything();
+      if (scoreName !== undefined) fields.unshift(scoreName, score);
+      if (sorted && sortKey !== undefined && schema.keyType === 'JSON')
+        fields.push(sorted.alias, sortKey);
+    }
+    return { key, distance, sortValue, sortKey: sortKey ?? '', fields };
+  };
+}
+
+export function writeSearch(
+  reply: ReplyWriter,
+  plan: SearchPlan,
+  { hits, total }: SearchResult,
+): void {
+  const hasContent = plan.returned?.length !== 0;
+  reply.array(1 + hits.length * (1 + Number(hasContent) + Number(plan.hasSortKeys)));
+  reply.integer(total);
+  for (const { fields, key, sortKey } of hits) {
+    reply.latin1(key);
+    if (plan.hasSortKeys) reply.latin1(`#${sortKey}`);
+    if (!hasContent) continue;
+    reply.array(fields.length);
+    for (const text of fields) reply.latin1(text);
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Where valkey-search 1.2.1 stems less. When it judges documents one by one, a word finds itself and its stem, but not
+ * the other words with that stem: `running` finds `run`, and misses `runs`. Programs that are tested here must get what
+ * they get there, so this is the default; `search.stem-all-queries` turns it off.
+ */
+import { type Filter, operandsOf } from './filter.js';
+
+function has(filter: Filter, ...kinds: Filter['kind'][]): boolean {
+  return kinds.includes(filter.kind) || operandsOf(filter).some((one) => has(one, ...kinds));
+}
+
+/** @param hasProximity - Whether the request has SLOP or INORDER. */
+export function withValkeyStemming(filter: Filter, hasKnn: boolean, hasProximity: boolean): Filter {
+  const hasNegation = has(filter, 'not');
+  const isMixed = has(filter, 'and') && has(filter, 'tags', 'range');
+  if (!hasKnn && !hasNegation && !isMixed) return filter;
+
+  /**
+   * Two kinds of words keep all their forms: those whose positions count, and those that every match must have.
+   *
+   * @param isRequired - Whether only conjunctions are above, in a filter without negation.
+   */
+  const narrowed = (one: Filter, needsPositions: boolean, isRequired: boolean): Filter => {
+    if (one.kind === 'word') {
+      const keepsForms = needsPositions || (isRequired && one !== filter);
+      return one.form === 'stemmed' && !keepsForms ? { ...one, form: 'root' } : one;
+    }
+    if (one.kind === 'not') return { ...one, operand: narrowed(one.operand, false, false) };
+    if (one.kind !== 'and' && one.kind !== 'or') return one;
+    const isAnd = one.kind === 'and';
+    const operands = one.operands.map((operand) =>
+      narrowed(operand, needsPositions || (isAnd && hasProximity), isRequired && isAnd),
+    );
+    return { ...one, operands };
+  };
+  return narrowed(filter, false, !hasNegation);
+}

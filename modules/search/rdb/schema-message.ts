@@ -1,0 +1,180 @@
+/** A schema as the message `IndexSchema` of valkey-search. */
+import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
+import {
+  type Field,
+  METRICS,
+  type Schema,
+  schemaWords,
+  VECTOR_DEFAULTS,
+  type VectorField,
+} from '../index/schema.js';
+import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
+import { bytesField, doubleField, integerField, Message } from './protobuf.js';
+
+/** The numbers of the fields of each message. */
+const SCHEMA = {
+  name: 1,
+  prefixes: 2,
+  keyType: 3,
+  language: 4,
+  attributes: 6,
+  statistics: 7,
+  database: 8,
+  punctuation: 9,
+  hasOffsets: 10,
+  stopWords: 11,
+  minStemSize: 12,
+  skipsInitialScan: 13,
+  /** Ours alone. A reader of protobuf passes over a field that it does not know. */
+  aliases: 1000,
+};
+const ATTRIBUTE = { alias: 1, identifier: 2, index: 3 };
+const INDEX = { vector: 1, numeric: 2, tag: 3, text: 4 };
+const TAG = { separator: 1, isCaseSensitive: 2 };
+const TEXT = { hasSuffixes: 1, isUnstemmed: 2, weight: 3 };
+const VECTOR = { dimensions: 1, normalizes: 2, metric: 3, type: 4, capacity: 5, hnsw: 6, flat: 7 };
+const HNSW = { m: 1, efConstruction: 2, efRuntime: 3 };
+const FLAT = { blockSize: 1 };
+
+const KEY_TYPES = ['HASH', 'JSON'] as const;
+const ENGLISH = 1;
+const FLOAT32 = 1;
+
+export interface SavedIndex {
+  readonly schema: Schema;
+  readonly database: number;
+  readonly aliases: readonly string[];
+}
+
+export function schemaMessage({ aliases, database, schema }: SavedIndex): string {
+  return [
+    bytesField(SCHEMA.name, schema.name),
+    schema.prefixes.map((prefix) => bytesField(SCHEMA.prefixes, prefix)),
+    integerField(SCHEMA.keyType, KEY_TYPES.indexOf(schema.keyType) + 1),
+    integerField(SCHEMA.language, ENGLISH),
+    schema.fields.map((field) => bytesField(SCHEMA.attributes, attributeMessage(field))),
+    bytesField(SCHEMA.statistics),
+    integerField(SCHEMA.database, database, true),
+    bytesField(SCHEMA.punctuation, schema.punctuation),
+    integerField(SCHEMA.hasOffsets, schema.hasOffsets),
+    schema.stopWords.map((word) => bytesField(SCHEMA.stopWords, word)),
+    integerField(SCHEMA.minStemSize, schema.minStemSize),
+    integerField(SCHEMA.skipsInitialScan, schema.skipsInitialScan),
+    aliases.map((alias) => bytesField(SCHEMA.aliases, alias)),
+  ]
+    .flat()
+    .join('');
+}
+
+export function attributeMessage(field: Field): string {
+  return (
+    bytesField(ATTRIBUTE.alias, field.alias) +
+    bytesField(ATTRIBUTE.identifier, field.identifier) +
+    bytesField(ATTRIBUTE.index, indexMessage(field))
+  );
+}
+
+function indexMessage(field: Field): string {
+  switch (field.type) {
+    case 'NUMERIC':
+      return bytesField(INDEX.numeric);
+    case 'TAG':
+      return bytesField(
+        INDEX.tag,
+        bytesField(TAG.separator, field.separator),
+        integerField(TAG.isCaseSensitive, field.isCaseSensitive),
+      );
+    case 'TEXT':
+      return bytesField(
+        INDEX.text,
+        integerField(TEXT.hasSuffixes, field.hasSuffixes),
+        integerField(TEXT.isUnstemmed, !field.isStemmed),
+        doubleField(TEXT.weight, 1),
+      );
+    case 'VECTOR':
+      return bytesField(
+        INDEX.vector,
+        integerField(VECTOR.dimensions, field.dimensions),
+        integerField(VECTOR.normalizes, field.metric === 'COSINE'),
+        integerField(VECTOR.metric, METRICS.indexOf(field.metric) + 1),
+        integerField(VECTOR.type, FLOAT32),
+        integerField(VECTOR.capacity, field.initialCapacity),
+        algorithmMessage(field),
+      );
+  }
+}
+
+function algorithmMessage(field: VectorField): string {
+  if (field.algorithm === 'FLAT')
+    return bytesField(VECTOR.flat, integerField(FLAT.blockSize, field.blockSize));
+  return bytesField(
+    VECTOR.hnsw,
+    integerField(HNSW.m, field.m),
+    integerField(HNSW.efConstruction, field.efConstruction),
+    integerField(HNSW.efRuntime, field.efRuntime),
+  );
+}
+
+/** @throws {RangeError | Refusal} When it is no schema that FT.CREATE could make. */
+export function readSchema(message: Message): SavedIndex {
+  const keyType = KEY_TYPES[message.integer(SCHEMA.keyType) - 1];
+  if (keyType === undefined) throw new RangeError('an index is on an unknown type of key');
+  // Versions without text fields do not write their options.
+  const hasTextOptions = message.string(SCHEMA.punctuation) !== '';
+  const schema: Schema = {
+    name: message.string(SCHEMA.name),
+    keyType,
+    prefixes: message.strings(SCHEMA.prefixes),
+    skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
+    fields: message.strings(SCHEMA.attributes).map((text) => readField(new Message(text))),
+    ...DEFAULT_TEXT_OPTIONS,
+    ...(hasTextOptions && {
+      punctuation: message.string(SCHEMA.punctuation),
+      stopWords: message.strings(SCHEMA.stopWords),
+      minStemSize: message.integer(SCHEMA.minStemSize) || DEFAULT_TEXT_OPTIONS.minStemSize,
+      hasOffsets: message.integer(SCHEMA.hasOffsets) !== 0,
+    }),
+  };
+  return {
+    schema: parseCreate(schemaWords(schema), WIDEST_LIMITS),
+    database: message.integer(SCHEMA.database),
+    aliases: message.strings(SCHEMA.aliases),
+  };
+}
+
+function readField(attribute: Message): Field {
+  const names = {
+    alias: attribute.string(ATTRIBUTE.alias),
+    identifier: attribute.string(ATTRIBUTE.identifier),
+  };
+  const index = attribute.message(ATTRIBUTE.index);
+  if (index?.message(INDEX.numeric)) return { ...names, type: 'NUMERIC' };
+  const tag = index?.message(INDEX.tag);
+  if (tag) {
+    const isCaseSensitive = tag.integer(TAG.isCaseSensitive) !== 0;
+    return { ...names, type: 'TAG', separator: tag.string(TAG.separator), isCaseSensitive };
+  }
+  const text = index?.message(INDEX.text);
+  if (text) {
+    const isStemmed = text.integer(TEXT.isUnstemmed) === 0;
+    return { ...names, type: 'TEXT', isStemmed, hasSuffixes: text.integer(TEXT.hasSuffixes) !== 0 };
+  }
+  const vector = index?.message(INDEX.vector);
+  const metric = vector && METRICS[vector.integer(VECTOR.metric) - 1];
+  if (!metric || vector.integer(VECTOR.type) !== FLOAT32) {
+    throw new RangeError(`the field ${names.alias} is of an unknown type`);
+  }
+  const hnsw = vector.message(VECTOR.hnsw);
+  return {
+    ...names,
+    type: 'VECTOR',
+    algorithm: hnsw === null ? 'FLAT' : 'HNSW',
+    dimensions: vector.integer(VECTOR.dimensions),
+    metric,
+    initialCapacity: vector.integer(VECTOR.capacity) || VECTOR_DEFAULTS.initialCapacity,
+    blockSize: vector.message(VECTOR.flat)?.integer(FLAT.blockSize) || VECTOR_DEFAULTS.blockSize,
+    m: hnsw?.integer(HNSW.m) ?? 0,
+    efConstruction: hnsw?.integer(HNSW.efConstruction) ?? 0,
+    efRuntime: hnsw?.integer(HNSW.efRuntime) ?? 0,
+  };
+}

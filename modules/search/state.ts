@@ -1,0 +1,71 @@
+/** The search module on one server. */
+import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
+import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
+import { countsOf } from './index/info.js';
+import { Registry } from './index/registry.js';
+import { auxiliaryData } from './rdb/section.js';
+import type { SearchSettings } from './syntax/settings.js';
+
+export type SearchHost = ModuleHost<SearchSettings>;
+
+export class SearchState implements ModuleState {
+  readonly registry: Registry;
+  readonly aux: AuxiliaryData;
+  /** Counts of queries. One that was started, and is neither running nor successful, has failed. */
+  readonly requests = { started: 0, running: 0, successful: 0, hybrid: 0, nonvector: 0, vector: 0 };
+  private readonly host: SearchHost;
+
+  constructor(host: SearchHost) {
+    this.host = host;
+    this.registry = new Registry(host);
+    this.aux = auxiliaryData(host.keyspace, this.registry);
+  }
+
+  info() {
+    const counts = this.registry.all.map(countsOf);
+    const fields = counts.flatMap((one) => one.fields);
+    const bytes = fields.reduce((sum, one) => sum + one.bytes, 0);
+    const { running, started, ...kinds } = this.requests;
+    const requests = Object.entries({ ...kinds, failure: started - running - kinds.successful });
+    return {
+      index_stats: {
+        number_of_indexes: counts.length,
+        number_of_attributes: fields.length,
+        total_indexed_documents: counts.reduce((sum, one) => sum + one.documents, 0),
+      },
+      indexing: {
+        background_indexing_status: counts.some((one) => one.backfills > 0)
+          ? 'IN_PROGRESS'
+          : 'NO_ACTIVITY',
+      },
+      memory: { used_memory_bytes: bytes, used_memory_human: formatBytesHuman(bytes) },
+      query: Object.fromEntries(requests.map(([name, count]) => [`${name}_requests_count`, count])),
+    };
+  }
+
+  keyChanged(database: Database, key: Uint8Array): void {
+    this.registry.keyChanged(database, key);
+  }
+
+  flushed(databases: readonly Database[]): void {
+    for (const index of databases.flatMap((one) => this.registry.indexesIn(one)))
+      this.registry.drop(index);
+  }
+
+  swapped(one: Database, other: Database): void {
+    this.registry.swap(one, other);
+  }
+
+  slice(budgetMs: number): boolean {
+    const { clock } = this.host.keyspace;
+    const untilMs = clock.elapsedMs() + budgetMs;
+    for (const index of this.registry.all) {
+      for (; !index.isReady; index.backfillStep()) if (clock.elapsedMs() >= untilMs) return false;
+    }
+    return true;
+  }
+
+  close(): void {
+    for (const index of this.registry.all) this.registry.drop(index, true);
+  }
+}

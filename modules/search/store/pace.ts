@@ -1,0 +1,29 @@
+/** Tells long work when to yield. A unit is about the time to read one posting. */
+
+const UNITS_PER_STEP = 8192;
+
+/** Work that yields between short steps. Keys may change meanwhile, so it must not keep places in the arena. */
+export type Steps<Result = void> = Generator<void, Result>;
+
+/** Units of common operations. */
+export const Cost = { lookup: 32, document: 128 } as const;
+
+export class Pace {
+  private spent = 0;
+
+  /** Counts work that was done. Returns whether to yield now. */
+  isDue(units: number): boolean {
+    this.spent += units;
+    if (this.spent < UNITS_PER_STEP) return false;
+    this.spent = 0;
+    return true;
+  }
+}
+
+/** Runs all steps at once. */
+export function finish<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * An inverted index for words or tags. Each term has its postings: the pairs of document and field that have it, sorted.
+ * Each field of a document has the list of its terms in the order of the text.
+ *
+ * The lists tell which postings to remove when a document changes, so nothing dead is left to clean up. They also
+ * answer phrases and proximity, and whether a single document matches.
+ */
+import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
+import type { Arena, Keyspace, Ref } from '../../module.js';
+import { NONE } from '../../values.js';
+import { Column } from './column.js';
+import type { DocumentSet } from './document-set.js';
+import { dataAt, NameTable, nameOf, SortedNames, wordsOf } from './names.js';
+import { Cost, type Pace, type Steps } from './pace.js';
+
+const POSTING_WORDS = 2;
+const NO_TERMS = new Uint32Array(0);
+
+/** Shows the postings of one term after the other. */
+class Postings extends RecordList {
+  private readonly place = new RecordPlace();
+  private document = 0;
+  private field = 0;
+
+  constructor(arena: Arena) {
+    super(arena, POSTING_WORDS);
+  }
+
+  of(term: Ref): this {
+    return this.open(wordsOf(this.arena, term), dataAt(term));
+  }
+
+  protected compareAt(words: Int32Array, at: number): number {
+    return (words[at] as number) - this.document || (words[at + 1] as number) - this.field;
+  }
+
+  private seek(document: number, field: number): boolean {
+    this.document = document;
+    this.field = field;
+    return this.search(this.place);
+  }
+
+  add(document: number, field: number): void {
+    if (this.seek(document, field)) return;
+    this.insertAt(this.place);
+    const words = wordsOf(this.arena, this.place.chunk);
+    const at = this.wordAt(this.place);
+    words[at] = document;
+    words[at + 1] = field;
+  }
+
+  remove(document: number, field: number): void {
+    if (this.seek(document, field)) this.removeAt(this.place);
+  }
+
+  /** Adds documents from `first` on to a set. Returns the one to go on with when it is time to yield; -1 at the end. */
+  collect(first: number, fields: readonly boolean[], into: DocumentSet, pace: Pace): number {
+    const { place } = this;
+    for (this.seek(first, 0); this.isAt(place); this.next(place)) {
+      const words = wordsOf(this.arena, place.chunk);
+      const count = this.countOf(place.chunk) - place.slot;
+      const start = this.wordAt(place);
+      const end = start + count * POSTING_WORDS;
+      for (let at = start; at < end; at += POSTING_WORDS) {
+        if (fields[words[at + 1] as number]) into.add(words[at] as number);
+      }
+      if (pace.isDue(count)) return words[end - POSTING_WORDS] as number;
+      place.slot += count - 1;
+    }
+    return -1;
+  }
+}
+
+/** Told when a term gets its first posting, and when it has lost its last. */
+export interface TermListener {
+  added(name: string): void;
+  removed(name: string): void;
+}
+
+export class Terms {
+  readonly sorted: SortedNames;
+  /** The terms in all lists, repeated ones included. */
+  occurrences = 0;
+  /** How many terms were removed so far. The reference of one may come to stand for another. */
+  removals = 0;
+  private readonly arena: Arena;
+  private readonly byName: NameTable;
+  private readonly postings: Postings;
+  private readonly listener: TermListener | undefined;
+  /** By field: for each document a block with the number of its terms, then the terms. */
+  private readonly lists: readonly Column[];
+  /** By field: the documents that have it, and the bytes of their lists and postings. */
+  readonly usage: readonly { documents: number; bytes: number }[];
+
+  constructor(keyspace: Keyspace, fieldCount: number, listener?: TermListener) {
+    const { arena } = keyspace;
+    this.arena = arena;
+    this.sorted = new SortedNames(arena);
+    this.byName = new NameTable(keyspace);
+    this.postings = new Postings(arena);
+    this.listener = listener;
+    this.lists = Array.from({ length: fieldCount }, () => new Column(arena, 'references'));
+    this.usage = this.lists.map(() => ({ documents: 0, bytes: 0 }));
+  }
+
+  get size(): number {
+    return this.byName.size;
+  }
+
+  /** NONE if no document has it. */
+  find(name: string): Ref {
+    return this.byName.find(name);
+  }
+
+  nameOf(term: Ref): string {
+    return nameOf(this.arena, term);
+  }
+
+  /** The number of postings of a term. */
+  frequency(name: string): number {
+    const term = this.byName.find(name);
+    return term === NONE ? 0 : this.postings.of(term).size;
+  }
+
+  /** The terms of a field of a document, in place: valid until it changes. */
+  termsOf(document: number, field: number): Uint32Array {
+    return this.termsIn((this.lists[field] as Column).get(document));
+  }
+
+  private termsIn(list: Ref): Uint32Array {
+    if (list === NONE) return NO_TERMS;
+    const words = wordsOf(this.arena, list);
+    const at = dataAt(list);
+    return new Uint32Array(words.buffer, words.byteOffset + 4 * (at + 1), words[at]);
+  }
+
+  /** Replaces the terms of a field; null if the document lacks it. Without memory, the field is left without terms. */
+  set(document: number, field: number, names: readonly string[] | null): void {
+    const column = this.lists[field] as Column;
+    const old = column.get(document);
+    if (names === null && old === NONE) return;
+    const oldTerms = this.termsIn(old);
+    const terms = (names ?? []).map((name) => this.byName.find(name));
+    const isSame = terms.length === oldTerms.length && terms.every((one, i) => one === oldTerms[i]);
+    if (isSame && names !== null && old !== NONE) return;
+    let list = NONE;
+    try {
+      if (names !== null) list = this.addList(document, field, names, terms);
+    } finally {
+      const kept = new Set(list === NONE || old === NONE ? [] : terms);
+      const dropped = list === NONE ? [...oldTerms, ...terms] : oldTerms;
+      for (const term of dropped) {
+        if (term !== NONE && !kept.has(term)) this.removePosting(term, document, field);
+        kept.add(term);
+      }
+      this.count(field, old, -1);
+      this.count(field, list, 1);
+      if (old !== NONE) this.arena.release(old);
+      if (old !== list) column.set(document, list);
+    }
+  }
+
+  /** @param terms - Those of `names`; NONE for a new one, which is then filled in. */
+  private addList(document: number, field: number, names: readonly string[], terms: Ref[]): Ref {
+    for (const [i, name] of names.entries()) {
+      terms[i] ||= this.byName.find(name) || this.addTerm(name);
+      this.postings.of(terms[i]).add(document, field);
+    }
+    (this.lists[field] as Column).reserve(document);
+    const list = this.arena.allocate(4 * (2 + terms.length));
+    const words = wordsOf(this.arena, list);
+    words[dataAt(list)] = terms.length;
+    words.set(terms, dataAt(list) + 1);
+    return list;
+  }
+
+  private count(field: number, list: Ref, sign: 1 | -1): void {
+    const usage = this.usage[field];
+    if (list === NONE || usage === undefined) return;
+    const length = wordsOf(this.arena, list)[dataAt(list)] as number;
+    this.occurrences += sign * length;
+    usage.documents += sign;
+    usage.bytes += sign * (this.arena.capacity(list) + 4 * POSTING_WORDS * length);
+  }
+
+  private addTerm(name: string): Ref {
+    const term = this.byName.add(name);
+    try {
+      this.sorted.add(name, term);
+      this.listener?.added(name);
+    } catch (error) {
+      this.removeTerm(term);
+      throw error;
+    }
+    return term;
+  }
+
+  private removePosting(term: Ref, document: number, field: number): void {
+    const postings = this.postings.of(term);
+    postings.remove(document, field);
+    if (postings.size === 0) this.removeTerm(term);
+  }
+
+  private removeTerm(term: Ref): void {
+    const name = this.nameOf(term);
+    this.listener?.removed(name);
+    this.sorted.remove(name);
+    this.byName.remove(term);
+    this.removals++;
+  }
+
+  /** Adds the documents that have a term in one of these fields to a set. */
+  *collect(name: string, fields: readonly boolean[], into: DocumentSet, pace: Pace): Steps {
+    for (let next = 0; next >= 0; ) {
+      const term = this.byName.find(name);
+      next = term === NONE ? -1 : this.postings.of(term).collect(next, fields, into, pace);
+      if (next >= 0 || pace.isDue(Cost.lookup)) yield;
+    }
+  }
+
+  *free(): Steps {
+    for (const column of this.lists) yield* column.free();
+    yield* this.byName.free();
+    yield* this.sorted.free((term) => this.freePostings(term));
+  }
+
+  private *freePostings(term: Ref): Steps {
+    while (!this.postings.of(term).dropLastChunk()) yield;
+  }
+}

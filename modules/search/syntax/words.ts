@@ -1,0 +1,124 @@
+/** Reads the words of a request. Words, like all texts of this module, have one character per byte. */
+import { Refusal, refusal } from '../../../protocol/refusals/refusal.js';
+
+/** An error reply. Those of valkey-search have no code such as ERR: the first word takes its place. */
+export function failure(message: string): Refusal {
+  const blank = message.indexOf(' ');
+  return blank < 0
+    ? refusal(message, '')
+    : refusal(message.slice(0, blank), message.slice(blank + 1));
+}
+
+/** Runs `read`, and puts texts around the message of its refusal. */
+export function explained<T>(before: string, read: () => T, after = ''): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof Refusal ? failure(before + error.message + after) : error;
+  }
+}
+
+/** Runs `read`, which reads the value of the option `name`. */
+export function optionValue<T>(name: string, read: () => T): T {
+  return explained(`Error parsing value for the parameter \`${name}\` - `, read);
+}
+
+export const MAX_UINT32 = 2 ** 32 - 1;
+
+/** A whole number from 0 to `max`. */
+export function parseCount(word: string, max = 2 ** 64): number {
+  if (!/^\s*[+-]?\d+\s*$/.test(word)) throw failure(`\`${word}\` is not a valid numeric value`);
+  const count = Number(word);
+  if (count < 0 || count > max) throw failure(`\`${word}\` is outside acceptable bounds`);
+  return Math.abs(count);
+}
+
+/** @param rule - The sentence that states the limits. */
+export function checkRange(value: number, min: number, max: number, rule: string): void {
+  if (value < min) throw failure(`Invalid range: Value below minimum; ${rule}`);
+  if (value > max) throw failure(`Invalid range: Value above maximum; ${rule}`);
+}
+
+export function checkPositive(name: string, value: number, max: number): void {
+  const rule = `${name} must be a positive integer greater than 0 and cannot exceed ${max}.`;
+  checkRange(value, 1, max, rule);
+}
+
+export function unexpected(word: string): Refusal {
+  return failure(`Unexpected argument \`${word}\``);
+}
+
+const NOT_ASCII = /[\x80-\xff]/;
+
+export function isAscii(text: string): boolean {
+  return !NOT_ASCII.test(text);
+}
+
+/** Changes only ASCII letters: other characters are parts of UTF-8 sequences. */
+export function lowerAscii(text: string): string {
+  return isAscii(text) ? text.toLowerCase() : text.replace(/[A-Z]+/g, (run) => run.toLowerCase());
+}
+
+export function upperAscii(text: string): string {
+  return isAscii(text) ? text.toUpperCase() : text.replace(/[a-z]+/g, (run) => run.toUpperCase());
+}
+
+export function isBlank(code: number): boolean {
+  return code === 0x20 || (code >= 0x09 && code <= 0x0d);
+}
+
+/** Not `trim`, which also removes the byte 0xa0. */
+export function trimBlanks(text: string): string {
+  let [start, end] = [0, text.length];
+  while (start < end && isBlank(text.charCodeAt(start))) start++;
+  while (end > start && isBlank(text.charCodeAt(end - 1))) end--;
+  return text.slice(start, end);
+}
+
+export class Words {
+  private readonly words: readonly string[];
+  private at = 0;
+
+  constructor(words: readonly string[]) {
+    this.words = words;
+  }
+
+  get remaining(): number {
+    return this.words.length - this.at;
+  }
+
+  /** The next word in upper case, which is not consumed; empty at the end. */
+  get keyword(): string {
+    return upperAscii(this.words[this.at] ?? '');
+  }
+
+  next(): string {
+    const word = this.words[this.at];
+    if (word === undefined) throw failure('Missing argument');
+    this.at++;
+    return word;
+  }
+
+  /** Consumes the next word if it is this keyword. */
+  accept(keyword: string): boolean {
+    if (this.keyword !== keyword) return false;
+    this.at++;
+    return true;
+  }
+
+  count(max?: number): number {
+    return parseCount(this.next(), max);
+  }
+
+  choice<T extends string>(choices: readonly T[]): T {
+    const found = choices.find((one) => this.accept(one));
+    if (found === undefined) throw failure(`Unknown argument \`${this.next()}\``);
+    return found;
+  }
+
+  take(count: number): string[] {
+    if (count > this.remaining) throw failure('Missing argument');
+    this.at += count;
+    return this.words.slice(this.at - count, this.at);
+  }
+}

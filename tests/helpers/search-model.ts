@@ -1,0 +1,164 @@
+/** Random documents and queries for the search module, with what each query matches by brute force. */
+import type { Random } from '../../datatypes/random.js';
+import { oneOf } from './seeded.js';
+
+export const SCHEMA =
+  'SCHEMA a TEXT WITHSUFFIXTRIE b TEXT NOSTEM t TAG n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2'.split(
+    ' ',
+  );
+
+/** Words with one stem stand together. */
+const FAMILIES = [
+  'run runs running',
+  'city cities',
+  'index indexes indexing',
+  'form',
+  'from',
+  'farm',
+  'ring',
+  'x',
+].map((family) => family.split(' '));
+const WORDS = FAMILIES.flat();
+const TAGS = ['red', 'Red', 'green', 'grey', 'dark blue', 'a|b'];
+
+export type Document = Record<string, string>;
+
+export interface ModelQuery {
+  readonly text: string;
+  matches(document: Document): boolean;
+}
+
+const some = (random: Random, max: number, make) =>
+  Array.from({ length: 1 + random.int(max) }, make);
+
+/** Some of the fields. The number is at times none, and `rare` words come and go. */
+export function randomFields(random: Random): Document {
+  const word = () =>
+    random.int(20) === 0 ? `rare${random.int(40)}` : oneOf(random, [...WORDS, 'the']);
+  const text = () => some(random, 6, word).join(oneOf(random, [' ', ', ']));
+  const coordinates = Float32Array.of(random.int(200), random.int(200));
+  const all = Object.entries({
+    a: text(),
+    b: text().toUpperCase(),
+    t: some(random, 3, () => oneOf(random, TAGS)).join(' , '),
+    n: random.int(20) === 0 ? 'many' : String((random.int(200) - 100) / 4),
+    v: Buffer.from(coordinates.buffer).toString('latin1'),
+  });
+  return { other: 'x', ...Object.fromEntries(all.filter(() => random.int(5) > 0)) };
+}
+
+const wordsIn = (text = '') =>
+  text
+    .toLowerCase()
+    .split(/[ ,]+/)
+    .filter((word) => word !== 'the' && word !== '');
+
+function editDistance(a: string, b: string): number {
+  const rows = [];
+  for (let i = 0; i <= a.length; i++) {
+    rows[i] = [i];
+    for (let j = 1; j <= b.length; j++) {
+      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      rows[i][j] =
+        i === 0
+          ? j
+          : Math.min(
+              rows[i - 1][j] + 1,
+              rows[i][j - 1] + 1,
+              rows[i - 1][j - 1] + Number(a[i - 1] !== b[j - 1]),
+              isSwap ? rows[i - 2][j - 2] + 1 : Infinity,
+            );
+    }
+  }
+  return rows[a.length][b.length];
+}
+
+function textQuery(random: Random): ModelQuery {
+  const word = random.int(8) === 0 ? `rare${random.int(40)}` : oneOf(random, WORDS);
+  const [next, distance] = [oneOf(random, WORDS), 1 + random.int(2)];
+  const [start, end, marks] = [
+    word.slice(0, 1 + random.int(4)),
+    word.slice(-3),
+    '%'.repeat(distance),
+  ];
+  const family = FAMILIES.find((one) => one.includes(word)) ?? [word];
+  const near = new Map();
+  const isNear = (one) =>
+    near.get(one) ?? near.set(one, editDistance(one, word) <= distance).get(one);
+  const [text, fits] = oneOf(random, [
+    [word, (one, field) => (field === 'a' ? family.includes(one) : one === word)],
+    [`${start}*`, (one) => one.startsWith(start)],
+    [`*${end}`, (one, field) => field === 'a' && one.endsWith(end)],
+    [marks + word + marks, isNear],
+    [`"${word} ${next}"`, (one, _field, following) => one === word && following === next],
+  ]);
+  const only = oneOf(random, text.startsWith('*') ? ['', 'a'] : ['', 'a', 'b']);
+  const isIn = (document, field) =>
+    wordsIn(document[field]).some((one, i, all) => fits(one, field, all[i + 1]));
+  return {
+    text: only === '' ? text : `@${only}:${text}`,
+    matches: (document) => [...(only || 'ab')].some((field) => isIn(document, field)),
+  };
+}
+
+function tagQuery(random: Random): ModelQuery {
+  const wanted = some(random, 2, () => oneOf(random, [...TAGS, 'gr*', 'dark*']));
+  const fits = (tag) =>
+    wanted.some((one) =>
+      one.endsWith('*') ? tag.startsWith(one.slice(0, -1)) : tag === one.toLowerCase(),
+    );
+  return {
+    text: `@t:{${wanted.map((one) => one.replace('|', '\\|')).join(' | ')}}`,
+    matches: ({ t = '' }) => t.toLowerCase().split(' , ').some(fits),
+  };
+}
+
+function rangeQuery(random: Random): ModelQuery {
+  const min = random.int(6) === 0 ? -Infinity : random.int(50) - 25;
+  const max = random.int(6) === 0 ? Infinity : Math.max(min, -25) + oneOf(random, [0.25, 3, 30]);
+  const [isMinOpen, isMaxOpen] = [random.int(2) === 0, random.int(2) === 0];
+  const bound = (value, isOpen) => (isOpen ? '(' : '') + String(value).replace('Infinity', 'inf');
+  return {
+    text: `@n:[${bound(min, isMinOpen)} ${bound(max, isMaxOpen)}]`,
+    matches: ({ n }) => (isMinOpen ? +n > min : +n >= min) && (isMaxOpen ? +n < max : +n <= max),
+  };
+}
+
+export function randomQuery(random: Random, depth = 3): ModelQuery {
+  const kind = oneOf(random, depth === 0 ? ['term'] : ['term', 'and', 'and', 'or', 'not']);
+  if (kind === 'term') return oneOf(random, [textQuery, textQuery, tagQuery, rangeQuery])(random);
+  const first = randomQuery(random, depth - 1);
+  if (kind === 'not') return { text: `-(${first.text})`, matches: (one) => !first.matches(one) };
+  const all = [first, ...some(random, 2, () => randomQuery(random, depth - 1))];
+  return {
+    text: `(${all.map(({ text }) => text).join(kind === 'or' ? ' | ' : ' ')})`,
+    matches: (document) => all[kind === 'or' ? 'some' : 'every']((one) => one.matches(document)),
+  };
+}
+
+const ATOMS = ['@n', '@t', '@__key', '2', '-0.5', '1e308', '-inf', '"a b"', '"%F %j %c"', '$p'];
+const FUNCTIONS = {
+  abs: 1,
+  exists: 1,
+  upper: 1,
+  month: 1,
+  contains: 2,
+  timefmt: 2,
+  parsetime: 2,
+  substr: 3,
+  concat: 3,
+};
+
+/** An expression of FT.AGGREGATE, which needs the parameter `p`. */
+export function randomExpression(random: Random, depth = 3): string {
+  const inner = () => randomExpression(random, depth - 1);
+  const [name, count] = oneOf(random, Object.entries(FUNCTIONS));
+  const operator = oneOf(random, ['+', '-', '*', '/', '^', '<', '>=', '==', '&&', '||']);
+  const makers = [
+    () => oneOf(random, ATOMS),
+    () => `!(${inner()})`,
+    () => `${inner()} ${operator} ${inner()}`,
+    () => `${name}(${Array.from({ length: count }, inner).join(', ')})`,
+  ];
+  return makers[depth === 0 ? 0 : random.int(makers.length)]();
+}

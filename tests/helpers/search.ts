@@ -1,0 +1,25 @@
+/** A server with the search module, and its recordings. */
+import { readFileSync } from 'node:fs';
+import { brotliDecompressSync } from 'node:zlib';
+import type { Test } from 'tap';
+import { startWithModules } from './modules.js';
+
+export function startWithSearch(t: Test, options = {}) {
+  return startWithModules(t, { modules: ['json', 'search'], ...options });
+}
+
+/** The cases that were recorded from valkey-search 1.2.1. Each character of a string is one byte. */
+export function searchRecordings() {
+  const file = new URL('../../../tests/fixtures/modules/search.jsonl.br', import.meta.url);
+  const lines = brotliDecompressSync(readFileSync(file)).toString().trim().split('\n');
+  return lines.map((line) => JSON.parse(line));
+}
+
+/** Splits a line at blanks, but not within single quotes. */
+export function wordsOf(line: string): string[] {
+  return [...line.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
+}
+
+export function floats(...numbers: number[]): Buffer {
+  return Buffer.from(Float32Array.from(numbers).buffer);
+}
