@@ -10,7 +10,7 @@ import { EditDistance } from '../text/edit-distance.js';
 import type { AndFilter, Filter, TagFilter, WordFilter } from './filter.js';
 import { FIELD_STRIDE, nearSpans, type Span } from './proximity.js';
 
-const MAX_CACHED_TERMS = 4096;
+const MAX_CACHED_TERMS = 8192;
 
 /** By the number of a text field: whether a word is looked for in it. */
 export function searchedFields({ fields }: Vocabulary, { field, form }: WordFilter): boolean[] {
@@ -33,11 +33,18 @@ function wordTest({ analyzer }: Vocabulary, filter: WordFilter): (word: string) 
   return (word) => word === text || word === stem || analyzer.indexedStem(word) === stem;
 }
 
+/** The bytes that a fitting word can begin with; null for any. A stem keeps the first, unless that is an apostrophe. */
+function initialsOf({ form, text }: WordFilter): number[] | null {
+  if (form === 'suffix' || form === 'fuzzy') return null;
+  return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
+}
+
 class WordMatcher {
   private readonly vocabulary: Vocabulary;
   private readonly filter: WordFilter;
   private readonly fields: readonly boolean[];
   private readonly test: (word: string) => boolean;
+  private readonly initials: readonly number[] | null;
   private readonly cache = new Map<Ref, boolean>();
   private removals = 0;
 
@@ -45,6 +52,7 @@ class WordMatcher {
     this.vocabulary = vocabulary;
     this.filter = filter;
     this.fields = searchedFields(vocabulary, filter);
+    this.initials = initialsOf(filter);
     this.test = wordTest(vocabulary, filter);
   }
 
@@ -70,7 +78,11 @@ class WordMatcher {
   }
 
   private fits(term: Ref): boolean {
-    const fits = this.cache.get(term) ?? this.test(this.vocabulary.terms.nameOf(term));
+    const { terms } = this.vocabulary;
+    if (this.initials?.includes(terms.firstByteOf(term)) === false) return false;
+    const known = this.cache.get(term);
+    if (known !== undefined) return known;
+    const fits = this.test(terms.nameOf(term));
     this.cache.set(term, fits);
     return fits;
   }

@@ -35,6 +35,10 @@ export function nameOf(arena: Arena, block: Ref): string {
   return toLatin1(arena.bytes[block >>> 16] as Uint8Array, start, start + lengthOf(arena, block));
 }
 
+export function firstByteOf(arena: Arena, block: Ref): number {
+  return (arena.bytes[block >>> 16] as Uint8Array)[startOf(block)] as number;
+}
+
 /** The name in place: valid until the block is freed. */
 export function nameBytes(arena: Arena, block: Ref): Uint8Array {
   const start = startOf(block);

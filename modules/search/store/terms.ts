@@ -10,7 +10,7 @@ import type { Arena, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
 import { Column } from './column.js';
 import type { DocumentSet } from './document-set.js';
-import { dataAt, NameTable, nameOf, SortedNames, wordsOf } from './names.js';
+import { dataAt, firstByteOf, NameTable, nameOf, SortedNames, wordsOf } from './names.js';
 import { Cost, type Pace, type Steps } from './pace.js';
 
 const POSTING_WORDS = 2;
@@ -114,6 +114,10 @@ export class Terms {
 
   nameOf(term: Ref): string {
     return nameOf(this.arena, term);
+  }
+
+  firstByteOf(term: Ref): number {
+    return firstByteOf(this.arena, term);
   }
 
   /** The number of postings of a term. */
