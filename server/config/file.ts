@@ -98,7 +98,7 @@ const UNBALANCED = 'Unbalanced quotes in configuration line';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
 /** What `bundle` stands for: the words after `loadmodule` for each built-in module. */
-const BUNDLE = [['json'], ['bloom']];
+const BUNDLE = [['json'], ['bloom'], ['search']];
 
 /** Parameters of older versions, each with one value: accepted and ignored. */
 const OBSOLETE = [
