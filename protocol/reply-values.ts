@@ -148,6 +148,7 @@ export class ValueWriter extends ReplyBuffer {
       buffer[at] = Mark.double;
       return this.endLine(writeDouble(value, buffer, at + 1));
     }
+    if (Number.isSafeInteger(value) && value !== 0) return this.bulkInteger(value);
     // The header needs the length. So the text is written further on first, and then copied.
     const start = at + MAX_HEADER_BYTES + MAX_DOUBLE;
     this.shortBulk(this.view, start, writeDouble(value, buffer, start) - start);

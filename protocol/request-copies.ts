@@ -12,6 +12,8 @@ const MAX_SPARE_ARGUMENTS = 16;
 /** Copies short requests into shared chunks, which saves a buffer and a view for each. */
 export class RequestCopies {
   private chunk = new GrowingBytes(CHUNK_BYTES);
+  /** The copies in the chunk that are not released. Without any, it is used again from its start. */
+  private inChunk = 0;
   /** To make the two arrays of a request takes longer than to run most commands. */
   private readonly spare: Request[] = [];
 
@@ -19,7 +21,11 @@ export class RequestCopies {
   copy(request: Request): Request {
     const { spanBytes } = request;
     if (spanBytes === 0 || spanBytes > MAX_SHARED_BYTES) return request.copy();
-    if (this.chunk.used + spanBytes > CHUNK_BYTES) this.chunk = new GrowingBytes(CHUNK_BYTES);
+    if (this.chunk.used + spanBytes > CHUNK_BYTES) {
+      this.chunk = new GrowingBytes(CHUNK_BYTES);
+      this.inChunk = 0;
+    }
+    this.inChunk++;
     const { bytes, used } = this.chunk;
     const from = request.starts[0] as number;
     this.chunk.copy(request.bytes, from, from + spanBytes);
@@ -28,6 +34,7 @@ export class RequestCopies {
 
   /** Takes back a copy that nothing refers to any more. */
   release(copy: Request): void {
+    if (copy.bytes === this.chunk.bytes && --this.inChunk === 0) this.chunk.used = 0;
     if (this.spare.length === MAX_SPARE || copy.starts.length > MAX_SPARE_ARGUMENTS) return;
     copy.clear();
     this.spare.push(copy);

@@ -376,13 +376,34 @@ export function replyElements(
   back: boolean,
 ): void {
   call.reply.array(count);
-  const cursor = listsOf(call.keyspace).open(ref);
+  const lists = listsOf(call.keyspace);
+  if (call.keyspace.entries.encoding(ref) === Encoding.listpack) {
+    return replyPacked(call, lists.packed(ref), first, count, back);
+  }
+  const cursor = lists.open(ref);
   cursor.moveTo(first);
   for (let i = 0; i < count; i++) {
     if (i > 0) cursor.step(back);
     replyElement(call, cursor);
   }
   cursor.close();
+}
+
+function replyPacked(
+  { reply }: Call,
+  listpack: Listpack,
+  first: number,
+  count: number,
+  back: boolean,
+): void {
+  let p = listpack.seek(first);
+  for (let i = 0; i < count; i++) {
+    listpack.readText(p);
+    const { source, start, end } = listpack;
+    if (listpack.isInteger) reply.bulk(source, start, end);
+    else reply.bulkFrom(listpack.block, source, start, end);
+    p = back ? listpack.previous(p) : listpack.next(p);
+  }
 }
 
 /** Replies with the element at the cursor. */

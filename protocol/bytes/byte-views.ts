@@ -111,6 +111,10 @@ export function copyWords(
   toAt: number,
   length: number,
 ): void {
+  if (length < 4) {
+    for (let i = 0; i < length; i++) to.setUint8(toAt + i, from.getUint8(fromAt + i));
+    return;
+  }
   let i = 0;
   // Four words a turn: most of a turn's time is its count and its branch.
   for (const whole = length - 15; i < whole; i += 16) {
@@ -119,10 +123,10 @@ export function copyWords(
     to.setInt32(toAt + i + 8, from.getInt32(fromAt + i + 8, true), true);
     to.setInt32(toAt + i + 12, from.getInt32(fromAt + i + 12, true), true);
   }
-  for (const whole = length - 3; i < whole; i += 4) {
-    to.setInt32(toAt + i, from.getInt32(fromAt + i, true), true);
-  }
-  for (; i < length; i++) to.setUint8(toAt + i, from.getUint8(fromAt + i));
+  // The last word may overlap the one before it.
+  const last = length - 4;
+  for (; i < last; i += 4) to.setInt32(toAt + i, from.getInt32(fromAt + i, true), true);
+  to.setInt32(toAt + last, from.getInt32(fromAt + last, true), true);
 }
 
 /** Whether two ranges of `length` bytes are equal. */
@@ -133,6 +137,12 @@ export function equalWords(
   otherAt: number,
   length: number,
 ): boolean {
+  if (length < 4) {
+    for (let i = 0; i < length; i++) {
+      if (one.getUint8(at + i) !== other.getUint8(otherAt + i)) return false;
+    }
+    return true;
+  }
   let i = 0;
   // Four words a turn, as in `copyWords`.
   for (const whole = length - 15; i < whole; i += 16) {
@@ -143,11 +153,9 @@ export function equalWords(
       (one.getInt32(at + i + 12, true) ^ other.getInt32(otherAt + i + 12, true));
     if (difference !== 0) return false;
   }
-  for (const whole = length - 3; i < whole; i += 4) {
+  const last = length - 4;
+  for (; i < last; i += 4) {
     if (one.getInt32(at + i, true) !== other.getInt32(otherAt + i, true)) return false;
   }
-  for (; i < length; i++) {
-    if (one.getUint8(at + i) !== other.getUint8(otherAt + i)) return false;
-  }
-  return true;
+  return one.getInt32(at + last, true) === other.getInt32(otherAt + last, true);
 }

@@ -100,15 +100,17 @@ export function isSpace(byte: number): boolean {
 
 const BILLION = 1_000_000_000;
 
-/** Number of digits of an integer from 0 to below 2^31. */
+const POWERS_OF_TEN = Int32Array.from({ length: 10 }, (_, i) => 10 ** i);
+
+/**
+ * Number of digits of an integer from 0 to below 2^31, from the number of its bits: 1233 / 4096 is about log10(2).
+ * Source: Warren, "Hacker's Delight", 11-4.
+ */
 function digitsOf(value: number): number {
-  if (value < 10_000) {
-    if (value < 100) return value < 10 ? 1 : 2;
-    return value < 1000 ? 3 : 4;
-  }
-  if (value < 1_000_000) return value < 100_000 ? 5 : 6;
-  if (value < 100_000_000) return value < 10_000_000 ? 7 : 8;
-  return value < BILLION ? 9 : 10;
+  // As 1, zero has a digit. No other number gets more by it.
+  const odd = value | 1;
+  const estimate = ((32 - Math.clz32(odd)) * 1233) >> 12;
+  return estimate + Number(odd >= (POWERS_OF_TEN[estimate] as number));
 }
 
 /** Number of bytes that `writeInteger` needs for a safe integer. */

@@ -130,7 +130,8 @@ export class ScriptCache {
     const slot = length & (RECENT_SLOTS - 1);
     const recent = this.recent[slot];
     if (
-      recent?.script.body.length === length &&
+      recent &&
+      recent.script.body.length === length &&
       equalWords(recent.body, 0, this.views.of(bytes), start, length)
     ) {
       if (!recent.script.isPinned) this.fromEval.get(recent.script.sha);

@@ -1,6 +1,8 @@
 /** Copies of requests stay valid when the buffer they were read into is reused, and share memory. */
+
 import fc from 'fast-check';
 import t from 'tap';
+import { Random } from '../../datatypes/random.js';
 import { Request } from '../../protocol/request.js';
 import { RequestCopies } from '../../protocol/request-copies.js';
 
@@ -37,4 +39,27 @@ t.test('the memory of a copy is that of its arguments, not of the shared chunk',
   copies.copy(Request.of(['SET', 'k', 'value']));
   t.equal(copies.copy(Request.of(['GET', 'key'])).spanBytes, 6);
   t.equal(copies.copy(new Request()).spanBytes, 0);
+});
+
+t.test('a copy stays as it is while others are released and their memory is reused', async (t) => {
+  const random = new Random(1);
+  const copies = new RequestCopies();
+  const live = [];
+  for (let step = 0; step < 5000; step++) {
+    if (live.length > 0 && random.int(5) < 3) {
+      const [{ copy, words }] = live.splice(random.int(live.length), 1);
+      const kept = Array.from({ length: copy.argc }, (_, i) => `${Buffer.from(copy.argument(i))}`);
+      if (kept.join() !== words.join()) return t.fail(`the copy of ${words[0]} has changed`);
+      copies.release(copy);
+    } else {
+      const words = Array.from({ length: 1 + random.int(24) }, () => random.hex(random.int(90)));
+      live.push({ words, copy: copies.copy(Request.of(words)) });
+    }
+  }
+  const fresh = new RequestCopies();
+  const get = Request.of(['GET', 'k']);
+  const copy = fresh.copy(get);
+  fresh.release(copy);
+  t.equal(fresh.copy(get), copy, 'the object is reused');
+  t.equal(copy.starts[0], 0, 'and so is the chunk');
 });

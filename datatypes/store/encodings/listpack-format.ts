@@ -20,9 +20,8 @@ export const MAX_INTEGER = 20;
 export const STRING6 = 0x80;
 /** The first bytes of other types, as far as they have no length in them. */
 export const LONG_STRING = 0xf0;
+/** Integers of 24 and 32 bits have the two bytes between these. */
 export const INT16 = 0xf1;
-export const INT24 = 0xf2;
-export const INT32 = 0xf3;
 export const INT64 = 0xf4;
 
 /** The size of the back length of an element of `size` bytes. */
@@ -53,45 +52,42 @@ export function writeBackLength(bytes: Uint8Array, at: number, size: number): vo
   }
 }
 
-/** The size of the element at `at`, without its back length; 0 if its first byte is invalid. */
-export function sizeAt(bytes: Uint8Array, at: number): number {
-  const first = bytes[at]!;
+/**
+ * The size of an element without its back length, by its first byte; 0 if that is invalid, or does not tell.
+ *
+ * Tables stand where branches would: V8 throws away compiled code each time a branch is first taken, as when a counter
+ * outgrows 13, 16 and then 24 bits.
+ */
+const SIZES = Uint8Array.from({ length: 256 }, (_, first) => {
   if (first < 0x80) return 1;
   if (first < 0xc0) return 1 + (first & 0x3f);
   if (first < 0xe0) return 2;
-  if (first < 0xf0) return 2 + (((first & 0xf) << 8) | bytes[at + 1]!);
-  switch (first) {
-    case LONG_STRING:
-      return (
-        5 +
-        bytes[at + 1]! +
-        bytes[at + 2]! * 0x100 +
-        bytes[at + 3]! * 0x1_0000 +
-        bytes[at + 4]! * 0x100_0000
-      );
-    case INT16:
-      return 3;
-    case INT24:
-      return 4;
-    case INT32:
-      return 5;
-    case INT64:
-      return 9;
-    default:
-      return 0;
-  }
+  if (first === INT64) return 9;
+  return first >= INT16 && first < INT64 ? first - INT16 + 3 : 0;
+});
+
+/** The size of the element at `at`, without its back length; 0 if its first byte is invalid. */
+export function sizeAt(bytes: Uint8Array, at: number): number {
+  const size = SIZES[bytes[at]!]!;
+  return size === 0 ? textSizeAt(bytes, at) : size;
 }
 
-/**
- * The size, with its back length, of an element whose first byte is below 0xc0: an integer up to 127 or a short string.
- */
-export const shortStep = (first: number) => (first < STRING6 ? 2 : 2 + (first & 0x3f));
+/** The size of the valid element at `at`, with its back length. */
+export function stepAt(bytes: Uint8Array, at: number): number {
+  const short = SIZES[bytes[at]!]!;
+  if (short !== 0) return short + 1;
+  const size = textSizeAt(bytes, at);
+  return size + backLengthBytes(size);
+}
 
-/** The same for a string of 64 to 4095 bytes, by its first two bytes. */
-export const mediumStep = (first: number, second: number) => {
-  const size = 2 + (((first & 0xf) << 8) | second);
-  return size < 128 ? size + 1 : size + 2;
-};
+/** As `sizeAt`, for a string of 64 bytes or more. */
+function textSizeAt(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!;
+  if (first < LONG_STRING) return 2 + (((first & 0xf) << 8) | bytes[at + 1]!);
+  if (first !== LONG_STRING) return 0;
+  const low = bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16);
+  return 5 + low + bytes[at + 4]! * 0x100_0000;
+}
 
 /** Whether an element with this first byte is a string. */
 export const isText = (first: number) =>
@@ -111,12 +107,18 @@ export const Form = {
 } as const;
 export type Form = (typeof Form)[keyof typeof Form];
 
+/** The form of a 32-bit integer, by the number of its bits without the sign. */
+const FORMS_BY_BITS = Uint8Array.from({ length: 32 }, (_, bits) => {
+  if (bits < 13) return Form.int13;
+  if (bits < 16) return Form.int16;
+  return bits < 24 ? Form.int24 : Form.int32;
+});
+
 export function formOfInteger(value: number): Form {
-  if (value >= 0 && value <= 127) return Form.int7;
-  if (value >= -4096 && value <= 4095) return Form.int13;
-  if (value >= -32_768 && value <= 32_767) return Form.int16;
-  if (value >= -8_388_608 && value <= 8_388_607) return Form.int24;
-  return value >= -2_147_483_648 && value <= 2_147_483_647 ? Form.int32 : Form.int64;
+  const word = value | 0;
+  if (word !== value) return Form.int64;
+  if (word >>> 7 === 0) return Form.int7;
+  return FORMS_BY_BITS[32 - Math.clz32(word ^ (word >> 31))] as Form;
 }
 
 /** The size of an integer by form, or of what comes before a string's bytes; without the back length. */

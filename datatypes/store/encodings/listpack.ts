@@ -29,16 +29,12 @@ import {
   formOfInteger,
   HEADER_BYTES,
   INT16,
-  INT24,
-  INT32,
   INT64,
   isText,
   LONG_STRING,
   MAX_INTEGER,
-  mediumStep,
   STRING6,
-  shortStep,
-  sizeAt,
+  stepAt,
   UNCOUNTED,
   writeBackLength,
 } from './listpack-format.js';
@@ -112,8 +108,7 @@ export class Listpack extends PackedContents {
 
   /** The position of the element after `p`; 0 when `p` is the last. */
   next(p: number): number {
-    const first = this.bytes[this.base + p]!;
-    const next = p + (first < 0xc0 ? shortStep(first) : this.sizeOf(p));
+    const next = p + this.sizeOf(p);
     return this.bytes[this.base + next] === END ? 0 : next;
   }
 
@@ -169,12 +164,10 @@ export class Listpack extends PackedContents {
       this.string(at + 2, ((first & 0xf) << 8) | bytes[at + 1]!);
     } else if (first === LONG_STRING) {
       this.string(at + 5, view.getUint32(at + 1, true));
-    } else if (first === INT16) {
-      this.integer = view.getInt16(at + 1, true);
-    } else if (first === INT24) {
-      this.integer = view.getUint16(at + 1, true) | (view.getInt8(at + 3) << 16);
-    } else if (first === INT32) {
-      this.integer = view.getInt32(at + 1, true);
+    } else if (first < INT64) {
+      // The word that ends with the integer's 2, 3 or 4 bytes. The bytes before them are shifted out.
+      const unused = INT64 - 1 - first;
+      this.integer = view.getInt32(at + 1 - unused, true) >> (8 * unused);
     } else {
       this.integer = view.getInt32(at + 5, true) * TWO_32 + view.getUint32(at + 1, true);
     }
@@ -291,10 +284,7 @@ export class Listpack extends PackedContents {
           return at - base;
         }
       }
-      if (first < 0xc0) at += shortStep(first);
-      else
-        at +=
-          first >= 0xe0 && first < 0xf0 ? mediumStep(first, own[at + 1]!) : this.sizeOf(at - base);
+      at += stepAt(own, at);
     }
     return 0;
   }
@@ -313,8 +303,7 @@ export class Listpack extends PackedContents {
 
   /** The size of the element at `p`, with its back length. */
   private sizeOf(p: number): number {
-    const size = sizeAt(this.bytes, this.base + p);
-    return size + backLengthBytes(size);
+    return stepAt(this.bytes, this.base + p);
   }
 
   /** Chooses the form in which a string is stored: sets `form`, and `value` and `big` if it is an integer. */
@@ -455,17 +444,10 @@ export class Listpack extends PackedContents {
         view.setUint16(at, 0xc000 | (value & 0x1fff));
         return;
       case Form.int16:
-        view.setUint8(at, INT16);
-        view.setInt16(at + 1, value, true);
-        return;
       case Form.int24:
-        view.setUint8(at, INT24);
-        view.setUint16(at + 1, value & 0xffff, true);
-        view.setInt8(at + 3, value >> 16);
-        return;
       case Form.int32:
-        view.setUint8(at, INT32);
-        view.setInt32(at + 1, value, true);
+        view.setUint8(at, INT16 + this.form - Form.int16);
+        for (let i = 1; i < FORM_BYTES[this.form]; i++) view.setUint8(at + i, value >> (8 * i - 8));
         return;
       case Form.int64:
         view.setUint8(at, INT64);
