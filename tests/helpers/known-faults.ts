@@ -1,6 +1,6 @@
 /**
- * Faults of Valkey 9.1.2 that later versions have fixed, as far as random requests meet them. This server behaves as the
- * later versions do. tests/differential/known-faults.test.ts shows each fault, and the right behaviour.
+ * Faults of Valkey 9.1.2 that this server does not have, as far as random requests meet them.
+ * tests/differential/known-faults.test.ts shows those that later versions have fixed, and the right behaviour.
  */
 
 type Words = readonly string[];

@@ -26,63 +26,87 @@ function both(...undos: Undo[]): Undo {
   };
 }
 
-export const REGRESSIONS: Readonly<Record<string, () => Undo>> = {
-  'clients are served before the data is loaded': () =>
-    replace(DatasetGate, () => ({
-      get isLoading() {
-        return this.load === 'blocking';
-      },
-    })),
+interface Regression {
+  readonly when: string;
+  /** A seed that shows it. The search begins there, and goes on if the steps have changed. */
+  readonly seed: number;
+  putBack(): Undo;
+}
 
-  'a full sync replaces the data during the final save': () =>
-    replace(DatasetGate, () => ({ stop() {} })),
-
-  'a snapshot gets a stamp that entries still have': () =>
-    both(
-      replace(Stamps, () => ({
-        take({ entries }) {
-          entries.newStamp = (entries.newStamp + 1) % STAMPS;
-          return entries.newStamp;
+export const REGRESSIONS: readonly Regression[] = [
+  {
+    when: 'clients are served before the data is loaded',
+    seed: 1,
+    putBack: () =>
+      replace(DatasetGate, () => ({
+        get isLoading() {
+          return this.load === 'blocking';
         },
       })),
-      // Without the count of keys, too: only the files show the fault.
-      replace(Snapshot, (original) => ({
-        end() {
-          for (const table of this.tables) table.written = table.owed;
-          original.end.call(this);
-        },
-      })),
-    ),
-
-  'HSETEX propagates an HDEL without fields': () =>
-    replace(ServerEffects, (original) => ({
-      end(request, dirtyBefore) {
-        const isHsetex = Buffer.from(request.argument(0)).toString().toLowerCase() === 'hsetex';
-        const isEmpty = this.isReplaced && this.dirty > dirtyBefore && !this.hasPendingWrites;
-        if (isHsetex && isEmpty) this.propagateAs(['HDEL', request.argument(1)]);
-        original.end.call(this, request, dirtyBefore);
-      },
-    })),
-
-  'COPY drops the fields that have expired by the clock of the replay': () => {
-    // A table has no clock, so the one of the command that runs stands in.
-    let nowMs = 0;
-    return both(
-      replace(ServerEffects, (original) => ({
-        begin(database) {
-          nowMs = this.lifecycle.server.context.clock.now();
-          original.begin.call(this, database);
-        },
-      })),
-      replace(FieldTable, (original) => ({
-        addCopy(hash, from, ref) {
-          const atMs = from.expireAtMs(ref);
-          if (atMs < 0 || atMs >= nowMs) original.addCopy.call(this, hash, from, ref);
-        },
-      })),
-    );
   },
-
-  'a failed propagation does not reach the replicas': () =>
-    replace(Replication, () => ({ changeLost() {} })),
-};
+  {
+    when: 'a full sync replaces the data during the final save',
+    seed: 5,
+    putBack: () => replace(DatasetGate, () => ({ stop() {} })),
+  },
+  {
+    when: 'a snapshot gets a stamp that entries still have',
+    seed: 18,
+    putBack: () =>
+      both(
+        replace(Stamps, () => ({
+          take({ entries }) {
+            entries.newStamp = (entries.newStamp + 1) % STAMPS;
+            return entries.newStamp;
+          },
+        })),
+        // Without the count of keys, too: only the files show the fault.
+        replace(Snapshot, (original) => ({
+          end() {
+            for (const table of this.tables) table.written = table.owed;
+            original.end.call(this);
+          },
+        })),
+      ),
+  },
+  {
+    when: 'HSETEX propagates an HDEL without fields',
+    seed: 17,
+    putBack: () =>
+      replace(ServerEffects, (original) => ({
+        end(request, dirtyBefore) {
+          const isHsetex = Buffer.from(request.argument(0)).toString().toLowerCase() === 'hsetex';
+          const isEmpty = this.isReplaced && this.dirty > dirtyBefore && !this.hasPendingWrites;
+          if (isHsetex && isEmpty) this.propagateAs(['HDEL', request.argument(1)]);
+          original.end.call(this, request, dirtyBefore);
+        },
+      })),
+  },
+  {
+    when: 'COPY drops the fields that have expired by the clock of the replay',
+    seed: 28,
+    putBack: () => {
+      // A table has no clock, so the one of the command that runs stands in.
+      let nowMs = 0;
+      return both(
+        replace(ServerEffects, (original) => ({
+          begin(database) {
+            nowMs = this.lifecycle.server.context.clock.now();
+            original.begin.call(this, database);
+          },
+        })),
+        replace(FieldTable, (original) => ({
+          addCopy(hash, from, ref) {
+            const atMs = from.expireAtMs(ref);
+            if (atMs < 0 || atMs >= nowMs) original.addCopy.call(this, hash, from, ref);
+          },
+        })),
+      );
+    },
+  },
+  {
+    when: 'a failed propagation does not reach the replicas',
+    seed: 5,
+    putBack: () => replace(Replication, () => ({ changeLost() {} })),
+  },
+];

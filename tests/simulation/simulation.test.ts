@@ -12,8 +12,6 @@ import { runTrial } from './trial.js';
 
 const SEEDS = runSize(3, 30);
 const MAX_SEEDS_TO_FIND = 60;
-/** The first seed that shows each of REGRESSIONS. The search begins there, and goes on if the steps have changed. */
-const FIRST_SEEDS = [1, 5, 18, 17, 28, 5];
 
 t.setTimeout(1_800_000);
 
@@ -62,11 +60,11 @@ t.test('the generator makes each write command succeed with each of its options'
   t.same(missing, []);
 });
 
-for (const [i, [name, putBack]] of Object.entries(REGRESSIONS).entries()) {
-  t.test(`it finds the fault again when ${name}`, LONG_RUN_ONLY, async (t) => {
+for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {
+  t.test(`it finds the fault again when ${when}`, LONG_RUN_ONLY, async (t) => {
     t.setTimeout(0);
     t.teardown(putBack());
-    let seed = FIRST_SEEDS[i] - 1;
+    let seed = firstSeed - 1;
     const last = seed + MAX_SEEDS_TO_FIND;
     let fault: string | null = null;
     while (fault === null && seed < last) ({ fault } = await runTrial(++seed));

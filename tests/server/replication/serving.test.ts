@@ -197,8 +197,7 @@ t.test('SHUTDOWN NOW sends replicas what is left of the stream', async (t) => {
       ['SHUTDOWN', 'NOW'],
     ])
     .catch(() => {});
-  await replica.until(/last/);
-  t.pass();
+  await t.resolves(replica.until(/last/), 'the replica gets the last write');
 });
 
 t.test('REPLCONF, PSYNC and WAIT check their arguments as the real server does', async (t) => {
