@@ -39,16 +39,27 @@ export interface ModuleCluster {
   soon(work: () => void): void;
   /** Sends a change that no command has made to replicas and the AOF. Words are byte strings. */
   propagate(database: Database, words: readonly string[]): void;
+  /** Deletes a key as DEL does, outside any command. */
+  deleteKey(database: Database, key: string): void;
   /** What the module has saved beside `nodes.conf`; empty if nothing. Only once the node is in its cluster. */
   load(): string;
   /** Saves in the background. `done` is also called after a failure, which is logged. */
   save(text: () => string, done: () => void): void;
 }
 
+/**
+ * The rights that the caller of a request has at this node.
+ *
+ * @param command - In lower case.
+ * @throws {Refusal} When the request has no caller, or none that could log in here.
+ * @internal
+ */
+export type CallerFor = (command: string, database: number) => Caller;
+
 /** A module, as its cluster sees it. @internal */
 export interface ModulePeer {
   /** Returns the parts of an answer, each of which should be short. May throw a refusal. */
-  answer(body: string, caller: Caller | null): Steps<readonly string[]>;
+  answer(body: string, callerFor: CallerFor): Steps<readonly string[]>;
   /** Nodes, slots, roles or sessions may have changed. Also called ten times a second. */
   changed(): void;
   /** Equal on nodes that agree; null while this one has yet to carry something out. A test waits for that. */

@@ -181,6 +181,13 @@ export class BlockedClients implements DatabaseListener {
       if (blocked === null || (client.options.readonlyMode && !blocked.entry.isWrite)) continue;
       // A CLUSTER command that causes the role change waits for its completion.
       if (blocked.entry.command.spec.group === 'cluster') continue;
+      // A module's read goes on in any role.
+      if (
+        blocked.entry.command.spec.group === 'module' &&
+        blocked.isAcknowledged !== null &&
+        !blocked.entry.isWrite
+      )
+        continue;
       const redirected = blocked.isAcknowledged === null ? redirect(blocked) : null;
       const error = redirected ?? UNBLOCKED_BY_ROLE;
       blocked.entry.rejectedCalls++;

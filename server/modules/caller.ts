@@ -8,8 +8,8 @@ import type { CommandEntry } from '../command-table/table.js';
 export class UserCaller implements Caller {
   /** Null for the server itself, its primary and the AOF, which may do everything. */
   readonly user: User | null;
-  readonly entry: CommandEntry;
-  readonly database: number;
+  private readonly entry: CommandEntry;
+  private readonly database: number;
 
   constructor(user: User | null, entry: CommandEntry, database: number) {
     this.user = user;

@@ -8,50 +8,36 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { NOT_A_USER_OF_PEER } from '../../protocol/refusals/acl.js';
 import type { Acl } from '../acl/acl.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';
-import type { CommandTable } from '../command-table/table.js';
-import { UserCaller } from './caller.js';
 
 export interface Credentials {
   readonly user: string;
   /** The caller is the server itself: `server.call` in a test. Where the bus is not trusted, it is the default user. */
   readonly isServer: boolean;
-  readonly command: string;
-  readonly database: number;
   readonly proofs: readonly string[];
-}
-
-export interface CredentialParts {
-  readonly acl: Acl;
-  readonly commands: CommandTable;
 }
 
 /** What the bus says of the other end: nothing, that it has a certificate, or that it is in this process. */
 export type BusTrust = 'none' | 'tls' | 'process';
 
 /** @param subject - The receiver's ID and the request. */
-export function credentialsOf(
-  { acl }: CredentialParts,
-  { database, entry, user }: UserCaller,
-  subject: string,
-): Credentials {
+export function credentialsOf(acl: Acl, user: User | null, subject: string): Credentials {
   const { name = DEFAULT_USER, passwords = [] } = user ?? acl.users.get(DEFAULT_USER) ?? {};
   const proofs = passwords.map((hash) => proofOf(hash, name, subject));
-  return { user: name, isServer: user === null, command: entry.fullName, database, proofs };
+  return { user: name, isServer: user === null, proofs };
 }
 
-/** @throws {Refusal} When the user could not log in at this node, or may not run the command. */
-export function callerFrom(
-  { acl, commands }: CredentialParts,
-  credentials: Credentials,
+/** Null for the server itself. @throws {Refusal} When the user could not log in at this node. */
+export function userOf(
+  acl: Acl,
+  credentials: Credentials | undefined,
   subject: string,
   trust: BusTrust,
-): UserCaller {
-  const { database, isServer } = credentials;
-  const entry = commands.originals.get(credentials.command.toLowerCase());
-  const user = isServer && trust === 'process' ? null : acl.users.get(credentials.user);
-  if (entry === undefined || user === undefined) throw NOT_A_USER_OF_PEER;
-  if (user !== null && !isProven(user, credentials, subject, trust)) throw NOT_A_USER_OF_PEER;
-  return new UserCaller(user, entry, database);
+): User | null {
+  if (credentials === undefined) throw NOT_A_USER_OF_PEER;
+  if (credentials.isServer && trust === 'process') return null;
+  const user = acl.users.get(credentials.user);
+  if (user === undefined || !isProven(user, credentials, subject, trust)) throw NOT_A_USER_OF_PEER;
+  return user;
 }
 
 function isProven(user: User, { proofs }: Credentials, subject: string, trust: BusTrust): boolean {

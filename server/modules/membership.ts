@@ -3,16 +3,18 @@ import type { ClusterNode, Link } from '../../cluster/node.js';
 import type { Packet } from '../../cluster/packet.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { runSoon } from '../../datatypes/clock.js';
+import { EventClass } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
+import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import type { ModuleCluster, ModulePeer, PeerOutcome, PeerRequest } from '../../modules/peers.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import type { ServerContext } from '../context/context.js';
-import type { CredentialParts } from './credentials.js';
 import { PeerFile } from './peer-file.js';
-import { PeerRequests } from './peer-requests.js';
+import { type PeerParts, PeerRequests } from './peer-requests.js';
 import { afterEitherTime, type Scheduler } from './scheduler.js';
 
-export interface MemberParts extends CredentialParts {
+export interface MemberParts extends Pick<PeerParts, 'acl' | 'commands'> {
   readonly cluster: ServerCluster | null;
 }
 
@@ -77,6 +79,15 @@ export class ClusterMembership implements ModuleCluster {
     effects.propagateBefore(database, words);
     // For save points. Within a command it would have that propagated too.
     if (effects.isIdle) effects.dirty++;
+  }
+
+  deleteKey(database: Database, name: string): void {
+    const { effects } = this.context;
+    const key = latin1(name);
+    if (!database.delete(key, 0, key.length, RemovalReason.deleted)) return;
+    effects.changed(database, key, 1);
+    effects.notify(database, EventClass.generic, 'del', key);
+    effects.propagateBefore(database, ['DEL', key]);
   }
 
   load(): string {

@@ -16,16 +16,12 @@ import type { ModulePeer, PeerOutcome, PeerRequest } from '../../modules/peers.j
 import type { Steps } from '../../modules/work.js';
 import { bufferOver } from '../../protocol/bytes/bytes.js';
 import { refusal } from '../../protocol/refusals/refusal.js';
+import type { Acl } from '../acl/acl.js';
 import type { ServerCluster } from '../cluster/cluster.js';
+import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import type { UserCaller } from './caller.js';
-import {
-  type BusTrust,
-  type CredentialParts,
-  type Credentials,
-  callerFrom,
-  credentialsOf,
-} from './credentials.js';
+import { UserCaller } from './caller.js';
+import { type BusTrust, type Credentials, credentialsOf, userOf } from './credentials.js';
 import { afterEitherTime, type Scheduler } from './scheduler.js';
 
 /** An answer is any number of `part`, then `end`; or one `refusal`; or one `absence`, with the reason. */
@@ -56,7 +52,9 @@ interface Pending {
   timer: Timer;
 }
 
-export interface PeerParts extends CredentialParts {
+export interface PeerParts {
+  readonly acl: Acl;
+  readonly commands: CommandTable;
   readonly cluster: ServerCluster;
   readonly scheduler: Scheduler;
 }
@@ -172,7 +170,7 @@ export class PeerRequests {
   private sendRequest(pending: Pending): void {
     const { body, caller, timeoutMs } = pending.request;
     const credentials =
-      caller && credentialsOf(this.parts, caller as UserCaller, pending.node.id + body);
+      caller && credentialsOf(this.parts.acl, (caller as UserCaller).user, pending.node.id + body);
     const head = JSON.stringify({ timeoutMs, credentials });
     pending.isSent = true;
     this.send(pending.link, Kind.request, pending.number, `${head}\n${body}`);
@@ -227,9 +225,12 @@ export class PeerRequests {
     { credentials }: RequestHead,
     body: string,
   ): Steps<void> {
-    const subject = this.parts.cluster.state.myself.id + body;
-    const caller = credentials ? callerFrom(this.parts, credentials, subject, this.trust) : null;
-    for (const part of yield* this.peer.answer(body, caller)) {
+    const { acl, cluster, commands } = this.parts;
+    const callerFor = (command: string, database: number) => {
+      const user = userOf(acl, credentials, cluster.state.myself.id + body, this.trust);
+      return new UserCaller(user, commands.originals.get(command) as CommandEntry, database);
+    };
+    for (const part of yield* this.peer.answer(body, callerFor)) {
       this.send(link, Kind.part, number, part);
       yield;
     }
