@@ -60,6 +60,7 @@ const FLOORS = [
   'modules/search/query',
   'modules/search/aggregate',
   'modules/search/rdb',
+  'modules/search/cluster',
   'modules/search',
   'console/data',
   'console/connection',

@@ -1,20 +1,12 @@
 /** What the commands share: their words, and finding an index that the caller may use. */
-import {
-  type Call,
-  type Caller,
-  command,
-  type ModuleCommand,
-  type ModuleCommandSpec,
-} from '../module.js';
-import type { Schema } from './index/schema.js';
+import { type Call, command, type ModuleCommand, type ModuleCommandSpec } from '../module.js';
+import { checkAccess } from './index/rights.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { SearchHost, SearchState } from './state.js';
 import type { SearchSettings } from './syntax/settings.js';
 import { failure } from './syntax/words.js';
 
 export type SearchCommand = ModuleCommand<SearchSettings, SearchState>;
-
-const NO_ACCESS = failure('The user does not have permission to access the key prefix');
 
 /** All have the arity -1, as in valkey-search, and count their arguments themselves. */
 export function searchCommand(
@@ -23,7 +15,12 @@ export function searchCommand(
   categories: readonly string[],
   run: SearchCommand['run'],
 ): SearchCommand {
-  return command({ name, arity: -1, flags, acl: [...categories, 'search'] }, run);
+  const spec = { name, arity: -1, flags, acl: [...categories, 'search'] };
+  return command<SearchSettings, SearchState>(spec, (call, host, state) => {
+    // A flush earlier in the pipeline has dropped indexes that the cluster has.
+    if (!call.mustObey) state.peer?.gossip.apply();
+    run(call, host, state);
+  });
 }
 
 /** The arguments from `first` on. */
@@ -31,15 +28,6 @@ export function wordsFrom(call: Call, first: number): string[] {
   const words: string[] = [];
   for (let i = first; i < call.argc; i++) words.push(call.text(i));
   return words;
-}
-
-/** An index tells of all keys with its prefixes, so the caller must have the right to all of them. */
-export function checkAccess(
-  caller: Caller,
-  { prefixes }: Schema,
-  access: 'read' | 'write' = 'read',
-): void {
-  if (!prefixes.every((prefix) => caller.mayAccess(prefix, access))) throw NO_ACCESS;
 }
 
 /** The index that argument `i` names. It has the writes of the running transaction or script. */

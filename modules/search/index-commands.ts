@@ -3,19 +3,34 @@ import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
+import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { type Call, EventClass } from '../module.js';
-import { checkAccess, indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
+import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { infoOf } from './index/info.js';
+import { indexExists } from './index/registry.js';
+import { checkAccess } from './index/rights.js';
+import type { SearchState } from './state.js';
 import { finish } from './store/pace.js';
 import { writeInfo } from './syntax/replies.js';
 import { failure, unexpected, Words } from './syntax/words.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
 
-/** Counts as a change, so the request goes to replicas and the AOF as it came. */
-function succeed(call: Call): void {
-  call.effects.dirty++;
+const ALIAS_EXISTS = failure('Alias already exists');
+
+/**
+ * Makes a change to indexes or aliases, and replies. The request goes to replicas and the AOF as it came.
+ *
+ * @param superseded - See `SearchCluster.define`.
+ */
+function define(call: Call, { peer }: SearchState, change: () => void, superseded?: Refusal): void {
+  const counted = () => {
+    change();
+    call.effects.dirty++;
+  };
+  if (peer !== undefined) return peer.define(call, counted, superseded);
+  counted();
   call.reply.ok();
 }
 
@@ -23,7 +38,8 @@ const create = searchCommand(
   'FT.CREATE',
   ['write', 'denyoom', 'fast'],
   ['write', 'fast'],
-  (call, host, { registry }) => {
+  (call, host, state) => {
+    const { registry } = state;
     const limits = call.mustObey ? WIDEST_LIMITS : host.settings;
     const schema = parseCreate(wordsFrom(call, 1), limits);
     checkAccess(host.callerOf(call), schema);
@@ -35,8 +51,7 @@ const create = searchCommand(
     }
     // Earlier writes of a transaction are among the keys that SKIPINITIALSCAN leaves out.
     host.reportKeyChanges();
-    registry.create(call.db, schema);
-    succeed(call);
+    define(call, state, () => registry.create(call.db, schema), indexExists(schema.name, call.db));
   },
 );
 
@@ -49,13 +64,17 @@ const dropIndex = searchCommand(
     if (call.argc !== 2 && !deletesDocuments) throw wrongArity('FT.DROPINDEX');
     const index = indexAt(call, 1, host, state);
     if (deletesDocuments) checkAccess(host.callerOf(call), index.schema, 'write');
-    const keys = deletesDocuments ? index.keys() : [];
-    state.registry.drop(index);
-    // valkey-search knows neither aliases nor DD, and may be the replica.
-    if (call.effects.propagates)
-      call.effects.propagateAs([call.bytes(0), latin1(index.schema.name)]);
-    deleteKeys(call, keys);
-    succeed(call);
+    if (deletesDocuments && !call.mustObey && state.peer?.isSpread(index)) {
+      return state.peer.dropWithDocuments(call, index);
+    }
+    define(call, state, () => {
+      const keys = deletesDocuments ? index.keys() : [];
+      state.registry.drop(index);
+      // valkey-search knows neither aliases nor DD, and may be the replica.
+      if (call.effects.propagates)
+        call.effects.propagateAs([call.bytes(0), latin1(index.schema.name)]);
+      deleteKeys(call, keys);
+    });
   },
 );
 
@@ -76,17 +95,22 @@ const info = searchCommand(
   (call, host, state) => {
     if (call.argc < 2) throw wrongArity('FT.INFO');
     const index = indexAt(call, 1, host, state);
+    let mode: 'LOCAL' | 'PRIMARY' | 'CLUSTER' = 'LOCAL';
+    let allowsSomeShards = false;
     for (const words = new Words(wordsFrom(call, 2)); words.remaining > 0; ) {
       const { keyword } = words;
       const word = words.next();
-      if (keyword === 'PRIMARY' || keyword === 'CLUSTER') {
-        throw failure(`ERR ${keyword} option is not valid in this configuration`);
+      if (keyword === 'LOCAL' || keyword === 'PRIMARY' || keyword === 'CLUSTER') mode = keyword;
+      else if (/^(ALL|SOME)SHARDS$/.test(keyword)) allowsSomeShards = keyword === 'SOMESHARDS';
+      else if (!/^(IN)?CONSISTENT$/.test(keyword)) throw unexpected(word);
+      if (mode !== 'LOCAL' && state.peer === undefined) {
+        throw failure(`ERR ${mode} option is not valid in this configuration`);
       }
-      if (!/^(LOCAL|(ALL|SOME)SHARDS|(IN)?CONSISTENT)$/.test(keyword)) throw unexpected(word);
     }
     // No background work runs while a test's clock stands still, and the test may be polling for `ready`.
     if (call.clock.isMovedByHand) finish(index.catchUp());
-    writeInfo(call.reply, infoOf(index));
+    if (mode === 'LOCAL') writeInfo(call.reply, infoOf(index));
+    else state.peer?.info(call, index, mode, allowsSomeShards);
   },
 );
 
@@ -108,10 +132,10 @@ function aliasSetter(name: string, replaces: boolean): SearchCommand {
     if (call.argc !== 3) throw wrongArity(name);
     const index = indexAt(call, 2, host, state);
     const previous = state.registry.aliasesIn(call.db).get(call.text(1));
-    if (previous !== undefined && !replaces) throw failure('Alias already exists');
+    if (previous !== undefined && !replaces) throw ALIAS_EXISTS;
     if (previous !== undefined) checkAccess(host.callerOf(call), previous.schema);
-    state.registry.setAlias(call.text(1), index);
-    succeed(call);
+    const change = () => state.registry.setAlias(call.text(1), index);
+    define(call, state, change, replaces ? undefined : ALIAS_EXISTS);
   });
 }
 
@@ -119,12 +143,12 @@ const aliasDel = searchCommand(
   'FT.ALIASDEL',
   ['write', 'fast'],
   ['write', 'fast'],
-  (call, host, { registry }) => {
+  (call, host, state) => {
+    const { registry } = state;
     if (call.argc !== 2) throw wrongArity('FT.ALIASDEL');
     const index = registry.aliasesIn(call.db).get(call.text(1));
     if (index !== undefined) checkAccess(host.callerOf(call), index.schema);
-    registry.deleteAlias(call.db, call.text(1));
-    succeed(call);
+    define(call, state, () => registry.deleteAlias(call.db, call.text(1)));
   },
 );
 
@@ -135,7 +159,8 @@ const aliasList = searchCommand(
   (call, _host, { registry }) => {
     if (call.argc !== 1) throw wrongArity('FT._ALIASLIST');
     const aliases = registry.aliasesIn(call.db);
-    call.reply.map(aliases.size);
+    // GLIDE takes no map here.
+    call.reply.array(2 * aliases.size);
     for (const [alias, { schema }] of aliases) {
       call.reply.latin1(alias);
       call.reply.latin1(schema.name);

@@ -3,12 +3,13 @@ import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { parseAggregate } from './aggregate/parser.js';
-import { loadRows, writeRows } from './aggregate/rows.js';
+import { writeRows } from './aggregate/rows.js';
 import { runStages } from './aggregate/stages.js';
+import { type Gather, splitAggregate, splitSearch } from './cluster/parts.js';
 import { explain } from './query/explain.js';
 import type { Scope } from './query/matches.js';
 import type { Query } from './query/query.js';
-import { parseSearch, runSearch, writeSearch } from './query/search.js';
+import { parseSearch, writeSearch } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
 import { failure, Words } from './syntax/words.js';
 
@@ -24,15 +25,15 @@ interface Outcome {
 /** A parsed request. */
 interface Job {
   readonly query: Query;
-  run(): Steps<Outcome>;
+  run(gather: Gather): Steps<Outcome>;
 }
 
 function searchJob(scope: Scope, words: readonly string[]): Job {
   const plan = parseSearch(scope, words);
   return {
     query: plan.query,
-    *run() {
-      const result = yield* runSearch(scope, plan);
+    *run(gather) {
+      const result = yield* gather(splitSearch(plan), words);
       const answer: Answer = (reply) => writeSearch(reply, plan, result);
       return { answer, matchCount: result.total, resultCount: result.hits.length };
     },
@@ -43,8 +44,8 @@ function aggregateJob(scope: Scope, words: readonly string[]): Job {
   const plan = parseAggregate(scope, words);
   return {
     query: plan.query,
-    *run() {
-      const loaded = yield* loadRows(scope, plan);
+    *run(gather) {
+      const loaded = yield* gather(splitAggregate(plan), words);
       const rows = yield* runStages(plan.stages, loaded);
       const answer: Answer = (reply) => writeRows(reply, plan, rows);
       return { answer, matchCount: loaded.length, resultCount: rows.length };
@@ -82,17 +83,20 @@ function answerQuery(
   }
   requests[query.knn === null ? 'nonvector' : 'vector']++;
   if (query.knn !== null && query.filter.kind !== 'all') requests.hybrid++;
+  const gather: Gather = state.peer?.gatherer(call, scope) ?? ((split) => split.runWhole(scope));
   function* steps(): Steps<Answer> {
     requests.running++;
     try {
-      const outcome = yield* run();
+      const outcome = yield* run(gather);
       requests.successful++;
       return answerOf(outcome);
     } finally {
       requests.running--;
     }
   }
-  host.replyInSteps(call, steps(), { timeoutMs: query.timeoutMs, timedOut: TIMED_OUT });
+  // A partial result is made after a shard's time is over.
+  const timeoutMs = query.timeoutMs * (state.peer && query.allowsSomeShards ? 2 : 1);
+  host.replyInSteps(call, steps(), { timeoutMs, timedOut: TIMED_OUT });
 }
 
 function queryCommand(name: string, run: SearchCommand['run']): SearchCommand {
@@ -148,7 +152,7 @@ function explainer(
     if (call.argc < 3) throw wrongArity(name);
     // GLIDE expects these words of the two commands.
     if (state.registry.find(call.db, call.text(1)) === undefined) {
-      throw failure(`Index not found in database ${call.db.id}: '${call.text(1)}'`);
+      throw failure(`ERR Index not found in database ${call.db.id}: '${call.text(1)}'`);
     }
     write(call.reply, explain(parseSearch(scopeOf(call, host, state), wordsFrom(call, 2)).query));
   });

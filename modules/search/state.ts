@@ -1,6 +1,7 @@
 /** The search module on one server. */
 import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
+import { SearchCluster } from './cluster/cluster.js';
 import { countsOf } from './index/info.js';
 import { Registry } from './index/registry.js';
 import { auxiliaryData } from './rdb/section.js';
@@ -11,6 +12,8 @@ export type SearchHost = ModuleHost<SearchSettings>;
 export class SearchState implements ModuleState {
   readonly registry: Registry;
   readonly aux: AuxiliaryData;
+  /** Only on a node of a cluster. */
+  readonly peer?: SearchCluster;
   /** Counts of queries. One that was started, and is neither running nor successful, has failed. */
   readonly requests = { started: 0, running: 0, successful: 0, hybrid: 0, nonvector: 0, vector: 0 };
   private readonly host: SearchHost;
@@ -19,6 +22,7 @@ export class SearchState implements ModuleState {
     this.host = host;
     this.registry = new Registry(host);
     this.aux = auxiliaryData(host.keyspace, this.registry);
+    if (host.cluster !== null) this.peer = new SearchCluster(host, host.cluster, this.registry);
   }
 
   info() {
@@ -50,6 +54,7 @@ export class SearchState implements ModuleState {
   flushed(databases: readonly Database[]): void {
     for (const index of databases.flatMap((one) => this.registry.indexesIn(one)))
       this.registry.drop(index);
+    this.peer?.gossip.indexesChanged();
   }
 
   swapped(one: Database, other: Database): void {

@@ -6,6 +6,10 @@ import type { Schema } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
 import { HashSource, JsonSource } from './sources.js';
 
+export function indexExists(name: string, database: Database) {
+  return failure(`Index ${name} in database ${database.id} already exists.`);
+}
+
 /** What one database has. */
 class Catalog {
   readonly indexes = new Map<string, SearchIndex>();
@@ -63,9 +67,7 @@ export class Registry {
     schema: Schema,
     needsBackfill = !schema.skipsInitialScan,
   ): SearchIndex {
-    if (this.find(database, schema.name) !== undefined) {
-      throw failure(`Index ${schema.name} in database ${database.id} already exists.`);
-    }
+    if (this.find(database, schema.name) !== undefined) throw indexExists(schema.name, database);
     if (schema.keyType === 'JSON' && !JsonSource.isAvailable(database.keyspace)) {
       throw failure('JSON module is not loaded.');
     }

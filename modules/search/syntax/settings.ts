@@ -23,6 +23,7 @@ export const MAX_TIMEOUT_MS = 60_000;
 const EFFECTIVE = {
   'backfill-batch-size': integer(10240, 1),
   'default-timeout-ms': integer(50_000, 1, MAX_TIMEOUT_MS),
+  'ft-info-timeout-ms': integer(5000, 1),
   'fuzzy-max-distance': integer(3, 1, 50),
   'max-attributes': integer(1000, 1, 10_000),
   'max-indexes': integer(1000, 1),
@@ -57,7 +58,6 @@ const INERT = {
   'fanout-data-uniformity': integer(0),
   'fanout-uniformity-min-index-size': integer(10_000),
   'ft-info-rpc-timeout-ms': integer(2500),
-  'ft-info-timeout-ms': integer(5000),
   'hide-user-data-from-log': flag(true),
   'high-priority-weight': integer(100),
   'hnsw-allow-replace-deleted': flag(false),

@@ -1,0 +1,197 @@
+/** The search module on a node of a cluster: what its commands do there, and what other nodes ask of it. */
+import type { ClusterNode } from '../../../cluster/node.js';
+import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
+import type { SlotRange } from '../../../datatypes/store/slots/slots.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Call, ModuleHost, ReplyWriter } from '../../module.js';
+import type { CallerFor, ModuleCluster, ModulePeer } from '../../peers.js';
+import type { Steps } from '../../work.js';
+import { countsOf, type IndexCounts } from '../index/info.js';
+import type { Registry } from '../index/registry.js';
+import { schemaWords } from '../index/schema.js';
+import type { SearchIndex } from '../index/search-index.js';
+import type { Scope } from '../query/matches.js';
+import { writeInfo } from '../syntax/replies.js';
+import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
+import { failure } from '../syntax/words.js';
+import { askAll } from './asking.js';
+import { type Entry, isSameMeaning } from './catalog.js';
+import { CANNOT_WAIT, FanOut, slotsOf } from './fan-out.js';
+import { Gossip, type GossipMessage } from './gossip.js';
+import { clusterInfo, primaryInfo } from './info.js';
+import { type IndexMessage, noAnswer, partsOf } from './messages.js';
+import type { Gather } from './parts.js';
+import { answerAboutIndex, deleteDocuments, type ShardParts } from './shard.js';
+import { KeyFilter, type Share, sharesOf } from './shares.js';
+
+type Answer = (reply: ReplyWriter) => void;
+
+const OK: Answer = (reply) => reply.ok();
+
+export class SearchCluster implements ModulePeer {
+  readonly gossip: Gossip;
+  private readonly parts: ShardParts;
+
+  constructor(host: ModuleHost<SearchSettings>, cluster: ModuleCluster, registry: Registry) {
+    this.gossip = new Gossip(host, cluster, registry);
+    this.parts = { host, cluster, registry, gossip: this.gossip };
+  }
+
+  answer(body: string, callerFor: CallerFor): Steps<readonly string[]> {
+    const message = JSON.parse(body) as GossipMessage | IndexMessage;
+    if (message.type === 'entries') return this.gossip.answer(message);
+    return answerAboutIndex(this.parts, message, callerFor);
+  }
+
+  changed(): void {
+    this.gossip.update();
+  }
+
+  digest(): string | null {
+    return this.gossip.digest();
+  }
+
+  reset(): void {
+    this.gossip.reset();
+  }
+
+  /**
+   * Runs a command that changes indexes or aliases, and replies OK when the other nodes have the change.
+   *
+   * @param superseded - The reply if another node has changed the same name at the same time, and won.
+   */
+  define(call: Call, command: () => void, superseded?: Refusal): void {
+    const { cluster, gossip, host } = this.parts;
+    if (call.mustObey || !cluster.isServing || !cluster.state.myself.isPrimary) {
+      command();
+      gossip.indexesChanged();
+      return OK(call.reply);
+    }
+    const entries = gossip.record(call.db, command);
+    if (!call.mayBlock) return OK(call.reply);
+    function* steps(): Steps<Answer> {
+      const stands = yield* gossip.announce(entries);
+      return stands || superseded === undefined ? OK : (reply) => reply.error(superseded);
+    }
+    host.replyInSteps(call, steps());
+  }
+
+  /** Returns what runs the query of a call on all shards. */
+  gatherer(call: Call, scope: Scope): Gather {
+    const { cluster, host } = this.parts;
+    const [caller, mayWait, isProfiled] = [
+      host.callerOf(call),
+      call.mayBlock,
+      call.is(0, 'ft.profile'),
+    ];
+    return (split, words) => {
+      const { kind, query } = split;
+      if (query.isLocalOnly) return split.runWhole(this.localScope(scope));
+      let index: Entry | undefined;
+      const requestFor = (share: Share) => {
+        index ??= this.entryOf(scope.index);
+        const message: IndexMessage = { type: 'query', index, kind, isProfiled, words, share };
+        return { body: JSON.stringify(message), caller, timeoutMs: query.timeoutMs };
+      };
+      return new FanOut({ cluster, scope, split, mayWait, requestFor }).run();
+    };
+  }
+
+  /** For LOCALONLY: leaves out keys that are on their way here, or about to be deleted. */
+  private localScope(scope: Scope): Scope {
+    const { myself, slots } = this.parts.cluster.state;
+    const importing = [...slots.importing.keys()].map((slot): SlotRange => [slot, slot]);
+    const served = [...slotRanges((myself.primary ?? myself).slots), ...importing];
+    const { accepts } = new KeyFilter(scope.index.database, { served, passed: [] }, []);
+    return { ...scope, ...(accepts && { accepts }) };
+  }
+
+  /** FT.INFO PRIMARY and CLUSTER. */
+  info(
+    call: Call,
+    index: SearchIndex,
+    mode: 'PRIMARY' | 'CLUSTER',
+    allowsSomeShards: boolean,
+  ): void {
+    const { cluster, host } = this.parts;
+    const nodes = cluster.state.nodes.list.filter((node) =>
+      mode === 'CLUSTER' ? !node.isInHandshake : node.isVotingPrimary,
+    );
+    const asked = this.ask(
+      call,
+      nodes,
+      { type: 'info', index: this.entryOf(index) },
+      host.settings['ft-info-timeout-ms'],
+    );
+    const counts = nodes.some((node) => node.isMyself) ? [countsOf(index)] : [];
+    function* steps(): Steps<Answer> {
+      for (const [node, parts] of yield* asked()) {
+        if (typeof parts !== 'string')
+          counts.push(...parts.map((part): IndexCounts => JSON.parse(part)));
+        else if (!allowsSomeShards) throw noAnswer(node, parts);
+      }
+      const info = (mode === 'PRIMARY' ? primaryInfo : clusterInfo)(index.schema.name, counts);
+      return (reply) => writeInfo(reply, info);
+    }
+    host.replyInSteps(call, steps());
+  }
+
+  /** Whether the keys of an index can be on other nodes. */
+  isSpread(index: SearchIndex): boolean {
+    return this.ownersOf(index).some((node) => !node.isMyself);
+  }
+
+  /** FT.DROPINDEX with DD. No key is deleted unless all shards answer, and allow the caller to. */
+  dropWithDocuments(call: Call, index: SearchIndex): void {
+    const { cluster, gossip, host, registry } = this.parts;
+    const [nodes, entry] = [this.ownersOf(index), this.entryOf(index)];
+    const rounds = [true, false].map((isTrial) =>
+      this.ask(call, nodes, { type: 'delete', index: entry, isTrial }, MAX_TIMEOUT_MS),
+    );
+    function* steps(): Steps<Answer> {
+      for (const asked of rounds) {
+        for (const [node, parts] of yield* asked()) {
+          if (typeof parts === 'string') throw noAnswer(node, parts, '');
+        }
+      }
+      yield* deleteDocuments(cluster, index);
+      const names = [...registry.aliasesOf(index), entry.name];
+      const nowMs = host.keyspace.clock.now();
+      yield* gossip.announce(
+        names.map((name) => gossip.catalog.change(entry.database, name, null, nowMs)),
+      );
+      return OK;
+    }
+    host.replyInSteps(call, steps());
+  }
+
+  private ownersOf({ schema }: SearchIndex): ClusterNode[] {
+    const { state } = this.parts.cluster;
+    return sharesOf(state, slotsOf(schema)).flatMap(({ node }) => state.nodes.get(node) ?? []);
+  }
+
+  /** Returns what asks the other nodes among these: each comes back with its answer, or the reason for none. */
+  private ask(call: Call, nodes: readonly ClusterNode[], message: IndexMessage, timeoutMs: number) {
+    const { cluster, host } = this.parts;
+    const others = nodes.filter((node) => !node.isMyself);
+    if (others.length > 0 && !call.mayBlock) throw failure(CANNOT_WAIT);
+    const request = { body: JSON.stringify(message), caller: host.callerOf(call), timeoutMs };
+    return function* (): Steps<[ClusterNode, readonly string[] | string][]> {
+      const outcomes = yield* askAll(
+        cluster,
+        others.map((node) => [node, request]),
+      );
+      return outcomes.map((outcome, i) => [others[i] as ClusterNode, partsOf(outcome)]);
+    };
+  }
+
+  /** A replica can have an index before the catalog has. Version 0 replaces nothing at other nodes. */
+  private entryOf({ database, schema }: SearchIndex): Entry {
+    const [meaning, known] = [
+      schemaWords(schema),
+      this.gossip.catalog.get(database.id, schema.name),
+    ];
+    if (known !== undefined && isSameMeaning(known.meaning, meaning)) return known;
+    return { database: database.id, name: schema.name, version: 0, meaning };
+  }
+}

@@ -1,0 +1,106 @@
+/** Keeps the indexes and aliases of one node equal to its catalog. */
+import type { Database, ModuleHost } from '../../module.js';
+import type { ModuleCluster } from '../../peers.js';
+import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
+import type { Registry } from '../index/registry.js';
+import { schemaWords } from '../index/schema.js';
+import { type Catalog, type Entry, isSameMeaning, type Meaning } from './catalog.js';
+
+export class Definitions {
+  private readonly host: ModuleHost<unknown>;
+  private readonly cluster: ModuleCluster;
+  private readonly registry: Registry;
+  private readonly catalog: Catalog;
+  /** What this node cannot carry out: an index on JSON without that module, or one in a database that it lacks. */
+  private readonly refused = new WeakSet<Entry>();
+
+  constructor(
+    host: ModuleHost<unknown>,
+    cluster: ModuleCluster,
+    registry: Registry,
+    catalog: Catalog,
+  ) {
+    this.host = host;
+    this.cluster = cluster;
+    this.registry = registry;
+    this.catalog = catalog;
+  }
+
+  /** What a name stands for at this node. */
+  meaningOf(database: number, name: string): Meaning {
+    const own = this.host.keyspace.databases[database];
+    const schema = own && this.registry.find(own, name)?.schema;
+    if (schema === undefined) return null;
+    return schema.name === name ? schemaWords(schema) : schema.name;
+  }
+
+  /** Whether the node has carried out an entry, or never will. */
+  has(entry: Entry): boolean {
+    const meaning = this.meaningOf(entry.database, entry.name);
+    return this.refused.has(entry) || isSameMeaning(meaning, this.wanted(entry));
+  }
+
+  /** The aliases first, as they go with their index. */
+  namesIn(database: Database): string[] {
+    const indexes = this.registry.indexesIn(database).map(({ schema }) => schema.name);
+    return [...this.registry.aliasesIn(database).keys(), ...indexes];
+  }
+
+  /**
+   * Carries out the catalog, on a primary: its replicas and its AOF get the commands that do the same. What the catalog
+   * has never heard of is from a file, and enters it.
+   */
+  apply(): void {
+    const { catalog } = this;
+    for (const database of this.host.keyspace.databases) {
+      for (const name of this.namesIn(database)) {
+        const [entry, meaning] = [
+          catalog.get(database.id, name),
+          this.meaningOf(database.id, name),
+        ];
+        if (entry === undefined)
+          catalog.merge([{ database: database.id, name, version: 0, meaning }]);
+        else if (!isSameMeaning(meaning, entry.meaning)) this.remove(database, name, meaning);
+      }
+    }
+    const missing = catalog.entries.filter((entry) => entry.meaning !== null && !this.has(entry));
+    for (const entry of missing) if (typeof entry.meaning !== 'string') this.add(entry);
+    for (const entry of missing) if (typeof entry.meaning === 'string') this.add(entry);
+  }
+
+  /** An alias counts only while its index does: that may have been dropped at another node at the same time. */
+  private wanted({ database, meaning }: Entry): Meaning {
+    if (typeof meaning !== 'string') return meaning;
+    return Array.isArray(this.catalog.get(database, meaning)?.meaning) ? meaning : null;
+  }
+
+  private remove(database: Database, name: string, meaning: Meaning): void {
+    const isAlias = typeof meaning === 'string';
+    if (isAlias) this.registry.deleteAlias(database, name);
+    else this.registry.drop(this.registry.get(database, name));
+    this.cluster.propagate(database, [isAlias ? 'FT.ALIASDEL' : 'FT.DROPINDEX', name]);
+  }
+
+  private add(entry: Entry): void {
+    const { cluster, host, registry } = this;
+    const { meaning, name } = entry;
+    const database = host.keyspace.use(entry.database);
+    try {
+      if (database === undefined) throw new Error(`There is no database ${entry.database}`);
+      if (typeof meaning === 'string') {
+        registry.setAlias(name, registry.get(database, meaning));
+        cluster.propagate(database, ['FT.ALIASADD', name, meaning]);
+      } else if (meaning !== null) {
+        registry.create(database, parseCreate(meaning, WIDEST_LIMITS));
+        cluster.propagate(database, ['FT.CREATE', ...meaning]);
+      }
+    } catch (error) {
+      this.refused.add(entry);
+      const reason = (error as Error).message;
+      host.log(
+        'warning',
+        `Cannot create ${JSON.stringify(name)}, which the cluster has: ${reason}`,
+      );
+    }
+  }
+}

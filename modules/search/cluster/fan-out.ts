@@ -1,0 +1,148 @@
+/** Runs one query on all shards that can have keys of its index. `shares.ts` tells how each key comes to count once. */
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { ClusterState } from '../../../cluster/state.js';
+import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
+import type { ModuleCluster, PeerRequest } from '../../peers.js';
+import type { Steps } from '../../work.js';
+import { hashTagOf } from '../index/create.js';
+import type { Schema } from '../index/schema.js';
+import type { Scope } from '../query/matches.js';
+import { finish } from '../store/pace.js';
+import { failure } from '../syntax/words.js';
+import { askAll } from './asking.js';
+import { noAnswer, PARTIAL_HINT, partsOf } from './messages.js';
+import { type Part, packItems, type SplitQuery, unpackItems } from './parts.js';
+import { KeyFilter, planFor, type Share, sharesOf, slotOf } from './shares.js';
+
+/** Nodes that disagree about a slot pass it back and forth. After the first rounds, each waits for them to agree. */
+const QUICK_ROUNDS = 3;
+const PAUSE_MS = 20;
+const MAX_ROUNDS = 100;
+
+export const CANNOT_WAIT = 'ERR A transaction or script cannot wait for other nodes';
+const NO_OWNER = failure(`CLUSTERDOWN Not every hash slot has an agreed owner${PARTIAL_HINT}`);
+
+export interface ShardAnswer<Item> extends Part<Item> {
+  readonly passed: readonly Share[];
+}
+
+/** The slots in which an index can have keys: one, if its prefixes have a hash tag. */
+export function slotsOf({ prefixes }: Schema): SlotRange[] {
+  const slots = new Set(
+    prefixes.map((prefix) => (hashTagOf(prefix) === undefined ? -1 : slotOf(prefix))),
+  );
+  if (slots.has(-1)) return [[0, SLOT_COUNT - 1]];
+  return [...slots].map((slot) => [slot, slot]);
+}
+
+/** Runs a query on this node's keys of a share. */
+export function* answerShare<Item>(
+  state: ClusterState,
+  scope: Scope,
+  split: SplitQuery<Item, unknown>,
+  share: Share,
+): Steps<ShardAnswer<Item>> {
+  function* run(plan: ReturnType<typeof planFor>) {
+    const filter = new KeyFilter(scope.index.database, plan, share.counted);
+    const { accepts } = filter;
+    const part =
+      plan.served.length === 0
+        ? { total: 0, items: [] }
+        : yield* split.run({ ...scope, ...(accepts && { accepts }) });
+    return { ...part, passed: filter.passed };
+  }
+  yield* scope.index.whileOpen(scope.index.catchUp());
+  const plan = planFor(state, share);
+  if (!plan.passed.some(({ isMigrated }) => isMigrated)) {
+    const answer = yield* run(plan);
+    if (JSON.stringify(plan) === JSON.stringify(planFor(state, share))) return answer;
+  }
+  // Keys that leave between two steps would be counted, and then be gone.
+  return finish(run(planFor(state, share)));
+}
+
+export function* packAnswer<Item>(
+  split: SplitQuery<Item, unknown>,
+  { items, passed, total }: ShardAnswer<Item>,
+): Steps<string[]> {
+  return [JSON.stringify({ total, passed }), ...(yield* packItems(split, items))];
+}
+
+export interface FanOutParts<Item, Result> {
+  readonly cluster: ModuleCluster;
+  readonly scope: Scope;
+  readonly split: SplitQuery<Item, Result>;
+  readonly mayWait: boolean;
+  requestFor(share: Share): PeerRequest;
+}
+
+export class FanOut<Item, Result> {
+  private readonly parts: FanOutParts<Item, Result>;
+  /** Each with its first slot: in that order, unsorted pages are the same whichever node is asked. */
+  private readonly answers: [slot: number, ShardAnswer<Item>][] = [];
+
+  constructor(parts: FanOutParts<Item, Result>) {
+    this.parts = parts;
+  }
+
+  *run(): Steps<Result> {
+    const { cluster, scope, split } = this.parts;
+    const { state } = cluster;
+    let shares = sharesOf(state, slotsOf(scope.index.schema));
+    for (let round = 0; shares.length > 0; round++) {
+      if (round === MAX_ROUNDS) {
+        this.miss(NO_OWNER);
+        break;
+      }
+      if (round >= QUICK_ROUNDS) yield (wake) => cluster.after(PAUSE_MS, wake);
+      const asked = this.answers.length;
+      yield* this.ask(shares);
+      shares = this.answers
+        .slice(asked)
+        .flatMap(([, { passed }]) => passed.flatMap((one) => this.known(one)));
+    }
+    return yield* split.merge(this.answers.sort(([a], [b]) => a - b).map(([, answer]) => answer));
+  }
+
+  /** A share for a node that this one does not know goes to the owners that it knows. */
+  private known(share: Share): Share[] {
+    const { state } = this.parts.cluster;
+    if (state.nodes.get(share.node) !== undefined) return [share];
+    return sharesOf(state, share.slots).map((one) => ({ ...one, counted: share.counted }));
+  }
+
+  private *ask(shares: readonly Share[]): Steps<void> {
+    const { cluster, mayWait, requestFor, scope, split } = this.parts;
+    const { state } = cluster;
+    const [own, others]: [Share[], [ClusterNode, Share][]] = [[], []];
+    for (const share of shares) {
+      const node = state.nodes.get(share.node);
+      if (node?.isMyself) own.push(share);
+      else if (node !== undefined) others.push([node, share]);
+      else if (state.settings.requireFullCoverage) this.miss(NO_OWNER);
+    }
+    if (others.length > 0 && !mayWait) throw failure(`${CANNOT_WAIT}. LOCALONLY queries this one`);
+    const outcomes = askAll(
+      cluster,
+      others.map(([node, share]) => [node, requestFor(share)]),
+    );
+    for (const share of own) this.add(share, yield* answerShare(state, scope, split, share));
+    for (const [i, outcome] of (yield* outcomes).entries()) {
+      const [node, share] = others[i] as [ClusterNode, Share];
+      const parts = partsOf(outcome);
+      if (typeof parts === 'string') this.miss(noAnswer(node, parts));
+      else {
+        const [head = '', ...messages] = parts;
+        this.add(share, { ...JSON.parse(head), items: yield* unpackItems(split, messages) });
+      }
+    }
+  }
+
+  private add({ slots }: Share, answer: ShardAnswer<Item>): void {
+    this.answers.push([slots[0]?.[0] ?? 0, answer]);
+  }
+
+  private miss(refusal: unknown): void {
+    if (!this.parts.split.query.allowsSomeShards) throw refusal;
+  }
+}

@@ -1,0 +1,49 @@
+/** What the search modules of a cluster ask each other about an index, as JSON. */
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { PeerOutcome } from '../../peers.js';
+import { failure } from '../syntax/words.js';
+import type { Entry } from './catalog.js';
+import type { Share } from './shares.js';
+
+/** The index comes whole: a node that has not heard of it learns of it, and one that has another refuses. */
+export type IndexMessage = { readonly index: Entry } & (
+  | {
+      readonly type: 'query';
+      readonly kind: 'SEARCH' | 'AGGREGATE';
+      /** For the caller's rights. */
+      readonly isProfiled: boolean;
+      /** Those after the name of the index. */
+      readonly words: readonly string[];
+      readonly share: Share;
+    }
+  | { readonly type: 'info' }
+  | {
+      readonly type: 'delete';
+      /** Only checks that the node could delete the documents. */
+      readonly isTrial: boolean;
+    }
+);
+
+/** The code of an error that counts as no answer. */
+const ABSENT = 'UNAVAILABLE';
+
+export function absent(reason: string): Refusal {
+  return failure(`${ABSENT} ${reason}`);
+}
+
+/** The parts of an answer, or the reason why there is none. @throws {Refusal} What the other node has refused with. */
+export function partsOf(outcome: PeerOutcome): readonly string[] | string {
+  if ('parts' in outcome) return outcome.parts;
+  if ('absence' in outcome) return outcome.absence;
+  const { code, message } = outcome.refusal;
+  if (code !== ABSENT) throw outcome.refusal;
+  return message.slice(ABSENT.length + 1);
+}
+
+export const PARTIAL_HINT = '. SOMESHARDS allows a partial result';
+
+export function noAnswer({ ip, ports }: ClusterNode, reason: string, hint = PARTIAL_HINT): Refusal {
+  const address = `${ip.includes(':') ? `[${ip}]` : ip}:${ports.tcp || ports.tls}`;
+  return failure(`ERR The shard at ${address} did not answer: ${reason}${hint}`);
+}

@@ -1,0 +1,185 @@
+/** What one shard contributes to a query, how it travels, and how the contributions become one result. */
+
+import type { Pause } from '../../work.js';
+import type { AggregatePlan } from '../aggregate/parser.js';
+import { loadRows } from '../aggregate/rows.js';
+import type { Row } from '../aggregate/stages.js';
+import type { Value } from '../aggregate/values.js';
+import type { Scope } from '../query/matches.js';
+import type { Query } from '../query/query.js';
+import {
+  type Hit,
+  hitOrder,
+  runSearch,
+  type SearchPlan,
+  type SearchResult,
+} from '../query/search.js';
+import { Best } from '../store/best.js';
+import { Cost, Pace, type Steps } from '../store/pace.js';
+
+export interface Part<Item> {
+  /** The number of matches. */
+  readonly total: number;
+  readonly items: readonly Item[];
+}
+
+/** A parsed query, as a cluster runs it. */
+export interface SplitQuery<Item, Result> {
+  readonly kind: 'SEARCH' | 'AGGREGATE';
+  readonly query: Query;
+  /** For a server that has all keys. */
+  runWhole(scope: Scope): Steps<Result>;
+  run(scope: Scope): Steps<Part<Item>>;
+  /** To and from what JSON can hold. */
+  pack(item: Item): unknown;
+  unpack(packed: unknown): Item;
+  merge(parts: readonly Part<Item>[]): Steps<Result>;
+}
+
+/** Runs a query wherever its keys are. @param words - Those after the name of the index. */
+export type Gather = <Item, Result>(
+  split: SplitQuery<Item, Result>,
+  words: readonly string[],
+) => Generator<Pause, Result>;
+
+/** JSON has no undefined, no infinity and no NaN. */
+type PackedValue = string | number | null | [string];
+type PackedHit = [string, PackedValue, PackedValue, string, readonly string[]];
+type PackedRow = [string, PackedValue, PackedValue[], readonly string[] | null];
+
+function packValue(value: Value): PackedValue {
+  return typeof value === 'number' && !Number.isFinite(value) ? [String(value)] : (value ?? null);
+}
+
+function unpackValue(packed: PackedValue): Value {
+  return Array.isArray(packed) ? Number(packed[0]) : (packed ?? undefined);
+}
+
+const unpackDistance = (packed: PackedValue) => unpackValue(packed) as number | undefined;
+
+/** A shard sends its hits up to the end of LIMIT. For SORTBY after KNN it sends all: the nearest are not yet known. */
+export function splitSearch(plan: SearchPlan): SplitQuery<Hit, SearchResult> {
+  const { count, first, query, sortBy } = plan;
+  const { knn } = query;
+  const end = count === 0 ? 0 : first + count;
+  const sent = knn !== null && sortBy !== null && count > 0 ? knn.k : end;
+  return {
+    kind: 'SEARCH',
+    query,
+    runWhole: (scope) => runSearch(scope, plan),
+    *run(scope) {
+      const { hits, total } = yield* runSearch(scope, { ...plan, first: 0, count: sent });
+      return { total, items: hits };
+    },
+    pack: ({ distance, fields, key, sortKey, sortValue }): PackedHit => [
+      key,
+      packValue(distance),
+      packValue(sortValue),
+      sortKey,
+      fields,
+    ],
+    unpack(packed) {
+      const [key, distance, sortValue, sortKey, fields] = packed as PackedHit;
+      return {
+        key,
+        distance: unpackDistance(distance),
+        sortValue: unpackValue(sortValue),
+        sortKey,
+        fields,
+      };
+    },
+    *merge(parts) {
+      const matches = parts.reduce((sum, { total }) => sum + total, 0);
+      let hits = joined(parts);
+      if (knn !== null) hits = yield* firstOf(hits, knn.k, byDistance);
+      if (sortBy !== null) hits = yield* firstOf(hits, end, hitOrder(plan));
+      return { total: Math.min(matches, knn?.k ?? matches), hits: hits.slice(first, end) };
+    },
+  };
+}
+
+/** A shard sends all its rows, and the stages run on the node that the client has asked. */
+export function splitAggregate(plan: AggregatePlan): SplitQuery<Row, readonly Row[]> {
+  const { query } = plan;
+  return {
+    kind: 'AGGREGATE',
+    query,
+    runWhole: (scope) => loadRows(scope, plan),
+    *run(scope) {
+      const items = yield* loadRows(scope, plan);
+      return { total: items.length, items };
+    },
+    pack: ({ distance, fields, key, values }): PackedRow => [
+      key,
+      packValue(distance),
+      values.map(packValue),
+      fields ?? null,
+    ],
+    unpack(packed) {
+      const [key, distance, values, fields] = packed as PackedRow;
+      return {
+        key,
+        distance: unpackDistance(distance),
+        values: values.map(unpackValue),
+        fields: fields ?? undefined,
+      };
+    },
+    *merge(parts) {
+      const rows = joined(parts);
+      return query.knn === null ? rows : yield* firstOf(rows, query.knn.k, byDistance);
+    },
+  };
+}
+
+function joined<Item>(parts: readonly Part<Item>[]): Item[] {
+  return ([] as Item[]).concat(...parts.map(({ items }) => items));
+}
+
+/** Equally near ones by key, as `hitOrder` has them. */
+function byDistance(a: Hit | Row, b: Hit | Row): number {
+  const order = (a.distance ?? 0) - (b.distance ?? 0) || a.key.length - b.key.length;
+  return order || Number(a.key > b.key) - Number(a.key < b.key);
+}
+
+function* firstOf<Item>(
+  items: readonly Item[],
+  count: number,
+  order: (a: Item, b: Item) => number,
+): Steps<Item[]> {
+  const [best, pace] = [new Best(count, order), new Pace()];
+  for (const item of items) {
+    best.offer(item);
+    if (pace.isDue(Cost.lookup)) yield;
+  }
+  return yield* best.sorted(pace);
+}
+
+/** A message holds items until it is about this long. */
+const MESSAGE_LENGTH = 16 * 1024;
+
+export function* packItems<Item>(
+  split: SplitQuery<Item, unknown>,
+  items: readonly Item[],
+): Steps<string[]> {
+  const messages: string[] = [];
+  for (let i = 0; i < items.length; yield) {
+    let text = '';
+    for (; i < items.length && text.length < MESSAGE_LENGTH; i++) {
+      text += `,${JSON.stringify(split.pack(items[i] as Item))}`;
+    }
+    messages.push(`[${text.slice(1)}]`);
+  }
+  return messages;
+}
+
+export function* unpackItems<Item>(
+  split: SplitQuery<Item, unknown>,
+  messages: readonly string[],
+): Steps<Item[]> {
+  const items: Item[] = [];
+  for (const message of messages) {
+    for (const packed of JSON.parse(message) as unknown[]) items.push(split.unpack(packed));
+    yield;
+  }
+  return items;
+}

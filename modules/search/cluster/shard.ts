@@ -1,0 +1,89 @@
+/** Answers what other nodes ask about an index. */
+
+import { SLOT_COUNT } from '../../../datatypes/store/slots/slots.js';
+import type { ModuleHost } from '../../module.js';
+import type { CallerFor, ModuleCluster } from '../../peers.js';
+import type { Steps } from '../../work.js';
+import { parseAggregate } from '../aggregate/parser.js';
+import { countsOf } from '../index/info.js';
+import type { Registry } from '../index/registry.js';
+import { checkAccess } from '../index/rights.js';
+import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
+import { parseSearch } from '../query/search.js';
+import { Cost, Pace } from '../store/pace.js';
+import type { SearchSettings } from '../syntax/settings.js';
+import { type Entry, isSameMeaning } from './catalog.js';
+import { answerShare, packAnswer } from './fan-out.js';
+import type { Gossip } from './gossip.js';
+import { absent, type IndexMessage } from './messages.js';
+import { type SplitQuery, splitAggregate, splitSearch } from './parts.js';
+import { slotOf } from './shares.js';
+
+const INVALID_SHARE = absent('it was asked for slots that do not exist');
+const NOT_WRITABLE = absent('it is a replica, or its writes are paused');
+
+export interface ShardParts {
+  readonly host: ModuleHost<SearchSettings>;
+  readonly cluster: ModuleCluster;
+  readonly registry: Registry;
+  readonly gossip: Gossip;
+}
+
+export function* answerAboutIndex(
+  parts: ShardParts,
+  message: IndexMessage,
+  callerFor: CallerFor,
+): Steps<string[]> {
+  const { cluster, host } = parts;
+  const index = indexOf(parts, message.index);
+  const allow = (command: string, access: 'read' | 'write') =>
+    checkAccess(callerFor(command, index.database.id), index.schema, access);
+  if (message.type === 'info') {
+    allow('ft.info', 'read');
+    if (host.keyspace.clock.isMovedByHand) yield* index.whileOpen(index.catchUp());
+    return [JSON.stringify(countsOf(index))];
+  }
+  if (message.type === 'delete') {
+    for (const access of ['read', 'write'] as const) allow('ft.dropindex', access);
+    if (!cluster.mayWrite) throw NOT_WRITABLE;
+    if (!message.isTrial) yield* deleteDocuments(cluster, index);
+    return [];
+  }
+  const { isProfiled, kind, share, words } = message;
+  if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
+  const isSearch = kind === 'SEARCH';
+  const command = isSearch ? 'ft.search' : 'ft.aggregate';
+  allow(isProfiled ? 'ft.profile' : command, 'read');
+  const scope = { index, settings: host.settings };
+  const split: SplitQuery<unknown, unknown> = isSearch
+    ? splitSearch(parseSearch(scope, words))
+    : splitAggregate(parseAggregate(scope, words));
+  return yield* packAnswer(split, yield* answerShare(cluster.state, scope, split, share));
+}
+
+function indexOf({ cluster, gossip, host, registry }: ShardParts, entry: Entry): SearchIndex {
+  if (!cluster.isServing) throw absent('it is loading its data, or shutting down');
+  gossip.learn([entry]);
+  const database = host.keyspace.databases[entry.database];
+  if (database === undefined) throw absent('it lacks the database');
+  if (gossip.catalog.get(database.id, entry.name)?.meaning === null)
+    throw noSuchIndex(entry.name, database);
+  if (!isSameMeaning(gossip.definitions.meaningOf(database.id, entry.name), entry.meaning)) {
+    throw absent('it lacks the index, or has another of that name');
+  }
+  return registry.get(database, entry.name);
+}
+
+/** Deletes the keys of an index, but for those of slots that another node serves. */
+export function* deleteDocuments(cluster: ModuleCluster, index: SearchIndex): Steps<void> {
+  const pace = new Pace();
+  const { myself, slots } = cluster.state;
+  yield* index.whileOpen(index.catchUp());
+  for (const key of index.keys()) {
+    const slot = slotOf(key);
+    if (!cluster.mayWrite) throw NOT_WRITABLE;
+    if (slots.ownerOf(slot) === myself || slots.importing.has(slot))
+      cluster.deleteKey(index.database, key);
+    if (pace.isDue(4 * Cost.document)) yield;
+  }
+}
