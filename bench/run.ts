@@ -28,6 +28,7 @@ import { publishing } from './publishing.js';
 import { replication } from './replication.js';
 import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
+import { searchText, searchVectors } from './search.js';
 import { startUp } from './start-up.js';
 import { tails } from './tails.js';
 import { threads } from './threads.js';
@@ -62,6 +63,8 @@ const BENCHMARKS = {
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,
   modules,
+  'search-vectors': searchVectors,
+  'search-text': searchText,
 } as const;
 
 const names = [

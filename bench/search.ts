@@ -1,0 +1,238 @@
+/**
+ * What do indexing and queries of the search module cost? CPU time of the server's process, with one client, at 10,000
+ * and 100,000 documents, and at the 50,000 for which text has its aims. Each row is measured once.
+ *
+ * Valkey is measured only if `$VALKEY_MODULES` names a folder with `libsearch.so`.
+ */
+import { join } from 'node:path';
+import { Random } from '../datatypes/random.js';
+import { connect, type WireConnection } from '../tests/helpers/wire.js';
+import { report, title } from './report.js';
+import { type Contestant, contestants, MeasuredServer, watchedContestants } from './servers.js';
+
+type Request = readonly (string | Buffer)[];
+/** The name of a row, its value, and its number of decimals. */
+type Row = readonly [string, number, number];
+
+const PIPELINE = 20;
+const DIMENSIONS = 128;
+const QUERIES = 200;
+const NEIGHBORS = 10;
+const WORDS = 5000;
+/** A row of queries runs until it has had this much CPU time, which the system counts in steps of 10 ms. */
+const ROW_MICROS = 1_000_000;
+
+/** One server and one client. */
+class Session {
+  readonly server: MeasuredServer;
+  private readonly wire: WireConnection;
+
+  constructor(server: MeasuredServer, wire: WireConnection) {
+    this.server = server;
+    this.wire = wire;
+  }
+
+  async call(...request: Request): Promise<string> {
+    const reply = (await this.wire.send(request)).toString('latin1');
+    if (reply.startsWith('-')) throw new Error(`${request[0]} failed: ${reply}`);
+    return reply;
+  }
+
+  async usedBytes(): Promise<number> {
+    return (await this.server.info('memory', 'used_memory')) ?? Number.NaN;
+  }
+
+  /** The µs for each write. */
+  async write(requests: readonly Request[]): Promise<number> {
+    const before = this.server.cpuMicros();
+    for (let i = 0; i < requests.length; i += PIPELINE) {
+      await this.wire.pipeline(requests.slice(i, i + PIPELINE));
+    }
+    return (this.server.cpuMicros() - before) / requests.length;
+  }
+
+  /** The µs for each query, one at a time, after as many to warm up. */
+  async query(request: (i: number) => Request): Promise<number> {
+    const run = async () => {
+      const before = this.server.cpuMicros();
+      let count = 0;
+      while (this.server.cpuMicros() - before < ROW_MICROS) {
+        for (const end = count + 10; count < end; count++) await this.call(...request(count));
+      }
+      return (this.server.cpuMicros() - before) / count;
+    };
+    await run();
+    return run();
+  }
+
+  /** Creates an index on the keys that are there. Returns the µs until it is ready. */
+  async backfill(name: string, schema: Request): Promise<number> {
+    const before = this.server.cpuMicros();
+    await this.call('FT.CREATE', name, 'SCHEMA', ...schema);
+    while (!(await this.call('FT.INFO', name)).includes('ready')) {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+    return this.server.cpuMicros() - before;
+  }
+}
+
+async function withSession(contestant: Contestant, work: (session: Session) => Promise<Row[]>) {
+  const library = join(process.env.VALKEY_MODULES ?? '', 'libsearch.so');
+  const server = await MeasuredServer.start(contestant, () => ['--loadmodule', library]);
+  const wire = await connect(server.port);
+  try {
+    return await work(new Session(server, wire));
+  } finally {
+    wire.close();
+    await server.stop();
+  }
+}
+
+/** Each vector is one of `count / 100` centers plus half of another such vector. All coordinates are normal. */
+function clusteredVectors(count: number): () => Buffer {
+  const random = new Random(1);
+  const normal = () =>
+    Math.sqrt(-2 * Math.log(1 - random.unit())) * Math.cos(2 * Math.PI * random.unit());
+  const centers = Array.from({ length: count / 100 }, () =>
+    Float32Array.from({ length: DIMENSIONS }, normal),
+  );
+  return () => {
+    const center = centers[random.int(centers.length)] as Float32Array;
+    return Buffer.from(center.map((x) => x + normal() / 2).buffer);
+  };
+}
+
+async function vectorRows(session: Session, count: number): Promise<Row[]> {
+  const draw = clusteredVectors(count);
+  const writes = Array.from({ length: count }, (_, i) => ['HSET', `doc:${i}`, 'v', draw()]);
+  const queries = Array.from({ length: QUERIES }, draw);
+  const field = (algorithm: string) =>
+    `v VECTOR ${algorithm} 6 TYPE FLOAT32 DIM ${DIMENSIONS} DISTANCE_METRIC L2`.split(' ');
+  const search = (index: string, i: number, options = ''): Request => {
+    const [query, vector] = [
+      `*=>[KNN ${NEIGHBORS} @v $q${options}]`,
+      queries[i % QUERIES] as Buffer,
+    ];
+    return ['FT.SEARCH', index, query, 'NOCONTENT', 'PARAMS', '2', 'q', vector];
+  };
+  const found = async (index: string, options?: string) => {
+    const keys: string[][] = [];
+    for (let i = 0; i < QUERIES; i++) {
+      keys.push((await session.call(...search(index, i, options))).match(/doc:\d+/g) ?? []);
+    }
+    return keys;
+  };
+
+  await session.write(writes);
+  const bare = await session.usedBytes();
+  await session.backfill('flat', field('FLAT'));
+  const rows: Row[] = [
+    ['FLAT: bytes for a vector', ((await session.usedBytes()) - bare) / count, 0],
+    ['FLAT: query (aim 5,000)', await session.query((i) => search('flat', i)), 0],
+  ];
+  const truth = await found('flat');
+  await session.call('FLUSHALL', 'SYNC');
+  await session.call('FT.CREATE', 'hnsw', 'SCHEMA', ...field('HNSW'));
+  rows.push(['HNSW: insert (aim 1,200)', await session.write(writes), 0]);
+  rows.push(['HNSW: bytes for a vector', ((await session.usedBytes()) - bare) / count, 0]);
+  for (const [ef, aimMicros, aimRecall] of [
+    [10, '300', '0.92'],
+    [50, '250', '1.00'],
+    [200, '1,000', '1.00'],
+  ]) {
+    const options = ` EF_RUNTIME ${ef}`;
+    const hits = (await found('hnsw', options)).flatMap((keys, i) =>
+      keys.filter((key) => truth[i]?.includes(key)),
+    );
+    const micros = await session.query((i) => search('hnsw', i, options));
+    rows.push([`ef ${ef}: query (aim ${aimMicros})`, micros, 0]);
+    rows.push([`ef ${ef}: recall (aim ${aimRecall})`, hits.length / (QUERIES * NEIGHBORS), 3]);
+  }
+  const removals = writes.slice(0, count / 10).map(([, key = '']) => ['DEL', key]);
+  return [...rows, ['HNSW: remove', await session.write(removals), 0]];
+}
+
+const SCHEMA = ['body', 'TEXT', 'tag', 'TAG', 'n', 'NUMERIC'];
+/** Words of letters that stemming leaves as they are. */
+const word = (i: number) =>
+  `w${[...`${i % WORDS}`].map((digit) => 'bcfghjkmpq'[Number(digit)]).join('')}x`;
+
+/** Hashes with ten words, one of ten tags, and a number below `count`. */
+function documents(count: number): Request[] {
+  const random = new Random(2);
+  return Array.from({ length: count }, (_, i) => {
+    const body = Array.from({ length: 10 }, () => word(random.int(WORDS))).join(' ');
+    const [tag, n] = [`tag${random.int(10)}`, `${random.int(count)}`];
+    return ['HSET', `doc:${i}`, 'body', body, 'tag', tag, 'n', n];
+  });
+}
+
+async function textRows(session: Session, count: number): Promise<Row[]> {
+  const writes = documents(count);
+  const search = (query: (i: number) => string) =>
+    session.query((i) => ['FT.SEARCH', 'text', query(i)]);
+  const range = (i: number, length: number) => {
+    const first = (i * 7919) % (count - length + 1);
+    return `@n:[${first} (${first + length}]`;
+  };
+  const groups = ['LOAD', '2', '@tag', '@n', 'GROUPBY', '1', '@tag', 'REDUCE', 'SUM', '1', '@n'];
+  const aggregate = (i: number) => ['FT.AGGREGATE', 'text', range(i, 10_000), ...groups];
+
+  await session.write(writes);
+  const bare = await session.usedBytes();
+  const backfill = await session.backfill('text', SCHEMA);
+  const bytes = ((await session.usedBytes()) - bare) / count;
+  await session.call('FLUSHALL', 'SYNC');
+  await session.call('FT.CREATE', 'text', 'SCHEMA', ...SCHEMA);
+  return [
+    ['write (aim 60)', await session.write(writes), 0],
+    ['bytes for a document (aim 500)', bytes, 0],
+    ['one word (aim 150)', await search(word), 0],
+    ['two words (aim 150)', await search((i) => `${word(i)} ${word(7 * i + 1)}`), 0],
+    [
+      'tag, 5 % of numbers (aim 300)',
+      await search((i) => `@tag:{tag${i % 10}} ${range(i, count / 20)}`),
+      0,
+    ],
+    ['10 % of numbers (aim 300)', await search((i) => range(i, count / 10)), 0],
+    ['10,000 rows, ms (aim 20)', (await session.query(aggregate)) / 1000, 1],
+    ['backfill, ms (aim 3,000)', backfill / 1000, 0],
+  ];
+}
+
+/** Only for a watched server. The first backfill warms it up. */
+async function stallRows(session: Session, count: number): Promise<Row[]> {
+  await session.write(documents(count));
+  await session.backfill('first', SCHEMA);
+  await session.server.longestTurnMs();
+  await session.backfill('second', SCHEMA);
+  return [['longest stall, ms (aim 1)', await session.server.longestTurnMs(), 1]];
+}
+
+async function compare(measure: (session: Session) => Promise<Row[]>): Promise<void> {
+  const [first, second] = contestants();
+  const ours = await withSession(first, measure);
+  print(ours, process.env.VALKEY_MODULES ? await withSession(second, measure) : []);
+}
+
+function print(ours: readonly Row[], real: readonly Row[]): void {
+  for (const [i, [name, value, digits]] of ours.entries()) {
+    report({ name, ours: [value], real: [real[i]?.[1] ?? Number.NaN], digits });
+  }
+}
+
+export async function searchVectors(): Promise<void> {
+  for (const count of [10_000, 100_000]) {
+    const size = `${count.toLocaleString('en')} vectors of ${DIMENSIONS} floats`;
+    title(`Search, ${size}: CPU µs; the aims are for 100,000`);
+    await compare((session) => vectorRows(session, count));
+  }
+}
+
+export async function searchText(): Promise<void> {
+  for (const count of [10_000, 50_000, 100_000]) {
+    title(`Search, ${count.toLocaleString('en')} hashes: CPU µs; the aims are for 50,000`);
+    await compare((session) => textRows(session, count));
+    print(await withSession(watchedContestants()[0], (session) => stallRows(session, count)), []);
+  }
+}
