@@ -192,6 +192,13 @@ export class Config {
       if (name === undefined) return unknownParameter(given);
       const change = { name, givenName: given.toLowerCase(), value };
       if (options.loading && this.parameterOf(name).denyLoading) return LOADING;
+      // Programs for Valkey 9.1 set all that CONFIG GET shows, except for the immutable parameters that they know.
+      if (
+        this.parameterOf(name).since &&
+        this.parameterOf(name).immutable &&
+        value === this.text(name)
+      )
+        continue;
       const reason = reasonToRefuse(this.parameterOf(name), change, changes, options);
       if (reason !== undefined) return configSetFailed(given, reason);
       changes.push(change);

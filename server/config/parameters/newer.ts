@@ -34,8 +34,7 @@ const SUBNETS: Parameter<string> = {
 
 export const newer = withoutEffect(
   since('9.2.0', {
-    // Hidden, as programs for 9.1 set all that `CONFIG GET *` shows, but for the immutable ones that they know.
-    'forkless-infrastructure-enabled': bool(false, { immutable: true, hidden: true }),
+    'forkless-infrastructure-enabled': bool(false, { immutable: true }),
     'forkless-policy': oneOf(['require-fork', 'prefer-forkless'], 'require-fork'),
     'maxclients-reserved': integer(0, UINT_MAX, 0),
     'maxmemory-scripts': memoryOrPercent(0),

@@ -1,9 +1,11 @@
 /** The parameters of Valkey 9.2, and CONFIG INFO. */
+
 import t from 'tap';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
 import { rewrittenText } from '../../../server/config/rewrite.js';
 import { startForLines } from '../../helpers/lines.js';
+import { isNewerParameter } from '../../helpers/newer.js';
 import { recordLog } from '../../helpers/replicas.js';
 
 const LINES = [
@@ -119,4 +121,11 @@ t.test('CONFIG INFO describes each type of parameter', async (t) => {
     ],
   ]);
   t.match(await inBothProtocols('CONFIG INFO tls-key-file'), [/^\*1 \*6 .* volatile$/, /^\*1 %3 /]);
+});
+
+t.test('each parameter that Valkey 9.1 lacks may be set to the value that it has', async (t) => {
+  const config = new Config();
+  const newer = config.get(['*']).filter(([name]) => isNewerParameter(name));
+  t.ok(newer.some(([name]) => name === 'forkless-infrastructure-enabled'));
+  for (const pair of newer) t.equal(config.set([pair]), undefined, pair[0]);
 });
