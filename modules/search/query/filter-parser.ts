@@ -29,8 +29,8 @@ const OPERATORS = '()|@';
 /** These must be escaped in a text. */
 const RESERVED = '{}[]:;$';
 const NUMBER = /[+-]?inf|[\d.e+-]*/iy;
-/** What makes the parentheses after `@field:` belong to the field: alternatives, tags, ranges, or a single word. */
-const SCOPED_GROUP = /\((\s*[{[]|(\\.|[^\\)|])*\||\s*(\\.|[^\\\s)])+\s*\))/sy;
+/** What makes the parentheses after `@field:` belong to the field: alternatives, tags, ranges, a phrase, or a single word. */
+const SCOPED_GROUP = /\((\s*[{["%]|(\\.|[^\\)|])*\||\s*(\\.|[^\\\s)])+\s*\))/sy;
 
 export const INVALID_SYNTAX = failure('Invalid Query Syntax');
 export const NO_OFFSETS = failure('Index does not support offsets');
