@@ -20,19 +20,23 @@ export interface Entry {
 const MAX_DROPPED = 1000;
 
 export function isSameMeaning(one: Meaning | undefined, other: Meaning | undefined): boolean {
-  return JSON.stringify(one ?? null) === JSON.stringify(other ?? null);
+  if (!Array.isArray(one) || !Array.isArray(other)) return (one ?? null) === (other ?? null);
+  return one.length === other.length && one.every((word, i) => word === other[i]);
 }
 
 /** Of two changes at the same time, all nodes choose the same. */
 function isLater(one: Entry, other: Entry): boolean {
   if (one.version !== other.version) return one.version > other.version;
+  if (isSameMeaning(one.meaning, other.meaning)) return false;
   return JSON.stringify(one.meaning) > JSON.stringify(other.meaning);
 }
 
 export function isEntry(value: unknown): value is Entry {
   const { database, meaning, name, version } = (value ?? {}) as Entry;
   const isText = (word: unknown) => typeof word === 'string';
-  const isMeaning = meaning === null || [meaning].flat().every(isText);
+  const isMeaning = Array.isArray(meaning)
+    ? meaning.every(isText)
+    : meaning === null || isText(meaning);
   return isMeaning && isText(name) && [database, version].every(Number.isSafeInteger);
 }
 

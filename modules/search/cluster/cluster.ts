@@ -8,7 +8,6 @@ import type { CallerFor, ModuleCluster, ModulePeer } from '../../peers.js';
 import type { Steps } from '../../work.js';
 import { countsOf, type IndexCounts } from '../index/info.js';
 import type { Registry } from '../index/registry.js';
-import { schemaWords } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { Scope } from '../query/matches.js';
 import { writeInfo } from '../syntax/replies.js';
@@ -188,7 +187,7 @@ export class SearchCluster implements ModulePeer {
   /** A replica can have an index before the catalog has. Version 0 replaces nothing at other nodes. */
   private entryOf({ database, schema }: SearchIndex): Entry {
     const [meaning, known] = [
-      schemaWords(schema),
+      this.gossip.definitions.wordsOf(schema),
       this.gossip.catalog.get(database.id, schema.name),
     ];
     if (known !== undefined && isSameMeaning(known.meaning, meaning)) return known;

@@ -3,7 +3,7 @@ import type { Database, ModuleHost } from '../../module.js';
 import type { ModuleCluster } from '../../peers.js';
 import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
 import type { Registry } from '../index/registry.js';
-import { schemaWords } from '../index/schema.js';
+import { type Schema, schemaWords } from '../index/schema.js';
 import { type Catalog, type Entry, isSameMeaning, type Meaning } from './catalog.js';
 
 export class Definitions {
@@ -13,6 +13,8 @@ export class Definitions {
   private readonly catalog: Catalog;
   /** What this node cannot carry out: an index on JSON without that module, or one in a database that it lacks. */
   private readonly refused = new WeakSet<Entry>();
+  /** Each query compares them. */
+  private readonly words = new WeakMap<Schema, readonly string[]>();
 
   constructor(
     host: ModuleHost<unknown>,
@@ -31,7 +33,13 @@ export class Definitions {
     const own = this.host.keyspace.databases[database];
     const schema = own && this.registry.find(own, name)?.schema;
     if (schema === undefined) return null;
-    return schema.name === name ? schemaWords(schema) : schema.name;
+    return schema.name === name ? this.wordsOf(schema) : schema.name;
+  }
+
+  wordsOf(schema: Schema): readonly string[] {
+    const words = this.words.get(schema) ?? schemaWords(schema);
+    this.words.set(schema, words);
+    return words;
   }
 
   /** Whether the node has carried out an entry, or never will. */
