@@ -102,6 +102,7 @@ t.test('a Valkey node is left in peace', { skip: !findReference() && 'no Valkey'
   const received = async () => /module_received:(\d+)/.exec(await real.ask('CLUSTER INFO'))?.[1];
   const greetings = await received();
   for (const request of [COUNT, 'FT.DROPINDEX i']) await two.ask(request);
+  t.ok(greetings >= 2);
   t.equal(await received(), greetings);
   t.match(await real.ask('CLUSTER INFO'), 'cluster_state:ok');
   t.match(log, 'Cluster state changed: ok');
