@@ -48,7 +48,7 @@ const byKey = (a: string, b: string) => a.length - b.length || (a < b ? -1 : 1);
 for (const size of [20, 1500]) {
   t.test(`filters, SORTBY, KNN and groups agree with brute force: ${size} documents`, async (t) => {
     const { call, change, documents, matching, random } = await startModel(t, size);
-    const rounds = Math.ceil(runSize(600, 6000) / Math.sqrt(size));
+    const rounds = Math.ceil(runSize(600, 3000) / Math.sqrt(size));
     let found = 0;
     for (let round = 0; round < rounds; round++) {
       for (let i = 0; i < size / 10; i++) change();

@@ -256,16 +256,23 @@ for (const [name, config, save] of [
 
 for (const load of ['disabled', 'swapdb', 'flush-before-load']) {
   t.test(
-    `a replica gets the indexes, and keeps them when promoted: repl-diskless-load ${load}`,
+    `a full sync replaces the indexes, which outlast a promotion: repl-diskless-load ${load}`,
     async (t) => {
-      const { clock, run, server } = await startShop(t);
-      const config = { dir: folder(t), 'repl-diskless-load': load };
-      const replica = await start(t, { clock, config, replicaOf: server });
-      await replica.server.inSync();
+      const clock = realTime();
+      const config = { 'repl-diskless-load': load, 'repl-diskless-sync-delay': 0 };
+      const { port, run } = await startShop(t, { clock, config, listen: true });
+      const replica = await start(t, {
+        clock,
+        config: { ...config, dir: folder(t) },
+        replays: false,
+      });
+      await replica.run('FT.CREATE own SCHEMA n NUMERIC');
+      await replica.run(`REPLICAOF 127.0.0.1 ${port}`);
+      await until(async () => (await replica.run('INFO replication')).includes('link_status:up'));
       t.same(await replica.keys('*', 'shop'), ALL);
       await run('FT.CREATE one PREFIX 1 p:1 SCHEMA price NUMERIC');
       await run('FT.DROPINDEX one DD');
-      await replica.server.inSync();
+      await until(async () => (await replica.run('EXISTS p:1')) === 0);
       await replica.run('REPLICAOF NO ONE');
       await replica.run('HSET p:4 kind shoe');
       t.same(
