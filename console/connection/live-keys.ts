@@ -9,9 +9,8 @@ import { arrayOfBytes } from '../data/text.js';
 import { type Reading, readFacts, readValue } from '../data/values.js';
 import { hasCode } from './connection.js';
 import type { Databases, KeyQuery, KeySource, ScanStep } from './key-source.js';
-import type { Node, Session } from './session.js';
+import { type Node, SCAN_COUNT, type Session } from './session.js';
 
-const SCAN_COUNT = 1000;
 /** For a user who may not run INFO: the default of `databases`. */
 const USUAL_DATABASES = 16;
 
@@ -58,16 +57,18 @@ export class LiveKeys implements KeySource {
   }
 
   async *scan({ db, match, type }: KeyQuery): AsyncIterable<ScanStep> {
-    const options = ['COUNT', SCAN_COUNT, 'MATCH', match, ...(type === '' ? [] : ['TYPE', type])];
+    const options = ['MATCH', match, ...(type === '' ? [] : ['TYPE', type])];
     for (const { address, node } of this.shards) {
       if (node === undefined || this.missing.includes(address)) continue;
-      let cursor = '0';
+      let [cursor, count] = ['0', SCAN_COUNT];
       do {
-        const [page] = withoutErrors(await node.main.batch([['SCAN', cursor, ...options]], db));
+        const [page] = withoutErrors(
+          await node.main.batch([['SCAN', cursor, 'COUNT', count, ...options]], db),
+        );
         const [next, keys] = listOf(page);
-        yield { keys: stringsOf(keys), visited: SCAN_COUNT };
+        yield { keys: stringsOf(keys), visited: count };
         cursor = `${next}`;
-        await node.pace();
+        count = await node.pace();
       } while (cursor !== '0');
     }
   }

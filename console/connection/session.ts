@@ -10,6 +10,9 @@ import { Connection } from './connection.js';
 const BUSY_RATE = 2000;
 /** A SCAN of 1,000 keys takes a server 0.6 ms, so this keeps scans to 2 % of its time. */
 const SCAN_PAUSE_MS = 30;
+export const SCAN_COUNT = 1000;
+/** Fewer round trips, for a server where nobody waits. */
+const QUIET_SCAN_COUNT = 5000;
 
 export class Node implements Target {
   readonly origin: string;
@@ -37,12 +40,15 @@ export class Node implements Target {
     this.samples.add(Date.now(), infoFields(`${withoutErrors([info])[0]}`), histograms);
   }
 
-  /** Waits between two steps of a scan, if the server is busy with other clients. */
-  async pace(): Promise<void> {
+  /** Waits between two steps of a scan, if the server is busy with other clients. Returns the COUNT of the next step. */
+  async pace(): Promise<number> {
     if (Date.now() - this.polledAtMs > 2000) await this.poll().catch(() => {});
     // Scans and the search for large keys do not count.
     const others = this.samples.commands.filter(({ name }) => !/^(scan|memory\|usage)$/.test(name));
-    if (others.reduce((sum, { rate }) => sum + rate, 0) > BUSY_RATE) await pause(SCAN_PAUSE_MS);
+    // Before there are two samples, the rate is NaN.
+    const rate = others.reduce((sum, one) => sum + one.rate, 0);
+    if (rate > BUSY_RATE) await pause(SCAN_PAUSE_MS);
+    return others.length > 0 && rate <= BUSY_RATE ? QUIET_SCAN_COUNT : SCAN_COUNT;
   }
 }
 

@@ -1,25 +1,20 @@
-/** Names and syntax of commands, from COMMAND DOCS. */
-import { fieldsOf, listOf, pairsOf, type Reply, stringsOf } from './replies.js';
+/** Names and syntax of commands, from COMMAND LIST and COMMAND DOCS. */
+import { fieldsOf, listOf, type Reply, stringsOf } from './replies.js';
 import { textOf } from './text.js';
 
-export interface CommandDoc {
-  /** In upper case; a subcommand after its container and a blank. */
-  readonly name: string;
-  readonly syntax: string;
-  readonly summary: string;
+/** The names that can be typed, in order and in upper case: `GET`, `CLIENT LIST`, but not `CLIENT`. */
+export function readCommandNames(reply: Reply): string[] {
+  const all = stringsOf(reply).map((name) => name.replace('|', ' ').toUpperCase());
+  const containers = new Set(
+    all.filter((name) => name.includes(' ')).map((name) => name.split(' ')[0]),
+  );
+  return all.filter((name) => !containers.has(name)).sort();
 }
 
-export function readCommandDocs(reply: Reply | undefined): CommandDoc[] {
-  const docs = pairsOf(listOf(reply)).flatMap(([name, doc]) => {
-    const { arguments: args, subcommands, summary } = fieldsOf(doc);
-    if (subcommands !== undefined) return readCommandDocs(subcommands);
-    return {
-      name: `${name}`.replace('|', ' ').toUpperCase(),
-      syntax: listOf(args).map(syntaxOf).join(' '),
-      summary: textOf(`${summary ?? ''}`),
-    };
-  });
-  return docs.sort((a, b) => a.name.localeCompare(b.name));
+/** @param reply - That of COMMAND DOCS with one name. */
+export function readCommandDoc(reply: Reply): { syntax: string; summary: string } {
+  const { arguments: args, summary } = fieldsOf(listOf(reply)[1]);
+  return { syntax: listOf(args).map(syntaxOf).join(' '), summary: textOf(`${summary ?? ''}`) };
 }
 
 function syntaxOf(argument: Reply): string {
@@ -34,11 +29,11 @@ function syntaxOf(argument: Reply): string {
 }
 
 /** The command that a line names, and those that it could be the beginning of. */
-export function lookUp(docs: readonly CommandDoc[], line: string) {
+export function lookUp(names: readonly string[], line: string) {
   const typed = line.trimStart().replace(/\s+/g, ' ').toUpperCase();
   return {
-    named: docs.find(({ name }) => `${typed} `.startsWith(`${name} `)),
-    begun: typed === '' ? [] : docs.filter(({ name }) => name.startsWith(typed)),
+    named: names.find((name) => `${typed} `.startsWith(`${name} `)),
+    begun: typed === '' ? [] : names.filter((name) => name.startsWith(typed)),
   };
 }
 

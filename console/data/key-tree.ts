@@ -86,8 +86,23 @@ export class Folder {
   }
 }
 
-/** Numbers in names are in numeric order. */
-const { compare } = new Intl.Collator('en', { numeric: true });
+const isDigit = (code: number) => code >= 0x30 && code <= 0x39;
+
+function digitsFrom(name: string, start: number): number {
+  let end = start;
+  while (isDigit(name.charCodeAt(end))) end++;
+  return end - start;
+}
+
+/** By bytes, but of two numbers the shorter is first. `Intl.Collator` would take most of a scan's time. */
+function compare(a: string, b: string): number {
+  let at = 0;
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  const [inA, inB] = [digitsFrom(a, at), digitsFrom(b, at)];
+  const isNumber = (inA > 0 && inB > 0) || isDigit(a.charCodeAt(at - 1));
+  if (isNumber && inA !== inB) return inA - inB;
+  return a < b ? -1 : Number(a > b);
+}
 
 export interface TreeRow {
   /** `more` stands for the hidden keys of `folder`. */

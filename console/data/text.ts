@@ -3,6 +3,7 @@
  *
  * A key or value is any bytes. What is invalid UTF-8, or could hide or reorder its neighbours, is written as `\xNN`.
  */
+import { SHORT_TEXT_BYTES, shortText } from '../../protocol/bytes/bytes.js';
 import { utf8Text } from '../../protocol/bytes/utf8.js';
 import { splitWords } from '../../protocol/split-words.js';
 
@@ -11,6 +12,7 @@ const CHUNK = 8192;
 
 /** Not `TextDecoder`: its `latin1` is Windows-1252, which changes bytes. */
 export function stringOfBytes(bytes: Uint8Array): string {
+  if (bytes.length <= SHORT_TEXT_BYTES) return shortText(bytes, 0, bytes.length);
   let string = '';
   for (let at = 0; at < bytes.length; at += CHUNK) {
     const chunk = bytes.length <= CHUNK ? bytes : bytes.subarray(at, at + CHUNK);

@@ -3,10 +3,10 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Node, Session } from '../connection/session.js';
 import { Terminal } from '../connection/terminal.js';
-import { type CommandDoc, firstSecret, lookUp, readCommandDocs } from '../data/command-docs.js';
+import { firstSecret, lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
 import { wordsOf } from '../data/text.js';
 import { Scroller } from './basics.js';
-import { useRedraw } from './hooks.js';
+import { useLoad, useRedraw } from './hooks.js';
 import { IconButton } from './icons.js';
 
 export function CommandLine({ node, session }: { node: Node; session: Session }) {
@@ -72,17 +72,14 @@ interface PromptProps {
 
 function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
   const [line, setLine] = useState('');
-  const [docs, setDocs] = useState<readonly CommandDoc[]>([]);
+  const [wasUsed, setUsed] = useState(false);
   const history = useMemo(() => new History(), []);
   const input = useRef<HTMLInputElement>(null);
   useFocusKey(input);
-  // Without the right to COMMAND DOCS, there is only no completion.
-  const loadDocs = () =>
-    node.main
-      .call('COMMAND', 'DOCS')
-      .then(readCommandDocs)
-      .then(setDocs, () => {});
-  const { begun, named } = lookUp(docs, line);
+  // Without the right to COMMAND LIST, there is only no completion.
+  const readNames = async () =>
+    wasUsed ? readCommandNames(await node.main.call('COMMAND', 'LIST')) : [];
+  const { begun, named } = lookUp(useLoad(readNames, [node, wasUsed]).value ?? [], line);
   const onKeyDown = (event: KeyboardEvent) => {
     const completed = event.key === 'Tab' && !event.shiftKey ? completionOf(line, begun) : line;
     if (event.key === 'ArrowUp' || event.key === 'ArrowDown') {
@@ -102,7 +99,7 @@ function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
   };
   return (
     <form onSubmit={onSubmit}>
-      <Hint named={named} begun={begun} />
+      {named === undefined ? <Names begun={begun} /> : <Syntax node={node} name={named} />}
       <div class="prompt">
         <span aria-hidden="true">{db === 0 ? '›' : `[${db}] ›`}</span>
         <input
@@ -114,7 +111,7 @@ function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
           spellcheck={false}
           autocomplete="off"
           autocapitalize="off"
-          onFocus={() => docs.length === 0 && void loadDocs()}
+          onFocus={() => setUsed(true)}
           onInput={({ currentTarget }) => setLine(currentTarget.value)}
           onKeyDown={onKeyDown}
         />
@@ -136,34 +133,33 @@ function useFocusKey(input: { readonly current: HTMLInputElement | null }): void
   }, []);
 }
 
-function Hint({ begun, named }: { begun: readonly CommandDoc[]; named: CommandDoc | undefined }) {
-  if (named !== undefined) {
-    return (
-      <p class="hint">
-        <code>
-          <strong>{named.name}</strong> {named.syntax}
-        </code>
-        <span class="muted">{named.summary}</span>
-      </p>
-    );
-  }
-  if (begun.length === 0) return null;
+/** The docs of all commands at once would hold up the server for some ten milliseconds. */
+function Syntax({ name, node }: { name: string; node: Node }) {
+  const read = () => node.main.call('COMMAND', 'DOCS', name.replace(' ', '|')).then(readCommandDoc);
+  const { value } = useLoad(read, [node, name]);
   return (
     <p class="hint">
       <code>
-        {begun
-          .slice(0, 12)
-          .map(({ name }) => name)
-          .join('   ')}
+        <strong>{name}</strong> {value?.syntax}
       </code>
+      <span class="muted">{value?.summary}</span>
+    </p>
+  );
+}
+
+function Names({ begun }: { begun: readonly string[] }) {
+  if (begun.length === 0) return null;
+  return (
+    <p class="hint">
+      <code>{begun.slice(0, 12).join('   ')}</code>
       <span class="muted">Tab completes</span>
     </p>
   );
 }
 
 /** What all these names begin with. Where that adds nothing, Tab moves the focus as usual. */
-function completionOf(line: string, begun: readonly CommandDoc[]): string {
-  const names = begun.map(({ name }) => `${name} `);
+function completionOf(line: string, begun: readonly string[]): string {
+  const names = begun.map((name) => `${name} `);
   let common = names[0] ?? '';
   while (!names.every((name) => name.startsWith(common))) common = common.slice(0, -1);
   return common.length > line.length ? common : line;

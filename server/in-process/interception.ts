@@ -85,7 +85,7 @@ export class Interception implements Interceptor {
     if (client.id === INTERNAL_CLIENT_ID && client.transport instanceof LocalConnection) {
       recorder?.command(client, request, entry, this.reader.read(client, request, entry).keys);
     }
-    if ((!isObserved && recorder === null && !faults.anyActive) || isExempt(client)) {
+    if ((!isObserved && !faults.anyActive) || isExempt(client)) {
       return server.executor.execute(client, request, entry);
     }
     if (faults.holdWhileFrozen(client)) return;

@@ -174,7 +174,6 @@ export class ValkeyServer<C extends Clock = Clock> {
       engine.primaryLink.start();
       load(this.internalClient, data);
       if (recordCommands) this.commands.clear();
-      if (process.env.VALKEY_TS_REPORT) this.interception.startRecorder();
       if (this.web.isConfigured) await this.web.openConfigured();
       if (replicaOf === undefined) return;
       if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
@@ -505,7 +504,7 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /**
    * Writes one HTML file with the data, and with the commands and replies since the last reset. Commands are recorded
-   * when `commands` are, or the environment variable `VALKEY_TS_REPORT` is set. Passwords are left out.
+   * when `commands` are: see the option `recordCommands`. Passwords are left out.
    *
    * @returns The absolute path.
    * @throws {Error} When the file cannot be written.

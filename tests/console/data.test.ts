@@ -1,7 +1,12 @@
 /** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
 import fc from 'fast-check';
 import t from 'tap';
-import { firstSecret, lookUp, readCommandDocs } from '../../console/data/command-docs.js';
+import {
+  firstSecret,
+  lookUp,
+  readCommandDoc,
+  readCommandNames,
+} from '../../console/data/command-docs.js';
 import { applyChange, createKey, expireKey, KINDS } from '../../console/data/edits.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
@@ -180,9 +185,10 @@ t.test('special edits', async (t) => {
   t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b'], 'the element at that index is removed');
   t.throws(() => expireKey('l', '0'), /above 0/);
 
-  const docs = readCommandDocs(await ask(['COMMAND', 'DOCS']));
-  t.equal(lookUp(docs, 'hset k').named.syntax, 'key field value …');
-  t.equal(lookUp(docs, 'client no-t').begun[0].name, 'CLIENT NO-TOUCH');
+  const names = readCommandNames(await ask(['COMMAND', 'LIST']));
+  t.equal(lookUp(names, ' client  kill id').named, 'CLIENT KILL');
+  t.same(lookUp(names, 'client no-t'), { named: undefined, begun: ['CLIENT NO-TOUCH'] });
+  t.equal(readCommandDoc(await ask(['COMMAND', 'DOCS', 'HSET'])).syntax, 'key field value …');
   const lines = ['auth u p', 'hello 3 auth u p', 'config set requirepass p', 'get pass'];
   t.same(lines.map(text.wordsOf).map(firstSecret), [1, 3, 3, 2]);
   t.equal(encodeRequest(['GET', '\xff']), '*2\r\n$3\r\nGET\r\n$1\r\n\xff\r\n');

@@ -3,6 +3,7 @@ import t from 'tap';
 import {
   enter,
   goTo,
+  LONG_WITH_BROWSER,
   openConsole,
   openPage,
   press,
@@ -11,7 +12,7 @@ import {
   WITH_BROWSER,
 } from '../helpers/browser.js';
 import { startWithHttp } from '../helpers/http.js';
-import { IS_LONG_RUN, runSize } from '../helpers/long-run.js';
+import { runSize } from '../helpers/long-run.js';
 import { untilReply } from '../helpers/until.js';
 
 t.jobs = 3;
@@ -99,8 +100,8 @@ t.test('keys and values stay text, and keep their bytes', WITH_BROWSER, async (t
   t.same(Buffer.from(stored), Buffer.concat([value, Buffer.from('é\0')]));
 });
 
-t.test('the tree covers all keys, and finds a rare prefix', WITH_BROWSER, async (t) => {
-  const half = runSize(5000, 500_000);
+t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROWSER, async (t) => {
+  const half = 500_000;
   const { call, url } = await startWithHttp(t, '--enable-debug-command', 'yes');
   for (const prefix of ['user', 'a[1]*']) await call('DEBUG', 'POPULATE', half, prefix);
   await call('MSET', 'rare:1', 'v', 'rare:2', 'v');
@@ -124,8 +125,8 @@ t.test('the tree covers all keys, and finds a rare prefix', WITH_BROWSER, async 
   await shows(page, '.list', /2 keys of .* rare: 2 1 string 2 string$/);
 });
 
-t.test('a huge value is read in parts, or refused', WITH_BROWSER, async (t) => {
-  const bytes = IS_LONG_RUN ? 100 * 2 ** 20 : 18 * 2 ** 20;
+t.test('a huge value is read in parts, or refused', LONG_WITH_BROWSER, async (t) => {
+  const bytes = 100 * 2 ** 20;
   const { call, page } = await openConsole(t);
   await call('SETRANGE', 'string', bytes - 1, 'x');
   await call('SETRANGE', 'string', 0, 'x'.repeat(200_000));

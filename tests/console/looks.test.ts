@@ -6,6 +6,7 @@ import {
   enter,
   findings,
   goTo,
+  LONG_WITH_BROWSER,
   openConsole,
   openPage,
   press,
@@ -14,13 +15,12 @@ import {
   WITH_BROWSER,
 } from '../helpers/browser.js';
 import { startCluster, startServer } from '../helpers/library.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { stockShop } from '../helpers/shop.js';
 
 t.jobs = 2;
 
-const LONG = { skip: WITH_BROWSER.skip || LONG_RUN_ONLY.skip };
 const LOOKS = [
   ['dark', 400],
   ['light', 1280],
@@ -54,7 +54,7 @@ t.test('the main pages', WITH_BROWSER, async (t) => {
   await visit(t, page, { '#keys': /carafe JSON/, '#nodes': /No replicas/ });
 });
 
-t.test('the other pages', LONG, async (t) => {
+t.test('the other pages', LONG_WITH_BROWSER, async (t) => {
   const { call, page } = await openConsole(t, {
     config: { 'commandlog-execution-slower-than': 0 },
   });

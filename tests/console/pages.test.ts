@@ -3,6 +3,7 @@ import t from 'tap';
 import {
   enter,
   goTo,
+  LONG_WITH_BROWSER,
   openConsole,
   openPage,
   press,
@@ -10,16 +11,14 @@ import {
   textIn,
   WITH_BROWSER,
 } from '../helpers/browser.js';
+import { Authority, noOpenssl } from '../helpers/certificates.js';
 import { callerAt, startWithHttp } from '../helpers/http.js';
 import { startCluster, startSentinel, startServer } from '../helpers/library.js';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { freePorts } from '../helpers/ports.js';
 import { startProgram } from '../helpers/program.js';
 import { untilReply } from '../helpers/until.js';
 
 t.jobs = 3;
-
-const LONG = { skip: WITH_BROWSER.skip || LONG_RUN_ONLY.skip };
 
 async function signIn(page, user: string, password: string) {
   await page.getByLabel('User', { exact: true }).fill(user);
@@ -84,7 +83,7 @@ t.test('the command line', WITH_BROWSER, async (t) => {
   await shows(page, '[role=log]', /"message" 2\) "news" 3\) "extra"$/);
 });
 
-t.test('Activity', WITH_BROWSER, async (t) => {
+t.test('Activity', LONG_WITH_BROWSER, async (t) => {
   const config = { 'hotkeys-sampling-percentage': 100, 'commandlog-request-larger-than': 5000 };
   const { call, page, server } = await openConsole(t, { config }, '#activity');
   const client = server.client();
@@ -143,7 +142,7 @@ t.test('a cluster is browsed as a whole, also after a failover', WITH_BROWSER, a
   t.match(await textIn(page, 'main'), '2 keys');
 });
 
-t.test('a Sentinel has Overview and Nodes', WITH_BROWSER, async (t) => {
+t.test('a Sentinel has Overview and Nodes', LONG_WITH_BROWSER, async (t) => {
   const { server } = await startServer(t, { listen: true });
   const replica = await startServer(t, { listen: true, replicaOf: server });
   const sentinel = await startSentinel(t, { primaries: { main: server } });
@@ -158,7 +157,7 @@ t.test('a Sentinel has Overview and Nodes', WITH_BROWSER, async (t) => {
   );
 });
 
-t.test('--shards 3 with a password', LONG, async (t) => {
+t.test('--shards 3 with a password', LONG_WITH_BROWSER, async (t) => {
   const [port, bus, http] = [await freePorts(3), await freePorts(3), await freePorts(3)];
   const ports = ['--port', port, '--cluster-port', bus, '--http-port', http].map(String);
   const program = startProgram(t, ['--shards', '3', '--requirepass', 'secret', ...ports]);
@@ -181,7 +180,24 @@ t.test('--shards 3 with a password', LONG, async (t) => {
   await shows(page, '[role=log]', new RegExp(`"${port + 2}"`));
 });
 
-t.test('a test waits for its last tab, but not for a reload', LONG, async (t) => {
+const withTls = { skip: LONG_WITH_BROWSER.skip || noOpenssl };
+t.test('HTTPS, and a server that comes back', withTls, async (t) => {
+  const authority = new Authority(t);
+  const { cert, key } = authority.issue('server');
+  const [http, tls] = [await freePorts(1), await freePorts(1)];
+  const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-auth-clients': 'no' };
+  const config = { 'http-port': http, 'tls-port': tls, ...files };
+  const { server } = await startServer(t, { config, data: { a: '1' } });
+  const page = await openPage(t, `https://127.0.0.1:${http}/`, { ignoreHTTPSErrors: true });
+  await shows(page, 'main', /Keys 1 /);
+  await server.close();
+  await shows(page, '#app', /reconnecting.*Cannot connect/);
+  await server.restart({ keepData: false });
+  await shows(page, '#app', /ready.*Keys 0 /);
+  t.notMatch(await textIn(page, 'main'), 'Cannot connect');
+});
+
+t.test('a test waits for its last tab, but not for a reload', LONG_WITH_BROWSER, async (t) => {
   const { server } = await startServer(t, { config: { requirepass: 'secret' } });
   const { closed, url } = await server.console();
   const page = await openPage(t, url);

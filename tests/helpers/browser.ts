@@ -6,6 +6,7 @@ import axe from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import tap, { type Test } from 'tap';
 import { startServer } from './library.js';
+import { LONG_RUN_ONLY } from './long-run.js';
 import { USER_ENV } from './packed.js';
 import { untilReply } from './until.js';
 
@@ -16,6 +17,8 @@ const CHROMIUM = (process.env.PATH ?? '')
 
 /** Options for a test that needs the browser. */
 export const WITH_BROWSER = { skip: !CHROMIUM && 'SKIPPED: chromium is not on this machine' };
+/** The same, for a test that is left to the long run. */
+export const LONG_WITH_BROWSER = { skip: WITH_BROWSER.skip || LONG_RUN_ONLY.skip };
 
 const launched: { browser?: Promise<Browser> } = {};
 tap.teardown(async () => (await launched.browser)?.close());

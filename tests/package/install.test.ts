@@ -1,10 +1,14 @@
 /** The ways to install the package, from a fresh clone. They need a registry, and are left to the long run. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { get } from '../helpers/http.js';
 import { LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { emptyProject, offline, pack, ROOT, run } from '../helpers/packed.js';
+import { emptyProject, offline, pack, ROOT, run, USER_ENV } from '../helpers/packed.js';
+import { freePort } from '../helpers/ports.js';
+import { untilReply } from '../helpers/until.js';
 
 const skip = LONG_RUN_ONLY.skip || offline();
 const VERSION = /^Valkey server v=/;
@@ -16,13 +20,14 @@ const SMOKE = `
   const [server, cluster] = [await createServer(), await createCluster({ shards: 2 })];
   const clients = [new Redis(server.url), new Actual(server.url), new Cluster([cluster.url])];
   const replies = await Promise.all(clients.map((client) => client.eval('return 6 * 7', 1, 'k')));
-  console.log(replies.join(), clients[0] instanceof Actual);
+  const page = await fetch((await server.console()).url);
+  console.log(replies.join(), clients[0] instanceof Actual, page.status);
   process.exit();
 `;
 
 function checkLibrary(t: Test, folder: string, ...node: string[]): void {
   writeFileSync(join(folder, 'smoke.mjs'), SMOKE);
-  t.equal(run(folder, ...node, 'smoke.mjs'), '42,42,42 true\n');
+  t.equal(run(folder, ...node, 'smoke.mjs'), '42,42,42 true 200\n');
 }
 
 /** A repository with the sources as they are now, also those that are not committed. */
@@ -61,6 +66,18 @@ t.test(
     t.match(run(project, join(project, 'global/bin/valkey-ts'), '--version'), VERSION);
   },
 );
+
+t.test('npm start in a fresh clone serves the console', { skip: skip || noGit }, async (t) => {
+  const [clone, port, http] = [freshClone(t), await freePort(), await freePort()];
+  t.match(run(clone, 'npm', 'start', '--silent', '--', '--version'), VERSION);
+  t.notOk(existsSync(join(clone, 'node_modules/typescript')));
+  const args = ['start', '--', '--port', `${port}`, '--http-port', `${http}`, '--save', ''];
+  const child = spawn('npm', args, { cwd: clone, env: USER_ENV, stdio: 'ignore' });
+  t.teardown(() => child.kill('SIGTERM') && once(child, 'exit'));
+  const bodyOf = (path: string) => get(http, path).then(({ body }) => body, String);
+  await untilReply(() => bodyOf('/metrics'), /^valkey_ts_ready 1/m);
+  t.match(await bodyOf('/'), /<title>valkey-ts.*<style>.*<script>/s);
+});
 
 t.test('npm install from git', { skip: skip || noGit }, async (t) => {
   const project = emptyProject(t);

@@ -1,5 +1,5 @@
 /** The Keys page: the tree beside the selected key. */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { KeySource } from '../../connection/key-source.js';
 import { type Change, KINDS, type Kind } from '../../data/edits.js';
 import { count, counted } from '../../data/format.js';
@@ -20,6 +20,7 @@ export function KeysPage({ route, source }: { route: readonly string[]; source: 
   const [round, setRound] = useState(0);
   const [isCreating, setCreating] = useState(false);
   const scan = useScan(source, { db, ...filter }, round);
+  const opened = useMemo(() => new Map<string, boolean>(), [db]);
   const show = (name: string) => {
     setRound(round + 1);
     location.hash = linkTo('keys', db, name);
@@ -46,7 +47,9 @@ export function KeysPage({ route, source }: { route: readonly string[]; source: 
         </div>
         <Problem error={scan.error} />
         {scan.databases?.gap && <p class="notice warn">{scan.databases.gap}</p>}
-        {scan.root.count > 0 && <Tree source={source} scan={scan} selected={selected} />}
+        {scan.root.count > 0 && (
+          <Tree source={source} scan={scan} selected={selected} opened={opened} />
+        )}
         {scan.root.count === 0 && scan.state === 'done' && (
           <NoKeys scan={scan} onCreate={source.apply && (() => setCreating(true))} />
         )}

@@ -15,21 +15,20 @@ interface TreeProps {
   readonly source: KeySource;
   readonly scan: Scan;
   readonly selected: string | undefined;
+  /** The folders that the user has opened or closed, by prefix. It outlasts a scan. */
+  readonly opened: Map<string, boolean>;
 }
+
+type Box = { readonly current: HTMLElement | null };
 
 const idOf = ({ kind, name }: Pick<TreeRow, 'kind' | 'name'>) => `${kind} ${name}`;
 
-export function Tree({ scan, selected, source }: TreeProps) {
+export function Tree({ opened, scan, selected, source }: TreeProps) {
   const { query, root } = scan;
   const redraw = useRedraw();
   const box = useRef<HTMLDivElement>(null);
-  const opened = useMemo(() => new Map<string, boolean>(), [query.db]);
   const [focused, setFocused] = useState('');
-  useMemo(() => {
-    for (const { index } of selected?.matchAll(/:/g) ?? []) {
-      opened.set(selected?.slice(0, index + 1) ?? '', true);
-    }
-  }, [selected, opened]);
+  useRevealed(selected, opened, box);
   const rows = treeRows(root, ({ prefix }: Folder) => opened.get(prefix) ?? root.count <= FEW_KEYS);
   const types = useVisibleTypes(source, scan, rows, box);
   const tabStop = rows.find((row) => idOf(row) === focused) ?? rows[0];
@@ -78,6 +77,21 @@ export function Tree({ scan, selected, source }: TreeProps) {
   );
 }
 
+/** Opens the folders of the selected key, and scrolls to it once the scan has found it. */
+function useRevealed(selected: string | undefined, opened: TreeProps['opened'], box: Box): void {
+  useMemo(() => {
+    for (const { index } of selected?.matchAll(/:/g) ?? []) {
+      opened.set(selected?.slice(0, index + 1) ?? '', true);
+    }
+  }, [selected, opened]);
+  const state = useMemo(() => ({ isRevealed: false }), [selected]);
+  useEffect(() => {
+    const row = state.isRevealed ? null : box.current?.querySelector('[aria-selected=true]');
+    row?.scrollIntoView({ block: 'nearest' });
+    state.isRevealed ||= Boolean(row);
+  });
+}
+
 function RowContent(props: { row: TreeRow; type: string | null | undefined; isRunning: boolean }) {
   const { folder, kind, label } = props.row;
   if (kind === 'more') {
@@ -98,12 +112,7 @@ function RowContent(props: { row: TreeRow; type: string | null | undefined; isRu
 }
 
 /** Asks only for the keys in view, because TYPE counts as a hit. */
-function useVisibleTypes(
-  source: KeySource,
-  scan: Scan,
-  rows: readonly TreeRow[],
-  box: { readonly current: HTMLElement | null },
-) {
+function useVisibleTypes(source: KeySource, scan: Scan, rows: readonly TreeRow[], box: Box) {
   const redraw = useRedraw();
   const types = useMemo(() => new Map<string, string | null | undefined>(), [scan]);
   useEffect(() => {

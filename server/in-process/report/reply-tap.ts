@@ -48,6 +48,8 @@ export class ReplyTap {
 
   /** What is sent from the offset `start` on belongs to `holder`, until the next request. */
   expect(holder: ReplyHolder, start: number): void {
+    // The request before has had no reply, as under CLIENT REPLY OFF.
+    if (this.waiting.at(-1)?.start === start) this.waiting.pop();
     this.waiting.push({ start, holder });
   }
 

@@ -119,6 +119,17 @@ t.test('values are those of INFO, and a scrape is no command', async (t) => {
   t.notOk(families.has('nodejs_heap_size_used_bytes'), 'the process is not its own');
 });
 
+t.test('the rate of the hottest key is there, but not its name', async (t) => {
+  const port = await freePort();
+  const config = { 'http-port': port, 'hotkeys-top-k': 4, 'hotkeys-sampling-percentage': 100 };
+  const { call, clock } = await startServer(t, { config });
+  for (let i = 0; i < 30; i++) await call('GET', i < 20 ? 'secret-key' : 'other');
+  await clock.advance(1000);
+  const { body, values } = await scrape(port);
+  t.equal(values.get('valkey_ts_hottest_key_qps'), 20);
+  t.notMatch(body, 'secret-key');
+});
+
 t.test('each node of --shards has its own port', async (t) => {
   const [port, bus, http] = [await freePorts(2), await freePorts(2), await freePorts(2)];
   const ports = ['--port', port, '--cluster-port', bus, '--http-port', http].map(String);
