@@ -189,6 +189,7 @@ function sortValueReader(
 /** Returns what makes a hit of the document that the index's source shows. */
 function hitLoader({ schema, source }: SearchIndex, plan: SearchPlan): (one: Candidate) => Hit {
   const scoreName = plan.query.knn?.scoreName;
+  const showsScore = plan.returned?.length !== 0 || plan.hasSortKeys;
   const sorted = sortField(schema, plan);
   const returned = plan.returned?.map(({ name, source }) => {
     return {
@@ -198,7 +199,7 @@ function hitLoader({ schema, source }: SearchIndex, plan: SearchPlan): (one: Can
     };
   });
   return ({ distance, key, sortValue }) => {
-    const score = distance === undefined ? '' : formatNumber(distance, SCORE_DIGITS);
+    const score = distance === undefined || !showsScore ? '' : formatNumber(distance, SCORE_DIGITS);
     const sortKey = plan.sortBy === scoreName ? score : sorted && source.value(sorted.identifier);
     let fields: string[] = [];
     for (const { identifier, isScore, name } of returned ?? []) {
