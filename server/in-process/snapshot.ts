@@ -57,7 +57,7 @@ export class Snapshot {
     for (const { database, words } of this.auxiliaryRequests) {
       client.select(database);
       selected = database;
-      client.runAll(words);
+      client.unchecked(() => client.runAll(words));
     }
     for (const { db, key, payload, expireAtMs } of this.keys) {
       if (db !== selected) client.select(db);

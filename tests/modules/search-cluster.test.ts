@@ -189,6 +189,19 @@ t.test('a flush leaves the indexes, and a reset drops them', async (t) => {
   t.equal(await count(a), 0);
 });
 
+t.test("a node's snapshot restores its keys, and the cluster keeps its indexes", async (t) => {
+  const cluster = await start(t);
+  const [a, b] = cluster.nodes;
+  await a.call('FT.CREATE', 'old', ...SCHEMA);
+  const snapshot = a.snapshot();
+  await b.call('FT.DROPINDEX', 'old');
+  await b.call('FT.CREATE', 'new', ...SCHEMA);
+  await a.call('HSET', 'doc:{b}', 'n', 1);
+  a.restore(snapshot);
+  t.same((await a.call('FT._LIST')).sort(), ['i', 'new']);
+  t.equal(await count(b), 60);
+});
+
 t.test('a shard that does not answer is an error, unless SOMESHARDS allows it', async (t) => {
   const cluster = await start(t, { replicas: 1 });
   const [a, , c] = cluster.nodes;
