@@ -53,6 +53,8 @@ function aggregateJob(scope: Scope, words: readonly string[]): Job {
   };
 }
 
+/** With SOMESHARDS, TIMEOUT is the time of the shards. This is that for making a result of their answers. */
+const MERGE_MS = 10_000;
 const TIMED_OUT = failure('Search operation cancelled due to timeout');
 const NOT_READY = failure(
   'Index is still being built, and a transaction or script cannot wait for it',
@@ -94,8 +96,8 @@ function answerQuery(
       requests.running--;
     }
   }
-  // A partial result is made after a shard's time is over.
-  const timeoutMs = query.timeoutMs * (state.peer && query.allowsSomeShards ? 2 : 1);
+  const isPartial = state.peer !== undefined && query.allowsSomeShards && !query.isLocalOnly;
+  const timeoutMs = query.timeoutMs + (isPartial ? MERGE_MS : 0);
   host.replyInSteps(call, steps(), { timeoutMs, timedOut: TIMED_OUT });
 }
 

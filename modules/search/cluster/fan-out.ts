@@ -112,7 +112,7 @@ export class FanOut<Item, Result> {
   }
 
   private *ask(shares: readonly Share[]): Steps<void> {
-    const { cluster, mayWait, requestFor, scope, split } = this.parts;
+    const { cluster, mayWait, requestFor, split } = this.parts;
     const { state } = cluster;
     const [own, others]: [Share[], [ClusterNode, Share][]] = [[], []];
     for (const share of shares) {
@@ -126,7 +126,7 @@ export class FanOut<Item, Result> {
       cluster,
       others.map(([node, share]) => [node, requestFor(share)]),
     );
-    for (const share of own) this.add(share, yield* answerShare(state, scope, split, share));
+    for (const share of own) yield* this.answerHere(share);
     for (const [i, outcome] of (yield* outcomes).entries()) {
       const [node, share] = others[i] as [ClusterNode, Share];
       const parts = partsOf(outcome);
@@ -135,6 +135,23 @@ export class FanOut<Item, Result> {
         const [head = '', ...messages] = parts;
         this.add(share, { ...JSON.parse(head), items: yield* unpackItems(split, messages) });
       }
+    }
+  }
+
+  /** This node has as much time as the others. */
+  private *answerHere(share: Share): Steps<void> {
+    const { cluster, scope, split } = this.parts;
+    const { clock } = scope.index.database.keyspace;
+    const untilMs = clock.elapsedMs() + split.query.timeoutMs;
+    const steps: Steps<ShardAnswer<Item> | null> = answerShare(cluster.state, scope, split, share);
+    try {
+      while (!split.query.allowsSomeShards || clock.elapsedMs() < untilMs) {
+        const step = steps.next();
+        if (step.done) return this.add(share, step.value as ShardAnswer<Item>);
+        yield step.value;
+      }
+    } finally {
+      steps.return(null);
     }
   }
 
