@@ -54,7 +54,12 @@ export interface Module<Settings = ModuleSettings, State extends ModuleState = M
 
 export type ModuleSettings = Readonly<Record<string, number | boolean | string>>;
 
-export type ModuleParameter<Value = number | boolean | string> = Value extends number
+export type ModuleParameter<Value = number | boolean | string> = ParameterOf<Value> & {
+  /** It exists only so that a configuration loads. To set it logs a warning. */
+  readonly hasNoEffect?: boolean;
+};
+
+type ParameterOf<Value> = Value extends number
   ? {
       /** `memory` also takes units, as in `64mb`. */
       readonly type: 'integer' | 'memory';

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasWebAssembly } from '../../datatypes/store/assembler.js';
 import type { Config } from './config.js';
-import { type ConfigValues, PARAMETERS } from './parameters/table.js';
+import type { ConfigValues } from './parameters/table.js';
 
 /** File descriptors that the server needs besides those of its clients. */
 const RESERVED_FILES = 32;
@@ -86,8 +86,9 @@ export function warnOfUnusedSettings(
   log: WarningLog,
   among: readonly (string | undefined)[] = config.names,
 ): void {
-  for (const [name, { effect, substitutes }] of PARAMETERS) {
+  for (const name of config.names) {
     if (!among.includes(name)) continue;
+    const { effect, substitutes } = config.parameterOf(name);
     const instead = substitutes?.[config.text(name)];
     if (instead !== undefined) {
       log.warning(`The parameter '${name}' is set to ${config.text(name)}, but ${instead}.`);

@@ -12,7 +12,7 @@ import {
 import { Refusal, refusal } from '../../protocol/refusals/refusal.js';
 import type { CommandSpec } from '../../protocol/spec.js';
 import { aclCategories } from '../command-table/facts.js';
-import type { Parameter } from '../config/parameters/parameter.js';
+import type { Flags, Parameter } from '../config/parameters/parameter.js';
 import { bool, integer, memory, text } from '../config/parameters/types.js';
 import type { AnyModule } from './names.js';
 
@@ -132,8 +132,9 @@ export function ownRefusal(thrown: unknown): Refusal | null {
 }
 
 export function parameterOf(declared: ModuleParameter): Parameter<unknown> {
-  if (declared.type === 'boolean') return bool(declared.default);
-  if (declared.type === 'string') return text(declared.default, {}, declared.check);
+  const flags: Flags = declared.hasNoEffect ? { effect: 'none' } : {};
+  if (declared.type === 'boolean') return bool(declared.default, flags);
+  if (declared.type === 'string') return text(declared.default, flags, declared.check);
   const make = declared.type === 'memory' ? memory : integer;
-  return make(declared.min, declared.max, declared.default);
+  return make(declared.min, declared.max, declared.default, flags);
 }

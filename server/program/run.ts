@@ -156,7 +156,6 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   crashes.handleUncaughtErrors();
   logStart(log, isBare, readStdin);
   for (const warning of options.warnings) log.warning(warning);
-  warnOfUnusedSettings(config, log);
   warnOfNoWebAssembly(log);
   if (sentinel === null) warnOfShardFolders(config, log);
   const refused = reduceMaxClients(config, openFileLimit(), log);
@@ -186,6 +185,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   warnOfBacklog(values, log);
   // Before the users, whose rules may name commands of modules.
   if (!(await loadModules(server, options.modules))) process.exit(1);
+  warnOfUnusedSettings(config, log);
   if (!loadUsers(server, users)) process.exit(1);
   const oomScore = new OomScore({
     config,

@@ -87,6 +87,8 @@ const INERT = {
   'writer-threads': integer(2),
 };
 
+for (const parameter of Object.values(INERT)) Object.assign(parameter, { hasNoEffect: true });
+
 export const PARAMETERS = { ...EFFECTIVE, ...INERT };
 
 export type SearchSettings = {

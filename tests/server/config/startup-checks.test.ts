@@ -6,6 +6,7 @@ import {
   refuseTooManyClients,
   warnOfUnusedSettings,
 } from '../../../server/config/startup-checks.js';
+import { startServer } from '../../helpers/server.js';
 
 function startLog() {
   const warnings: string[] = [];
@@ -55,6 +56,18 @@ t.test('parameters without effect are logged as a warning when they are set', as
   warnOfUnusedSettings(config, log);
   t.same(log.warnings, [
     "The parameter 'syslog-enabled' is set, but nothing in this server depends on it yet.",
+  ]);
+});
+
+t.test('so are those of a module', async (t) => {
+  const { server } = await startServer(t, {
+    modules: ['search'],
+    config: { 'search.reader-threads': 8, 'search.max-indexes': 5 },
+  });
+  const log = startLog();
+  warnOfUnusedSettings(server.engine.context.config, log);
+  t.same(log.warnings, [
+    "The parameter 'search.reader-threads' is set, but nothing in this server depends on it yet.",
   ]);
 });
 
