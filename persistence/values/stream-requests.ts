@@ -24,14 +24,22 @@ export function* streamRequests(out: AofRequests, key: Uint8Array, stream: Strea
     const options = ['ENTRIESADDED', String(added), 'MAXDELETEDID', maxDeletedId.toString()];
     out.request('XSETID', key, lastId.toString(), ...options);
   };
-  const placeholders = yield* pendingWithoutEntry(stream);
+  const missing = yield* pendingWithoutEntry(stream);
+  const isWithin = (id: StreamId) => id.compare(lastId) <= 0;
+  const placeholders = missing.filter(isWithin);
+  const beyond = missing.slice(placeholders.length);
+  if (beyond.length > 0) yield* pendingBeyondLastId(out, key, stream, beyond);
   yield* entries(out, key, stream, placeholders);
   const written = length + placeholders.length;
   // An empty stream is created by adding an entry that is trimmed at once.
   if (written === 0) out.request('XADD', key, 'MAXLEN', '0', '0-1', 'x', 'y');
   // XSETID refuses an ENTRIESADDED below the length of the stream.
   setId(BigInt(entriesAdded) < BigInt(written) ? written : entriesAdded);
-  for (const group of stream.groups) yield* groupRequests(out, key, group);
+  for (const group of stream.groups) {
+    const position = [group.lastId.toString(), 'ENTRIESREAD', String(group.entriesRead)];
+    out.request('XGROUP', beyond.length > 0 ? 'SETID' : 'CREATE', key, group.name, ...position);
+    yield* consumerRequests(out, key, group, isWithin);
+  }
   if (placeholders.length === 0) return;
   // Those before the first entry are trimmed: XDEL would raise the stream's max-deleted-entry-id.
   const first = length === 0 ? new StreamId().toMax() : stream.edgeId(false, new StreamId());
@@ -40,15 +48,34 @@ export function* streamRequests(out: AofRequests, key: Uint8Array, stream: Strea
   setId(entriesAdded);
 }
 
+/**
+ * Creates the groups with their pending entries above the stream's last ID, which XSETID has lowered, and leaves the
+ * stream empty. Their placeholders cannot follow the entries: after XDEL of one, XSETID would refuse the last ID.
+ */
+function* pendingBeyondLastId(
+  out: AofRequests,
+  key: Uint8Array,
+  stream: Stream,
+  ids: readonly StreamId[],
+): RequestParts {
+  for (const id of ids) out.request('XADD', key, id.toString(), 'x', 'y');
+  for (const group of stream.groups) {
+    out.request('XGROUP', 'CREATE', key, group.name, '0');
+    yield* consumerRequests(out, key, group, (id) => id.compare(stream.lastId) > 0);
+  }
+  out.request('XTRIM', key, 'MAXLEN', '0');
+  out.request('XSETID', key, '0-0');
+}
+
 /** The IDs that are pending in some group but no longer in the stream, in their order. */
 function* pendingWithoutEntry(stream: Stream): Generator<void, StreamId[]> {
   const found = new Map<string, StreamId>();
-  const [place, id, { lastId }] = [new RecordPlace(), new StreamId(), stream];
+  const [place, id] = [new RecordPlace(), new StreamId()];
   let seen = 0;
   for (const { pending } of stream.groups) {
     for (let more = pending.toFirst(place); more; more = pending.next(place)) {
       pending.readId(place, id);
-      if (id.compare(lastId) <= 0 && !stream.find(id)) found.set(`${id}`, new StreamId().copy(id));
+      if (!stream.find(id)) found.set(`${id}`, new StreamId().copy(id));
       if (++seen % REQUESTS_PER_PART === 0) yield;
     }
   }
@@ -88,14 +115,20 @@ function* entries(
   addPlaceholdersUpTo(new StreamId().toMax());
 }
 
-function* groupRequests(out: AofRequests, key: Uint8Array, group: Group): RequestParts {
-  const { name, lastId, entriesRead, consumers } = group;
-  const read = ['ENTRIESREAD', String(entriesRead)];
-  out.request('XGROUP', 'CREATE', key, name, lastId.toString(), ...read);
+type IdFilter = (id: StreamId) => boolean;
+
+/** Creates the consumers of a group, with those of their pending entries that are `wanted`. */
+function* consumerRequests(
+  out: AofRequests,
+  key: Uint8Array,
+  group: Group,
+  wanted: IdFilter,
+): RequestParts {
+  const { name, consumers } = group;
   yield;
   let written = 0;
   for (const consumer of consumers) {
-    if (consumer.pending.size > 0) yield* pendingRequests(out, key, group, consumer);
+    if (consumer.pending.size > 0) yield* pendingRequests(out, key, group, consumer, wanted);
     else out.request('XGROUP', 'CREATECONSUMER', key, name, consumer.name);
     if (++written % REQUESTS_PER_PART === 0) yield;
   }
@@ -106,12 +139,13 @@ function* pendingRequests(
   key: Uint8Array,
   group: Group,
   consumer: Consumer,
+  wanted: IdFilter,
 ): RequestParts {
   const [mine, place, id] = [new RecordPlace(), new RecordPlace(), new StreamId()];
   let written = 0;
   for (let more = consumer.pending.toFirst(mine); more; more = consumer.pending.next(mine)) {
     consumer.pending.readId(mine, id);
-    if (!group.pending.seek(id, place)) continue;
+    if (!wanted(id) || !group.pending.seek(id, place)) continue;
     const time = ['TIME', String(group.deliveredAtMs(place))];
     const deliveries = ['RETRYCOUNT', String(group.deliveries(place)), 'JUSTID', 'FORCE'];
     const head = ['XCLAIM', key, group.name, consumer.name, '0', id.toString()];

@@ -1,11 +1,14 @@
 import t from 'tap';
 import { createServer } from '../../server/index.js';
+import { contentsOf } from '../helpers/contents.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { temporaryFolder } from '../helpers/program.js';
 import { dumpedValues } from '../helpers/rdb.js';
 import { needReference } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { until } from '../helpers/until.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 /** Requests that leave a stream `s` with several nodes, deleted entries and two groups. */
@@ -169,3 +172,30 @@ t.test(
     t.equal(server.engine.context.arena.liveBlocks, 0, 'no blocks are leaked');
   },
 );
+
+t.test('a rewrite as requests keeps pending entries above the last ID', async (t) => {
+  const config = {
+    'enable-debug-command': 'yes',
+    'aof-use-rdb-preamble': 'no',
+    dir: temporaryFolder(t),
+  };
+  const { call, clock, server } = await startServer(t, { config });
+  const run = (line: string) => call(...line.split(' '));
+  for (const key of ['empty', 'refilled']) {
+    for (const id of [1, 5, 7]) await run(`XADD ${key} ${id} f v`);
+    await run(`XGROUP CREATE ${key} g 0`);
+    await run(`XREADGROUP GROUP g c STREAMS ${key} >`);
+    await run(`XTRIM ${key} MAXLEN 0`);
+    await run(`XSETID ${key} 0`);
+  }
+  await run('XADD refilled 3 f v');
+  const before = contentsOf(server.engine);
+  await run('CONFIG SET appendonly yes');
+  await until(async () => {
+    await clock.advance(10);
+    return /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(`${await run('INFO')}`);
+  });
+  await run('DEBUG LOADAOF');
+  t.match(before.get('0 refilled'), '[1-0:c,5-0:c,7-0:c]');
+  t.same(contentsOf(server.engine), before);
+});
