@@ -57,12 +57,11 @@ function* ask(...requests: Request[]): Reading<Reply[]> {
   return requests.length === 0 ? [] : withoutErrors(yield requests);
 }
 
+/** The default of 5 samples often misses the one large field of a hash. */
+export const memoryUsage = (key: string): Request => ['MEMORY', 'USAGE', key, 'SAMPLES', 100];
+
 export function* readFacts(key: string): Reading<KeyFacts> {
-  const replies = yield [
-    ['TYPE', key],
-    ['PTTL', key],
-    ['MEMORY', 'USAGE', key],
-  ];
+  const replies = yield [['TYPE', key], ['PTTL', key], memoryUsage(key)];
   const [type, ttlMs] = withoutErrors(replies.slice(0, 2));
   const bytes = typeof replies[2] === 'number' ? replies[2] : null;
   return { type: `${type}`, ttlMs: Number(ttlMs), bytes };
@@ -95,7 +94,7 @@ function* readHash(key: string, cursor: string): Reading<Partial<Value>> {
   const scan = ['HSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS, 'NOVALUES'];
   const [length, page] = yield* ask(['HLEN', key], scan);
   const [next, names] = listOf(page);
-  const fields = stringsOf(names);
+  const fields = stringsOf(names).sort();
   const sizes = (yield* ask(...fields.map((field) => ['HSTRLEN', key, field]))).map(Number);
   const small = fields.filter((_, i) => (sizes[i] ?? 0) <= PAGE_BYTES);
   const [values] = small.length === 0 ? [] : yield* ask(['HMGET', key, ...small]);
@@ -123,7 +122,9 @@ function* readSet(key: string, cursor: string): Reading<Partial<Value>> {
     ['SSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS],
   );
   const [next, members] = listOf(page);
-  const rows = stringsOf(members).map((member) => ({ cells: [member] }));
+  const rows = stringsOf(members)
+    .sort()
+    .map((member) => ({ cells: [member] }));
   return { length: Number(length), rows, next: scanCursor(next) };
 }
 

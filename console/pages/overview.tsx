@@ -1,6 +1,7 @@
 /** The Overview page: the state of one server, its load, and its commands. */
 import { useState } from 'preact/hooks';
 import { type InfoFields, infoRecords } from '../../protocol/info-fields.js';
+import { hasCode } from '../connection/connection.js';
 import { count, counted, duration, micros, NONE, percent, short, size } from '../data/format.js';
 import type { CommandRow, Point, Samples } from '../data/samples.js';
 import { textOf } from '../data/text.js';
@@ -14,6 +15,9 @@ export function Overview({ error, samples }: { error: Error | undefined; samples
     <main class="page">
       <h1 class="unseen">Overview</h1>
       <Problem error={error} />
+      {hasCode(error, 'NOPERM') && (
+        <Empty title="The overview needs INFO">The other pages show what this user may see.</Empty>
+      )}
       {info && (
         <>
           {warningsOf(info).map((text) => (

@@ -151,7 +151,11 @@ function Names({ begun }: { begun: readonly string[] }) {
   if (begun.length === 0) return null;
   return (
     <p class="hint">
-      <code>{begun.slice(0, 12).join('   ')}</code>
+      <code>
+        {begun.slice(0, 12).map((name) => (
+          <span key={name}>{name} </span>
+        ))}
+      </code>
       <span class="muted">Tab completes</span>
     </p>
   );

@@ -24,7 +24,7 @@ export interface HttpHandler {
   /** Null for HTTP without TLS. */
   tls(): AcceptingTls | null;
   answer(request: IncomingMessage): Promise<Answer>;
-  /** Takes over the socket of a request with `Upgrade`, or returns the refusal. */
+  /** Takes over the socket of a request for a WebSocket, or returns the refusal. */
   upgrade(request: IncomingMessage, head: Buffer): Answer | null;
 }
 
@@ -42,7 +42,7 @@ export class HttpListener {
     this.http = loadHttp().createServer({ maxHeaderSize: MAX_HEADER_BYTES });
     this.http.maxRequestsPerSocket = 1;
     this.http.on('request', (request, response) => void this.respond(request, response));
-    this.http.on('upgrade', (request, _, head) => this.upgrade(request, head));
+    this.http.on('upgrade', (request, _, head) => void this.upgrade(request, head));
   }
 
   /** Resolves to the port. @throws {Error} With the `code` of the system's error. */
@@ -115,14 +115,18 @@ export class HttpListener {
     response.writeHead(answer.status, headersOf(answer)).end(answer.body);
   }
 
-  private upgrade(request: IncomingMessage, head: Buffer): void {
+  private async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
     const { socket } = request;
     socket.on('error', () => {});
-    const refusal = this.handler.upgrade(request, head);
-    if (refusal === null) return void this.release(socket);
-    const { body, status } = refusal;
-    const headers = Object.entries(headersOf(refusal)).map((pair) => `${pair.join(': ')}\r\n`);
-    const statusLine = `HTTP/1.1 ${status} ${loadHttp().STATUS_CODES[status]}`;
+    // Some clients, such as Java's, offer HTTP/2 with every request. They get the usual answer.
+    const isWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
+    const answer = isWebSocket
+      ? this.handler.upgrade(request, head)
+      : await this.handler.answer(request);
+    if (answer === null) return void this.release(socket);
+    const headers = Object.entries(headersOf(answer)).map((pair) => `${pair.join(': ')}\r\n`);
+    const statusLine = `HTTP/1.1 ${answer.status} ${loadHttp().STATUS_CODES[answer.status]}`;
+    const body = request.method === 'HEAD' ? '' : answer.body;
     socket.end(`${statusLine}\r\n${headers.join('')}\r\n${body}`, () => socket.destroy());
   }
 }

@@ -3,6 +3,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import { counted, size } from '../../data/format.js';
 import { withoutErrors } from '../../data/replies.js';
+import { memoryUsage } from '../../data/values.js';
 import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../parts/basics.js';
 import { useRedraw } from '../../parts/hooks.js';
 
@@ -52,7 +53,7 @@ class Search {
   }
 
   private async measure(db: number, keys: readonly string[]): Promise<void> {
-    const sizes = await this.source.askEach(db, keys, (key) => ['MEMORY', 'USAGE', key]);
+    const sizes = await this.source.askEach(db, keys, memoryUsage);
     // ACL may forbid single keys, or the command as such.
     withoutErrors(sizes.filter((one) => /to run the/.test(`${one}`)).map((one) => one ?? null));
     const least = this.largest[KEPT - 1]?.bytes ?? 0;

@@ -72,7 +72,14 @@ export function KeysPage({ route, source }: { route: readonly string[]; source: 
   );
 }
 
-function NoKeys({ onCreate, scan: { query } }: { scan: Scan; onCreate: (() => void) | undefined }) {
+function NoKeys({
+  onCreate,
+  scan: { databases, query },
+}: {
+  scan: Scan;
+  onCreate: (() => void) | undefined;
+}) {
+  if (databases?.gap) return <Empty title="No key was found" />;
   if (query.match !== '*' || query.type !== '') return <Empty title="No key matches" />;
   return (
     <Empty title="This database is empty">

@@ -163,6 +163,8 @@ t.test('what is too large or no HTTP is refused at once', async (t) => {
   t.match(await exchange(http, `${start}Content-Length: 9999999999\r\n\r\n`), /^HTTP\/1.1 413/);
   t.match(await answerOf(http, '/metrics', { method: 'POST' }), /^405/);
   t.match(await answerOf(http, '/../valkey.conf'), /^404/);
+  const offer = { headers: { connection: 'Upgrade', upgrade: 'h2c' } };
+  t.equal(await answerOf(http, '/readyz', offer), '200 ready', 'an offer of HTTP/2 is ignored');
   t.equal(await answerOf(http, '/healthz?probe', { method: 'HEAD' }), '200 ');
 });
 
