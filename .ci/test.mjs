@@ -19,9 +19,10 @@ const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes part of the time. */
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
 /** Slow files start first, so that none runs alone at the end. */
-const SLOW = /simulation|chaos|snippets|consumers|install|model|crash|failover|shards|real-/;
+const SLOW =
+  /simulation|chaos|snippets|consumers|install|model|crash|failover|shards|real-|console/;
 /** What has more to do in the long run: more seeds, or the peers that only .ci/run provides. */
-const LONG = /\/long-run\.js|findRealVersions|RUNTIMES/;
+const LONG = /\/long-run\.js|findRealVersions|RUNTIMES|LONG_WITH_BROWSER/;
 const MAX_FAILURE_LINES = 150;
 
 function testsIn(path) {

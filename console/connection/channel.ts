@@ -29,6 +29,8 @@ const CONNECT_TIMEOUT_MS = 10_000;
 export class Channel {
   /** Resolves to the reply of HELLO. */
   readonly opened: Promise<ReplyValue>;
+  /** Counts the messages that have arrived. */
+  messages = 0;
   private readonly socket: WebSocket;
   private readonly decoder = new Decoder({ buffers: true });
   private listener: ChannelListener | null;
@@ -70,6 +72,7 @@ export class Channel {
   }
 
   private receive(bytes: Uint8Array): void {
+    this.messages++;
     this.decoder.add(bytes);
     this.undecodedBytes += bytes.length;
     for (let value = this.decoder.next(); value !== undefined; value = this.decoder.next()) {

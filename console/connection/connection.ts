@@ -4,6 +4,7 @@ import { plainReply, type Reply, type Request, withoutErrors } from '../data/rep
 import type { Reading } from '../data/values.js';
 import { Channel, NO_ANSWER, type Target } from './channel.js';
 
+/** Of silence: a large reply on a slow link may take longer. */
 const REPLY_TIMEOUT_MS = 20_000;
 
 export class Connection {
@@ -75,7 +76,11 @@ export class Connection {
     const { channel } = this;
     if (requests.length === 0) return Promise.resolve([]);
     if (channel === null) return Promise.reject(new Error('The connection was lost.'));
-    const timer = setTimeout(() => channel.fail(new Error(NO_ANSWER)), REPLY_TIMEOUT_MS);
+    let { messages } = channel;
+    const timer = setInterval(() => {
+      if (channel.messages === messages) channel.fail(new Error(NO_ANSWER));
+      messages = channel.messages;
+    }, REPLY_TIMEOUT_MS);
     return new Promise<Reply[]>((resolve, reject) => {
       const replies: Reply[] = [];
       this.receive = (reply, isLost) => {
@@ -83,7 +88,7 @@ export class Connection {
         else if (replies.push(reply as Reply) === requests.length) resolve(replies);
       };
       channel.send(requests);
-    }).finally(() => clearTimeout(timer));
+    }).finally(() => clearInterval(timer));
   }
 }
 

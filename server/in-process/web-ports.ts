@@ -20,10 +20,14 @@ export class WebPorts {
     return this.owner.engine.context.config.values.httpPort !== 0;
   }
 
-  /** @throws {Error} When the port is not available. */
+  /** @throws {Error} When the port is not available, or TLS is not configured. */
   async openConfigured(): Promise<void> {
     const { engine } = this.owner;
-    const { httpBind, httpPort } = engine.context.config.values;
+    const { httpBind, httpPort, tlsPort } = engine.context.config.values;
+    // With `listen: false`, nothing has read the certificates yet.
+    const { tls } = engine.context.network;
+    const refused = tlsPort !== 0 && tls.accepting === null ? tls.configure() : null;
+    if (refused !== null) throw new Error(`Cannot listen with TLS: ${refused}`);
     const port = new HttpPort({ server: () => engine, ownsProcess: false });
     await port.listener.listen(bindAddress(httpBind).host, httpPort);
     this.configured = port;

@@ -15,8 +15,6 @@ import { startWithHttp } from '../helpers/http.js';
 import { runSize } from '../helpers/long-run.js';
 import { untilReply } from '../helpers/until.js';
 
-t.jobs = 3;
-
 /** Fills the inputs of the open dialog, and submits it. */
 async function submit(page, ...values: string[]) {
   const inputs = page.locator('dialog').getByRole('textbox');

@@ -19,8 +19,6 @@ import { runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { stockShop } from '../helpers/shop.js';
 
-t.jobs = 2;
-
 const LOOKS = [
   ['dark', 400],
   ['light', 1280],

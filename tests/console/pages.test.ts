@@ -18,8 +18,6 @@ import { freePorts } from '../helpers/ports.js';
 import { startProgram } from '../helpers/program.js';
 import { untilReply } from '../helpers/until.js';
 
-t.jobs = 3;
-
 async function signIn(page, user: string, password: string) {
   await page.getByLabel('User', { exact: true }).fill(user);
   await page.getByLabel('Password').fill(password);
@@ -139,7 +137,8 @@ t.test('a cluster is browsed as a whole, also after a failover', WITH_BROWSER, a
     'main',
     new RegExp(`keys of 1 primary are not shown: 127.0.0.1:${promoted.port}`),
   );
-  t.match(await textIn(page, 'main'), '2 keys');
+  await shows(page, 'output', /^2 keys$/);
+  t.notMatch(await textIn(page, '[role=tree]'), /^a /);
 });
 
 t.test('a Sentinel has Overview and Nodes', LONG_WITH_BROWSER, async (t) => {

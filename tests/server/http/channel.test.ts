@@ -13,8 +13,6 @@ import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { until, untilReply } from '../../helpers/until.js';
 
-t.jobs = 3;
-
 /** Opens a WebSocket as the server's own page does, unless the options say otherwise. */
 async function open(
   t,

@@ -15,8 +15,6 @@ import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { startSentinel } from '../../helpers/sentinels.js';
 import { until, untilReply } from '../../helpers/until.js';
 
-t.jobs = 3;
-
 const ALERTS = join(ROOT, 'docs/deploy/alerts.yml');
 const lacks = (program: string) =>
   spawnSync(program, ['--version']).status !== 0 && `SKIPPED: ${program} is not on this machine`;

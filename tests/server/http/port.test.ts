@@ -13,8 +13,6 @@ import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { untilReply } from '../../helpers/until.js';
 
-t.jobs = 3;
-
 const answerOf = async (port, path, options?) => {
   const { status, body } = await get(port, path, options);
   return `${status} ${body.trim()}`;
