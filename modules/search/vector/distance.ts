@@ -19,6 +19,7 @@ import {
   step,
   tee,
   type WasmFunction,
+  when,
 } from '../../../datatypes/store/assembler.js';
 
 /** COSINE is IP on vectors of length 1. */
@@ -52,6 +53,19 @@ export function wasmKernel(metric: Metric): WasmFunction {
   const body = (): Code => [
     [apply(int32.multiply, get(count), constant(4)), set(listEnd)],
     [apply(int32.add, get(origin), get(bytes)), set(originEnd)],
+    // WebAssembly cannot prefetch. Reading three words of each vector first lets the processor wait for all at once.
+    // A full batch is from a scan, which the processor foresees.
+    apply(int32.isBelow, get(count), constant(BATCH)),
+    when(
+      loop(
+        [get(item), get(item), int32.load(0), tee(to), int32.load(0)],
+        [get(to), get(bytes), int32.add, constant(4), int32.subtract, int32.load(0), int32.or],
+        [get(to), get(bytes), constant(1), int32.shiftRight, int32.add, int32.load(0), int32.or],
+        int32.store(SUMS_AT),
+        step(item, 4, listEnd),
+      ),
+    ),
+    [constant(0), set(item)],
     loop(
       sums.map((sum) => [constant(0), bits128.ofInt32, set(sum)]),
       [get(item), int32.load(0), set(to), get(origin), set(from)],
