@@ -36,7 +36,7 @@ interface Regression {
 export const REGRESSIONS: readonly Regression[] = [
   {
     when: 'clients are served before the data is loaded',
-    seed: 1,
+    seed: 2,
     putBack: () =>
       replace(DatasetGate, () => ({
         get isLoading() {
@@ -46,12 +46,12 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a full sync replaces the data during the final save',
-    seed: 5,
+    seed: 6,
     putBack: () => replace(DatasetGate, () => ({ stop() {} })),
   },
   {
     when: 'a snapshot gets a stamp that entries still have',
-    seed: 18,
+    seed: 6,
     putBack: () =>
       both(
         replace(Stamps, () => ({
@@ -71,7 +71,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'HSETEX propagates an HDEL without fields',
-    seed: 17,
+    seed: 1,
     putBack: () =>
       replace(ServerEffects, (original) => ({
         end(request, dirtyBefore) {
@@ -84,7 +84,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'COPY drops the fields that have expired by the clock of the replay',
-    seed: 28,
+    seed: 12,
     putBack: () => {
       // A table has no clock, so the one of the command that runs stands in.
       let nowMs = 0;
@@ -106,7 +106,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a failed propagation does not reach the replicas',
-    seed: 5,
+    seed: 13,
     putBack: () => replace(Replication, () => ({ changeLost() {} })),
   },
 ];

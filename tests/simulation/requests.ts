@@ -115,11 +115,21 @@ export class Requests {
         return [['zadd', key, ...names.flatMap((name, i) => [`${i % 7}`, name])]];
       case 'geo':
         return [['geoadd', key, ...few.flatMap((name, i) => [`${i}`, `${-i}`, name])]];
-      case 'hash':
+      case 'hash': {
+        const fields = ['fields', `${few.length}`, ...few];
+        const copy = this.key(group);
+        // A replay may come after the fields have expired, and the copy must have them all the same.
+        const kept = [
+          ['copy', key, copy, 'replace'],
+          ['hpersist', copy, ...fields],
+          ['hsetex', copy, 'pxat', '1', 'fields', '1', 'absent', 'v'],
+        ];
         return [
           ['hset', key, ...names.flatMap((name) => [name, this.pick(['1', 'v'])])],
-          ['hpexpire', key, this.span(), 'fields', `${few.length}`, ...few],
+          ['hpexpire', key, this.span(), ...fields],
+          ...(this.random.int(3) === 0 ? kept : []),
         ];
+      }
       case 'pathhash':
         return [
           ['phset', key, 'a', 'fields', `${count}`, ...names.flatMap((name) => [name, 'v'])],
