@@ -272,7 +272,9 @@ export class Machine {
   runIfHot(thread: Thread, code: Code, region: Region): number {
     if (this.stepper !== null) return Outcome.stopped;
     if (region.entries < this.hotEntries) {
-      region.count(this.runs);
+      // A script without functions is a single translation, which is cheap enough for any gain.
+      if (code.line === 0 && code.children.length === 0) region.entries++;
+      else region.count(this.runs);
       return Outcome.stopped;
     }
     if (region.translation === null) {

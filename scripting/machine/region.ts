@@ -23,7 +23,7 @@ export const Outcome = {
 export type Translation = (thread: Thread, nesting: number) => number;
 
 /**
- * Code that a script passes only a few times, like that of job queues and locks, spends its time in commands. A
+ * Code that a script passes only a few times, like the functions of job queues, spends its time in commands. A
  * translation gains it a few percent, and takes V8 seconds for a library of scripts: so such entries count for little.
  */
 const FEW_ENTRIES = 8;

@@ -74,7 +74,10 @@ export function sizeAt(bytes: Uint8Array, at: number): number {
 
 /** The size of the valid element at `at`, with its back length. */
 export function stepAt(bytes: Uint8Array, at: number): number {
-  const short = SIZES[bytes[at]!]!;
+  const first = bytes[at]!;
+  // A walk waits for each step, so the most common ones do without the table.
+  if (first < 0xc0) return first < STRING6 ? 2 : 2 + (first & 0x3f);
+  const short = SIZES[first]!;
   if (short !== 0) return short + 1;
   const size = textSizeAt(bytes, at);
   return size + backLengthBytes(size);
