@@ -109,7 +109,8 @@ t.test('INFO cpu shows the CPU time of the thread that runs commands', async (t)
   const used = async () => Number(field(await call('INFO', 'cpu'), 'used_cpu_user_main_thread'));
   const before = await used();
   const spent = process.cpuUsage();
-  while (process.cpuUsage(spent).user < 50_000);
+  // The process's time includes that of V8's threads, so it only bounds the wait.
+  while ((await used()) === before && process.cpuUsage(spent).user < 5_000_000);
   t.ok((await used()) > before);
 });
 
