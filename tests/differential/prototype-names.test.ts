@@ -5,6 +5,7 @@
 import t from 'tap';
 import { createServer } from '../../server/index.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
+import { usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
@@ -56,7 +57,8 @@ t.test('no command treats the inherited property names of objects specially', as
   t.teardown(() => wire.close());
   const requests = [...storedFacts()]
     .filter(([name]) => !LEFT_OUT.test(name) && server.engine.commands.named(name) !== undefined)
-    .flatMap(([name, facts]) => requestsOf(name, facts));
+    .flatMap(([name, facts]) => requestsOf(name, facts))
+    .filter((words) => !usesNewerSyntax(words));
   const settings = ['maxmemory', 'client-output-buffer-limit', 'save', 'maxmemory-policy', 'hz'];
   requests.push(...settings.concat(NAMES).flatMap(settingsOf));
   for (const name of NAMES) {
