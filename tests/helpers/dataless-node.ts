@@ -23,6 +23,7 @@ export function startDatalessNode(
   const { context } = startContext(t, { 'cluster-port': `${bus.port}`, ...settings }, parts);
   const delivered: string[] = [];
   const cluster = new ServerCluster(context, {
+    modules: { linkOpened() {}, packetReceived() {}, clusterChanged() {} },
     replicateFrom: () => {},
     promote: () => {},
     replicationOffset: () => 0,
