@@ -92,6 +92,7 @@ const AFTER_KEYS = 2;
 /** What the modules of one server have added: `keyspace.singleton(ModuleFormats)`. */
 export class ModuleFormats {
   readonly auxiliaries = new Set<AuxiliaryData>();
+  private keptRequests: AuxiliaryRequest[] | null = null;
   private readonly types: ValueType[] = [];
   private readonly formats: ValueFormat[] = [];
 
@@ -160,7 +161,12 @@ export class ModuleFormats {
 
   /** As `auxiliarySections`, in the form of requests. */
   auxiliaryRequests(): AuxiliaryRequest[] {
-    return [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
+    return this.keptRequests ?? [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
+  }
+
+  /** The modules are about to free their data. A closed server keeps its keys for a restart, and so this too. */
+  keepAuxiliaryRequests(): void {
+    this.keptRequests = this.auxiliaryRequests();
   }
 
   /**

@@ -140,13 +140,16 @@ export class Modules implements ModuleTraffic {
   }
 
   close(): void {
-    const { loaded } = this;
+    const { context, loaded } = this;
+    if (loaded.length === 0) return;
     this.loaded = [];
+    const formats = context.keyspace.singleton(ModuleFormats);
+    context.attempt('in a module', () => formats.keepAuxiliaryRequests());
     for (const { host, state } of loaded) {
       host.scheduler.close();
       host.cluster?.close();
       this.keyEvents?.remove(state);
-      this.context.attempt('in a module', () => state.close?.());
+      context.attempt('in a module', () => state.close?.());
     }
   }
 

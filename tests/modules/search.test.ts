@@ -2,6 +2,7 @@
 import t from 'tap';
 import { SystemClock } from '../../datatypes/clock.js';
 import { formatNumber } from '../../modules/search/syntax/numbers.js';
+import { createServer } from '../../server/index.js';
 import { ExactClient } from '../helpers/modules.js';
 import { folder } from '../helpers/replicas.js';
 import { startWithSearch, wordsOf } from '../helpers/search.js';
@@ -253,6 +254,26 @@ for (const [name, config, save] of [
     t.same(await keys('*', 'later'), ['q:1']);
   });
 }
+
+t.test(
+  'indexes and aliases outlast server.restart(), also of a replica and after close',
+  async (t) => {
+    const { server, run } = await startShop(t, { replays: false });
+    const replica = await createServer({ replicaOf: server, listen: false, modules: ['search'] });
+    t.teardown(() => replica.close());
+    await replica.inSync();
+    const count = (one) => one.call('FT.SEARCH', 'shop', '*', 'LIMIT', 0, 0);
+    await replica.restart();
+    t.same(await count(replica), [ALL.length], 'a replica');
+    await server.restart();
+    t.same(await count(server), [ALL.length], 'its primary');
+    await server.close();
+    await server.restart();
+    t.same(await count(server), [ALL.length], 'after close');
+    await server.restart({ keepData: false });
+    t.same(await run('FT._LIST'), []);
+  },
+);
 
 for (const load of ['disabled', 'swapdb', 'flush-before-load']) {
   t.test(
