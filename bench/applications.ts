@@ -5,7 +5,7 @@
 import { Random } from '../datatypes/random.js';
 import { type ApplicationLoad, applicationLoads } from './application-loads.js';
 import type { BenchOptions } from './options.js';
-import { geometricMean, median, ratiosOf } from './report.js';
+import { geometricMean, median, ratiosOf, row } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
 
 /** The first rounds, in which V8 compiles, are left out of the medians. */
@@ -61,7 +61,3 @@ function print(costs: readonly Costs[]): string {
 }
 
 const fixed = (value: number) => value.toFixed(2);
-
-function row(name: string, cells: readonly string[], spread: string): string {
-  return `  ${name.padEnd(30)}${cells.map((cell) => cell.padStart(12)).join('')}   ${spread}`.trimEnd();
-}

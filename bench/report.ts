@@ -11,7 +11,7 @@ export interface Measure {
 
 export function title(text: string): void {
   console.log(`\n${text}`);
-  console.log(row('', 'valkey-ts', 'Valkey', 'ratio', 'spread of the ratio'));
+  console.log(row('', ['valkey-ts', 'Valkey', 'ratio'], 'spread of the ratio'));
 }
 
 /** The ratios ours/real, one for each round. */
@@ -27,9 +27,7 @@ export function report({ name, ours, real, digits }: Measure): void {
   console.log(
     row(
       name,
-      shown(median(ours), digits),
-      shown(median(real), digits),
-      ratio,
+      [shown(median(ours), digits), shown(median(real), digits), ratio],
       ratios.length > 1 && ratio !== 'unknown' ? spread : '',
     ),
   );
@@ -55,7 +53,8 @@ export function geometricMean(values: readonly number[]): number {
   return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
 }
 
-function row(name: string, ours: string, real: string, ratio: string, spread: string): string {
-  const cells = [ours, real, ratio].map((cell) => cell.padStart(12)).join('');
-  return `  ${name.padEnd(30)}${cells}   ${spread}`.trimEnd();
+/** A line of a table. */
+export function row(name: string, cells: readonly string[], spread: string): string {
+  const columns = cells.map((cell) => cell.padStart(12)).join('');
+  return `  ${name.padEnd(30)}${columns}   ${spread}`.trimEnd();
 }

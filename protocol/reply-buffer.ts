@@ -6,7 +6,7 @@
  * reply refers to the block, and retains it until it is written.
  */
 
-import { viewOf, withView } from './bytes/byte-views.js';
+import { withView } from './bytes/byte-views.js';
 import { copied } from './bytes/bytes.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
@@ -56,6 +56,8 @@ const MIN_REFERENCED_BYTES = 16 * 1024;
 /** Up to this length a loop is faster than a native copy. */
 export const SHORT_BYTES = 64;
 
+type ViewedBuffer = Buffer & { readonly view: DataView };
+
 export class ReplyBuffer {
   /** Pending bytes that are stored values themselves, not copies. */
   referencedBytes = 0;
@@ -67,7 +69,7 @@ export class ReplyBuffer {
   isDiscarding = false;
 
   protected readonly holder: BlockHolder;
-  protected buffer: Buffer;
+  protected buffer: ViewedBuffer;
   protected view: DataView;
   /** Size of the buffer, in bytes. */
   protected capacity: number;
@@ -79,14 +81,14 @@ export class ReplyBuffer {
   /** Whether the network still reads from the buffer, so that it cannot be reused. */
   private isBufferInUse = false;
   /** Buffers to reuse. */
-  private readonly spare: Buffer[] = [];
+  private readonly spare: ViewedBuffer[] = [];
 
   /** @param firstBytes - Initial size of the buffer. */
   constructor(holder: BlockHolder, firstBytes = BUFFER_BYTES) {
     this.holder = holder;
     this.capacity = firstBytes;
     this.buffer = withView(Buffer.allocUnsafeSlow(firstBytes));
-    this.view = viewOf(this.buffer);
+    this.view = this.buffer.view;
   }
 
   /** Size of the replies not yet handed to a sink or keeper, in bytes. */
@@ -287,7 +289,7 @@ export class ReplyBuffer {
   private renewBuffer(): void {
     const spare = this.capacity === BUFFER_BYTES ? this.spare.pop() : undefined;
     this.buffer = spare ?? withView(Buffer.allocUnsafeSlow(this.capacity));
-    this.view = viewOf(this.buffer);
+    this.view = this.buffer.view;
     this.isBufferInUse = false;
   }
 

@@ -30,9 +30,9 @@ export function fewBytes(length: number): Uint8Array {
 }
 
 /** Gives an array its view, and returns it. */
-export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes {
+export function withView<Bytes extends ViewedBytes>(bytes: Bytes): Bytes & { view: DataView } {
   bytes.view = viewOf(bytes);
-  return bytes;
+  return bytes as Bytes & { view: DataView };
 }
 
 /** The first value of fields that hold bytes later. */

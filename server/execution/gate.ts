@@ -118,8 +118,8 @@ export class Gate {
 
   /**
    * Whether a command that takes the fast path (`CommandEntry.takesFastPath`) may run or be queued without `refuse`,
-   * and no other part has to know of it. Such commands change none of this: the next one of the same turn need not ask again. ACL,
-   * slots and `maxmemory` differ from request to request: the caller checks those.
+   * and no other part has to know of it. Such commands change none of this: the next one of the same turn need not ask
+   * again. ACL, slots and `maxmemory` differ from request to request: the caller checks those.
    */
   allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
