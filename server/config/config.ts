@@ -67,6 +67,8 @@ export class Config {
   file: string | undefined;
   /** Parameters whose lines CONFIG REWRITE leaves alone: `--shards` sets them for each node that shares the file. */
   notRewritten: readonly ParameterName[] = [];
+  /** A value of `dir` that is not this server's own, such as the working directory of a test; else undefined. */
+  sharedDir: string | undefined;
 
   /** The words that the configuration gives the parameters of modules, which are loaded later. */
   readonly moduleSettings = new Map<string, readonly string[]>();

@@ -108,6 +108,8 @@ function configOf(settings: GivenConfig): Config {
     if (name !== undefined) apply(config, name, text);
     else config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
   }
+  const { clusterEnabled, dir } = config.values;
+  if (givenValue(settings, 'dir') === undefined || clusterEnabled) config.sharedDir = dir;
   return config;
 }
 

@@ -126,11 +126,11 @@ export class Loading {
    * `end`, in the same step in which it makes use of the data.
    *
    * @param endsServer - Whether the server ends when that fails.
+   * @param file - Its descriptor, which is closed at the end. Default: that of `dbfilename`.
    * @throws {LoadFailure}
    */
-  async load(rules: LoadRules, endsServer = true): Promise<boolean> {
+  async load(rules: LoadRules, endsServer = true, file = this.open()): Promise<boolean> {
     const { clock, config } = this.context;
-    const file = this.open();
     if (file === null) return false;
     try {
       const generation = this.begin(fs.fstatSync(file).size);

@@ -4,6 +4,7 @@
  * A background save is a snapshot that is written in slices, between the requests of clients; see `Snapshot`.
  */
 
+import { dirname, join } from 'node:path';
 import { nextIteration } from '../../datatypes/event-loop.js';
 import {
   BackgroundFile,
@@ -140,24 +141,26 @@ export class RdbSave implements SnapshotJob {
     return true;
   }
 
-  /** Starts a background save; `DatasetGate.maySnapshot` must hold. Returns the path that the file will have. */
-  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS): string {
+  /** Starts a background save; `DatasetGate.maySnapshot` must hold. */
+  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS, path = this.path): void {
     this.context.dataset.admit(this);
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
-    this.warnIfShared();
-    this.isScheduled = false;
+    if (path === this.path) {
+      this.warnIfShared();
+      this.isScheduled = false;
+    }
     this.triedAtMs = this.context.clock.now();
-    const file = new BackgroundFile(this.fileOptions(name), (failure) => this.fail(failure, name));
-    this.begin(file, name, onEnd, contents);
+    const options = this.fileOptions(name, path);
+    const file = new BackgroundFile(options, (failure) => this.fail(failure, name));
+    this.begin(file, { name, path }, onEnd, contents);
     this.context.log.notice(`Background saving started by pid ${process.pid}`);
-    return this.path;
   }
 
   /** As `start`, but writes the data to the connections of replicas. The RDB file stays as it is. */
   sendTo(target: SnapshotTarget, contents: RdbContents, onEnd: (succeeded: boolean) => void): void {
     this.context.dataset.admit(this);
-    this.begin(target, '', onEnd, contents);
+    this.begin(target, { name: '', path: '' }, onEnd, contents);
   }
 
   /** Writes the rest of the background save in progress at once, as far as possible. */
@@ -165,16 +168,14 @@ export class RdbSave implements SnapshotJob {
     this.running?.run.hurry();
   }
 
-  /** @param name - The temporary name of the RDB file; empty when it is not written. */
+  /** `name` is the temporary name of the RDB file, and `path` its final place. Both are empty when it is not written. */
   private begin(
     file: SnapshotTarget,
-    name: string,
+    { name, path }: { readonly name: string; readonly path: string },
     onEnd: Running['onEnd'],
     contents: RdbContents,
   ): void {
     const { dataset, effects, stats } = this.context;
-    // CONFIG SET may change the name meanwhile.
-    const { path } = this;
     stats.snapshots++;
     const run = dataset.snapshot(this.snapshotParts(file, contents, onEnd !== null), {
       onDone: () => void this.commit(file, name, path),
@@ -276,12 +277,12 @@ export class RdbSave implements SnapshotJob {
     const { lastSavedAtMs } = this;
     if (!this.context.dataset.maySnapshot) return;
     if (!this.lastSucceeded && clock.now() - this.triedAtMs <= RETRY_DELAY_SECONDS * 1000) return;
-    if (this.isScheduled) return void this.start();
+    if (this.isScheduled) return this.start();
     const elapsed = Math.floor(clock.now() / 1000) - Math.floor(lastSavedAtMs / 1000);
     for (const { seconds, changes } of config.values.save) {
       if (effects.dirty < changes || elapsed <= seconds) continue;
       log.notice(`${changes} changes in ${seconds} seconds. Saving...`);
-      return void this.start();
+      return this.start();
     }
   }
 
@@ -353,16 +354,17 @@ export class RdbSave implements SnapshotJob {
     this.abortFinalSave();
   }
 
-  private get path(): string {
+  /** Where `dbfilename` is now. CONFIG SET may change that during a save. */
+  get path(): string {
     const { values } = this.context.config;
     return filePath(values, values.dbfilename);
   }
 
-  private fileOptions(name: string) {
+  private fileOptions(name: string, path = this.path) {
     const { values } = this.context.config;
     return {
       disk: this.context.disk,
-      temporaryPath: filePath(values, name),
+      temporaryPath: join(dirname(path), name),
       syncsInPieces: values.rdbSaveIncrementalFsync,
     };
   }

@@ -11,11 +11,10 @@ import { EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import type { RdbTarget, Replica, Replicas } from '../../../replication/replicas.js';
 import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
-import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { PauseAfterFork } from '../pause-after-fork.js';
-import { deletesSyncFiles } from '../sync-files.js';
+import { deletesSyncFiles, scratchPath } from '../sync-files.js';
 import { DisklessTarget, type RdbTransfer, sendFile } from './rdb-transfer.js';
 
 export interface FullSyncSenderParts {
@@ -87,13 +86,19 @@ export class FullSyncSender {
       this.pauseAfterFork.stopIfWanted();
       return;
     }
-    const path = rdbSave.start((isSaved) => {
+    const scratch = scratchPath(context.config);
+    const path = scratch ?? rdbSave.path;
+    const saved = (isSaved: boolean) => {
       snapshotEnded(isSaved);
-      if (!isSaved) return;
-      this.hasOwnFile = true;
-      replicas.fileSaved(served());
-      for (const transfer of transfers) void this.sendFile(path, transfer);
-    }, contents);
+      if (isSaved) {
+        this.hasOwnFile ||= scratch === null;
+        replicas.fileSaved(served());
+        for (const transfer of transfers) void this.sendFile(path, transfer);
+      }
+      // Each transfer has opened it.
+      if (scratch !== null) removeQuietly(context.disk, scratch);
+    };
+    rdbSave.start(saved, contents, path);
     this.pauseAfterFork.stopIfWanted();
   }
 
@@ -145,11 +150,6 @@ export class FullSyncSender {
     if (isRdbOnly && !isRdbChannel) client.transport?.end();
   }
 
-  private get path(): string {
-    const { values } = this.context.config;
-    return filePath(values, values.dbfilename);
-  }
-
   /** `rdb-del-sync-files`: a server that keeps no data on disk deletes the file when its replicas have it. */
   removeUnwantedFile(): void {
     if (!this.hasOwnFile || this.target === 'disk' || this.fileTransfers.size > 0) return;
@@ -157,7 +157,7 @@ export class FullSyncSender {
     const { config, disk, log } = this.context;
     if (!deletesSyncFiles(config.values)) return;
     log.notice('Removing the RDB file used to feed replicas in a persistence-less instance');
-    removeQuietly(disk, this.path);
+    removeQuietly(disk, this.parts.rdbSave.path);
   }
 
   /** How many replicas of the running snapshot are still connected. */

@@ -1,12 +1,13 @@
 /** Writes the primary's RDB to a temporary file, renames that to `dbfilename`, and loads it. */
-import { dirname } from 'node:path';
+import { closeSync, openSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import { filePath, newTemporaryName } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import { deletesSyncFiles } from '../sync-files.js';
+import { deletesSyncFiles, scratchPath } from '../sync-files.js';
 import type { RdbReceiver } from './rdb-receiver.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';
@@ -17,6 +18,8 @@ export class DiskLoad implements RdbReceiver {
   private readonly loading: Loading;
   private readonly header: BulkHeader;
   private readonly temporaryPath: string;
+  /** Whether `path` is for this sync alone: see `scratchPath`. */
+  private readonly isScratch: boolean;
   private readonly file: DiskFile;
   private writtenBytes = 0;
   /** The last bytes received, to find the EOF mark. */
@@ -29,8 +32,10 @@ export class DiskLoad implements RdbReceiver {
     this.loading = loading;
     this.header = header;
     const { values } = context.config;
-    this.path = filePath(values, values.dbfilename);
-    this.temporaryPath = filePath(values, newTemporaryName('', 'rdb'));
+    const scratch = scratchPath(context.config);
+    this.isScratch = scratch !== null;
+    this.path = scratch ?? filePath(values, values.dbfilename);
+    this.temporaryPath = join(dirname(this.path), newTemporaryName('', 'rdb'));
     this.file = this.attempt(
       'Opening the temp file needed for PRIMARY <-> REPLICA synchronization',
       () => context.disk.open(this.temporaryPath, 'w'),
@@ -69,21 +74,13 @@ export class DiskLoad implements RdbReceiver {
 
   async finish(): Promise<void> {
     const { context, loading, path } = this;
-    const { config, disk, log } = context;
-    const name = config.values.dbfilename;
     context.dataset.beginReplace();
-    // Nothing else may run until the file is open: a save would put the old data in its place.
-    this.attempt(`Failed trying to rename the temp DB into ${name} ${IN_SYNC}`, () =>
-      disk.rename(this.temporaryPath, path),
-    );
-    this.attempt(`Failed trying to sync DB directory ${name} ${IN_SYNC}`, () =>
-      disk.syncFolder(dirname(path)),
-    );
-    log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
+    const descriptor = this.openAndRename();
+    context.log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     this.hasReplaced = true;
     try {
       const rules = { empties: true, replaces: false, dropsExpired: false };
-      if (!(await loading.load(rules, false))) throw new Error(`${path} has disappeared`);
+      await loading.load(rules, false, descriptor);
     } catch (error) {
       // The version of the file is not supported: the old data is still there.
       if (error instanceof LoadFailure && error.isHarmless) this.hasReplaced = false;
@@ -93,10 +90,31 @@ export class DiskLoad implements RdbReceiver {
     }
   }
 
+  /** Opens the file before it has its final name, under which another server in the same folder may replace it. */
+  private openAndRename(): number {
+    const { context, path, temporaryPath } = this;
+    const name = context.config.values.dbfilename;
+    const descriptor = this.attempt(`Failed trying to open the temp DB ${IN_SYNC}`, () =>
+      openSync(temporaryPath, 'r'),
+    );
+    try {
+      this.attempt(`Failed trying to rename the temp DB into ${name} ${IN_SYNC}`, () =>
+        context.disk.rename(temporaryPath, path),
+      );
+      this.attempt(`Failed trying to sync DB directory ${name} ${IN_SYNC}`, () =>
+        context.disk.syncFolder(dirname(path)),
+      );
+    } catch (error) {
+      closeSync(descriptor);
+      throw error;
+    }
+    return descriptor;
+  }
+
   /** `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's. */
   private removeUnwanted(path: string): void {
     const { config, disk, log } = this.context;
-    if (!deletesSyncFiles(config.values)) return;
+    if (!this.isScratch && !deletesSyncFiles(config.values)) return;
     log.notice(
       'Removing the RDB file obtained from the primary. This replica has persistence disabled',
     );
@@ -107,6 +125,7 @@ export class DiskLoad implements RdbReceiver {
     const { context, loading } = this;
     this.file.close();
     removeQuietly(context.disk, this.temporaryPath);
+    if (this.isScratch) removeQuietly(context.disk, this.path);
     if (!this.hasReplaced) return;
     context.log.notice('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');
     loading.empty();

@@ -215,3 +215,21 @@ t.test('the log tells the story of a replica in the words of the real server', a
     ),
   );
 });
+
+t.test('a replica loads what it received, also if another server replaces the file', async (t) => {
+  const other = await startPrimary(t, { dir: folder(t) });
+  await other.call('SET', 'owner', 'another server');
+  await other.call('SAVE');
+  const primary = await startPrimary(t);
+  await primary.call('SET', 'owner', 'the primary');
+  const replica = await startBeside(t, primary, { ...BY_FILE, dir: folder(t) });
+  const { disk } = replica.server.engine.context;
+  const rename = disk.rename.bind(disk);
+  disk.rename = (from, to) => {
+    rename(from, to);
+    rename(join(other.server.engine.context.config.path('dir'), 'dump.rdb'), to);
+  };
+  await follow(replica, primary);
+  await advanceUntil(replica, /master_link_status:up/);
+  t.same(replica.server.dump(), { owner: 'the primary' });
+});
