@@ -99,6 +99,7 @@ export class BlockedClients implements DatabaseListener {
     const originalRequest =
       before?.originalRequest ?? this.context.requestCopies.copy(call.request);
     const blocked = this.begin(call, {
+      awaits: 'keys',
       dueAtMs: before?.dueAtMs ?? this.dueAtMs(wait.timeoutMs),
       request: before?.request ?? withReplaced(originalRequest, wait),
       originalRequest,
@@ -115,6 +116,7 @@ export class BlockedClients implements DatabaseListener {
   blockUntilAcknowledged(call: ClientCall, wait: AcknowledgementWait): void {
     const request = this.context.requestCopies.copy(call.request);
     const blocked = this.begin(call, {
+      awaits: 'acknowledgements',
       dueAtMs: this.dueAtMs(wait.timeoutMs),
       request,
       originalRequest: request,
@@ -133,13 +135,14 @@ export class BlockedClients implements DatabaseListener {
   blockUntilAnswered(call: ClientCall): (answer: Answer) => void {
     const request = this.context.requestCopies.copy(call.request);
     const blocked = this.begin(call, {
+      awaits: 'answer',
       dueAtMs: Number.POSITIVE_INFINITY,
       request,
       originalRequest: request,
       type: NO_TYPE,
       unblockOnNoKey: false,
       timedOut: (reply) => reply.error(UNBLOCKED),
-      isAcknowledged: () => false,
+      isAcknowledged: null,
     });
     return (answer) => {
       if (blocked.isLive) this.end(blocked, answer);
@@ -181,14 +184,9 @@ export class BlockedClients implements DatabaseListener {
       if (blocked === null || (client.options.readonlyMode && !blocked.entry.isWrite)) continue;
       // A CLUSTER command that causes the role change waits for its completion.
       if (blocked.entry.command.spec.group === 'cluster') continue;
-      // A module's read goes on in any role.
-      if (
-        blocked.entry.command.spec.group === 'module' &&
-        blocked.isAcknowledged !== null &&
-        !blocked.entry.isWrite
-      )
-        continue;
-      const redirected = blocked.isAcknowledged === null ? redirect(blocked) : null;
+      // A read, such as a search, is answered in any role.
+      if (blocked.awaits === 'answer' && !blocked.entry.isWrite) continue;
+      const redirected = blocked.awaits === 'keys' ? redirect(blocked) : null;
       const error = redirected ?? UNBLOCKED_BY_ROLE;
       blocked.entry.rejectedCalls++;
       this.context.stats.countError(error);
@@ -206,7 +204,7 @@ export class BlockedClients implements DatabaseListener {
    */
   redirectAll(refuse: (blocked: BlockedRequest) => Refusal | null): void {
     for (const { waiting: blocked } of this.clients.values()) {
-      const error = blocked?.isAcknowledged === null ? refuse(blocked) : null;
+      const error = blocked?.awaits === 'keys' ? refuse(blocked) : null;
       if (blocked === null || error === null) continue;
       blocked.entry.rejectedCalls++;
       this.context.stats.countError(error);
@@ -290,6 +288,7 @@ export class BlockedClients implements DatabaseListener {
     const blocked: BlockedRequest = {
       client,
       entry: entry as CommandEntry,
+      awaits: parts.awaits,
       request,
       argumentBytes: request.argumentBytes,
       originalRequest,

@@ -61,7 +61,7 @@ export interface ExclusiveSession {
 export class Gate {
   /** Set by SCRIPT DEBUG SYNC; null without one. */
   session: ExclusiveSession | null = null;
-  /** A client whose valid requests are never refused: that of the test API, while it copies data. */
+  /** The test API's client, while it copies data. Its valid requests are never refused, and obeyed as the AOF's are. */
   exempt: Client | null = null;
 
   private readonly context: ServerContext;
@@ -124,7 +124,7 @@ export class Gate {
   allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
-    if (client.subscriptions !== null || client.isMonitor) return false;
+    if (client.subscriptions !== null || client.isMonitor || client === this.exempt) return false;
     if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
     if (this.diskRefusal !== null) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;

@@ -9,7 +9,6 @@ import type { Answer } from '../clients/state/blocked-request.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
-import type { Gate } from '../execution/gate.js';
 import { UserCaller } from './caller.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
@@ -17,7 +16,6 @@ import { Scheduler, type Waiter } from './scheduler.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
-  readonly gate: Pick<Gate, 'exempt'>;
 }
 
 export class Host implements ModuleHost<unknown> {

@@ -3,7 +3,6 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Link } from '../../cluster/node.js';
 import type { Packet } from '../../cluster/packet.js';
-import type { Call } from '../../datatypes/command/call.js';
 import { FIRST_MODULE_TYPE, TYPE_CODES } from '../../datatypes/store/entry.js';
 import type { ModuleParameter, ModuleState } from '../../modules/module.js';
 import { ModuleFormats } from '../../persistence/values/module.js';
@@ -14,7 +13,6 @@ import {
   MODULE_IN_ACL,
   NO_SUCH_MODULE,
 } from '../../protocol/refusals/server.js';
-import type { ClientCall } from '../clients/call.js';
 import type { ModuleTraffic } from '../cluster/cluster.js';
 import type { ModuleParameterName } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
@@ -197,11 +195,7 @@ export class Modules implements ModuleTraffic {
     if (module.aclCategory !== undefined) this.parts.commands.addCategory(module.aclCategory);
     this.parts.commands.add(
       ...module.commands.map((one) =>
-        commandOf(module, one, (command, call) => {
-          if ((call as ClientCall).client !== this.parts.gate.exempt)
-            command.run(call, host, state);
-          else obeying(call, () => command.run(call, host, state));
-        }),
+        commandOf(module, one, (command, call) => command.run(call, host, state)),
       ),
     );
     this.keyEvents.add(state);
@@ -260,17 +254,6 @@ export function unusedSetting(settings: GivenSettings, modules: readonly AnyModu
 /** The text of an error, as a byte string for the log. */
 export function reasonOf(error: unknown): string {
   return byteString(String((error as Error | null)?.message ?? error));
-}
-
-/** A test's snapshot is restored by commands, which a module must treat as those of the AOF. */
-function obeying(call: Call, run: () => void): void {
-  const before = call.mustObey;
-  call.mustObey = true;
-  try {
-    run();
-  } finally {
-    call.mustObey = before;
-  }
 }
 
 function firstTaken(names: readonly string[], isTaken: (name: string) => boolean) {

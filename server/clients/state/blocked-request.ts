@@ -17,6 +17,8 @@ export type Answer = (reply: ReplyWriter) => void;
 export interface BlockedRequest extends Timeout {
   readonly client: Client;
   readonly entry: CommandEntry;
+  /** What ends the wait: a change of one of its keys, `isAcknowledged`, or whoever has blocked it. */
+  readonly awaits: 'keys' | 'acknowledgements' | 'answer';
   /** A copy, to be run again. */
   readonly request: Request;
   /** Bytes of its arguments. */
@@ -33,7 +35,7 @@ export interface BlockedRequest extends Timeout {
   isLive: boolean;
   /** Writes the reply when the timeout is over. */
   readonly timedOut: Answer;
-  /** For WAIT and WAITAOF: whether there are enough acknowledgements; null for requests that wait for keys. */
+  /** For WAIT and WAITAOF: whether there are enough acknowledgements; null for other requests. */
   readonly isAcknowledged: (() => boolean) | null;
 }
 
