@@ -50,7 +50,7 @@ export class ServerLifecycle implements Lifecycle {
   afterExecutionUnit(): void {
     const { acknowledgements, blockedClients, modules, tracking } = this.server;
     acknowledgements.unitEnded();
-    modules.unitEnded();
+    modules.reportKeyChanges();
     // Clients hear of changes before blocked clients are served.
     tracking.unitEnded();
     blockedClients.unitEnded();

@@ -40,6 +40,8 @@ export interface MaxmemoryParts {
   readonly replies: Replies;
   /** Made later than this. It works before writes while the arena's pages take intolerably more than the limit. */
   readonly defragmentation: { work(requestBytes: number): void };
+  /** Made later than this. */
+  readonly modules: { reportKeyChanges(): void };
 }
 
 export class Maxmemory {
@@ -215,6 +217,8 @@ export class Maxmemory {
         found = false;
         break;
       }
+      // What a module keeps of the key, such as entries of a search index, must be freed before memory is measured.
+      this.parts.modules.reportKeyChanges();
       late = keys % KEYS_PER_LOOK === 0 && clock.elapsedMs() >= untilMs;
     }
     latency.note('eviction-cycle', clock.elapsedMs() - startMs);

@@ -38,7 +38,7 @@ export class Host implements ModuleHost<unknown> {
     args: readonly string[],
     keyEvents: KeyEvents,
   ) {
-    this.reportKeyChanges = () => keyEvents.unitEnded();
+    this.reportKeyChanges = () => keyEvents.report();
     this.context = context;
     this.parts = parts;
     this.name = name;

@@ -49,7 +49,18 @@ export class KeyEvents implements KeyListener {
     this.tell((state) => state.swapped?.(one, other));
   }
 
-  unitEnded(): void {
+  allKeysChanged(): void {
+    const { databases, entries } = this.context.keyspace;
+    if (this.states.size === 0) return;
+    for (const database of databases) {
+      database.keys.forEach((entry) => {
+        this.keyChanged(database, entries.key(entry));
+      });
+    }
+  }
+
+  report(): void {
+    if (this.changed.size === 0) return;
     // A module that looks at a key may find it expired, which adds to the map.
     for (const [database, keys] of this.changed) {
       this.changed.delete(database);

@@ -121,8 +121,14 @@ export class Modules implements ModuleTraffic {
     this.context.log.notice(`Module ${name} unloaded`);
   }
 
-  unitEnded(): void {
-    this.keyEvents?.unitEnded();
+  /** Calls `keyChanged` of the modules for each key that has changed since the last call. */
+  reportKeyChanges(): void {
+    this.keyEvents?.report();
+  }
+
+  /** A file was loaded on top of the dataset, so any key may have changed. */
+  fileMerged(): void {
+    this.keyEvents?.allKeysChanged();
   }
 
   linkOpened(link: Link): void {

@@ -25,6 +25,7 @@ export function reload(call: ServerCall): void {
     if (!error.isHarmless) server.context.shutdown.end(1);
     throw RELOAD_FAILED;
   }
+  if (options.has('noflush')) server.modules.fileMerged();
   server.context.log.notice('DB reloaded by DEBUG RELOAD');
   reply.ok();
 }
