@@ -13,7 +13,7 @@ import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import type { CommandSpec } from '../protocol/spec.js';
 import type { ModuleCluster, ModulePeer } from './peers.js';
-import type { Caller, Steps, TimeLimit } from './work.js';
+import type { BackgroundWriter, Caller, Steps, TimeLimit } from './work.js';
 
 export type { Call } from '../datatypes/command/call.js';
 export { EventClass } from '../datatypes/command/call.js';
@@ -118,6 +118,10 @@ export interface ModuleHost<Settings = ModuleSettings> {
   newHashReader(): HashValue;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
+  /** What the client has set as `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
+  libraryOf(call: Call): string;
+  /** For steps that change data. @internal */
+  readonly writer: BackgroundWriter;
   /** Null without `cluster-enabled`. @internal */
   readonly cluster: ModuleCluster | null;
 }
@@ -128,7 +132,7 @@ export interface ModuleState {
   info?(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
   /**
    * Called once for each key that was changed, created or deleted, when the command, transaction or script has ended.
-   * Expiry and eviction count; loading a file does not. It must not change keys.
+   * Expiry and eviction count; loading a file does not, except with DEBUG RELOAD NOFLUSH. It must not change keys.
    */
   keyChanged?(database: Database, key: Uint8Array): void;
   /** All keys of these databases are about to be deleted. */

@@ -3,7 +3,6 @@
  */
 import type { ClusterNode } from '../cluster/node.js';
 import type { ClusterState } from '../cluster/state.js';
-import type { Database } from '../datatypes/keyspace/database.js';
 import type { Refusal } from '../protocol/refusals/refusal.js';
 import type { Caller, Steps } from './work.js';
 
@@ -37,10 +36,6 @@ export interface ModuleCluster {
   after(ms: number, work: () => void): () => void;
   /** Runs `work` in the next iteration of the event loop, outside any command. */
   soon(work: () => void): void;
-  /** Sends a change that no command has made to replicas and the AOF. Words are byte strings. */
-  propagate(database: Database, words: readonly string[]): void;
-  /** Deletes a key as DEL does, outside any command. */
-  deleteKey(database: Database, key: string): void;
   /** What the module has saved beside `nodes.conf`; empty if nothing. Only once the node is in its cluster. */
   load(): string;
   /** Saves in the background. `done` is also called after a failure, which is logged. */

@@ -4,18 +4,23 @@ import { latin1 } from '../../protocol/bytes/bytes.js';
 import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { type Call, EventClass } from '../module.js';
+import { type Call, EventClass, type Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
-import { infoOf } from './index/info.js';
+import { deleteDocuments } from './index/deletion.js';
+import { infoForNodeRedis4, infoOf } from './index/info.js';
 import { indexExists } from './index/registry.js';
 import { checkAccess } from './index/rights.js';
-import type { SearchState } from './state.js';
+import type { SearchIndex } from './index/search-index.js';
+import type { SearchHost, SearchState } from './state.js';
 import { finish } from './store/pace.js';
-import { writeInfo } from './syntax/replies.js';
+import { type Answer, OK, writeInfo } from './syntax/replies.js';
 import { failure, unexpected, Words } from './syntax/words.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
+
+/** It names the version of its package `@redis/client`, and may add a tag to its name. */
+const NODE_REDIS_4 = /^node-redis\S* 1\./;
 
 const ALIAS_EXISTS = failure('Alias already exists');
 
@@ -63,20 +68,43 @@ const dropIndex = searchCommand(
     const deletesDocuments = call.argc === 3 && call.is(2, 'dd');
     if (call.argc !== 2 && !deletesDocuments) throw wrongArity('FT.DROPINDEX');
     const index = indexAt(call, 1, host, state);
-    if (deletesDocuments) checkAccess(host.callerOf(call), index.schema, 'write');
-    if (deletesDocuments && !call.mustObey && state.peer?.isSpread(index)) {
-      return state.peer.dropWithDocuments(call, index);
-    }
-    define(call, state, () => {
-      const keys = deletesDocuments ? index.keys() : [];
-      state.registry.drop(index);
-      // valkey-search knows neither aliases nor DD, and may be the replica.
-      if (call.effects.propagates)
-        call.effects.propagateAs([call.bytes(0), latin1(index.schema.name)]);
-      deleteKeys(call, keys);
-    });
+    if (!deletesDocuments) return dropAtOnce(call, state, index, []);
+    checkAccess(host.callerOf(call), index.schema, 'write');
+    const { peer } = state;
+    const isSliced = (call.mayBlock && host.writer.isPrimary) || peer?.isSpread(index);
+    if (call.mustObey || !isSliced) return dropAtOnce(call, state, index, index.keys());
+    // The steps propagate what they do.
+    call.effects.propagateNothing();
+    if (peer === undefined) host.replyInSteps(call, dropInSteps(host, state, index));
+    else peer.dropWithDocuments(call, index);
   },
 );
+
+/** valkey-search knows neither aliases nor DD, and may be the replica: it gets the index's name, and DEL. */
+function dropAtOnce(
+  call: Call,
+  state: SearchState,
+  index: SearchIndex,
+  keys: Iterable<string>,
+): void {
+  define(call, state, () => {
+    state.registry.drop(index);
+    call.effects.propagateAs([call.bytes(0), latin1(index.schema.name)]);
+    deleteKeys(call, keys);
+  });
+}
+
+/** The index goes last, so a command that is cut short can be repeated. */
+function* dropInSteps(
+  host: SearchHost,
+  { registry }: SearchState,
+  index: SearchIndex,
+): Steps<Answer> {
+  yield* deleteDocuments(host, index);
+  registry.drop(index);
+  host.writer.propagate(index.database, ['FT.DROPINDEX', index.schema.name]);
+  return OK;
+}
 
 function deleteKeys({ db, effects }: Call, keys: Iterable<string>): void {
   for (const name of keys) {
@@ -109,8 +137,9 @@ const info = searchCommand(
     }
     // No background work runs while a test's clock stands still, and the test may be polling for `ready`.
     if (call.clock.isMovedByHand) finish(index.catchUp());
-    if (mode === 'LOCAL') writeInfo(call.reply, infoOf(index));
-    else state.peer?.info(call, index, mode, allowsSomeShards);
+    if (mode !== 'LOCAL') return state.peer?.info(call, index, mode, allowsSomeShards);
+    const layout = NODE_REDIS_4.test(host.libraryOf(call)) ? infoForNodeRedis4 : infoOf;
+    writeInfo(call.reply, layout(index));
   },
 );
 

@@ -3,17 +3,16 @@ import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { parseAggregate } from './aggregate/parser.js';
-import { writeRows } from './aggregate/rows.js';
+import { rowsReply } from './aggregate/rows.js';
 import { runStages } from './aggregate/stages.js';
 import { type Gather, splitAggregate, splitSearch } from './cluster/parts.js';
 import { explain } from './query/explain.js';
 import type { Scope } from './query/matches.js';
 import type { Query } from './query/query.js';
-import { parseSearch, writeSearch } from './query/search.js';
+import { parseSearch, searchReply } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
+import type { Answer } from './syntax/replies.js';
 import { failure, Words } from './syntax/words.js';
-
-type Answer = (reply: ReplyWriter) => void;
 
 interface Outcome {
   readonly answer: Answer;
@@ -34,7 +33,7 @@ function searchJob(scope: Scope, words: readonly string[]): Job {
     query: plan.query,
     *run(gather) {
       const result = yield* gather(splitSearch(plan), words);
-      const answer: Answer = (reply) => writeSearch(reply, plan, result);
+      const answer = yield* searchReply(scope.index.keyspace.arena, plan, result);
       return { answer, matchCount: result.total, resultCount: result.hits.length };
     },
   };
@@ -47,7 +46,7 @@ function aggregateJob(scope: Scope, words: readonly string[]): Job {
     *run(gather) {
       const loaded = yield* gather(splitAggregate(plan), words);
       const rows = yield* runStages(plan.stages, loaded);
-      const answer: Answer = (reply) => writeRows(reply, plan, rows);
+      const answer = yield* rowsReply(scope.index.keyspace.arena, plan, rows);
       return { answer, matchCount: loaded.length, resultCount: rows.length };
     },
   };

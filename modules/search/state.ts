@@ -52,8 +52,7 @@ export class SearchState implements ModuleState {
   }
 
   flushed(databases: readonly Database[]): void {
-    for (const index of databases.flatMap((one) => this.registry.indexesIn(one)))
-      this.registry.drop(index);
+    for (const database of databases) this.registry.flush(database);
     this.peer?.gossip.indexesChanged();
   }
 

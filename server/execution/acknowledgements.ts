@@ -1,6 +1,7 @@
 /** Tells WAIT and WAITAOF which writes are on disk in the append-only file, and which ones replicas have. */
 
 import type { Clients } from '../clients/clients.js';
+import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
 import type { ServerEffects } from '../context/effects.js';
 import type { Aof } from '../persistence/aof.js';
@@ -60,6 +61,11 @@ export class Acknowledgements {
     if (propagatedCount === this.propagatedCount) return;
     this.propagatedCount = propagatedCount;
     const { executing } = this.clients;
-    if (executing !== null) executing.stats.writtenOffset = this.replication.offset;
+    if (executing !== null) this.noteWrite(executing);
+  }
+
+  /** The client's next WAIT or WAITAOF is for all that has been propagated so far. */
+  noteWrite(client: Client): void {
+    client.stats.writtenOffset = this.replication.offset;
   }
 }

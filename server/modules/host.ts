@@ -5,17 +5,22 @@ import { HashValue } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Caller, ModuleHost, Steps, TimeLimit } from '../../modules/module.js';
 import type { ClientCall } from '../clients/call.js';
+import type { Pause } from '../clients/pause.js';
 import type { Answer } from '../clients/state/blocked-request.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
+import type { Acknowledgements } from '../execution/acknowledgements.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
 import { UserCaller } from './caller.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
 import { Scheduler, type Waiter } from './scheduler.js';
+import { ModuleWriter } from './writer.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
+  readonly pause: Pause;
+  readonly acknowledgements: Acknowledgements;
 }
 
 export class Host implements ModuleHost<unknown> {
@@ -23,6 +28,7 @@ export class Host implements ModuleHost<unknown> {
   readonly args: readonly string[];
   readonly keyspace: Keyspace;
   readonly scheduler: Scheduler;
+  readonly writer: ModuleWriter;
   readonly cluster: ClusterMembership | null;
 
   readonly reportKeyChanges: () => void;
@@ -45,6 +51,7 @@ export class Host implements ModuleHost<unknown> {
     this.args = args;
     this.keyspace = context.keyspace;
     this.scheduler = new Scheduler(context, name);
+    this.writer = new ModuleWriter(context, parts.pause);
     this.cluster =
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);
   }
@@ -66,17 +73,25 @@ export class Host implements ModuleHost<unknown> {
     return new UserCaller(mustObey ? null : client.login.user, entry as CommandEntry, db.id);
   }
 
+  libraryOf(call: Call): string {
+    const { libraryName, libraryVersion } = (call as ClientCall).client.identity;
+    return `${libraryName} ${libraryVersion}`;
+  }
+
   replyInSteps(call: Call, steps: Steps<Answer>, limit?: TimeLimit): void {
     const { scheduler } = this;
     if (!call.mayBlock) return scheduler.runAtOnce(steps, limit)(call.reply);
     const first = scheduler.slice(steps);
     if (first.done) return first.value(call.reply);
-    const { client } = call as ClientCall;
+    const { client, entry } = call as ClientCall;
     const answer = this.parts.blockedClients.blockUntilAnswered(call as ClientCall);
     const { waiting } = client;
     const waiter: Waiter<Answer> = {
       isWaiting: () => client.waiting === waiting,
-      succeeded: answer,
+      succeeded: (result) => {
+        if (entry?.isWrite) this.parts.acknowledgements.noteWrite(client);
+        answer(result);
+      },
       failed: (refusal) => answer((reply) => reply.error(refusal)),
     };
     scheduler.add(steps, waiter, first.value ?? undefined, limit);

@@ -3,11 +3,7 @@ import type { ClusterNode, Link } from '../../cluster/node.js';
 import type { Packet } from '../../cluster/packet.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { runSoon } from '../../datatypes/clock.js';
-import { EventClass } from '../../datatypes/command/call.js';
-import type { Database } from '../../datatypes/keyspace/database.js';
-import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import type { ModuleCluster, ModulePeer, PeerOutcome, PeerRequest } from '../../modules/peers.js';
-import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import type { ServerContext } from '../context/context.js';
 import { PeerFile } from './peer-file.js';
@@ -72,22 +68,6 @@ export class ClusterMembership implements ModuleCluster {
   soon(work: () => void): void {
     const { background, clock } = this.context;
     runSoon(clock, () => this.member !== null && background.run(work));
-  }
-
-  propagate(database: Database, words: readonly string[]): void {
-    const { effects } = this.context;
-    effects.propagateBefore(database, words);
-    // For save points. Within a command it would have that propagated too.
-    if (effects.isIdle) effects.dirty++;
-  }
-
-  deleteKey(database: Database, name: string): void {
-    const { effects } = this.context;
-    const key = latin1(name);
-    if (!database.delete(key, 0, key.length, RemovalReason.deleted)) return;
-    effects.changed(database, key, 1);
-    effects.notify(database, EventClass.generic, 'del', key);
-    effects.propagateBefore(database, ['DEL', key]);
   }
 
   load(): string {

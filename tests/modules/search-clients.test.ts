@@ -1,4 +1,5 @@
 /** The helpers that client libraries have for search: GLIDE, node-redis and LangChain. */
+import { createRequire } from 'node:module';
 import { FluentRedisVectorStore, Num, RedisVectorStore, Tag, Text } from '@langchain/redis';
 import { createClient, createCluster } from 'redis';
 import t from 'tap';
@@ -199,58 +200,84 @@ const DOCUMENTS = [
   },
 ];
 
-/** Not with the node-redis 4 that LangChain brings: that cannot read the FT.INFO of valkey-search. */
-async function withStoreClient(t, work) {
-  const { url } = await startOne(t, false);
-  const client = await createClient({ url, RESP: 2 }).connect();
-  await work(client).finally(() => client.close());
+/** The node-redis that is installed with LangChain. */
+const nodeRedis4 = createRequire(import.meta.resolve('@langchain/redis'))('redis');
+
+/** Runs a test with each client that a user may pass to a store. */
+function testStore(name, work) {
+  for (const [version, create] of [
+    ['node-redis 4', (url) => nodeRedis4.createClient({ url })],
+    ['the latest node-redis', (url) => createClient({ url, RESP: 2 })],
+  ]) {
+    t.test(`${name} with ${version}`, async (t) => {
+      const client = await create((await startOne(t, false)).url).connect();
+      await work(t, client).finally(() => client.quit());
+    });
+  }
 }
+
+t.test('node-redis 4 finds the figures of FT.INFO in their places', async (t) => {
+  const client = await nodeRedis4.createClient({ url: (await startOne(t, false)).url }).connect();
+  await client.ft.create('bikes', { model: 'TEXT', kind: 'NUMERIC' }, { SKIPINITIALSCAN: true });
+  for (const [key, fields] of BIKES) await client.hSet(key, fields);
+  const [info, raw] = await Promise.all([
+    client.ft.info('bikes'),
+    client.sendCommand(['FT.INFO', 'bikes']),
+  ]).finally(() => client.quit());
+  t.equal(raw[raw.indexOf('state') + 1], 'ready');
+  t.match(info, {
+    indexName: 'bikes',
+    indexDefinition: { key_type: 'HASH' },
+    attributes: { length: 2 },
+    numDocs: 4,
+    numTerms: 7,
+    hashIndexingFailures: /^4$/,
+    indexing: /^0$/,
+    percentIndexed: '1.000000',
+    stopWords: { length: 33 },
+  });
+});
 
 const kindsOf = (found) => found.map((one) => (one[0] ?? one).metadata.kind);
 
-t.test("LangChain's RedisVectorStore", (t) =>
-  withStoreClient(t, async (redisClient) => {
-    const customSchema = {
-      kind: { type: 'TAG' },
-      year: { type: 'NUMERIC', SORTABLE: true },
-      title: { type: 'TEXT' },
-    };
-    const config = { redisClient, indexName: 'food', customSchema };
-    const store = await RedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
-    const [[nearest, distance]] = await store.similaritySearchWithScore('aaa', 1);
-    t.match(nearest, DOCUMENTS[0]);
-    t.equal(distance, 0);
-    t.same(kindsOf(await store.similaritySearch('ooeea o', 3)), ['soup', 'side-dish', 'sweet']);
-    t.same(kindsOf(await store.similaritySearch('aao', 3, ['yellow', 'hot'])), ['sweet', 'soup']);
-    const filtered = async (filter) =>
-      kindsOf(await store.similaritySearchVectorWithScoreAndMetadata([3, 2, 1], 3, filter));
-    t.same(await filtered({ kind: ['soup', 'side-dish'] }), ['side-dish', 'soup']);
-    t.same(await filtered({ year: { min: 2021 }, title: 'hot water' }), ['soup']);
-    await store.delete({ ids: ['0'] });
-    t.same(await filtered({ year: { max: 2022 } }), ['side-dish']);
-    await store.delete({ deleteAll: true });
-    t.same([await store.checkIndexExists(), await redisClient.dbSize()], [false, 0]);
-  }),
-);
+testStore("LangChain's RedisVectorStore", async (t, redisClient) => {
+  const customSchema = {
+    kind: { type: 'TAG' },
+    year: { type: 'NUMERIC', SORTABLE: true },
+    title: { type: 'TEXT' },
+  };
+  const config = { redisClient, indexName: 'food', customSchema };
+  const store = await RedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
+  const [[nearest, distance]] = await store.similaritySearchWithScore('aaa', 1);
+  t.match(nearest, DOCUMENTS[0]);
+  t.equal(distance, 0);
+  t.same(kindsOf(await store.similaritySearch('ooeea o', 3)), ['soup', 'side-dish', 'sweet']);
+  t.same(kindsOf(await store.similaritySearch('aao', 3, ['yellow', 'hot'])), ['sweet', 'soup']);
+  const filtered = async (filter) =>
+    kindsOf(await store.similaritySearchVectorWithScoreAndMetadata([3, 2, 1], 3, filter));
+  t.same(await filtered({ kind: ['soup', 'side-dish'] }), ['side-dish', 'soup']);
+  t.same(await filtered({ year: { min: 2021 }, title: 'hot water' }), ['soup']);
+  await store.addDocuments([{ pageContent: 'tea', metadata: { kind: 'drink', year: 2030 } }]);
+  t.equal(await redisClient.dbSize(), 4);
+  await store.delete({ ids: ['0'] });
+  t.same(await filtered({ year: { max: 2022 } }), ['side-dish']);
+  await store.delete({ deleteAll: true });
+  t.same([await store.checkIndexExists(), await redisClient.dbSize()], [false, 0]);
+});
 
-t.test("LangChain's FluentRedisVectorStore", (t) =>
-  withStoreClient(t, async (redisClient) => {
-    const customSchema = [
-      { name: 'kind', type: 'tag' },
-      { name: 'year', type: 'numeric' },
-      { name: 'title', type: 'text' },
-    ];
-    const config = { redisClient, indexName: 'food', customSchema };
-    const store = await FluentRedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
-    const filtered = async (filter) => kindsOf(await store.similaritySearch('aaaeeo', 3, filter));
-    t.same(await filtered(Tag('kind').ne('soup').and(Num('year').gt(2020))), ['side-dish']);
-    t.same(await filtered(Text('title').eq('hot water').or(Num('year').eq(2020))), [
-      'sweet',
-      'soup',
-    ]);
-    t.same(await filtered(Text('title').fuzzy('yelow')), ['sweet']);
-    t.same(await filtered(Text('title').wildcard('roo*')), ['side-dish']);
-    await store.addDocuments([DOCUMENTS[2]]);
-    t.same(await filtered(Tag('kind').eq(['soup'])), ['soup', 'soup']);
-  }),
-);
+testStore("LangChain's FluentRedisVectorStore", async (t, redisClient) => {
+  const customSchema = [
+    { name: 'kind', type: 'tag' },
+    { name: 'year', type: 'numeric' },
+    { name: 'title', type: 'text' },
+  ];
+  const config = { redisClient, indexName: 'food', customSchema };
+  const store = await FluentRedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
+  const filtered = async (filter) => kindsOf(await store.similaritySearch('aaaeeo', 3, filter));
+  t.same(await filtered(Tag('kind').ne('soup').and(Num('year').gt(2020))), ['side-dish']);
+  t.same(await filtered(Text('title').eq('hot water').or(Num('year').eq(2020))), ['sweet', 'soup']);
+  t.same(await filtered(Text('title').fuzzy('yelow')), ['sweet']);
+  t.same(await filtered(Text('title').wildcard('roo*')), ['side-dish']);
+  await store.addDocuments([DOCUMENTS[2]]);
+  t.same(await filtered(Tag('kind').eq(['soup'])), ['soup', 'soup']);
+});

@@ -183,6 +183,39 @@ t.test('a query between whose steps keys change counts the matches of one moment
   t.equal(scope.index.watchers.size, 0);
 });
 
+t.test(
+  'a neighbor whose vector changes between two steps is not shown at its old distance',
+  async (t) => {
+    const { server } = await startWithSearch(t);
+    const client = new ExactClient(server);
+    const vector = (x: number) => floats(x).toString('latin1');
+    const writeAll = (shift: number) => {
+      for (let n = 0; n < 200; n++)
+        client.ask('HSET', `${n}`, 'v', vector(n + shift), 'x', `${n + shift}`);
+    };
+    client.ask(
+      ...'FT.CREATE i SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2'.split(' '),
+    );
+    const { host, state } = server.engine.modules.loaded.at(-1);
+    const scope = { index: state.registry.all[0], settings: host.settings };
+    const words = ['*=>[KNN 200 @v $q AS d]', 'PARAMS', '2', 'q', vector(0), 'LIMIT', '0', '200'];
+    const plan = parseSearch(scope, [...words, 'RETURN', '2', 'd', 'x']);
+    for (let pause = 0, isDone = false; !isDone; pause++) {
+      writeAll(0);
+      const steps = runSearch(scope, plan);
+      let step = steps.next();
+      for (let i = 0; i < pause && !step.done; i++) step = steps.next();
+      isDone = step.done;
+      writeAll(1);
+      while (!step.done) step = steps.next();
+      t.same(
+        step.value.hits.filter(({ fields }) => Number(fields[1]) !== fields[3] ** 2),
+        [],
+      );
+    }
+  },
+);
+
 t.test('when all documents are gone, so are their terms', async (t) => {
   const { call, change, documents } = await startModel(t, 300);
   for (let i = 0; i < 2000; i++) change();
@@ -195,36 +228,33 @@ t.test('when all documents are gone, so are their terms', async (t) => {
   );
 });
 
-t.test('an index that has run out of memory is right again after the next write', async (t) => {
-  const { call, change, client, documents, matching, random, server } = await startModel(t, 40);
-  const [index] = server.engine.modules.loaded.at(-1).state.registry.all;
-  const { arena } = server.engine.context;
-  const allocate = arena.allocate.bind(arena);
-  let failures = 0;
-  for (let i = 0; i < runSize(300, 3000); i++) {
-    let left = random.int(6);
-    index.update = (...args) => {
-      arena.allocate = (size: number) => allocate(left-- > 0 ? size : 2 ** 40);
-      try {
-        Object.getPrototypeOf(index).update.apply(index, args);
-      } catch {
-        failures++;
-      } finally {
-        delete arena.allocate;
-      }
-    };
-    change();
-  }
-  delete index.update;
-  t.ok(failures > 0);
-  for (let i = 0; i < 40; i++) {
-    client.ask('HSET', `d:${i}`, 'other', 'x');
-    if (!documents.has(`d:${i}`)) client.ask('DEL', `d:${i}`);
-  }
-  for (let i = 0; i < 50; i++) {
-    const query = randomQuery(random);
-    assert.deepEqual(await call('FT.SEARCH', 'i', query.text, 'LIMIT', 0, 0), [
-      matching(query).length,
-    ]);
-  }
-});
+t.test(
+  'a key that could not be indexed for lack of memory is indexed before the next query',
+  async (t) => {
+    const { call, change, matching, random, server } = await startModel(t, 40);
+    const [index] = server.engine.modules.loaded.at(-1).state.registry.all;
+    const { arena } = server.engine.context;
+    const allocate = arena.allocate.bind(arena);
+    let failures = 0;
+    for (let i = 0; i < runSize(300, 3000); i++) {
+      let left = random.int(6);
+      index.update = (...args) => {
+        arena.allocate = (size: number) => allocate(left-- > 0 ? size : 2 ** 40);
+        try {
+          Object.getPrototypeOf(index).update.apply(index, args);
+        } catch {
+          failures++;
+        } finally {
+          delete arena.allocate;
+        }
+      };
+      change();
+      delete index.update;
+      const query = randomQuery(random);
+      assert.deepEqual(await call('FT.SEARCH', 'i', query.text, 'LIMIT', 0, 0), [
+        matching(query).length,
+      ]);
+    }
+    t.ok(failures > 0);
+  },
+);

@@ -36,13 +36,12 @@ function start(t, options) {
     draw,
     add(vector = draw()) {
       model.set(++last, vector);
-      index.add(last, bytesOf(vector));
+      index.set(last, bytesOf(vector));
       return last;
     },
     replace(document, vector) {
-      model.delete(document);
-      model.set(++last, vector);
-      index.replace(document, last, bytesOf(vector));
+      model.set(document, vector);
+      index.set(document, bytesOf(vector));
     },
     remove(document) {
       model.delete(document);

@@ -1,10 +1,12 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
-import type { ReplyWriter } from '../../module.js';
+
+import type { Arena, ReplyWriter } from '../../module.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
+import { listReply } from '../query/list-reply.js';
 import { type Scope, withMatches } from '../query/matches.js';
 import type { Steps } from '../store/pace.js';
-import { writeName } from '../syntax/replies.js';
+import { type Answer, writeName } from '../syntax/replies.js';
 import type { AggregatePlan, Column } from './parser.js';
 import type { Row } from './stages.js';
 import { asText, type Value } from './values.js';
@@ -46,25 +48,35 @@ export function loadRows(scope: Scope, { columns, loadsAll, query }: AggregatePl
   });
 }
 
-export function writeRows(
-  reply: ReplyWriter,
+export function* rowsReply(
+  arena: Arena,
   { columns }: AggregatePlan,
   rows: readonly Row[],
+): Steps<Answer> {
+  const writeRows = yield* listReply(arena, rows, (reply, row) => writeRow(reply, columns, row));
+  return (reply) => {
+    reply.array(1 + rows.length);
+    reply.integer(rows.length);
+    writeRows(reply);
+  };
+}
+
+function writeRow(
+  reply: ReplyWriter,
+  columns: readonly Column[],
+  { fields = [], values }: Row,
 ): void {
-  reply.array(1 + rows.length);
-  reply.integer(rows.length);
-  for (const { fields = [], values } of rows) {
-    const pairs = new Map<string, string>();
-    for (let i = 0; i < fields.length; i += 2)
-      pairs.set(fields[i] as string, fields[i + 1] as string);
-    for (const [i, { isShown, name }] of columns.entries()) {
-      const value = values[i];
-      if (isShown && value !== undefined) pairs.set(name, asText(value));
-    }
-    reply.array(2 * pairs.size);
-    for (const [name, text] of pairs) {
-      writeName(reply, name);
-      reply.latin1(text);
-    }
+  const pairs = new Map<string, string>();
+  for (let i = 0; i < fields.length; i += 2) {
+    pairs.set(fields[i] as string, fields[i + 1] as string);
+  }
+  for (const [i, { isShown, name }] of columns.entries()) {
+    const value = values[i];
+    if (isShown && value !== undefined) pairs.set(name, asText(value));
+  }
+  reply.array(2 * pairs.size);
+  for (const [name, text] of pairs) {
+    writeName(reply, name);
+    reply.latin1(text);
   }
 }

@@ -3,14 +3,14 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
 import type { SlotRange } from '../../../datatypes/store/slots/slots.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
-import type { Call, ModuleHost, ReplyWriter } from '../../module.js';
+import type { Call, ModuleHost } from '../../module.js';
 import type { CallerFor, ModuleCluster, ModulePeer } from '../../peers.js';
 import type { Steps } from '../../work.js';
 import { countsOf, type IndexCounts } from '../index/info.js';
 import type { Registry } from '../index/registry.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { Scope } from '../query/matches.js';
-import { writeInfo } from '../syntax/replies.js';
+import { type Answer, OK, writeInfo } from '../syntax/replies.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
 import { failure } from '../syntax/words.js';
 import { askAll } from './asking.js';
@@ -20,12 +20,8 @@ import { Gossip, type GossipMessage } from './gossip.js';
 import { clusterInfo, primaryInfo } from './info.js';
 import { type IndexMessage, noAnswer, partsOf } from './messages.js';
 import type { Gather } from './parts.js';
-import { answerAboutIndex, deleteDocuments, type ShardParts } from './shard.js';
+import { answerAboutIndex, deleteOwnDocuments, type ShardParts } from './shard.js';
 import { KeyFilter, type Share, sharesOf } from './shares.js';
-
-type Answer = (reply: ReplyWriter) => void;
-
-const OK: Answer = (reply) => reply.ok();
 
 export class SearchCluster implements ModulePeer {
   readonly gossip: Gossip;
@@ -142,18 +138,19 @@ export class SearchCluster implements ModulePeer {
 
   /** FT.DROPINDEX with DD. No key is deleted unless all shards answer, and allow the caller to. */
   dropWithDocuments(call: Call, index: SearchIndex): void {
-    const { cluster, gossip, host, registry } = this.parts;
+    const { parts } = this;
+    const { gossip, host, registry } = parts;
     const [nodes, entry] = [this.ownersOf(index), this.entryOf(index)];
     const rounds = [true, false].map((isTrial) =>
       this.ask(call, nodes, { type: 'delete', index: entry, isTrial }, MAX_TIMEOUT_MS),
     );
     function* steps(): Steps<Answer> {
       for (const asked of rounds) {
-        for (const [node, parts] of yield* asked()) {
-          if (typeof parts === 'string') throw noAnswer(node, parts, '');
+        for (const [node, answer] of yield* asked()) {
+          if (typeof answer === 'string') throw noAnswer(node, answer, '');
         }
       }
-      yield* deleteDocuments(cluster, index);
+      yield* deleteOwnDocuments(parts, index);
       const names = [...registry.aliasesOf(index), entry.name];
       const nowMs = host.keyspace.clock.now();
       yield* gossip.announce(

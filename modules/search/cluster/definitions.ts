@@ -1,6 +1,5 @@
 /** Keeps the indexes and aliases of one node equal to its catalog. */
 import type { Database, ModuleHost } from '../../module.js';
-import type { ModuleCluster } from '../../peers.js';
 import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
 import type { Registry } from '../index/registry.js';
 import { type Schema, schemaWords } from '../index/schema.js';
@@ -8,7 +7,6 @@ import { type Catalog, type Entry, isSameMeaning, type Meaning } from './catalog
 
 export class Definitions {
   private readonly host: ModuleHost<unknown>;
-  private readonly cluster: ModuleCluster;
   private readonly registry: Registry;
   private readonly catalog: Catalog;
   /** What this node cannot carry out: an index on JSON without that module, or one in a database that it lacks. */
@@ -16,14 +14,8 @@ export class Definitions {
   /** Each query compares them. */
   private readonly words = new WeakMap<Schema, readonly string[]>();
 
-  constructor(
-    host: ModuleHost<unknown>,
-    cluster: ModuleCluster,
-    registry: Registry,
-    catalog: Catalog,
-  ) {
+  constructor(host: ModuleHost<unknown>, registry: Registry, catalog: Catalog) {
     this.host = host;
-    this.cluster = cluster;
     this.registry = registry;
     this.catalog = catalog;
   }
@@ -86,21 +78,21 @@ export class Definitions {
     const isAlias = typeof meaning === 'string';
     if (isAlias) this.registry.deleteAlias(database, name);
     else this.registry.drop(this.registry.get(database, name));
-    this.cluster.propagate(database, [isAlias ? 'FT.ALIASDEL' : 'FT.DROPINDEX', name]);
+    this.host.writer.propagate(database, [isAlias ? 'FT.ALIASDEL' : 'FT.DROPINDEX', name]);
   }
 
   private add(entry: Entry): void {
-    const { cluster, host, registry } = this;
+    const { host, registry } = this;
     const { meaning, name } = entry;
     const database = host.keyspace.use(entry.database);
     try {
       if (database === undefined) throw new Error(`There is no database ${entry.database}`);
       if (typeof meaning === 'string') {
         registry.setAlias(name, registry.get(database, meaning));
-        cluster.propagate(database, ['FT.ALIASADD', name, meaning]);
+        host.writer.propagate(database, ['FT.ALIASADD', name, meaning]);
       } else if (meaning !== null) {
         registry.create(database, parseCreate(meaning, WIDEST_LIMITS));
-        cluster.propagate(database, ['FT.CREATE', ...meaning]);
+        host.writer.propagate(database, ['FT.CREATE', ...meaning]);
       }
     } catch (error) {
       this.refused.add(entry);

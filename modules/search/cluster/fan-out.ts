@@ -141,7 +141,7 @@ export class FanOut<Item, Result> {
   /** This node has as much time as the others. */
   private *answerHere(share: Share): Steps<void> {
     const { cluster, scope, split } = this.parts;
-    const { clock } = scope.index.database.keyspace;
+    const { clock } = scope.index.keyspace;
     const untilMs = clock.elapsedMs() + split.query.timeoutMs;
     const steps: Steps<ShardAnswer<Item> | null> = answerShare(cluster.state, scope, split, share);
     try {

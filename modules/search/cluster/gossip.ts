@@ -42,7 +42,7 @@ export class Gossip {
   constructor(host: ModuleHost<unknown>, cluster: ModuleCluster, registry: Registry) {
     this.host = host;
     this.cluster = cluster;
-    this.definitions = new Definitions(host, cluster, registry, this.catalog);
+    this.definitions = new Definitions(host, registry, this.catalog);
   }
 
   /** Carries out, saves and sends what is new. */

@@ -5,12 +5,12 @@ import type { ModuleHost } from '../../module.js';
 import type { CallerFor, ModuleCluster } from '../../peers.js';
 import type { Steps } from '../../work.js';
 import { parseAggregate } from '../aggregate/parser.js';
+import { deleteDocuments } from '../index/deletion.js';
 import { countsOf } from '../index/info.js';
 import type { Registry } from '../index/registry.js';
 import { checkAccess } from '../index/rights.js';
 import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
 import { parseSearch } from '../query/search.js';
-import { Cost, Pace } from '../store/pace.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { type Entry, isSameMeaning } from './catalog.js';
 import { answerShare, packAnswer } from './fan-out.js';
@@ -46,7 +46,7 @@ export function* answerAboutIndex(
   if (message.type === 'delete') {
     for (const access of ['read', 'write'] as const) allow('ft.dropindex', access);
     if (!cluster.mayWrite) throw NOT_WRITABLE;
-    if (!message.isTrial) yield* deleteDocuments(cluster, index);
+    if (!message.isTrial) yield* deleteOwnDocuments(parts, index);
     return [];
   }
   const { isProfiled, kind, share, words } = message;
@@ -75,15 +75,10 @@ function indexOf({ cluster, gossip, host, registry }: ShardParts, entry: Entry):
 }
 
 /** Deletes the keys of an index, but for those of slots that another node serves. */
-export function* deleteDocuments(cluster: ModuleCluster, index: SearchIndex): Steps<void> {
-  const pace = new Pace();
+export function deleteOwnDocuments({ cluster, host }: ShardParts, index: SearchIndex): Steps<void> {
   const { myself, slots } = cluster.state;
-  yield* index.whileOpen(index.catchUp());
-  for (const key of index.keys()) {
+  return deleteDocuments(host, index, (key) => {
     const slot = slotOf(key);
-    if (!cluster.mayWrite) throw NOT_WRITABLE;
-    if (slots.ownerOf(slot) === myself || slots.importing.has(slot))
-      cluster.deleteKey(index.database, key);
-    if (pace.isDue(4 * Cost.document)) yield;
-  }
+    return slots.ownerOf(slot) === myself || slots.importing.has(slot);
+  });
 }

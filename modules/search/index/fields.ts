@@ -136,7 +136,7 @@ export class VectorFieldIndex implements FieldIndex {
       vectors.remove(document);
       return vector === undefined;
     }
-    vectors.replace(document, document, vector);
+    vectors.set(document, vector);
     return true;
   }
 

@@ -36,10 +36,15 @@ const flag = (isSet: boolean) => (isSet ? '1' : '0');
 const pairs = (record: Record<string, Info>): Info[] => Object.entries(record).flat();
 
 /** Names and values, in turns. */
-export function infoOf(index: SearchIndex, counts = countsOf(index)): Info[] {
+export function infoOf(index: SearchIndex): Info[] {
+  return pairs(infoRecord(index));
+}
+
+function infoRecord(index: SearchIndex) {
   const { schema } = index;
+  const counts = countsOf(index);
   const { backfills, fields, keys, unscannedKeys } = counts;
-  return pairs({
+  return {
     index_name: schema.name,
     index_definition: pairs({
       key_type: schema.keyType,
@@ -73,6 +78,45 @@ export function infoOf(index: SearchIndex, counts = countsOf(index)): Info[] {
       min_stem_size: schema.minStemSize,
     }),
     language: 'english',
+  };
+}
+
+/**
+ * node-redis 4 reads the reply by position, and throws at that of valkey-search. So it gets the same fields in the
+ * places where it looks, with 0 for figures that this module does not keep. Reading by name gives what it always does.
+ */
+export function infoForNodeRedis4(index: SearchIndex): Info[] {
+  const {
+    attributes,
+    hash_indexing_failures,
+    index_definition,
+    index_name,
+    num_docs,
+    num_records,
+    num_terms,
+    ...others
+  } = infoRecord(index);
+  const zeros = (names: string) =>
+    Object.fromEntries(names.split(' ').map((name) => [name, bulk(0)]));
+  return pairs({
+    index_name,
+    index_options: [],
+    index_definition,
+    attributes,
+    num_docs,
+    max_doc_id: bulk(index.documents.end),
+    num_terms,
+    num_records,
+    ...zeros('inverted_sz_mb vector_index_sz_mb total_inverted_index_blocks offset_vectors_sz_mb'),
+    ...zeros('doc_table_size_mb sortable_values_size_mb key_table_size_mb records_per_doc_avg'),
+    ...zeros('bytes_per_record_avg offsets_per_term_avg offset_bits_per_record_avg'),
+    hash_indexing_failures,
+    indexing: others.backfill_in_progress,
+    percent_indexed: others.backfill_complete_percent,
+    gc_stats: [],
+    cursor_stats: [],
+    stopwords_list: index.schema.stopWords,
+    ...others,
   });
 }
 

@@ -14,6 +14,8 @@ export function indexExists(name: string, database: Database) {
 class Catalog {
   readonly indexes = new Map<string, SearchIndex>();
   readonly aliases = new Map<string, SearchIndex>();
+  /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
+  readonly flushed = new Set<string>();
 }
 
 export class Registry {
@@ -61,12 +63,8 @@ export class Registry {
     return index;
   }
 
-  /** @param needsBackfill - Whether to index the keys that are there. */
-  create(
-    database: Database,
-    schema: Schema,
-    needsBackfill = !schema.skipsInitialScan,
-  ): SearchIndex {
+  /** @param isLoaded - Whether it is from a file, which does not say which keys SKIPINITIALSCAN left out. */
+  create(database: Database, schema: Schema, isLoaded = false): SearchIndex {
     if (this.find(database, schema.name) !== undefined) throw indexExists(schema.name, database);
     if (schema.keyType === 'JSON' && !JsonSource.isAvailable(database.keyspace)) {
       throw failure('JSON module is not loaded.');
@@ -76,8 +74,11 @@ export class Registry {
       schema.keyType === 'HASH'
         ? new HashSource(keyspace, this.host.newHashReader())
         : new JsonSource(keyspace);
+    const { flushed, indexes } = this.catalog(database);
+    // All keys that have come since a flush are younger than the index.
+    const needsBackfill = flushed.delete(schema.name) || isLoaded || !schema.skipsInitialScan;
     const index = new SearchIndex(schema, database, source, needsBackfill);
-    this.catalog(database).indexes.set(schema.name, index);
+    indexes.set(schema.name, index);
     return index;
   }
 
@@ -87,6 +88,14 @@ export class Registry {
     for (const alias of this.aliasesOf(index)) aliases.delete(alias);
     indexes.delete(index.schema.name);
     index.close(atOnce);
+  }
+
+  /** Drops the indexes of a database whose keys are about to be deleted. */
+  flush(database: Database): void {
+    for (const index of this.indexesIn(database)) {
+      this.drop(index);
+      if (this.host.cluster !== null) this.catalog(database).flushed.add(index.schema.name);
+    }
   }
 
   /** Adds an alias, or gives it to another index. */

@@ -46,6 +46,7 @@ interface Backfill {
 
 export class SearchIndex {
   readonly schema: Schema;
+  readonly keyspace: Keyspace;
   /** Changes with SWAPDB. */
   database: Database;
   readonly documents: Documents;
@@ -57,10 +58,11 @@ export class SearchIndex {
   /** How often a value did not fit its field. */
   failures = 0;
   private isClosed = false;
-  private readonly keyspace: Keyspace;
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
+  /** Keys that could not be indexed for lack of memory. No query is answered until they are. */
+  private readonly stale = new Set<string>();
   private backfill: Backfill | null;
 
   constructor(schema: Schema, database: Database, source: Source, needsBackfill: boolean) {
@@ -102,6 +104,16 @@ export class SearchIndex {
 
   /** Makes the index agree with a key that it covers. */
   update(key: string, bytes = latin1(key)): void {
+    try {
+      this.indexKey(key, bytes);
+    } catch (error) {
+      this.stale.add(key);
+      throw error;
+    }
+    if (this.stale.size > 0) this.stale.delete(key);
+  }
+
+  private indexKey(key: string, bytes: Uint8Array): void {
     const { database, documents, source } = this;
     const entry = database.entryOf(bytes, 0, bytes.length);
     const known = documents.find(key);
@@ -124,10 +136,11 @@ export class SearchIndex {
     this.documents.remove(document);
   }
 
-  /** The keys of all documents, and those that the backfill is still to add. */
+  /** The keys of all documents, and those that are still to be indexed. */
   keys(): Set<string> {
     const { documents, keyspace, source } = this;
     const keys = new Set<string>();
+    for (const key of this.stale) this.update(key);
     for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));
     if (this.isReady) return keys;
     this.database.keys.forEach((entry) => {
@@ -165,9 +178,13 @@ export class SearchIndex {
     if (backfill.cursor === null && backfill.pending.length === 0) this.backfill = null;
   }
 
-  /** Finishes the backfill, and takes out what has expired. */
+  /** Finishes the backfill, indexes the stale keys, and takes out what has expired. */
   *catchUp(): Steps {
     for (; !this.isReady; yield) this.backfillStep();
+    for (const key of this.stale) {
+      this.update(key);
+      yield;
+    }
     const { deadlines, documents } = this;
     const nowMs = expiredBefore(this.keyspace.clock);
     for (; deadlines.size > 0 && deadlines.get(deadlines.first) < nowMs; yield) {
@@ -179,13 +196,13 @@ export class SearchIndex {
   }
 
   /** Runs work on the index. @throws {Refusal} When the index is dropped between two steps. */
-  *whileOpen<Result>(steps: Steps<Result>): Steps<Result> {
+  *whileOpen<Pause, Result>(steps: Generator<Pause, Result>): Generator<Pause, Result> {
     try {
       for (;;) {
         if (this.isClosed) throw noSuchIndex(this.schema.name, this.database);
         const step = steps.next();
         if (step.done) return step.value;
-        yield;
+        yield step.value;
       }
     } finally {
       steps.return(undefined as Result);

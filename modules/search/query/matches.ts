@@ -39,10 +39,10 @@ export function withMatches<Result>(
   const { index } = scope;
   function* steps(): Steps<Result> {
     yield* index.catchUp();
-    const matches = new Matches(scope, query.filter);
+    const matches = new Matches(scope, query);
     index.watchers.add(matches.changed);
     try {
-      yield* matches.find(query.knn);
+      yield* matches.find();
       return yield* use(matches);
     } finally {
       index.watchers.delete(matches.changed);
@@ -57,12 +57,14 @@ export class Matches {
   readonly changed = new Set<number>();
   private readonly scope: Scope;
   private readonly filter: Filter;
+  private readonly knn: Knn | null;
   private readonly matcher: Matcher;
   private found: DocumentSet | Match[] = [];
 
-  constructor(scope: Scope, filter: Filter) {
+  constructor(scope: Scope, { filter, knn }: Query) {
     this.scope = scope;
     this.filter = filter;
+    this.knn = knn;
     this.matcher = new Matcher(scope.index);
   }
 
@@ -70,7 +72,8 @@ export class Matches {
     return Array.isArray(this.found) ? this.found.length : this.found.size;
   }
 
-  *find(knn: Knn | null): Steps {
+  *find(): Steps {
+    const { knn } = this;
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
   }
 
@@ -102,7 +105,7 @@ export class Matches {
       ...(efRuntime !== undefined && { efRuntime }),
       ...(isFiltered && { filter: yield* this.filtered() }),
     });
-    return neighbors.filter(({ document }) => this.stillMatches(document));
+    return neighbors.filter(({ distance, document }) => this.stillMatches(document, distance));
   }
 
   private isAccepted(document: number): boolean {
@@ -114,8 +117,14 @@ export class Matches {
     return this.matcher.matches(this.filter, document) && this.isAccepted(document);
   }
 
-  stillMatches(document: number): boolean {
-    return !this.changed.has(document) || this.judge(document);
+  /** A neighbor must also be at the distance at which it was found. */
+  stillMatches(document: number, distance?: number): boolean {
+    const { changed, knn, scope } = this;
+    if (!changed.has(document)) return true;
+    if (!this.judge(document)) return false;
+    if (knn === null) return true;
+    const { vectors } = scope.index.field<VectorFieldIndex>(knn.field);
+    return vectors.distanceTo(document, latin1(knn.vector)) === distance;
   }
 
   /** Visits the matches that are still there, by distance or by number, until `visit` returns false. */
@@ -123,7 +132,7 @@ export class Matches {
     const { found, pace } = this;
     if (Array.isArray(found)) {
       for (const { distance, document } of found) {
-        if (this.stillMatches(document) && !visit(document, distance)) return;
+        if (this.stillMatches(document, distance) && !visit(document, distance)) return;
         if (pace.isDue(Cost.document)) yield;
       }
       return;

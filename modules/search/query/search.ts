@@ -1,12 +1,14 @@
 /** FT.SEARCH in three steps: parsing the request, running it on this server, and writing the reply. */
-import type { ReplyWriter } from '../../module.js';
+import type { Arena } from '../../module.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { Best } from '../store/best.js';
 import { Cost, type Steps } from '../store/pace.js';
 import { formatNumber } from '../syntax/numbers.js';
+import type { Answer } from '../syntax/replies.js';
 import { explained, failure, MAX_UINT32, optionValue, Words } from '../syntax/words.js';
+import { listReply } from './list-reply.js';
 import { type Matches, type Scope, withMatches } from './matches.js';
 import { type Query, QueryOptions } from './query.js';
 
@@ -136,8 +138,9 @@ export function runSearch(scope: Scope, plan: SearchPlan): Steps<SearchResult> {
     const hits: Hit[] = [];
     const load = hitLoader(index, plan);
     for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
-      const { document, key } = candidate;
-      const isThere = matches.stillMatches(document) && index.documents.keyOf(document) === key;
+      const { distance, document, key } = candidate;
+      const isThere =
+        matches.stillMatches(document, distance) && index.documents.keyOf(document) === key;
       if (isThere && index.open(document)) hits.push(load(candidate));
       if (matches.pace.isDue(Cost.document)) yield;
     }
@@ -216,19 +219,22 @@ function hitLoader({ schema, source }: SearchIndex, plan: SearchPlan): (one: Can
   };
 }
 
-export function writeSearch(
-  reply: ReplyWriter,
-  plan: SearchPlan,
+export function* searchReply(
+  arena: Arena,
+  { hasSortKeys, returned }: SearchPlan,
   { hits, total }: SearchResult,
-): void {
-  const hasContent = plan.returned?.length !== 0;
-  reply.array(1 + hits.length * (1 + Number(hasContent) + Number(plan.hasSortKeys)));
-  reply.integer(total);
-  for (const { fields, key, sortKey } of hits) {
+): Steps<Answer> {
+  const hasContent = returned?.length !== 0;
+  const writeHits = yield* listReply(arena, hits, (reply, { fields, key, sortKey }) => {
     reply.latin1(key);
-    if (plan.hasSortKeys) reply.latin1(`#${sortKey}`);
-    if (!hasContent) continue;
+    if (hasSortKeys) reply.latin1(`#${sortKey}`);
+    if (!hasContent) return;
     reply.array(fields.length);
     for (const text of fields) reply.latin1(text);
-  }
+  });
+  return (reply) => {
+    reply.array(1 + hits.length * (1 + Number(hasContent) + Number(hasSortKeys)));
+    reply.integer(total);
+    writeHits(reply);
+  };
 }

@@ -54,7 +54,6 @@ export function auxiliaryData(keyspace: Keyspace, registry: Registry): Auxiliary
   };
 }
 
-/** The file does not say which keys SKIPINITIALSCAN left out, so all are indexed. */
 function restore(
   keyspace: Keyspace,
   registry: Registry,

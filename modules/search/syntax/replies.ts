@@ -1,6 +1,11 @@
 /** Replies in the shapes of valkey-search, which are the same in RESP2 and RESP3. */
 import type { ReplyWriter } from '../../module.js';
 
+/** Writes a reply that is ready. */
+export type Answer = (reply: ReplyWriter) => void;
+
+export const OK: Answer = (reply) => reply.ok();
+
 /** A string is sent as a simple string, a number as an integer. */
 export type Info = string | number | { readonly bulk: string } | readonly Info[];
 

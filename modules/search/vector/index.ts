@@ -1,6 +1,7 @@
 /** The vectors of one field, by document number, and the search for the nearest of them. */
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import { NONE } from '../../../datatypes/store/arena.js';
+import { finish } from '../store/pace.js';
 import { BATCH, decodeVector, type Metric, reportedDistance } from './distance.js';
 import { Heap } from './heap.js';
 import { Graph } from './hnsw.js';
@@ -80,34 +81,27 @@ export class VectorIndex {
   }
 
   /**
+   * Adds or replaces the vector of a document. The graph stays as it is if the vector does.
+   *
    * @param vector - Little-endian floats, as many as the index has dimensions.
    * @throws {OutOfMemoryError} The index then lacks the document.
    */
-  add(document: number, vector: Uint8Array): void {
+  set(document: number, vector: Uint8Array): void {
     const { graph, nodes, rows } = this;
+    const decoded = decodeVector(this.options.metric, vector, this.decoded);
+    const row = nodes.rows[nodes.find(document)];
+    if (row !== undefined && rows.equals(row, decoded)) return;
     this.remove(document);
     nodes.reserve();
     const block = graph?.allocate(this.keyspace.random) ?? NONE;
     try {
-      rows.push(decodeVector(this.options.metric, vector, this.decoded));
+      rows.push(decoded);
     } catch (error) {
       graph?.links.release(block);
       throw error;
     }
     const node = nodes.add(document);
     graph?.insert(node, block);
-  }
-
-  /** A document has a new version. The graph stays as it is if the vector does. */
-  replace(old: number, document: number, vector: Uint8Array): void {
-    const decoded = decodeVector(this.options.metric, vector, this.decoded);
-    const row = this.nodes.rows[this.nodes.find(old)];
-    if (row !== undefined && this.rows.equals(row, decoded)) {
-      this.move(old, document);
-      return;
-    }
-    this.remove(old);
-    this.add(document, vector);
   }
 
   remove(document: number): void {
@@ -120,11 +114,6 @@ export class VectorIndex {
     nodes.remove(node);
     this.rows.remove(row);
     if (node !== own) nodes.renumber(own, heir);
-  }
-
-  move(from: number, to: number): void {
-    const node = this.nodes.find(from);
-    if (node !== NO_NODE) this.nodes.renumber(node, to);
   }
 
   close(): void {
@@ -142,12 +131,19 @@ export class VectorIndex {
     const vector = decodeVector(metric, query.vector, new Float32Array(dimensions));
     let documents = yield* this.find(vector, query);
     // If one has gone meanwhile, its successor is unknown. The second search does not pause, so that this ends.
-    if (!documents.every((one) => this.has(one))) documents = atOnce(this.find(vector, query));
+    if (!documents.every((one) => this.has(one))) documents = finish(this.find(vector, query));
     const neighbors = documents.map((document) => ({
       document,
       distance: reportedDistance(metric, vector, this.vectorOf(document) as Float32Array),
     }));
     return neighbors.sort((a, b) => a.distance - b.distance || a.document - b.document);
+  }
+
+  /** The distance that `nearest` reports; undefined if the document has no vector. */
+  distanceTo(document: number, query: Uint8Array): number | undefined {
+    const { metric } = this.options;
+    const own = this.vectorOf(document);
+    return own && reportedDistance(metric, decodeVector(metric, query, this.decoded), own);
   }
 
   private vectorOf(document: number): Float32Array | undefined {
@@ -242,11 +238,4 @@ function nextWithin(
   let i = from;
   while (i < end && (distances[i] as number) > limit) i++;
   return i;
-}
-
-function atOnce<Result>(steps: Generator<void, Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
 }

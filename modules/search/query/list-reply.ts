@@ -1,0 +1,40 @@
+/** Encodes the hits or rows of a large reply in steps, so that sending it only hands over bytes. */
+import { ReplyWriter } from '../../../protocol/reply.js';
+import type { Arena } from '../../module.js';
+import { Cost, Pace, type Steps } from '../store/pace.js';
+import type { Answer } from '../syntax/replies.js';
+
+/** So many items are written straight into the client's reply. */
+const MAX_DIRECT_ITEMS = 64;
+const FIRST_BUFFER_BYTES = 16 * 1024;
+const BYTES_PER_UNIT = 8;
+
+/** @param write - What it writes must be the same in RESP2 and RESP3. */
+export function* listReply<Item>(
+  arena: Arena,
+  items: readonly Item[],
+  write: (reply: ReplyWriter, item: Item) => void,
+): Steps<Answer> {
+  if (items.length <= MAX_DIRECT_ITEMS) {
+    return (reply) => {
+      for (const item of items) write(reply, item);
+    };
+  }
+  const encoded = new ReplyWriter(arena, FIRST_BUFFER_BYTES);
+  const pace = new Pace();
+  for (const item of items) {
+    const before = encoded.pendingBytes;
+    write(encoded, item);
+    if (pace.isDue(Cost.document + (encoded.pendingBytes - before) / BYTES_PER_UNIT)) yield;
+  }
+  return (reply) =>
+    encoded.flush({
+      send(bytes, start, end) {
+        reply.shared(bytes.subarray(start, end));
+        return false;
+      },
+      sendAll(parts) {
+        for (const { bytes } of parts) reply.shared(bytes);
+      },
+    });
+}
