@@ -110,7 +110,7 @@ function readType(call: Call, i: number): Type {
 /** Whether `bytes[start, end)` matches the MATCH pattern, if there is one. */
 export function matchesPattern(
   call: Call,
-  options: ScanOptions,
+  options: Pick<ScanOptions, 'matchAt'>,
   bytes: Uint8Array,
   start: number,
   end: number,

@@ -6,14 +6,13 @@ import { integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js'
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import {
+  DEFAULT_SCAN_COUNT,
   fieldsArgument,
   OF_PATH_HASH,
-  readAtLeast,
-  readFields,
+  readOptions,
   readPathHash,
   replyAllFields,
   replyValues,
-  type Span,
 } from './shared.js';
 import { NO_PREFIX, startsWith } from './value.js';
 
@@ -24,34 +23,6 @@ const SEARCHING = {
 } as const;
 const PREFIX = text('prefix', { token: 'PREFIX', optional: true });
 const COUNT = integer('count', { token: 'COUNT', optional: true });
-const DEFAULT_SCAN_COUNT = 10;
-
-interface Options {
-  prefix?: Uint8Array;
-  count?: number;
-  maxpathlen?: number;
-  fields?: Span;
-  lengths?: true;
-  withvalues?: true;
-  excludeself?: true;
-}
-
-/** Reads the options from argument `from` on. Each of `allowed` may be given once. */
-function readOptions(call: Call, from: number, allowed: readonly (keyof Options)[]): Options {
-  const options: Options = {};
-  for (let i = from; i < call.argc; i++) {
-    const name = allowed.find((one) => call.is(i, one));
-    if (name === undefined || name in options) throw SYNTAX_ERROR;
-    if (name === 'lengths' || name === 'withvalues' || name === 'excludeself') options[name] = true;
-    else if (name === 'fields') {
-      options.fields = readFields(call, i, 1);
-      i = options.fields.to - 1;
-    } else if (++i === call.argc) throw SYNTAX_ERROR;
-    else if (name === 'prefix') options.prefix = call.bytes(i);
-    else options[name] = readAtLeast(call, i, name === 'count' ? 1 : 0);
-  }
-  return options;
-}
 
 export const phpathcount = command(
   {
@@ -76,7 +47,7 @@ export const phpathcount = command(
 function readPathCursor(call: Call, i: number): Buffer | null {
   const cursor = call.text(i);
   if (cursor === '0') return null;
-  if (cursor.length % 2 !== 0 || !/^1:[0-9a-f]*$/.test(cursor)) throw INVALID_CURSOR;
+  if (cursor.length % 2 !== 0 || !/^1:[0-9a-f]*$/i.test(cursor)) throw INVALID_CURSOR;
   return Buffer.from(cursor.slice(2), 'hex');
 }
 

@@ -1,13 +1,14 @@
 /** The commands that read the fields of given paths: PHGET, PHMGET, PHGETALL, PHPATHEXISTS and PHSCAN. */
-import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, pattern, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
-import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
+import { matchesPattern, readScanCursor } from '../keys/scan.js';
 import type { Path } from './path.js';
 import {
+  DEFAULT_SCAN_COUNT,
   fieldsArgument,
   OF_PATH_HASH,
+  readOptions,
   readPathHash,
   readPathsWithFields,
   replyAllFields,
@@ -107,18 +108,20 @@ export const phscan = command(
   (call) => {
     const { reply } = call;
     const cursor = readScanCursor(call, 3);
-    const options = readScanOptions(call, 4, 'hash');
-    if (options.namesOnly) throw SYNTAX_ERROR;
+    const { match: matchAt = 0, count = DEFAULT_SCAN_COUNT } = readOptions(call, 4, [
+      'match',
+      'count',
+    ]);
     const path = readPath(call);
     if (path === null) return reply.emptyScan();
     const header = reply.defer();
-    let count = 0;
-    const next = path.scan(cursor, options.count, (field, value) => {
-      if (!matchesPattern(call, options, field, 0, field.length)) return;
+    let written = 0;
+    const next = path.scan(cursor, count, (field, value) => {
+      if (!matchesPattern(call, { matchAt }, field, 0, field.length)) return;
       reply.bulk(field);
       reply.bulk(value);
-      count += 2;
+      written += 2;
     });
-    reply.resolveScan(header, next, count);
+    reply.resolveScan(header, next, written);
   },
 );

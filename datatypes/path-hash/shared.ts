@@ -2,6 +2,7 @@
 import { atLeast, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type ArgumentSpec, block, integer, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
+import { isStar } from '../keys/keys.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import type { Path } from './path.js';
@@ -27,7 +28,7 @@ export function writePathHash(call: Call): PathHash | null {
 }
 
 /** Argument `i`, an integer of at least `least`. */
-export function readAtLeast(call: Call, i: number, least: number): number {
+function readAtLeast(call: Call, i: number, least: number): number {
   const value = call.int(i);
   if (value < least) throw atLeast(least);
   return value;
@@ -60,6 +61,42 @@ export function readPathsWithFields(call: Call, width: number): PathFields[] {
     pathAt = span.to;
   }
   return found;
+}
+
+export const DEFAULT_SCAN_COUNT = 10;
+
+interface Options {
+  prefix?: Uint8Array;
+  /** The index of the pattern; 0 for `*`, which also matches the empty name. */
+  match?: number;
+  count?: number;
+  maxpathlen?: number;
+  fields?: Span;
+  lengths?: true;
+  withvalues?: true;
+  excludeself?: true;
+}
+
+/** Reads the options from argument `from` on. Each of `allowed` may be given once. */
+export function readOptions(
+  call: Call,
+  from: number,
+  allowed: readonly (keyof Options)[],
+): Options {
+  const options: Options = {};
+  for (let i = from; i < call.argc; i++) {
+    const name = allowed.find((one) => call.is(i, one));
+    if (name === undefined || name in options) throw SYNTAX_ERROR;
+    if (name === 'lengths' || name === 'withvalues' || name === 'excludeself') options[name] = true;
+    else if (name === 'fields') {
+      options.fields = readFields(call, i, 1);
+      i = options.fields.to - 1;
+    } else if (++i === call.argc) throw SYNTAX_ERROR;
+    else if (name === 'prefix') options.prefix = call.bytes(i);
+    else if (name === 'match') options.match = isStar(call, i) ? 0 : i;
+    else options[name] = readAtLeast(call, i, name === 'count' ? 1 : 0);
+  }
+  return options;
 }
 
 /** Writes the value of each field of `span`, or null, without the header of their array. */

@@ -41,12 +41,11 @@ export class Digest {
     this.mix(bytes);
   }
 
-  /** Adds two parts that belong together, such as a field and its value. The order of pairs does not matter. */
-  xorPair(first: Uint8Array, second: Uint8Array): void {
-    const pair = new Digest();
-    pair.mix(first);
-    pair.mix(second);
-    this.xorDigest(pair);
+  /** Adds parts that belong together, such as a field and its value. The order of tuples does not matter. */
+  xorTuple(...parts: Uint8Array[]): void {
+    const tuple = new Digest();
+    for (const part of parts) tuple.mix(part);
+    this.xorDigest(tuple);
   }
 
   /** Adds another digest whose order does not matter. */

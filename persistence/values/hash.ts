@@ -323,7 +323,7 @@ function bytesOf({ bytes, start, end }: ValueView): Uint8Array {
 function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
   const hash = keyspace.singleton(SavedHash).open(keyspace, ref);
   hash.forEach((field, value) => {
-    into.xorPair(bytesOf(field), bytesOf(value));
+    into.xorTuple(bytesOf(field), bytesOf(value));
   });
 }
 

@@ -13,7 +13,6 @@ import { NEWEST_RDB_VERSION } from '../rdb/dump-payload.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import type { AofRequests } from './aof-requests.js';
-import { Digest } from './digest.js';
 import type { KeyMetadata, ValueFormat } from './format.js';
 import { FROZEN_FROM_ELEMENTS, isCollectionFrom } from './frozen-value.js';
 
@@ -125,12 +124,9 @@ export const PATH_HASH_FORMAT: ValueFormat = {
   },
   digest(keyspace, ref, into) {
     for (const path of keyspace.collection(ref, PathHash).withPrefix(NO_PREFIX)) {
-      const digest = new Digest();
-      digest.mix(path.name);
       path.forEach((field, text) => {
-        digest.xorPair(field, text);
+        into.xorTuple(path.name, field, text);
       });
-      into.xorDigest(digest);
     }
   },
 };

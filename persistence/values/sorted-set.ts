@@ -212,7 +212,7 @@ function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
 function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
   const set = openSortedSet(keyspace, ref);
   set.walk(0, set.size, false, (bytes, start, end, score) => {
-    into.xorPair(bytes.subarray(start, end), latin1(formatScientific(score)));
+    into.xorTuple(bytes.subarray(start, end), latin1(formatScientific(score)));
   });
 }
 

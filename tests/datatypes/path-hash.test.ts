@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { expiring, pathHash } from '../../server/index.js';
@@ -60,6 +61,7 @@ t.test('PHPREFIXES and PHPATHSCAN with their options, in both protocols', async 
     ['PHPATHSCAN k 0 COUNT 1', ['1:', ['']]],
     ['PHPATHSCAN k 1: COUNT 2', ['1:616263', ['a', 'abc']]],
     ['PHPATHSCAN k 0 PREFIX ab COUNT 2', ['0', ['abc', 'abd']]],
+    ['PHPATHSCAN k 1:60FF COUNT 1', ['1:61', ['a']]],
     ['PHPATHSCAN none 0', ['0', []]],
     ['PHSCAN k a 0 MATCH f*', ['0', ['f', '2']]],
     ['PHSCAN k none 0', ['0', []]],
@@ -90,14 +92,18 @@ t.test('the syntax is checked before the type', async (t) => {
     'PHPREFIXES s q WITHVALUES FIELDS 1 f',
     'PHPREFIXES s q LENGTHS LENGTHS',
     'PHSCAN s p 0 NOVALUES',
+    'PHSCAN s p 0 NOSCORES',
+    'PHSCAN s p 0 COUNT 1 COUNT 2',
+    'PHSCAN s p 0 MATCH a MATCH b',
     'PHSET s p FIELDS 9223372036854775807 f v',
   ];
   await expect([
     ...malformed.map((line) => [line, SYNTAX] as const),
     ['PHSET s p FIELDS 0 f v', atLeast(1)],
     ['PHPREFIXES s q COUNT 0', atLeast(1)],
+    ['PHSCAN s p 0 COUNT 0', atLeast(1)],
     ['PHPREFIXES s q MAXPATHLEN -1', atLeast(0)],
-    ...['1', '1:6', '1:6A', '2:61'].map(
+    ...['1', '1:6', '1:6g', '2:61'].map(
       (cursor) => [`PHPATHSCAN s ${cursor}`, 'ERR invalid cursor'] as const,
     ),
     ['PHPATHSCAN s 1:61 PREFIX b', 'ERR cursor does not belong to the requested prefix'],
@@ -117,6 +123,17 @@ t.test('the syntax is checked before the type', async (t) => {
     'PHPREFIXES s q',
   ];
   for (const line of wellFormed) t.match(await say(line), /^WRONGTYPE/, line);
+});
+
+t.test('the digest has one part for each field, made of its path, name and value', async (t) => {
+  const { say } = await startForLines(t, { 'enable-debug-command': 'yes' });
+  await say('PHMSET k a FIELDS 2 f 1 g 2 b FIELDS 1 f 3');
+  const sha1 = (bytes) => createHash('sha1').update(bytes).digest();
+  const xor = (sum, part) => sha1(part).map((byte, i) => byte ^ sum[i]);
+  const mixed = (...parts) => parts.reduce((sum, part) => sha1(xor(sum, part)), Buffer.alloc(20));
+  const fields = [mixed('a', 'f', '1'), mixed('a', 'g', '2'), mixed('b', 'f', '3')];
+  const expected = fields.reduce(xor, mixed(Buffer.from([0, 0, 0, 7])));
+  t.same(await say('DEBUG DIGEST-VALUE k'), [expected.toString('hex')]);
 });
 
 t.test('load() and dump() know path hashes', async (t) => {

@@ -260,6 +260,7 @@ export type ShutdownOption = (typeof SHUTDOWN_OPTIONS)[number];
 export function shutdownOptions(): Parameter<readonly ShutdownOption[]> {
   const options: readonly string[] = SHUTDOWN_OPTIONS;
   return {
+    facts: { type: 'enum', values: ['default', ...options] },
     default: 'default',
     manyWords: true,
     read(words) {

@@ -120,6 +120,7 @@ t.test('CONFIG INFO describes each type of parameter', async (t) => {
       [['name', 'aof-disable-auto-gc', 'type', 'bool', 'flags', ['hidden']]],
     ],
   ]);
+  t.match(await inBothProtocols('CONFIG INFO shutdown-on-sigint'), [/ enum .* values .* nosave /]);
   t.match(await inBothProtocols('CONFIG INFO tls-key-file'), [/^\*1 \*6 .* volatile$/, /^\*1 %3 /]);
 });
 
