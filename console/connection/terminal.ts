@@ -1,7 +1,7 @@
 /** The state of the command line. It has connections of its own, since a command may block, subscribe or open a transaction. */
 import { type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
-import { firstSecret } from '../data/command-docs.js';
 import { replyText } from '../data/format.js';
+import { passwordsIn } from '../data/passwords.js';
 import { commandText } from '../data/text.js';
 import { Channel } from './channel.js';
 import type { Node, Session } from './session.js';
@@ -36,7 +36,7 @@ export class Terminal {
   }
 
   run(node: Node, words: readonly string[]): void {
-    const shown = words.slice(0, firstSecret(words));
+    const shown = words.slice(0, passwordsIn(words)[0]);
     this.print('request', commandText(shown) + (shown.length < words.length ? ' (redacted)' : ''));
     this.last = { words, redirects: 0 };
     if (/^(multi|exec|discard|reset)$/i.test(words[0] ?? '')) {

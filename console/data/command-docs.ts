@@ -36,14 +36,3 @@ export function lookUp(names: readonly string[], line: string) {
     begun: typed === '' ? [] : names.filter((name) => name.startsWith(typed)),
   };
 }
-
-/** The index of the first word that may be a password; the number of words if there is none. */
-export function firstSecret(words: readonly string[]): number {
-  const lower = words.map((word) => word.toLowerCase());
-  const [name = '', subcommand] = lower;
-  if (name === 'auth') return 1;
-  if (name === 'acl' && subcommand === 'setuser') return 3;
-  const mayHaveOne = ['hello', 'migrate', 'config', 'sentinel'].includes(name);
-  const option = lower.findIndex((word) => /(auth2?|pass)$/.test(word));
-  return mayHaveOne && option > 0 ? option + 1 : words.length;
-}

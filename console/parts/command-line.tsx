@@ -3,7 +3,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Node, Session } from '../connection/session.js';
 import { Terminal } from '../connection/terminal.js';
-import { firstSecret, lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
+import { lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
+import { passwordsIn } from '../data/passwords.js';
 import { wordsOf } from '../data/text.js';
 import { Scroller } from './basics.js';
 import { useLoad, useRedraw } from './hooks.js';
@@ -177,7 +178,7 @@ class History {
 
   add(line: string): void {
     const words = wordsOf(line) ?? [];
-    if (firstSecret(words) >= words.length && line !== this.lines.at(-1)) this.lines.push(line);
+    if (passwordsIn(words).length === 0 && line !== this.lines.at(-1)) this.lines.push(line);
     this.at = this.lines.length;
   }
 

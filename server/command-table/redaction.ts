@@ -16,9 +16,9 @@ export function secretArguments(entry: CommandEntry, request: Request): Set<numb
     case 'acl|deluser':
       return from(2, request);
     case 'hello':
-      return afterWord(request, 2, 'auth', 2);
+      return secretsOfHello(request);
     case 'cluster|migrateslots':
-      return afterWord(request, 2, 'auth', request.argc);
+      return afterWord(request, 2, 'auth');
     case 'migrate':
       return secretsOfMigrate(request);
     case 'config|set':
@@ -29,31 +29,36 @@ export function secretArguments(entry: CommandEntry, request: Request): Set<numb
 }
 
 function from(first: number, { argc }: Request): Set<number> | null {
-  return argc > first ? range(first, argc) : null;
+  return argc > first ? new Set(Array.from({ length: argc - first }, (_, i) => first + i)) : null;
 }
 
-function range(first: number, end: number): Set<number> {
-  return new Set(Array.from({ length: end - first }, (_, i) => first + i));
+function isWord({ bytes, ends, starts }: Request, i: number, word: string): boolean {
+  return equalsIgnoreCase(bytes, starts[i] as number, ends[i] as number, word);
 }
 
-/** The `count` arguments after an option word, which is searched from argument `first` on. */
-function afterWord(request: Request, first: number, word: string, count: number) {
-  for (let i = first; i < request.argc; i++) {
-    const [start, end] = [request.starts[i] as number, request.ends[i] as number];
-    if (!equalsIgnoreCase(request.bytes, start, end, word)) continue;
-    return range(i + 1, Math.min(i + 1 + count, request.argc));
-  }
+/** All arguments after an option word, which is searched from argument `first` on. */
+function afterWord(request: Request, first: number, word: string): Set<number> | null {
+  for (let i = first; i < request.argc; i++)
+    if (isWord(request, i, word)) return from(i + 1, request);
   return null;
+}
+
+/** The two arguments after each AUTH. A client may be named `auth`, and the version may have been forgotten. */
+function secretsOfHello(request: Request): Set<number> | null {
+  const secret = new Set<number>();
+  for (let i = 1; i < request.argc; i++) {
+    if (isWord(request, i, 'setname')) i++;
+    else if (isWord(request, i, 'auth')) secret.add(++i).add(++i);
+  }
+  return secret.size > 0 ? secret : null;
 }
 
 /** What follows AUTH and AUTH2. After KEYS all arguments are keys. */
 function secretsOfMigrate(request: Request): Set<number> | null {
   const secret = new Set<number>();
   for (let i = 6; i < request.argc; i++) {
-    const [start, end] = [request.starts[i] as number, request.ends[i] as number];
-    const is = (word: string) => equalsIgnoreCase(request.bytes, start, end, word);
-    if (is('keys')) break;
-    const count = is('auth') ? 1 : is('auth2') ? 2 : 0;
+    if (isWord(request, i, 'keys')) break;
+    const count = isWord(request, i, 'auth') ? 1 : isWord(request, i, 'auth2') ? 2 : 0;
     for (const last = i + count; i < last; ) secret.add(++i);
   }
   return secret.size > 0 ? secret : null;

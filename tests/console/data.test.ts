@@ -1,14 +1,10 @@
 /** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
 import fc from 'fast-check';
 import t from 'tap';
-import {
-  firstSecret,
-  lookUp,
-  readCommandDoc,
-  readCommandNames,
-} from '../../console/data/command-docs.js';
+import { lookUp, readCommandDoc, readCommandNames } from '../../console/data/command-docs.js';
 import { applyChange, createKey, expireKey, KINDS } from '../../console/data/edits.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
+import { passwordsIn } from '../../console/data/passwords.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
 import { Samples } from '../../console/data/samples.js';
 import * as text from '../../console/data/text.js';
@@ -190,7 +186,7 @@ t.test('special edits', async (t) => {
   t.same(lookUp(names, 'client no-t'), { named: undefined, begun: ['CLIENT NO-TOUCH'] });
   t.equal(readCommandDoc(await ask(['COMMAND', 'DOCS', 'HSET'])).syntax, 'key field value …');
   const lines = ['auth u p', 'hello 3 auth u p', 'config set requirepass p', 'get pass'];
-  t.same(lines.map(text.wordsOf).map(firstSecret), [1, 3, 3, 2]);
+  t.same(lines.map(text.wordsOf).map(passwordsIn), [[1, 2], [3, 4], [3], []]);
   t.equal(encodeRequest(['GET', '\xff']), '*2\r\n$3\r\nGET\r\n$1\r\n\xff\r\n');
   t.type(await ask(['NOPE']), ReplyError);
 });

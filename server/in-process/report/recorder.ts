@@ -1,5 +1,6 @@
 /** Records what happens at a server, for its report: requests with their replies, expiries, faults and restarts. */
 import Denque from 'denque';
+import { passwordsIn } from '../../../console/data/passwords.js';
 import type { CommandEvent, NoteEvent } from '../../../console/data/setup.js';
 import { SystemClock } from '../../../datatypes/clock.js';
 import type { KeyspaceObserver } from '../../../datatypes/keyspace/observer.js';
@@ -19,10 +20,8 @@ export const TEST_CLIENT = 'test';
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export interface RecordedCommand extends Mutable<Omit<CommandEvent, 'node'>> {
-  /** The command's name, such as `config|get`. */
-  readonly name: string;
-  /** The arguments that were left out of `words`. An error reply may repeat them. */
-  readonly secrets: readonly string[];
+  /** The commands whose results are in the reply, such as `config|get`: for EXEC, those of its queue. */
+  readonly names: readonly string[];
 }
 
 export interface Recorded {
@@ -101,11 +100,12 @@ export class Recorder {
     entry: CommandEntry | undefined,
     keys: readonly Uint8Array[],
   ): RecordedCommand {
-    const { id, identity, output, stats, transport } = client;
+    const { id, identity, output, stats, transaction, transport } = client;
+    const ran = entry?.isExec ? (transaction?.queue ?? []) : [{ entry }];
     const event: RecordedCommand = {
       kind: 'command',
       atMs: this.nowMs,
-      name: entry?.fullName ?? '',
+      names: ran.flatMap((one) => one.entry?.fullName ?? []),
       client: identity.name || (id === INTERNAL_CLIENT_ID ? TEST_CLIENT : `client ${id}`),
       db: client.db.id,
       ...wordsOf(request, entry && secretArguments(entry, request)),
@@ -129,17 +129,19 @@ const MAX_KEYS = 20;
 
 const shortened = (bytes: Uint8Array) => toLatin1(bytes, 0, Math.min(bytes.length, MAX_PART_BYTES));
 
+/** @param secret - The arguments that MONITOR leaves out. */
 function wordsOf(request: Request, secret: ReadonlySet<number> | null | undefined) {
   const words: string[] = [];
-  const secrets: string[] = [];
   let [room, cutBytes] = [MAX_PART_BYTES, 0];
   for (let i = 0; i < request.argc; i++) {
     const argument = request.argument(i);
-    if (secret?.has(i)) secrets.push(shortened(argument));
     const kept = Math.max(0, Math.min(room, argument.length));
-    if (room > 0) words.push(secret?.has(i) ? REDACTED : toLatin1(argument, 0, kept));
+    if (room > 0) words.push(toLatin1(argument, 0, kept));
     cutBytes += argument.length - kept;
     room -= kept + 1;
   }
-  return { words, secrets, cutBytes };
+  for (const i of [...passwordsIn(words), ...(secret ?? [])]) {
+    if (i < words.length) words[i] = REDACTED;
+  }
+  return { words, cutBytes };
 }

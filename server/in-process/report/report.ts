@@ -8,7 +8,7 @@ import { Page } from '../../http/page.js';
 import type { Server } from '../../server.js';
 import { DataReader, type RunCommand } from './data.js';
 import { MAX_EVENTS, type Recorded, type Recorder, TEST_CLIENT } from './recorder.js';
-import { withoutSecrets } from './secrets.js';
+import { withoutEchoedPasswords, withoutSecrets } from './secrets.js';
 
 export interface ReportOptions {
   /** The heading, such as the name of the test. Default: `Report`. */
@@ -57,10 +57,8 @@ const MAX_FAILURE_LENGTH = 20_000;
 /** Runners colour their messages for a terminal. */
 function failureText(error: unknown): string {
   const { message = error } = Object(error) as { message?: unknown };
-  return String(message)
-    .replace(/\p{Cc}\[[\d;]*m/gu, '')
-    .trim()
-    .slice(0, MAX_FAILURE_LENGTH);
+  const text = String(message).replace(/\p{Cc}\[[\d;]*m/gu, '');
+  return withoutEchoedPasswords(text.trim().slice(0, MAX_FAILURE_LENGTH));
 }
 
 /** `cluster.call` finds the node of a key by trying one. */

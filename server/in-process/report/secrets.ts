@@ -1,24 +1,40 @@
 /** Takes passwords out of recorded replies: a report is passed around, and kept by CI. */
+import { isPasswordRule, passwordsIn } from '../../../console/data/passwords.js';
 import type { CommandEvent } from '../../../console/data/setup.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
 import { REDACTED, type RecordedCommand } from './recorder.js';
 
 const REDACTED_BULK = `$${REDACTED.length}\r\n${REDACTED}\r\n`;
 
-export function withoutSecrets(recorded: RecordedCommand): Omit<CommandEvent, 'node'> {
-  const { name, secrets, ...event } = recorded;
-  if (name === 'acl|genpass') return { ...event, reply: REDACTED_BULK };
-  // A transaction may hold any of these commands.
-  let reply = /^(config|acl|sentinel)\||^exec$/.test(name)
-    ? withoutSettings(event.reply)
-    : event.reply;
-  if (/^acl\||^exec$/.test(name)) reply = reply.replace(/[\da-f]{64}/g, '*'.repeat(64));
-  for (const secret of reply.startsWith('-') ? secrets : []) {
-    // The rules of ACL SETUSER are secrets as a whole, but only these hold a password.
-    const isPassword = !name.startsWith('acl|') || /^[<>#!(]/.test(secret);
-    if (isPassword && secret !== '') reply = reply.replaceAll(`'${secret}'`, `'${REDACTED}'`);
-  }
+export function withoutSecrets({ names, ...event }: RecordedCommand): Omit<CommandEvent, 'node'> {
+  const ran = (pattern: RegExp) => names.some((name) => pattern.test(name));
+  if (ran(/^acl\|genpass$/) && /^[$*]\d/.test(event.reply))
+    return { ...event, reply: REDACTED_BULK };
+  let reply = withoutEchoedPasswords(event.reply);
+  if (ran(/^(config|sentinel)\|/)) reply = withoutSettings(reply);
+  // The hashes of passwords, of which the last may be cut.
+  if (ran(/^acl\|/))
+    reply = reply.replace(/[\da-f]{64}|[\da-f]+$/g, (hash) => '*'.repeat(hash.length));
   return { ...event, reply };
+}
+
+const REFUSED_RULE = /(Error in ACL \w+ modifier|in acl selector starting at) '(.*)'(?=: |\.)/g;
+const UNKNOWN_COMMAND = /unknown command '(.*)', with args beginning with: (.*)/g;
+/** The error does not name the command before it. */
+const UNKNOWN_SUBCOMMAND = /(unknown subcommand) '(\S+ .*)'(?=\. Try)/g;
+
+/** Some errors repeat the words of their request: in a reply, and then in the message of a failed test. */
+export function withoutEchoedPasswords(text: string): string {
+  return text
+    .replace(REFUSED_RULE, (error, start, rule) =>
+      isPasswordRule(rule) ? `${start} '${REDACTED}'` : error,
+    )
+    .replace(UNKNOWN_SUBCOMMAND, `$1 '${REDACTED}'`)
+    .replace(UNKNOWN_COMMAND, (error, name: string, args: string) => {
+      const [first] = passwordsIn([name, ...args.trim().slice(1, -1).split("' '")]);
+      if (first === undefined) return error;
+      return `unknown command '${first === 0 ? REDACTED : name}', with args beginning with: ${REDACTED}`;
+    });
 }
 
 /** Replaces the value after each name of a sensitive parameter. The reply may be cut anywhere. */

@@ -1,4 +1,4 @@
-/** What `server.report` records. tests/console/report.test.ts opens such files. */
+/** What `server.report` records. The tests in tests/console open such files. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -113,6 +113,47 @@ t.test('passwords are left out, also of replies', async (t) => {
   t.equal(report.events.length, 13);
   t.notMatch(JSON.stringify(report), /hunter2|[\da-f]{64}/);
   t.match(linesOf(report).join('\n'), /MASTERAUTH \$10 \(redacted\) \$9 maxmemory \$1 0/);
+});
+
+t.test('passwords are left out of requests that are refused, and of their errors', async (t) => {
+  const { server } = await startServer(t, { recordCommands: true });
+  const client = server.client();
+  const long = `hunter2-${'x'.repeat(200)}`;
+  const requests = [
+    'HELLO AUTH default hunter2',
+    'HELLO 3 SETNAME auth AUTH default hunter2',
+    'HELLO 3 AUTH ada wrong AUTH default hunter2',
+    'CONFIG SET maxmemory requirepass hunter2',
+    'CONFIG PUT masterauth hunter2',
+    'ACL ADDUSER ada on >hunter2',
+    'ACL DRYRUN default AUTH hunter2',
+    'ACL SETUSER ada (+get >hunter2)',
+    'COMMAND GETKEYS MIGRATE host 1 k 0 1 AUTH2 ada hunter2',
+    'MIGRATE host 1 k 0 AUTH hunter2',
+    `SENTINEL SET primary auth-pass ${long}`,
+    ...['MULTI', 'ACL SETUSER ada <hunter2', 'EXEC'],
+    ...['MULTI', 'ACL GENPASS 128', 'EXEC'],
+  ].map((line) => line.split(' '));
+  const errors = [];
+  for (const words of [...requests, ['AUTH hunter2'], ['CONFIG', 'SET requirepass hunter2']]) {
+    await client.call(...words).catch(({ message }) => errors.push(message));
+  }
+  const report = reportOf(t, server, { error: errors.join('\n') });
+  t.equal(report.events.length, requests.length + 2);
+  for (const line of [...linesOf(report), ...report.failure.split('\n')]) {
+    t.notMatch(line, /hunter2|[\da-f]{32}/i);
+  }
+});
+
+t.test('data that only looks like a password stays', async (t) => {
+  const { server } = await startServer(t, { recordCommands: true });
+  const [client, hash] = [server.client(), 'ab'.repeat(32)];
+  for (const line of [`SET auth ${hash}`, 'MULTI', 'GET auth', 'EXEC', 'SETT auth 1']) {
+    await client.call(...line.split(' ')).catch(() => {});
+  }
+  const lines = linesOf(reportOf(t, server)).join('\n');
+  t.match(lines, `EXEC => *1 $64 ${hash}`);
+  t.notMatch(lines, 'redacted');
 });
 
 t.test('a report has limits, and says what it lacks', async (t) => {

@@ -134,6 +134,14 @@ t.test('COMMANDLOG logs large requests and replies by their size in the protocol
   t.match((replies as unknown[]).at(-1), [0, Number, 7, ['GET', 'a']]);
 });
 
+t.test('SLOWLOG redacts each AUTH of HELLO, wherever it stands', async (t) => {
+  const { call } = await startServer(t, { config: { 'slowlog-log-slower-than': '0' } });
+  for (const line of ['3 SETNAME auth AUTH ada pw', '3 AUTH ada no AUTH ada pw', 'AUTH ada pw']) {
+    await t.rejects(call('HELLO', ...line.split(' ')));
+    t.match(JSON.stringify(await call('SLOWLOG', 'GET', '1')), '"(redacted)","(redacted)"]', line);
+  }
+});
+
 t.test('SLOWLOG redacts passwords', async (t) => {
   const { call } = await startServer(t, { config: { 'slowlog-log-slower-than': '0' } });
   await call('CONFIG', 'SET', 'primaryauth', 'secret', 'hz', '10');
