@@ -66,6 +66,15 @@ export function runsOf(bytes: string, isMultiline = false): string[] {
   return runs;
 }
 
+/** As `runsOf`, with escapes also for blanks at the start and end, which would not be seen. */
+export function runsWithEdges(bytes: string): string[] {
+  const start = bytes.search(/[^ ]|$/);
+  let end = bytes.length;
+  while (end > start && bytes[end - 1] === ' ') end--;
+  const runs = ['', escapeAll(bytes.slice(0, start)), ...runsOf(bytes.slice(start, end))];
+  return [...runs, ...(runs.length % 2 === 0 ? [''] : []), escapeAll(bytes.slice(end))];
+}
+
 export function textOf(bytes: string, isMultiline = false): string {
   return runsOf(bytes, isMultiline).join('');
 }

@@ -50,6 +50,8 @@ export const BLOOM_TYPE = 'bloomfltr';
 
 const PAGE_BYTES = 64 * 1024;
 const PAGE_ROWS = 100;
+/** Of a page of elements, on average: well below the largest reply that the console reads. */
+const ROWS_BYTES = 4_000_000;
 const MAX_JSON_BYTES = 4 * 1024 * 1024;
 const EMPTY: Value = { length: 0, text: null, rows: [], notes: [], next: null };
 
@@ -83,6 +85,14 @@ type Reader = (key: string, cursor: string) => Reading<Partial<Value>>;
 const scanCursor = (reply: Reply | undefined) => (reply === '0' ? null : `${reply}`);
 const offsetAfter = (end: number, length: number) => (end < length ? `${end}` : null);
 
+/** The length of a collection, by `command`, and how many of its elements make a page. */
+function* measure(command: string, key: string): Reading<[length: number, rows: number]> {
+  const [length = null, bytes] = yield [[command, key], memoryUsage(key)];
+  const count = Number(withoutErrors([length])[0]);
+  const fitting = typeof bytes === 'number' ? Math.floor((ROWS_BYTES * count) / bytes) : PAGE_ROWS;
+  return [count, Math.max(1, Math.min(PAGE_ROWS, fitting))];
+}
+
 function* readString(key: string, cursor: string): Reading<Partial<Value>> {
   const end = Number(cursor) + PAGE_BYTES;
   const [length, text] = yield* ask(['STRLEN', key], ['GETRANGE', key, Number(cursor), end - 1]);
@@ -110,39 +120,39 @@ function* readHash(key: string, cursor: string): Reading<Partial<Value>> {
 }
 
 function* readList(key: string, cursor: string): Reading<Partial<Value>> {
-  const [start, end] = [Number(cursor), Number(cursor) + PAGE_ROWS];
-  const [length, elements] = yield* ask(['LLEN', key], ['LRANGE', key, start, end - 1]);
+  const [length, count] = yield* measure('LLEN', key);
+  const [start, end] = [Number(cursor), Number(cursor) + count];
+  const [elements] = yield* ask(['LRANGE', key, start, end - 1]);
   const rows = stringsOf(elements).map((element, i) => ({ cells: [`${start + i}`, element] }));
-  return { length: Number(length), rows, next: offsetAfter(end, Number(length)) };
+  return { length, rows, next: offsetAfter(end, length) };
 }
 
 function* readSet(key: string, cursor: string): Reading<Partial<Value>> {
-  const [length, page] = yield* ask(
-    ['SCARD', key],
-    ['SSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS],
-  );
+  const [length, count] = yield* measure('SCARD', key);
+  const [page] = yield* ask(['SSCAN', key, cursor || 0, 'COUNT', count]);
   const [next, members] = listOf(page);
   const rows = stringsOf(members)
     .sort()
     .map((member) => ({ cells: [member] }));
-  return { length: Number(length), rows, next: scanCursor(next) };
+  return { length, rows, next: scanCursor(next) };
 }
 
 /** The same text for a double of RESP3 and a string of RESP2. */
 export const scoreText = (score: Reply | undefined) => `${score}`.replace('Infinity', 'inf');
 
 function* readSortedSet(key: string, cursor: string): Reading<Partial<Value>> {
-  const [start, end] = [Number(cursor), Number(cursor) + PAGE_ROWS];
-  const [length, page] = yield* ask(['ZCARD', key], ['ZRANGE', key, start, end - 1, 'WITHSCORES']);
+  const [length, count] = yield* measure('ZCARD', key);
+  const [start, end] = [Number(cursor), Number(cursor) + count];
+  const [page] = yield* ask(['ZRANGE', key, start, end - 1, 'WITHSCORES']);
   const pairs = pairsOf(listOf(page).flat());
   const rows = pairs.map(([member, score]) => ({ cells: [scoreText(score), `${member}`] }));
-  return { length: Number(length), rows, next: offsetAfter(end, Number(length)) };
+  return { length, rows, next: offsetAfter(end, length) };
 }
 
 /** The newest entries first. A row has the ID, and then fields and values in turn. */
 function* readStream(key: string, cursor: string): Reading<Partial<Value>> {
-  const range = ['XREVRANGE', key, cursor || '+', '-', 'COUNT', PAGE_ROWS + 1];
-  const [length, entries] = yield* ask(['XLEN', key], range);
+  const [length, count] = yield* measure('XLEN', key);
+  const [entries] = yield* ask(['XREVRANGE', key, cursor || '+', '-', 'COUNT', count + 1]);
   const rows = listOf(entries).map((entry) => ({ cells: stringsOf(listOf(entry).flat()) }));
   const [groups] = yield [['XINFO', 'GROUPS', key]];
   const notes = listOf(groups)
@@ -151,8 +161,8 @@ function* readStream(key: string, cursor: string): Reading<Partial<Value>> {
       const state = `consumers ${consumers}, pending ${pending}, lag ${lag ?? 'unknown'}`;
       return [`Group ${name}`, state] as const;
     });
-  const next = rows[PAGE_ROWS]?.cells[0] ?? null;
-  return { length: Number(length), rows: rows.slice(0, PAGE_ROWS), notes, next };
+  const next = rows[count]?.cells[0] ?? null;
+  return { length, rows: rows.slice(0, count), notes, next };
 }
 
 function* readJson(key: string): Reading<Partial<Value>> {

@@ -77,20 +77,16 @@ function Pages({ onSignOut, session }: { session: Session; onSignOut(error?: Err
   );
 }
 
-/** For a user who may not run INFO, each attempt would be a line in ACL LOG, so it is not repeated. */
+/** For a user who may not run INFO, only the connection is watched. */
 function usePolling(node: Node) {
-  const state = useMemo<{ denial?: Error }>(() => ({}), [node]);
-  const poll = async () => {
-    if (state.denial !== undefined) {
-      await node.main.batch([]);
-      throw state.denial;
-    }
-    await node.poll().catch((error) => {
-      if (hasCode(error, 'NOPERM')) state.denial = error;
-      throw error;
-    });
-  };
-  return useLoad(poll, [node], 1000);
+  const { error } = useLoad(() => node.poll(), [node], 1000);
+  const isDenied = hasCode(error, 'NOPERM');
+  const connection = useLoad(
+    () => node.main.batch([]),
+    [node, isDenied],
+    isDenied ? 1000 : undefined,
+  );
+  return { error: (isDenied ? connection.error : undefined) ?? error };
 }
 
 function State({ error, node: { samples } }: { error: Error | undefined; node: Node }) {

@@ -93,9 +93,15 @@ function commonFacts(info: InfoFields): [string, string][] {
   ];
 }
 
+/** The names of those that a Sentinel watches. */
+function downPrimaries(info: InfoFields): string[] {
+  const down = infoRecords(info, /^master(\d+)$/).filter(([, { status }]) => status !== 'ok');
+  return down.map(([, { name = '' }]) => textOf(name));
+}
+
 function factsOfSentinel(info: InfoFields): [string, string][] {
   const primaries = infoRecords(info, /^master(\d+)$/);
-  const down = primaries.filter(([, { status }]) => status !== 'ok').length;
+  const down = downPrimaries(info).length;
   return [...commonFacts(info), ['Primaries', `${primaries.length} watched, ${down} down`]];
 }
 
@@ -144,11 +150,12 @@ export function warningsOf(info: InfoFields): string[] {
   const share = Number(info.get('used_memory')) / (Number(info.get('maxmemory')) || Number.NaN);
   const isFull = share > 0.9 && info.get('maxmemory_policy') === 'noeviction';
   const full = `Memory is at ${percent(share)} of maxmemory. At the limit, writes are refused.`;
-  return [...found.map(([, , text]) => text), ...(isFull ? [full] : [])];
+  const down = downPrimaries(info).map((name) => `The primary ${name} is down: see Nodes.`);
+  return [...found.map(([, , text]) => text), ...(isFull ? [full] : []), ...down];
 }
 
 const FIRST_COMMANDS = 10;
-const COLUMNS = ['Command', '>Per second', 'Share of time', '>p99', '>Calls', '>Errors'];
+const COLUMNS = ['Command', '>Per second', '~Share of time', '>p99', '~>Calls', '>Errors'];
 
 function Commands({ rows }: { rows: readonly CommandRow[] }) {
   const [showsAll, setShowsAll] = useState(false);
@@ -171,11 +178,11 @@ function Commands({ rows }: { rows: readonly CommandRow[] }) {
             <tr key={row.name}>
               <td class="code">{textOf(row.name).replace('|', ' ').toUpperCase()}</td>
               <td class="number">{short(row.rate)}</td>
-              <td class="share">
+              <td class="share minor">
                 <Bar share={row.share} /> {row.share > 0 ? percent(row.share) : NONE}
               </td>
               <td class="number">{micros(row.p99)}</td>
-              <td class="number">{count(row.calls)}</td>
+              <td class="number minor">{count(row.calls)}</td>
               <td class={`number ${row.errors > 0 ? 'bad' : 'muted'}`}>{count(row.errors)}</td>
             </tr>
           ))}

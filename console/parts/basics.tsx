@@ -3,7 +3,7 @@ import type { ComponentChildren as Children } from 'preact';
 import { hasCode } from '../connection/connection.js';
 import { KINDS } from '../data/edits.js';
 import { size } from '../data/format.js';
-import { runsOf } from '../data/text.js';
+import { runsOf, runsWithEdges } from '../data/text.js';
 import { linkTo } from './hooks.js';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'plain';
@@ -11,10 +11,10 @@ export type Tone = 'good' | 'warn' | 'bad' | 'plain';
 /** A byte string, always as text nodes. @param max - Beyond this many bytes it is cut. */
 export function Bytes({ of, max = 300, multiline = false }: BytesProps) {
   if (of === '') return <span class="muted">(empty)</span>;
-  const runs = runsOf(of.slice(0, max), multiline);
+  const runs = multiline ? runsOf(of.slice(0, max), true) : runsWithEdges(of.slice(0, max));
   return (
     <span class="bytes">
-      {runs.map((run, i) => (i % 2 === 0 ? run : <span class="escape">{run}</span>))}
+      {runs.map((run, i) => (i % 2 === 0 || run === '' ? run : <span class="escape">{run}</span>))}
       {of.length > max && <span class="muted">… {size(of.length)}</span>}
     </span>
   );
@@ -86,25 +86,30 @@ export function Problem({ error }: { error: Error | undefined }) {
   );
 }
 
-/** @param columns - A `>` before a heading aligns a column of numbers; a `.` hides the heading from the eye. */
+/**
+ * @param columns - Marks may precede a heading. `>` aligns a column of numbers, and `.` hides the heading from the eye.
+ *   `~` hides the column in a narrow window: its cells have the class `minor`.
+ */
 export function Table(props: { label: string; columns: readonly string[]; children: Children }) {
   return (
     <Scroller label={props.label} class="table">
       <table>
         <thead>
-          <tr>
-            {props.columns.map((column) => (
-              <th key={column} class={column.startsWith('>') ? 'number' : ''}>
-                <span class={column.startsWith('.') ? 'unseen' : ''}>
-                  {column.replace(/^[>.]/, '')}
-                </span>
-              </th>
-            ))}
-          </tr>
+          <tr>{props.columns.map(headingOf)}</tr>
         </thead>
         <tbody>{props.children}</tbody>
       </table>
     </Scroller>
+  );
+}
+
+function headingOf(column: string) {
+  const [, marks = '', text] = /^([>.~]*)(.*)/.exec(column) ?? [];
+  const classOf = (mark: string, name: string) => (marks.includes(mark) ? name : '');
+  return (
+    <th key={column} class={`${classOf('>', 'number')} ${classOf('~', 'minor')}`}>
+      <span class={classOf('.', 'unseen')}>{text}</span>
+    </th>
   );
 }
 

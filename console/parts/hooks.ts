@@ -1,5 +1,6 @@
 /** Loading, polling, and the address of the page. */
 import { useCallback, useEffect, useMemo, useReducer, useState } from 'preact/hooks';
+import { hasCode } from '../connection/connection.js';
 
 export interface Loaded<T> {
   /** The last value, which stays while another is loaded. */
@@ -11,7 +12,8 @@ export interface Loaded<T> {
 /**
  * Runs `load` whenever one of `inputs` changes.
  *
- * @param periodMs - If given, it runs again after this time, while the page is visible.
+ * @param periodMs - If given, it runs again after this time, while the page is visible. That ends when ACL forbids it,
+ *   as each attempt would count as a denial in ACL LOG and in the metrics.
  */
 export function useLoad<T>(
   load: () => Promise<T>,
@@ -36,12 +38,16 @@ export function useLoad<T>(
         value: old.subject === subject ? old.value : undefined,
       }));
     const run = () =>
-      load()
-        .then(
-          (value) => isWanted && setState({ subject, value }),
-          (error) => isWanted && failed(error),
-        )
-        .then(again);
+      load().then(
+        (value) => {
+          if (isWanted) setState({ subject, value });
+          again();
+        },
+        (error) => {
+          if (isWanted) failed(error);
+          if (!hasCode(error, 'NOPERM')) again();
+        },
+      );
     const tick = () => (document.hidden ? again() : void run());
     void run();
     return () => {

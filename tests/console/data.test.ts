@@ -110,6 +110,22 @@ async function withRunner(t) {
   return { ...started, ask, run, readAll };
 }
 
+t.test('a page of large elements has fewer, so that its reply is not refused', async (t) => {
+  const { call, run } = await withRunner(t);
+  for (let i = 0; i < 11; i++) {
+    const large = `${i}`.padEnd(400_000);
+    await call('RPUSH', 'list', large);
+    await call('ZADD', 'zset', i, large);
+    await call('XADD', 'stream', '*', 'f', large);
+  }
+  for (const type of ['list', 'zset', 'stream']) {
+    const first = await run(readValue(type, type, ''));
+    const second = await run(readValue(type, type, first.next));
+    t.same([first.rows.length + second.rows.length, second.next], [11, null], type);
+    t.ok(first.rows.length <= 10, type);
+  }
+});
+
 t.test('pages have each element once', async (t) => {
   const { call, readAll } = await withRunner(t);
   for (let i = 0; i < 650; i++) {

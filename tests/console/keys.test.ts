@@ -82,12 +82,12 @@ t.test('keys and values stay text, and keep their bytes', WITH_BROWSER, async (t
   const key = Buffer.concat([Buffer.from(`${html}/%\u202e`), Buffer.from([0x80, 0xff])]);
   const value = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
   await call('SET', key, value);
-  await call('HSET', '', html, `${html}\r\n`);
+  await call('HSET', '', html, ` ${html} \r\n  `);
   await press(page, 'Scan again');
   await shows(page, '[role=tree]', /^\(empty\) hash <img.*>\/%\\xe2\\x80\\xae\\x80\\xff string$/);
   await page.getByRole('treeitem').first().focus();
   await page.keyboard.press('Enter');
-  await shows(page, '.key-view tbody', /^<img.*> <img.*>\\x0d\\x0a$/);
+  await shows(page, '.key-view tbody', /^<img.*> \\x20<img.*> \\x0d\\x0a\\x20\\x20$/);
   t.equal(await page.locator('img').count(), 0);
   await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');

@@ -18,6 +18,7 @@ import { startCluster, startServer } from '../helpers/library.js';
 import { runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { stockShop } from '../helpers/shop.js';
+import { untilReply } from '../helpers/until.js';
 
 const LOOKS = [
   ['dark', 400],
@@ -71,6 +72,17 @@ t.test('the other pages', LONG_WITH_BROWSER, async (t) => {
   await goTo(page, '#activity/largest');
   await press(page, 'Measure');
   await visit(t, page, { '#activity/largest': /Of all/ });
+  await page.setViewportSize({ width: 400, height: 720 });
+  const isCut =
+    "[...document.querySelectorAll('.table')].some((one) => one.scrollWidth > one.clientWidth)";
+  t.notOk(await page.evaluate(isCut), 'the sizes of keys are in view');
+  await goTo(page, '#activity/slow');
+  await shows(page, 'main', /Duration/);
+  t.notOk(await page.evaluate(isCut), 'slow commands are in view');
+  await goTo(page, '#activity/live');
+  await press(page, 'Capture');
+  await untilReply(() => call('GET', 'k').then(() => textIn(page, 'main')), /GET k/);
+  t.notOk(await page.evaluate(isCut), 'live commands are in view');
   await page.getByTitle('Sign in as another user').click();
   await looksRight(t, page, 'sign-in');
 

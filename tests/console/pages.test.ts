@@ -16,7 +16,7 @@ import { callerAt, startWithHttp } from '../helpers/http.js';
 import { startCluster, startSentinel, startServer } from '../helpers/library.js';
 import { freePorts } from '../helpers/ports.js';
 import { startProgram } from '../helpers/program.js';
-import { untilReply } from '../helpers/until.js';
+import { until, untilReply } from '../helpers/until.js';
 
 async function signIn(page, user: string, password: string) {
   await page.getByLabel('User', { exact: true }).fill(user);
@@ -54,6 +54,22 @@ t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (
   await call('CLIENT', 'KILL', 'TYPE', 'normal');
   await shows(page, 'main', /Password.*WRONGPASS/);
 });
+
+t.test(
+  'a forbidden command is not polled, which would fill ACL LOG',
+  LONG_WITH_BROWSER,
+  async (t) => {
+    const { call, page } = await openConsole(t, {}, '#keys');
+    await call('ACL', 'SETUSER', 'default', '-hotkeys');
+    await goTo(page, '#activity/hot');
+    await shows(page, 'main', /Not allowed/);
+    const polls = async () =>
+      Number(/cmdstat_latency\|histogram:calls=(\d+)/.exec(await call('INFO', 'ALL'))?.[1] ?? 0);
+    const before = await polls();
+    await until(async () => (await polls()) >= before + 3);
+    t.match(await call('INFO'), 'acl_access_denied_cmd:1\r');
+  },
+);
 
 t.test('the command line', WITH_BROWSER, async (t) => {
   const { call, page } = await openConsole(t);
@@ -154,6 +170,11 @@ t.test('a Sentinel has Overview and Nodes', LONG_WITH_BROWSER, async (t) => {
     'main',
     new RegExp(`main quorum 1 .* primary up .*:${replica.port} replica up`),
   );
+  await sentinel.call('SENTINEL', 'SET', 'main', 'down-after-milliseconds', 100);
+  await Promise.all([replica.server.close(), server.close()]);
+  await sentinel.clock.advance(5000);
+  await goTo(page, '#overview');
+  await shows(page, 'main', /The primary main is down/);
 });
 
 t.test('--shards 3 with a password', LONG_WITH_BROWSER, async (t) => {

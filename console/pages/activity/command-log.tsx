@@ -55,13 +55,15 @@ export function CommandLog({ node }: { node: Node }) {
               {entries.length === 0 ? (
                 <p class="nothing">None so far.</p>
               ) : (
-                <Table label={title} columns={['Time', column, 'Command', 'Client']}>
+                <Table label={title} columns={['Time', column, 'Command', '~Client']}>
                   {entries.map(listOf).map(([id, seconds, amount, words, address, name]) => (
                     <tr key={id}>
-                      <td class="muted">{new Date(Number(seconds) * 1000).toLocaleString('sv')}</td>
+                      <td class="muted date">
+                        {new Date(Number(seconds) * 1000).toLocaleString('sv')}
+                      </td>
                       <td class="number">{format(Number(amount))}</td>
                       <td class="code wide">{briefCommandText(stringsOf(words))}</td>
-                      <td class="muted">{textOf(`${name || address}`)}</td>
+                      <td class="muted minor">{textOf(`${name || address}`)}</td>
                     </tr>
                   ))}
                 </Table>

@@ -102,21 +102,24 @@ export function LargestKeys({ source }: { source: LiveKeys }) {
       {gap && <p class="notice warn">{gap}</p>}
       {state === 'new' && (
         <Empty title="Find the keys that take the most memory">
-          This runs MEMORY USAGE for every key, and slows down on a busy server.
+          This runs MEMORY USAGE for every key, with pauses while the server is busy.
           {button}
         </Empty>
       )}
       {state === 'done' && largest.length === 0 && <Empty title="There are no keys" />}
       {largest.length > 0 && (
-        <Table label="The largest keys" columns={['Key', 'Type', 'Database', '.Share', '>Memory']}>
+        <Table
+          label="The largest keys"
+          columns={['Key', 'Type', '~Database', '~.Share', '>Memory']}
+        >
           {largest.map(({ bytes, db, name, type }) => (
             <tr key={`${db} ${name}`}>
               <td class="wide">
                 <KeyLink db={db} name={name} />
               </td>
               <td>{type && <TypeTag type={type} />}</td>
-              <td class="muted">db{db}</td>
-              <td class="share">
+              <td class="muted minor">db{db}</td>
+              <td class="share minor">
                 <Bar share={bytes / (largest[0]?.bytes ?? 0)} />
               </td>
               <td class="number">{size(bytes)}</td>

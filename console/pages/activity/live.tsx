@@ -92,7 +92,7 @@ export function Live({ node }: { node: Node }) {
         <Empty title={channel ? 'Waiting for commands' : 'No commands'} />
       )}
       {matching.length > 0 && (
-        <Table label="Captured commands" columns={['Time', 'Client', 'Database', 'Command']}>
+        <Table label="Captured commands" columns={['Time', '~Client', '~Database', 'Command']}>
           {matching.slice(-MAX_SHOWN).reverse().map(rowOf)}
         </Table>
       )}
@@ -107,8 +107,8 @@ function rowOf(line: string) {
   return (
     <tr>
       <td class="muted">{`${new Date(Number(seconds) * 1000).toLocaleTimeString('en-GB')}.${ms}`}</td>
-      <td class="muted">{client}</td>
-      <td class="muted">db{db}</td>
+      <td class="muted minor">{client}</td>
+      <td class="muted minor">db{db}</td>
       <td class="code wide">{words === null ? `${request}…` : briefCommandText(words)}</td>
     </tr>
   );
