@@ -31,6 +31,8 @@ export interface EngineOptions {
   readonly config?: GivenConfig | undefined;
   readonly modules?: readonly (BuiltInModuleName | object)[] | undefined;
   readonly users?: Readonly<Record<string, string>> | undefined;
+  /** Whether other servers have the same `dir`, although it is given. @internal */
+  readonly sharesDir?: boolean;
 }
 
 /** What the `ValkeyServer` gives each of its engines. */
@@ -62,6 +64,9 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { clock, commands, network } = options;
   const { exit, log, member, seed } = parts;
   const config = configOf(options.config ?? {});
+  if (options.sharesDir || givenValue(options.config, 'dir') === undefined) {
+    config.sharedDir = config.values.dir;
+  }
   const system = new SystemNetwork(new Tls(config, clock, log), config.values);
   const engine = new Server({
     config,
@@ -108,8 +113,6 @@ function configOf(settings: GivenConfig): Config {
     if (name !== undefined) apply(config, name, text);
     else config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
   }
-  const { clusterEnabled, dir } = config.values;
-  if (givenValue(settings, 'dir') === undefined || clusterEnabled) config.sharedDir = dir;
   return config;
 }
 

@@ -175,9 +175,9 @@ export class Loading {
     return this.generation;
   }
 
-  /** Loads the RDB file synchronously. @throws {LoadFailure} */
-  loadNow(rules: LoadRules): void {
-    const file = this.open();
+  /** Loads an RDB file synchronously, by default `dbfilename`. @throws {LoadFailure} */
+  loadNow(rules: LoadRules, path?: string): void {
+    const file = this.open(path);
     if (file === null) throw new LoadFailure();
     this.begin(fs.fstatSync(file).size);
     try {
@@ -224,10 +224,10 @@ export class Loading {
   }
 
   /** Opens the RDB file. Returns null if there is none. @throws {LoadFailure} When it cannot be opened. */
-  private open(): number | null {
+  private open(path?: string): number | null {
     const { values } = this.context.config;
     try {
-      return fs.openSync(filePath(values, values.dbfilename), 'r');
+      return fs.openSync(path ?? filePath(values, values.dbfilename), 'r');
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return null;
       this.context.log.warning(

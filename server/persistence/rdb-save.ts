@@ -119,18 +119,18 @@ export class RdbSave implements SnapshotJob {
   }
 
   /** Saves synchronously. Returns false if that failed; the error is logged. */
-  save(): boolean {
+  save(path = this.path): boolean {
     const { context, running } = this;
     // Replicas that wait for the file would be sent this one, which is newer than their offset.
     if (running?.onEnd && running.file instanceof BackgroundFile) this.abort();
     this.saveCount++;
-    this.warnIfShared();
+    if (path === this.path) this.warnIfShared();
     let file: BlockingFile | null = null;
     const name = newTemporaryName('', 'rdb');
     try {
-      file = new BlockingFile(this.fileOptions(name));
+      file = new BlockingFile(this.fileOptions(name, path));
       context.dataset.snapshotNow(this.snapshotParts(file));
-      file.commit(this.path);
+      file.commit(path);
     } catch (error) {
       file?.discard();
       this.logFailure(error, name);

@@ -1,4 +1,5 @@
 /** DEBUG RELOAD: saves the data and loads it again. */
+import { removeQuietly } from '../../../persistence/disk.js';
 import {
   BARE_ERROR,
   LOADING,
@@ -6,6 +7,7 @@ import {
   RELOAD_OPTIONS,
 } from '../../../protocol/refusals/persistence.js';
 import { LoadFailure } from '../../persistence/loading.js';
+import { scratchPath } from '../../persistence/scratch-file.js';
 import type { ServerCall } from '../../server.js';
 
 export function reload(call: ServerCall): void {
@@ -13,17 +15,23 @@ export function reload(call: ServerCall): void {
   if (server.context.dataset.phase !== 'serving') throw LOADING;
   const options = new Set<string>();
   for (let i = 2; i < call.argc; i++) options.add(readOption(call, i));
-  if (!options.has('nosave') && !server.rdbSave.save()) throw BARE_ERROR;
+  const { config, disk, isReplica } = server.context;
+  const scratch = options.has('nosave') ? null : scratchPath(config);
+  const path = scratch ?? server.rdbSave.path;
+  const rules = {
+    empties: !options.has('noflush'),
+    replaces: options.has('merge'),
+    dropsExpired: !config.values.importMode && !isReplica,
+  };
   try {
-    server.loading.loadNow({
-      empties: !options.has('noflush'),
-      replaces: options.has('merge'),
-      dropsExpired: !server.context.config.values.importMode && !server.context.isReplica,
-    });
+    if (!options.has('nosave') && !server.rdbSave.save(path)) throw BARE_ERROR;
+    server.loading.loadNow(rules, path);
   } catch (error) {
     if (!(error instanceof LoadFailure)) throw error;
     if (!error.isHarmless) server.context.shutdown.end(1);
     throw RELOAD_FAILED;
+  } finally {
+    if (scratch !== null) removeQuietly(disk, scratch);
   }
   if (options.has('noflush')) server.modules.fileMerged();
   server.context.log.notice('DB reloaded by DEBUG RELOAD');

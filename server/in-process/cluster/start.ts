@@ -26,10 +26,12 @@ export function startNodes(
 ): StartedCluster {
   const { addresses = [], data = {}, port, replicas = 0, shards = 3, ...shared } = options;
   const network = new LocalNetwork(clock);
+  const { config = {} } = options;
+  const sharesDir = !writesFiles(config);
   const nodes: ClusterMember[] = [];
   try {
     for (let i = 0; i < shards * (1 + replicas); i++) {
-      const own = { config: configOf(options.config ?? {}, i), port: port && port + i };
+      const own = { config: configOf(config, i), port: port && port + i, sharesDir };
       nodes.push(new ClusterMember({ ...shared, ...own, clock, commands, network }));
     }
     // The latest claim of an address wins.
@@ -52,16 +54,20 @@ export function startNodes(
   return { cluster, ready: begin() };
 }
 
+function writesFiles(given: GivenConfig): boolean {
+  const hasAof = /^(yes|true)$/i.test(String(givenValue(given, 'appendonly')));
+  return hasAof || Boolean(givenValue(given, 'save'));
+}
+
 function configOf(given: GivenConfig, index: number): GivenConfig {
   const tlsPort = Number(givenValue(given, 'tls-port'));
-  const writesFiles =
-    /^(yes|true)$/i.test(String(givenValue(given, 'appendonly'))) || givenValue(given, 'save');
+  const hasFolder = writesFiles(given);
   const dir = join(String(givenValue(given, 'dir') ?? '.'), `node-${index}`);
-  if (writesFiles) mkdirSync(dir, { recursive: true });
+  if (hasFolder) mkdirSync(dir, { recursive: true });
   return {
     ...given,
     ...(tlsPort > 0 && { 'tls-port': tlsPort + index }),
-    ...(writesFiles && { dir }),
+    ...(hasFolder && { dir }),
     'cluster-enabled': true,
     'cluster-port': FIRST_BUS_PORT + index,
   };

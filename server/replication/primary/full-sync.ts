@@ -13,8 +13,9 @@ import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ServerContext } from '../../context/context.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
+import { scratchPath } from '../../persistence/scratch-file.js';
 import type { PauseAfterFork } from '../pause-after-fork.js';
-import { deletesSyncFiles, scratchPath } from '../sync-files.js';
+import { deletesSyncFiles } from '../sync-files.js';
 import { DisklessTarget, type RdbTransfer, sendFile } from './rdb-transfer.js';
 
 export interface FullSyncSenderParts {

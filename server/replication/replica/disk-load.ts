@@ -7,7 +7,8 @@ import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.
 import { filePath, newTemporaryName } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import { deletesSyncFiles, scratchPath } from '../sync-files.js';
+import { scratchPath } from '../../persistence/scratch-file.js';
+import { deletesSyncFiles } from '../sync-files.js';
 import type { RdbReceiver } from './rdb-receiver.js';
 
 const IN_SYNC = 'in PRIMARY <-> REPLICA synchronization';

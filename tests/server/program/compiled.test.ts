@@ -22,7 +22,15 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   const main = join(folder, 'main.js');
   const start = async () => {
     const port = await freePort();
-    const server = spawn(process.execPath, [main, '--port', `${port}`, '--save', '']);
+    const server = spawn(process.execPath, [
+      main,
+      '--port',
+      `${port}`,
+      '--save',
+      '',
+      '--dir',
+      folder,
+    ]);
     t.teardown(() => server.kill('SIGKILL'));
     for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
       if (`${text}`.includes('Ready to accept')) break;

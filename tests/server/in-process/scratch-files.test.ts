@@ -1,4 +1,4 @@
-/** Test files run side by side in one working directory. A full sync must not pass through a `dump.rdb` there. */
+/** Test files run side by side in one working directory. No data may pass through a `dump.rdb` there unasked. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -35,6 +35,15 @@ for (const config of [{}, { 'repl-diskless-sync': false }, { 'rdb-del-sync-files
     checkUntouched();
   });
 }
+
+t.test('Without dir, DEBUG RELOAD leaves no file', async (t) => {
+  const checkUntouched = enterProject(t);
+  const config = { 'enable-debug-command': 'yes' };
+  const { server } = await startServer(t, { config, data: { k: 'v' } });
+  t.equal(await server.call('DEBUG', 'RELOAD'), 'OK');
+  t.same(server.dump(), { k: 'v' });
+  checkUntouched();
+});
 
 t.test('The nodes of a cluster do not sync through the dir that they share', async (t) => {
   const dir = folder(t);
