@@ -86,6 +86,35 @@ t.test('The folders of --shards of 24a5ab9a, with their nodes.conf', async (t) =
   await program.ended();
 });
 
+t.test(
+  'The search indexes of 6465c617, in RDB files and in the later nodes.conf.search',
+  async (t) => {
+    const dir = join(copyOf(t, '6465c617'), 'shards');
+    const config = { dir: join(dir, 'shard-0'), save: '' };
+    const { call } = await startServer(t, { modules: ['search'], config });
+    t.same((await call('FT._LIST')).sort(), ['dropped', 'saved']);
+    t.same(await call('FT.SEARCH', 'alias', 'walking', 'NOCONTENT'), [1, 'b']);
+
+    const port = await movePorts(dir, ['shard-0/nodes.conf', 'shard-1/nodes.conf']);
+    const program = startProgram(t, [
+      '--port',
+      `${port}`,
+      '--shards',
+      '2',
+      '--bundle',
+      '--dir',
+      dir,
+    ]);
+    await program.says('Ready: ');
+    const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
+    t.same((await redis.call('FT._LIST')).sort(), ['later', 'saved']);
+    t.same(await redis.call('FT.SEARCH', 'alias', 'run', 'NOCONTENT'), [1, 'a']);
+    t.same(await redis.call('FT.SEARCH', 'later', '@n:[1 2]', 'LIMIT', 0, 0), [2]);
+    program.process.kill('SIGTERM');
+    await program.ended();
+  },
+);
+
 /** Replaces the ports from 10950 on, and those of their buses, by free ones. @returns The first. */
 async function movePorts(dir: string, files: readonly string[]): Promise<number> {
   const first = await freePorts(3);
