@@ -174,6 +174,14 @@ t.test('a node that was down learns what was created, replaced and dropped', asy
   t.same(await c.call('FT.SEARCH', 'alias', '@n:[0 49]', 'LIMIT', 0, 0), [50]);
 });
 
+t.test('after a failover of each shard, indexes are whole and can be changed', async (t) => {
+  const cluster = await start(t, { replicas: 1 });
+  for (const replica of cluster.nodes.slice(3)) await cluster.failover(replica);
+  t.equal(await count(cluster), 60);
+  await cluster.call('FT.DROPINDEX', 'i', 'DD');
+  t.same([await cluster.call('DBSIZE'), await lists(cluster)], [0, new Array(6).fill([])]);
+});
+
 t.test('a flush leaves the indexes, and a reset drops them', async (t) => {
   const cluster = await start(t, { replicas: 1 });
   const [a, b] = cluster.nodes;

@@ -102,10 +102,13 @@ export class Router {
           continue;
         }
         const [, word, port] = /^(MOVED|ASK) \d+ .*:(\d+)$/.exec(error.message) ?? [];
-        const next = this.nodes.find((other) => other.port === Number(port));
+        // A write without keys, such as FT.CREATE, gets no redirect from a replica.
+        const next = error.message.startsWith('READONLY')
+          ? this.nodes.find((other) => idOf(other) === clusterOf(node).state.myself.primary?.id)
+          : this.nodes.find((other) => other.port === Number(port));
         if (next === undefined || redirects++ === MAX_REDIRECTS) throw error;
         if (next.isClosed) {
-          throw new Error(`Cannot run the command: the primary at port ${port} is closed`);
+          throw new Error(`Cannot run the command: the primary at port ${next.port} is closed`);
         }
         // After a failover, two nodes may name each other until a message on the bus has arrived.
         if (redirects > 2) await loopIterations(redirects);
