@@ -19,8 +19,9 @@ const DIMENSIONS = 128;
 const QUERIES = 200;
 const NEIGHBORS = 10;
 const WORDS = 5000;
-/** A row of queries runs until it has had this much CPU time, which the system counts in steps of 10 ms. */
-const ROW_MICROS = 1_000_000;
+/** The CPU time for which a query runs before it is measured, so that V8 has compiled its code, and while it is. */
+const WARM_UP_MICROS = 1_000_000;
+const ROW_MICROS = 500_000;
 
 /** One server and one client. */
 class Session {
@@ -44,35 +45,35 @@ class Session {
 
   /** The µs for each write. */
   async write(requests: readonly Request[]): Promise<number> {
-    const before = this.server.cpuMicros();
+    const before = this.server.exactCpuMicros();
     for (let i = 0; i < requests.length; i += PIPELINE) {
       await this.wire.pipeline(requests.slice(i, i + PIPELINE));
     }
-    return (this.server.cpuMicros() - before) / requests.length;
+    return (this.server.exactCpuMicros() - before) / requests.length;
   }
 
-  /** The µs for each query, one at a time, after as many to warm up. */
+  /** The µs for each query, one at a time. */
   async query(request: (i: number) => Request): Promise<number> {
-    const run = async () => {
-      const before = this.server.cpuMicros();
+    const run = async (micros: number) => {
+      const before = this.server.exactCpuMicros();
       let count = 0;
-      while (this.server.cpuMicros() - before < ROW_MICROS) {
+      while (this.server.exactCpuMicros() - before < micros) {
         for (const end = count + 10; count < end; count++) await this.call(...request(count));
       }
-      return (this.server.cpuMicros() - before) / count;
+      return (this.server.exactCpuMicros() - before) / count;
     };
-    await run();
-    return run();
+    await run(WARM_UP_MICROS);
+    return run(ROW_MICROS);
   }
 
   /** Creates an index on the keys that are there. Returns the µs until it is ready. */
   async backfill(name: string, schema: Request): Promise<number> {
-    const before = this.server.cpuMicros();
+    const before = this.server.exactCpuMicros();
     await this.call('FT.CREATE', name, 'SCHEMA', ...schema);
     while (!(await this.call('FT.INFO', name)).includes('ready')) {
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
-    return this.server.cpuMicros() - before;
+    return this.server.exactCpuMicros() - before;
   }
 }
 
