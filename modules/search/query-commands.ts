@@ -1,15 +1,15 @@
 /** The commands that take a query. */
 import { wrongArity } from '../../protocol/refusals/common.js';
-import type { Call, ReplyWriter, Steps } from '../module.js';
+import type { Arena, Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
-import { parseAggregate } from './aggregate/parser.js';
+import { type AggregatePlan, parseAggregate } from './aggregate/parser.js';
 import { rowsReply } from './aggregate/rows.js';
-import { runStages } from './aggregate/stages.js';
+import { type Row, runStages } from './aggregate/stages.js';
 import { type Gather, splitAggregate, splitSearch } from './cluster/parts.js';
 import { explain } from './query/explain.js';
 import type { Scope } from './query/matches.js';
 import type { Query } from './query/query.js';
-import { parseSearch, searchReply } from './query/search.js';
+import { parseSearch, type SearchPlan, type SearchResult, searchReply } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
 import type { Answer } from './syntax/replies.js';
 import { failure, Words } from './syntax/words.js';
@@ -29,27 +29,41 @@ interface Job {
 
 function searchJob(scope: Scope, words: readonly string[]): Job {
   const plan = parseSearch(scope, words);
+  const { arena } = scope.index.keyspace;
   return {
     query: plan.query,
-    *run(gather) {
-      const result = yield* gather(splitSearch(plan), words);
-      const answer = yield* searchReply(scope.index.keyspace.arena, plan, result);
-      return { answer, matchCount: result.total, resultCount: result.hits.length };
-    },
+    run: (gather) => searchOutcome(arena, plan, gather(splitSearch(plan), words)),
   };
+}
+
+function* searchOutcome(
+  arena: Arena,
+  plan: SearchPlan,
+  gathering: Steps<SearchResult>,
+): Steps<Outcome> {
+  const result = yield* gathering;
+  const answer = yield* searchReply(arena, plan, result);
+  return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
 function aggregateJob(scope: Scope, words: readonly string[]): Job {
   const plan = parseAggregate(scope, words);
+  const { arena } = scope.index.keyspace;
   return {
     query: plan.query,
-    *run(gather) {
-      const loaded = yield* gather(splitAggregate(plan), words);
-      const rows = yield* runStages(plan.stages, loaded);
-      const answer = yield* rowsReply(scope.index.keyspace.arena, plan, rows);
-      return { answer, matchCount: loaded.length, resultCount: rows.length };
-    },
+    run: (gather) => aggregateOutcome(arena, plan, gather(splitAggregate(plan), words)),
   };
+}
+
+function* aggregateOutcome(
+  arena: Arena,
+  plan: AggregatePlan,
+  gathering: Steps<readonly Row[]>,
+): Steps<Outcome> {
+  const loaded = yield* gathering;
+  const rows = yield* runStages(plan.stages, loaded);
+  const answer = yield* rowsReply(arena, plan, rows);
+  return { answer, matchCount: loaded.length, resultCount: rows.length };
 }
 
 /** With SOMESHARDS, TIMEOUT is the time of the shards. This is that for making a result of their answers. */
@@ -85,19 +99,25 @@ function answerQuery(
   requests[query.knn === null ? 'nonvector' : 'vector']++;
   if (query.knn !== null && query.filter.kind !== 'all') requests.hybrid++;
   const gather: Gather = state.peer?.gatherer(call, scope) ?? ((split) => split.runWhole(scope));
-  function* steps(): Steps<Answer> {
-    requests.running++;
-    try {
-      const outcome = yield* run(gather);
-      requests.successful++;
-      return answerOf(outcome);
-    } finally {
-      requests.running--;
-    }
-  }
   const isPartial = state.peer !== undefined && query.allowsSomeShards && !query.isLocalOnly;
   const timeoutMs = query.timeoutMs + (isPartial ? MERGE_MS : 0);
-  host.replyInSteps(call, steps(), { timeoutMs, timedOut: TIMED_OUT });
+  const steps = counted(requests, run(gather), answerOf);
+  host.replyInSteps(call, steps, { timeoutMs, timedOut: TIMED_OUT });
+}
+
+function* counted(
+  requests: SearchState['requests'],
+  steps: Steps<Outcome>,
+  answerOf: (outcome: Outcome) => Answer,
+): Steps<Answer> {
+  requests.running++;
+  try {
+    const outcome = yield* steps;
+    requests.successful++;
+    return answerOf(outcome);
+  } finally {
+    requests.running--;
+  }
 }
 
 function queryCommand(name: string, run: SearchCommand['run']): SearchCommand {

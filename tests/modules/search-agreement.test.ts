@@ -187,6 +187,20 @@ t.test('keys that DEBUG RELOAD merges into the dataset are indexed', async (t) =
   t.same(await call('FT.SEARCH', 'i', '@n:[1 1]', 'LIMIT', 0, 0), [2]);
 });
 
+t.test('what had expired, and was not deleted, is found when the clock is set back', async (t) => {
+  const { call, clock } = await startServer(t, { modules: ['search'] });
+  const start = clock.now();
+  await call('FT.CREATE', 'i', 'SCHEMA', 'n', 'NUMERIC');
+  await call('HSETEX', 'field', 'PX', 10, 'FIELDS', 1, 'n', 1);
+  await call('HSET', 'key', 'n', 1);
+  await call('PEXPIRE', 'key', 10);
+  const found = () => call('FT.SEARCH', 'i', '@n:[1 1]', 'LIMIT', 0, 0);
+  await clock.advance(20);
+  t.same(await found(), [0]);
+  await clock.set(start);
+  t.same([await found(), await call('DBSIZE')], [[2], 2]);
+});
+
 t.test('eviction counts what a key frees in the index, and so stops in time', async (t) => {
   const { call, server } = await startServer(t, { modules: ['search'] });
   const usedBytes = async () => Number(/used_memory:(\d+)/.exec(await call('INFO', 'memory'))[1]);

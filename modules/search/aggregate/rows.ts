@@ -4,48 +4,51 @@ import type { Arena, ReplyWriter } from '../../module.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { listReply } from '../query/list-reply.js';
-import { type Scope, withMatches } from '../query/matches.js';
+import { type Matches, type Scope, withMatches } from '../query/matches.js';
 import type { Steps } from '../store/pace.js';
 import { type Answer, writeName } from '../syntax/replies.js';
 import type { AggregatePlan, Column } from './parser.js';
 import type { Row } from './stages.js';
 import { asText, type Value } from './values.js';
 
-type Reader = (document: number, key: string, distance: number | undefined) => Value;
+type Reader = (document: number, distance: number | undefined) => Value;
 
 /** Numbers come from the index; other fields from the key, which must be open. */
 function readerOf(index: SearchIndex, { source }: Column): Reader {
   if (source === null) return () => undefined;
-  if (source === 'key') return (_, key) => key;
-  if (source === 'score') return (_, _key, distance) => distance;
+  if (source === 'key') return (document) => index.documents.keyOf(document);
+  if (source === 'score') return (_, distance) => distance;
   if (source.type !== 'NUMERIC') return () => index.source.value(source.identifier);
   const { numbers } = index.field<NumericFieldIndex>(source.alias);
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
 }
 
 /** One row for each match: by distance, or in the order of the documents' numbers. */
-export function loadRows(scope: Scope, { columns, loadsAll, query }: AggregatePlan): Steps<Row[]> {
-  const { index } = scope;
+export function loadRows(scope: Scope, plan: AggregatePlan): Steps<Row[]> {
+  return withMatches(scope, plan.query, (matches) => rowsOf(scope.index, plan, matches));
+}
+
+function* rowsOf(
+  index: SearchIndex,
+  { columns, loadsAll }: AggregatePlan,
+  matches: Matches,
+): Steps<Row[]> {
   const readers = columns.map((column) => readerOf(index, column));
   const readsKeys =
     loadsAll ||
     columns.some(({ source }) => typeof source === 'object' && source && source.type !== 'NUMERIC');
-  return withMatches(scope, query, function* (matches) {
-    const rows: Row[] = [];
-    yield* matches.visit((document, distance) => {
-      if (readsKeys && !index.open(document)) return true;
-      const key = index.documents.keyOf(document);
-      const values = readers.map((read) => read(document, key, distance));
-      rows.push({
-        key,
-        distance,
-        values,
-        fields: loadsAll ? index.source.everything() : undefined,
-      });
-      return true;
+  const rows: Row[] = [];
+  yield* matches.visit((document, distance) => {
+    if (readsKeys && !index.open(document)) return true;
+    rows.push({
+      key: distance === undefined ? '' : index.documents.keyOf(document),
+      distance,
+      values: readers.map((read) => read(document, distance)),
+      fields: loadsAll ? index.source.everything() : undefined,
     });
-    return rows;
+    return true;
   });
+  return rows;
 }
 
 export function* rowsReply(

@@ -7,9 +7,8 @@ import { compare, isTrue, type Value } from './values.js';
 
 /** Plain data. */
 export interface Row {
-  /** That of the document; empty for a group. */
+  /** With KNN: the document's key and distance, by which the rows of shards are merged. */
   readonly key: string;
-  /** With KNN. */
   readonly distance: number | undefined;
   /** By column. */
   readonly values: Value[];

@@ -113,7 +113,7 @@ export class Registry {
     const indexes = this.catalogs.get(database)?.indexes;
     if (indexes === undefined || indexes.size === 0) return;
     const key = toLatin1(bytes, 0, bytes.length);
-    for (const index of indexes.values()) if (index.covers(key)) index.update(key, bytes);
+    for (const index of indexes.values()) if (index.covers(key)) index.update(key);
   }
 
   swap(one: Database, other: Database): void {

@@ -7,10 +7,11 @@
 import { expiredBefore } from '../../../datatypes/clock.js';
 import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
 import { NEVER } from '../../../datatypes/store/entry.js';
-import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
 import { Documents } from '../store/documents.js';
+import { Scratch } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
 import type { Steps } from '../store/pace.js';
 import { failure } from '../syntax/words.js';
@@ -44,6 +45,8 @@ interface Backfill {
   readonly pending: string[];
 }
 
+const newBackfill = (): Backfill => ({ cursor: 0, scanned: 0, pending: [] });
+
 export class SearchIndex {
   readonly schema: Schema;
   readonly keyspace: Keyspace;
@@ -58,11 +61,14 @@ export class SearchIndex {
   /** How often a value did not fit its field. */
   failures = 0;
   private isClosed = false;
+  private readonly scratch = new Scratch();
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
   /** Keys that could not be indexed for lack of memory. No query is answered until they are. */
   private readonly stale = new Set<string>();
+  /** The latest expire time of what was left out while its key still existed. */
+  private lapsedAtMs = -Infinity;
   private backfill: Backfill | null;
 
   constructor(schema: Schema, database: Database, source: Source, needsBackfill: boolean) {
@@ -75,7 +81,7 @@ export class SearchIndex {
     this.source = source;
     this.fields = new Map(schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]));
     this.deadlines = new NumberIndex(keyspace.arena);
-    this.backfill = needsBackfill ? { cursor: 0, scanned: 0, pending: [] } : null;
+    this.backfill = needsBackfill ? newBackfill() : null;
   }
 
   private newFieldIndex(field: Field): FieldIndex {
@@ -97,15 +103,14 @@ export class SearchIndex {
 
   /** Turns `source` to the key of a document. False if the key is gone. */
   open(document: number): boolean {
-    const key = this.documents.keyBytes(document);
-    const entry = this.database.entryOf(key, 0, key.length);
+    const entry = this.documents.entryIn(this.database, document);
     return entry !== NONE && this.source.open(entry);
   }
 
   /** Makes the index agree with a key that it covers. */
-  update(key: string, bytes = latin1(key)): void {
+  update(key: string): void {
     try {
-      this.indexKey(key, bytes);
+      this.indexKey(key);
     } catch (error) {
       this.stale.add(key);
       throw error;
@@ -113,10 +118,11 @@ export class SearchIndex {
     if (this.stale.size > 0) this.stale.delete(key);
   }
 
-  private indexKey(key: string, bytes: Uint8Array): void {
+  private indexKey(key: string): void {
     const { database, documents, source } = this;
-    const entry = database.entryOf(bytes, 0, bytes.length);
+    const entry = database.entryOf(this.scratch.of(key), 0, key.length);
     const known = documents.find(key);
+    if (entry !== NONE) this.noteLapse(entry, known);
     if (entry === NONE || database.isExpired(entry) || !source.open(entry)) {
       if (known >= 0) this.remove(known);
       return;
@@ -127,6 +133,15 @@ export class SearchIndex {
     const atMs = this.keyspace.entries.expireAtMs(entry);
     const deadline = Math.min(source.expireAtMs, atMs === NEVER ? Infinity : atMs);
     this.deadlines.set(document, deadline === Infinity ? NaN : deadline);
+  }
+
+  /** What has expired, but is not deleted yet, is back if the clock is set back. */
+  private noteLapse(entry: Ref, document: number): void {
+    const { clock, entries } = this.keyspace;
+    const atMs = this.database.hasExpired(entry)
+      ? entries.expireAtMs(entry)
+      : this.deadlines.get(document);
+    if (atMs > this.lapsedAtMs && atMs < expiredBefore(clock)) this.lapsedAtMs = atMs;
   }
 
   private remove(document: number): void {
@@ -180,6 +195,10 @@ export class SearchIndex {
 
   /** Finishes the backfill, indexes the stale keys, and takes out what has expired. */
   *catchUp(): Steps {
+    if (expiredBefore(this.keyspace.clock) <= this.lapsedAtMs) {
+      this.lapsedAtMs = -Infinity;
+      this.backfill = newBackfill();
+    }
     for (; !this.isReady; yield) this.backfillStep();
     for (const key of this.stale) {
       this.update(key);

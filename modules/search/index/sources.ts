@@ -1,7 +1,7 @@
 /** Reads the fields of documents from their keys: hashes, or values of the JSON module. */
 import type { HashValue } from '../../../datatypes/hash/value.js';
 import { NEVER, Type, type ValueView } from '../../../datatypes/store/entry.js';
-import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { JSON_TYPE } from '../../json/format.js';
 import { Selection } from '../../json/path/walker.js';
 import { Children } from '../../json/tree/children.js';
@@ -11,6 +11,7 @@ import { contentsOf } from '../../json/tree/strings.js';
 import { JsonWriter } from '../../json/tree/writer.js';
 import { type Workspace, workspaceOf } from '../../json/workspace.js';
 import type { Keyspace, Ref } from '../../module.js';
+import { Scratch } from '../store/names.js';
 import { parseNumber } from '../syntax/numbers.js';
 import { trimBlanks } from '../syntax/words.js';
 
@@ -31,13 +32,12 @@ export interface Source {
 }
 
 const textOf = ({ bytes, start, end }: ValueView) => toLatin1(bytes, start, end);
-const MAX_CACHED_NAMES = 256;
 
 export class HashSource implements Source {
   expireAtMs = Infinity;
   private readonly keyspace: Keyspace;
   private readonly hash: HashValue;
-  private readonly names = new Map<string, Uint8Array>();
+  private readonly scratch = new Scratch();
 
   constructor(keyspace: Keyspace, hash: HashValue) {
     this.keyspace = keyspace;
@@ -52,14 +52,8 @@ export class HashSource implements Source {
   }
 
   private find(identifier: string): ValueView | undefined {
-    const { hash, names } = this;
-    let name = names.get(identifier);
-    if (name === undefined) {
-      name = latin1(identifier);
-      if (names.size === MAX_CACHED_NAMES) names.clear();
-      if (name.length <= MAX_CACHED_NAMES) names.set(identifier, name);
-    }
-    if (!hash.find(name, 0, name.length)) return undefined;
+    const { hash } = this;
+    if (!hash.find(this.scratch.of(identifier), 0, identifier.length)) return undefined;
     const atMs = Number(hash.foundExpireTime);
     if (atMs !== NEVER) this.expireAtMs = Math.min(this.expireAtMs, atMs);
     return hash.value;

@@ -36,19 +36,24 @@ export function withMatches<Result>(
   query: Query,
   use: (matches: Matches) => Steps<Result>,
 ): Steps<Result> {
+  return scope.index.whileOpen(watched(scope, query, use));
+}
+
+function* watched<Result>(
+  scope: Scope,
+  query: Query,
+  use: (matches: Matches) => Steps<Result>,
+): Steps<Result> {
   const { index } = scope;
-  function* steps(): Steps<Result> {
-    yield* index.catchUp();
-    const matches = new Matches(scope, query);
-    index.watchers.add(matches.changed);
-    try {
-      yield* matches.find();
-      return yield* use(matches);
-    } finally {
-      index.watchers.delete(matches.changed);
-    }
+  yield* index.catchUp();
+  const matches = new Matches(scope, query);
+  index.watchers.add(matches.changed);
+  try {
+    yield* matches.find();
+    return yield* use(matches);
+  } finally {
+    index.watchers.delete(matches.changed);
   }
-  return index.whileOpen(steps());
 }
 
 export class Matches {

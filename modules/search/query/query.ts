@@ -31,9 +31,8 @@ export interface Query {
   readonly filter: Filter;
   readonly knn: Knn | null;
   readonly timeoutMs: number;
-  /** For clusters: SOMESHARDS, CONSISTENT and LOCALONLY. */
+  /** For clusters: SOMESHARDS and LOCALONLY. */
   readonly allowsSomeShards: boolean;
-  readonly isConsistent: boolean;
   readonly isLocalOnly: boolean;
 }
 
@@ -53,7 +52,6 @@ export class QueryOptions {
     isVerbatim: false,
     isInOrder: false,
     allowsSomeShards: false,
-    isConsistent: false,
     isLocalOnly: false,
   };
 
@@ -76,8 +74,8 @@ export class QueryOptions {
     else if (keyword === 'VERBATIM') flags.isVerbatim = true;
     else if (keyword === 'LOCALONLY') flags.isLocalOnly = true;
     else if (/^(ALL|SOME)SHARDS$/.test(keyword)) flags.allowsSomeShards = keyword === 'SOMESHARDS';
-    else if (/^(IN)?CONSISTENT$/.test(keyword)) flags.isConsistent = keyword === 'CONSISTENT';
-    else throw unexpected(word);
+    // Shards always check that they have the same index.
+    else if (!/^(IN)?CONSISTENT$/.test(keyword)) throw unexpected(word);
   }
 
   private readParameters(words: Words): void {
@@ -110,9 +108,9 @@ export class QueryOptions {
     if (this.dialect < 2 || this.dialect > 4) {
       throw failure('DIALECT requires a non negative integer >=2 and <= 4');
     }
-    const { allowsSomeShards, isConsistent, isLocalOnly } = flags;
+    const { allowsSomeShards, isLocalOnly } = flags;
     const timeoutMs = this.timeoutMs || settings['default-timeout-ms'];
-    return { filter, knn, timeoutMs, allowsSomeShards, isConsistent, isLocalOnly };
+    return { filter, knn, timeoutMs, allowsSomeShards, isLocalOnly };
   }
 
   /** @throws {Refusal} When the filter of a query string is invalid with the options so far. */

@@ -132,20 +132,21 @@ interface Candidate extends Ranked {
 
 /** Without SORTBY and KNN, hits are in the order of their documents' numbers. */
 export function runSearch(scope: Scope, plan: SearchPlan): Steps<SearchResult> {
-  const { index } = scope;
-  return withMatches(scope, plan.query, function* (matches) {
-    const total = matches.count;
-    const hits: Hit[] = [];
-    const load = hitLoader(index, plan);
-    for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
-      const { distance, document, key } = candidate;
-      const isThere =
-        matches.stillMatches(document, distance) && index.documents.keyOf(document) === key;
-      if (isThere && index.open(document)) hits.push(load(candidate));
-      if (matches.pace.isDue(Cost.document)) yield;
-    }
-    return { total, hits };
-  });
+  return withMatches(scope, plan.query, (matches) => loadHits(scope.index, plan, matches));
+}
+
+function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): Steps<SearchResult> {
+  const total = matches.count;
+  const hits: Hit[] = [];
+  const load = hitLoader(index, plan);
+  for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
+    const { distance, document, key } = candidate;
+    const isThere =
+      matches.stillMatches(document, distance) && index.documents.keyOf(document) === key;
+    if (isThere && index.open(document)) hits.push(load(candidate));
+    if (matches.pace.isDue(Cost.document)) yield;
+  }
+  return { total, hits };
 }
 
 /** The matches within LIMIT. */

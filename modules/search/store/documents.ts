@@ -2,11 +2,11 @@
  * The documents of an index: each key has a small number, by which all other structures know it. A key keeps its number
  * while it is in the index, and the next new key gets the number of one that has left.
  */
-import type { Arena, Keyspace } from '../../module.js';
+import type { Arena, Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
 import { Column } from './column.js';
 import { DocumentSet } from './document-set.js';
-import { dataAt, NameTable, nameBytes, nameOf, wordsOf } from './names.js';
+import { dataAt, entryNamed, NameTable, nameBytes, nameOf, wordsOf } from './names.js';
 import type { Pace, Steps } from './pace.js';
 
 export class Documents {
@@ -46,6 +46,11 @@ export class Documents {
   /** Valid until the document is removed. */
   keyBytes(document: number): Uint8Array {
     return nameBytes(this.arena, this.keys.get(document));
+  }
+
+  /** The entry of a document's key, or NONE. */
+  entryIn(database: Database, document: number): Ref {
+    return entryNamed(database, this.keys.get(document));
   }
 
   add(key: string): number {

@@ -2,8 +2,9 @@
 import { Dict } from '../../../datatypes/store/dict.js';
 import { nameLayout } from '../../../datatypes/store/records/named-block.js';
 import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
+import { fewBytes, scratchBytes } from '../../../protocol/bytes/byte-views.js';
 import { toLatin1, writeLatin1 } from '../../../protocol/bytes/bytes.js';
-import type { Arena, Keyspace, Ref } from '../../module.js';
+import type { Arena, Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
 import type { Steps } from './pace.js';
 
@@ -45,6 +46,17 @@ export function nameBytes(arena: Arena, block: Ref): Uint8Array {
   return (arena.bytes[block >>> 16] as Uint8Array).subarray(start, start + lengthOf(arena, block));
 }
 
+/** The entry whose key is the name, or NONE. */
+export function entryNamed(database: Database, block: Ref): Ref {
+  const { arena } = database.keyspace;
+  const start = startOf(block);
+  return database.entryOf(
+    arena.bytes[block >>> 16] as Uint8Array,
+    start,
+    start + lengthOf(arena, block),
+  );
+}
+
 export function newName(arena: Arena, name: string): Ref {
   const block = arena.allocate(LAYOUT.keyOffset + name.length);
   const words = wordsOf(arena, block);
@@ -54,11 +66,23 @@ export function newName(arena: Arena, name: string): Ref {
   return block;
 }
 
+/** Gives names as bytes with a view. Other arrays would cost a view each, and slow the tables' code for all callers. */
+export class Scratch {
+  private readonly bytes = scratchBytes(SCRATCH_BYTES);
+
+  /** Bytes that begin with the name, valid until the next call. */
+  of(name: string): Uint8Array {
+    const bytes = name.length <= SCRATCH_BYTES ? this.bytes : fewBytes(name.length);
+    writeLatin1(name, bytes, 0);
+    return bytes;
+  }
+}
+
 /** Named blocks by the hash of their names. It owns them. */
 export class NameTable {
   private readonly arena: Arena;
   private readonly dict: Dict;
-  private readonly scratch = new Uint8Array(SCRATCH_BYTES);
+  private readonly scratch = new Scratch();
 
   constructor({ arena, hash }: Keyspace) {
     this.arena = arena;
@@ -70,9 +94,7 @@ export class NameTable {
   }
 
   find(name: string): Ref {
-    const bytes = name.length <= SCRATCH_BYTES ? this.scratch : new Uint8Array(name.length);
-    writeLatin1(name, bytes, 0);
-    return this.dict.findKey(bytes, 0, name.length);
+    return this.dict.findKey(this.scratch.of(name), 0, name.length);
   }
 
   /** Adds a block with a name that is not in the table. */

@@ -2,7 +2,12 @@
 
 const UNITS_PER_STEP = 8192;
 
-/** Work that yields between short steps. Keys may change meanwhile, so it must not keep places in the arena. */
+/**
+ * Work that yields between short steps. Keys may change meanwhile, so it must not keep places in the arena.
+ *
+ * On the path of a query, generators are methods or at the top of a file: V8 makes a prototype and a hidden class for
+ * each closure of a nested one.
+ */
 export type Steps<Result = void> = Generator<void, Result>;
 
 /** Units of common operations. */

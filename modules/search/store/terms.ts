@@ -151,12 +151,8 @@ export class Terms {
     try {
       if (names !== null) list = this.addList(document, field, names, terms);
     } finally {
-      const kept = new Set(list === NONE || old === NONE ? [] : terms);
-      const dropped = list === NONE ? [...oldTerms, ...terms] : oldTerms;
-      for (const term of dropped) {
-        if (term !== NONE && !kept.has(term)) this.removePosting(term, document, field);
-        kept.add(term);
-      }
+      if (list === NONE) this.removePostings([...oldTerms, ...terms], [], document, field);
+      else if (old !== NONE) this.removePostings(oldTerms, terms, document, field);
       this.count(field, old, -1);
       this.count(field, list, 1);
       if (old !== NONE) this.arena.release(old);
@@ -166,9 +162,10 @@ export class Terms {
 
   /** @param terms - Those of `names`; NONE for a new one, which is then filled in. */
   private addList(document: number, field: number, names: readonly string[], terms: Ref[]): Ref {
-    for (const [i, name] of names.entries()) {
+    for (let i = 0; i < names.length; i++) {
+      const name = names[i] as string;
       terms[i] ||= this.byName.find(name) || this.addTerm(name);
-      this.postings.of(terms[i]).add(document, field);
+      this.postings.of(terms[i] as Ref).add(document, field);
     }
     (this.lists[field] as Column).reserve(document);
     const list = this.arena.allocate(4 * (2 + terms.length));
@@ -199,10 +196,20 @@ export class Terms {
     return term;
   }
 
-  private removePosting(term: Ref, document: number, field: number): void {
-    const postings = this.postings.of(term);
-    postings.remove(document, field);
-    if (postings.size === 0) this.removeTerm(term);
+  private removePostings(
+    terms: Iterable<Ref>,
+    kept: readonly Ref[],
+    document: number,
+    field: number,
+  ): void {
+    const passed = new Set(kept).add(NONE);
+    for (const term of terms) {
+      if (passed.has(term)) continue;
+      passed.add(term);
+      const postings = this.postings.of(term);
+      postings.remove(document, field);
+      if (postings.size === 0) this.removeTerm(term);
+    }
   }
 
   private removeTerm(term: Ref): void {
