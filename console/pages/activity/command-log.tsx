@@ -58,9 +58,7 @@ export function CommandLog({ node }: { node: Node }) {
                 <Table label={title} columns={['Time', column, 'Command', '~Client']}>
                   {entries.map(listOf).map(([id, seconds, amount, words, address, name]) => (
                     <tr key={id}>
-                      <td class="muted date">
-                        {new Date(Number(seconds) * 1000).toLocaleString('sv')}
-                      </td>
+                      <TimeCell seconds={Number(seconds)} />
                       <td class="number">{format(Number(amount))}</td>
                       <td class="code wide">{briefCommandText(stringsOf(words))}</td>
                       <td class="muted minor">{textOf(`${name || address}`)}</td>
@@ -72,5 +70,16 @@ export function CommandLog({ node }: { node: Node }) {
           );
         })}
     </>
+  );
+}
+
+function TimeCell({ seconds }: { seconds: number }) {
+  // Swedish has the order of ISO 8601.
+  const [day, time] = new Date(seconds * 1000).toLocaleString('sv').split(' ');
+  return (
+    <td class="muted">
+      <span class="minor">{day} </span>
+      {time}
+    </td>
   );
 }
