@@ -92,6 +92,17 @@ export class InternalClient extends ProcessTransport {
     }
   }
 
+  /** Like `runAll`, unchecked, and without effect on the idle time or frequency of keys. For reading. */
+  peek(args: readonly RequestArgument[]): ReplyValue {
+    const { options } = this.client;
+    options.noTouch = true;
+    try {
+      return this.unchecked(() => this.runAll(args));
+    } finally {
+      options.noTouch = false;
+    }
+  }
+
   /** Like `run`, for a reply that is text. */
   text(...args: readonly RequestArgument[]): string {
     const value = this.runAll(args);

@@ -516,8 +516,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** @param node - Its name among several servers. @internal */
   reported(node: string): Reported {
     const { engine } = this;
-    const run: Reported['run'] = (db, words) =>
-      this.inDatabase(db, (client) => client.unchecked(() => client.runAll(words)));
+    const run: Reported['run'] = (db, words) => this.inDatabase(db, (client) => client.peek(words));
     return {
       node,
       engine,

@@ -156,6 +156,16 @@ t.test('data that only looks like a password stays', async (t) => {
   t.notMatch(lines, 'redacted');
 });
 
+t.test(
+  'a report leaves idle times alone, so that a test evicts the same keys with it',
+  async (t) => {
+    const { call, clock, server } = await startServer(t, { data: { k: 'v' } });
+    await clock.advance(50_000);
+    reportOf(t, server);
+    t.equal(await call('OBJECT', 'IDLETIME', 'k'), 50);
+  },
+);
+
 t.test('a report has limits, and says what it lacks', async (t) => {
   const { call, server } = await startServer(t, { recordCommands: true });
   for (let i = 0; i < 10_050; i++) await call('SET', `k${i}`, 'v'.repeat(i < 200 ? 60_000 : 1));
