@@ -282,3 +282,11 @@ t.test('the priority of a replica is extension 9, of 16 bytes', async (t) => {
   t.equal(bytes.toString('hex'), '00000010000900000102030400000000');
   t.same(readExtensions(bytes, 0, 1), extensions);
 });
+
+t.test('the denied vote of Valkey 9.2, type 11, is passed over without a warning', async (t) => {
+  const vote = RECORDED_PACKETS.find(({ type }) => type === 6);
+  const denial = Buffer.concat([vote.bytes, Buffer.alloc(16, 1)]);
+  denial.writeUInt32BE(denial.length, 4);
+  denial.writeUInt16BE(11, 12);
+  t.same([reader.read(denial), reader.refusal, reader.hasInvalidId], [null, '', false]);
+});
