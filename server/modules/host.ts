@@ -11,6 +11,7 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Acknowledgements } from '../execution/acknowledgements.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
+import type { GarbageCollection } from '../keyspace/garbage-collection.js';
 import { UserCaller } from './caller.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
@@ -19,6 +20,7 @@ import { ModuleWriter } from './writer.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
+  readonly garbage: GarbageCollection;
   readonly pause: Pause;
   readonly acknowledgements: Acknowledgements;
 }
@@ -50,7 +52,7 @@ export class Host implements ModuleHost<unknown> {
     this.name = name;
     this.args = args;
     this.keyspace = context.keyspace;
-    this.scheduler = new Scheduler(context, name);
+    this.scheduler = new Scheduler(context, name, parts.garbage);
     this.writer = new ModuleWriter(context, parts.pause);
     this.cluster =
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);

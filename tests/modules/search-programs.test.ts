@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Authority, identityOf, noOpenssl } from '../helpers/certificates.js';
 import { addReplica, formCluster, startClusterNode } from '../helpers/cluster-nodes.js';
-import { freePorts } from '../helpers/ports.js';
+import { freePort, freePorts } from '../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../helpers/program.js';
 import { findReference } from '../helpers/reference.js';
 import { connectSecure } from '../helpers/tls-server.js';
 import { untilReply } from '../helpers/until.js';
+import { connect } from '../helpers/wire.js';
 
 const CREATE = 'FT.CREATE i SCHEMA n NUMERIC';
 const COUNT = 'FT.SEARCH i * LIMIT 0 0';
@@ -77,6 +78,22 @@ t.test('nodes that join later get the indexes, and keep no dropped one', async (
   const again = await start({ dir });
   t.equal(await again.ask('DBSIZE'), ':1\r\n');
   t.equal(await again.ask('FT._LIST'), '*0\r\n', 'although its RDB file has the index');
+});
+
+t.test('a query whose result does not fit the JavaScript heap is refused', async (t) => {
+  const port = await freePort();
+  const settings = ['--port', `${port}`, '--save', '', '--loadmodule', 'search'];
+  await startProgram(t, settings, '', ['--max-old-space-size=64']).says('Ready to accept');
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  const ask = async (request) => `${await wire.send(request.split(' '))}`.slice(0, 100);
+  await ask(CREATE);
+  await wire.send(['HSET', '0', 'n', '1', 'text', 'x'.repeat(100_000)]);
+  await wire.pipeline(Array.from({ length: 999 }, (_, i) => ['COPY', '0', `${i + 1}`]));
+  for (const request of ['FT.SEARCH i * LIMIT 0 1000', 'FT.AGGREGATE i * LOAD *']) {
+    t.match(await ask(request), /^-OOM .*JavaScript heap/);
+  }
+  t.match(await ask('FT.SEARCH i * LIMIT 0 50'), /^\*101\r\n:1000\r\n/);
 });
 
 t.test('a Valkey node is left in peace', { skip: !findReference() && 'no Valkey' }, async (t) => {

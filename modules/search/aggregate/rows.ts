@@ -40,12 +40,11 @@ function* rowsOf(
   const rows: Row[] = [];
   yield* matches.visit((document, distance) => {
     if (readsKeys && !index.open(document)) return true;
-    rows.push({
-      key: distance === undefined ? '' : index.documents.keyOf(document),
-      distance,
-      values: readers.map((read) => read(document, distance)),
-      fields: loadsAll ? index.source.everything() : undefined,
-    });
+    const key = distance === undefined ? '' : index.documents.keyOf(document);
+    const values = readers.map((read) => read(document, distance));
+    const fields = loadsAll ? index.source.everything() : undefined;
+    rows.push({ key, distance, values, fields });
+    matches.pace.copied(fields ?? values);
     return true;
   });
   return rows;

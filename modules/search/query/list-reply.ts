@@ -7,7 +7,6 @@ import type { Answer } from '../syntax/replies.js';
 /** So many items are written straight into the client's reply. */
 const MAX_DIRECT_ITEMS = 64;
 const FIRST_BUFFER_BYTES = 16 * 1024;
-const BYTES_PER_UNIT = 8;
 
 /** @param write - What it writes must be the same in RESP2 and RESP3. */
 export function* listReply<Item>(
@@ -25,7 +24,7 @@ export function* listReply<Item>(
   for (const item of items) {
     const before = encoded.pendingBytes;
     write(encoded, item);
-    if (pace.isDue(Cost.document + (encoded.pendingBytes - before) / BYTES_PER_UNIT)) yield;
+    if (pace.isDue(Cost.document + (encoded.pendingBytes - before) * Cost.byte)) yield;
   }
   return (reply) =>
     encoded.flush({

@@ -143,7 +143,11 @@ function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): Step
     const { distance, document, key } = candidate;
     const isThere =
       matches.stillMatches(document, distance) && index.documents.keyOf(document) === key;
-    if (isThere && index.open(document)) hits.push(load(candidate));
+    if (isThere && index.open(document)) {
+      const hit = load(candidate);
+      hits.push(hit);
+      matches.pace.copied(hit.fields);
+    }
     if (matches.pace.isDue(Cost.document)) yield;
   }
   return { total, hits };

@@ -5,16 +5,21 @@ const UNITS_PER_STEP = 8192;
 /**
  * Work that yields between short steps. Keys may change meanwhile, so it must not keep places in the arena.
  *
- * On the path of a query, generators are methods or at the top of a file: V8 makes a prototype and a hidden class for
+ * Where speed matters, generators are methods or at the top of a file: V8 makes a prototype and a hidden class for
  * each closure of a nested one.
  */
 export type Steps<Result = void> = Generator<void, Result>;
 
 /** Units of common operations. */
-export const Cost = { lookup: 32, document: 128 } as const;
+export const Cost = { byte: 1 / 8, lookup: 32, document: 128 } as const;
 
 export class Pace {
   private spent = 0;
+
+  /** Counts the copying of texts towards the next `isDue`. */
+  copied(texts: readonly unknown[]): void {
+    for (const text of texts) if (typeof text === 'string') this.spent += text.length * Cost.byte;
+  }
 
   /** Counts work that was done. Returns whether to yield now. */
   isDue(units: number): boolean {
