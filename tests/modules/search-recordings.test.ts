@@ -19,6 +19,8 @@ interface Exception {
   readonly request: RegExp;
   /** Tested against the recorded reply. */
   readonly reply?: RegExp;
+  /** The rows are the same, unless MAX or LIMIT has cut them. */
+  readonly isReordering?: boolean;
   /** How many steps differ, in each protocol. */
   readonly steps: number;
 }
@@ -42,8 +44,9 @@ const EXCEPTIONS: readonly Exception[] = [
     steps: 24,
   },
   {
-    reason: 'nil equals everything there, so rows without a value are sorted and grouped at random',
-    request: /^FT.AGGREGATE .* LOAD .* (SORTBY|GROUPBY)/,
+    reason: 'nil equals everything there, so SORTBY leaves rows in the order of its own structures',
+    request: /^FT.AGGREGATE .* LOAD .* SORTBY/,
+    isReordering: true,
     steps: 11,
   },
 ];
@@ -110,6 +113,9 @@ for (const resp of [2, 3]) {
         const exception = EXCEPTIONS.find(
           (one) => one.request.test(request.join(' ')) && (one.reply?.test(recorded) ?? true),
         );
+        if (exception?.isReordering && one[1].length < 10 && !request.includes('LIMIT')) {
+          t.same(comparable(request, got, true), comparable(request, recorded, true));
+        }
         if (exception === undefined) differences.push({ name, request, recorded, got });
         else excused.set(exception.reason, (excused.get(exception.reason) ?? 0) + 1);
       }
