@@ -1,10 +1,11 @@
 /** The engine of Lua 5.1 behind `ScriptEngine`: see engine.ts. */
+
+import { heapBytes, heapHasRoom } from '../datatypes/heap.js';
 import { compiledChunks } from './compiler/compiled-chunks.js';
 import type { ScriptEngine, ScriptHost } from './engine.js';
 import { openBase } from './library/base.js';
 import { openCoroutine } from './library/coroutine.js';
 import { failure, type LuaError, OUT_OF_MEMORY } from './machine/error.js';
-import { heapBytes, heapHasRoom } from './machine/heap.js';
 import { Machine } from './machine/machine.js';
 import { Table } from './machine/table.js';
 import { Closure, type LuaValue, type NativeFunction } from './machine/values.js';
@@ -14,8 +15,6 @@ export interface LuaEngineOptions {
   readonly host: ScriptHost;
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
-  /** Makes V8 collect garbage. */
-  readonly collectGarbage?: () => void;
 }
 
 export class LuaEngine implements ScriptEngine {
@@ -27,13 +26,9 @@ export class LuaEngine implements ScriptEngine {
   private keysNode = 0;
   private argsNode = 0;
   private readonly host: ScriptHost;
-  private readonly collectGarbage: (() => void) | undefined;
-  /** Whether garbage was collected for the running script. */
-  private hasCollected = false;
   private killedBy: LuaError | null = null;
 
-  constructor({ host, insecure, collectGarbage }: LuaEngineOptions) {
-    this.collectGarbage = collectGarbage;
+  constructor({ host, insecure }: LuaEngineOptions) {
     this.host = host;
     this.globals = this.machine.globals;
     this.machine.tick = () => this.tick();
@@ -65,7 +60,6 @@ export class LuaEngine implements ScriptEngine {
     const { main } = this.machine;
     if (this.paused) throw new Error('Cannot start a script: another one was left in the middle');
     this.killedBy = null;
-    this.hasCollected = false;
     this.result = undefined;
     this.machine.begin();
     main.push(script);
@@ -113,11 +107,7 @@ export class LuaEngine implements ScriptEngine {
     return this.host.tick();
   }
 
-  /** A script does not fail for the garbage that earlier ones have left. Collecting is slow, so each gets it once. */
   private checkMemory(bytes: number): void {
-    if (heapHasRoom(bytes)) return;
-    if (!this.hasCollected) this.collectGarbage?.();
-    this.hasCollected = true;
     if (!heapHasRoom(bytes)) throw failure(this.machine.thread, OUT_OF_MEMORY);
   }
 }

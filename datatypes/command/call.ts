@@ -2,9 +2,11 @@
  * A call: one command being run, with its arguments, its database, its reply and its effects. It is the same whether
  * the request comes from a client, a transaction, a script or an append-only file.
  */
+
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Clock } from '../clock.js';
+import type { Heap } from '../heap.js';
 import type { Database } from '../keyspace/database.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import type { Random } from '../random.js';
@@ -118,6 +120,11 @@ export abstract class Call extends RequestArguments {
 
   get clock(): Clock {
     return this.keyspace.clock;
+  }
+
+  /** Must be asked before a command gathers objects whose number grows with the data. */
+  get heap(): Heap {
+    return this.keyspace.heap;
   }
 
   get random(): Random {

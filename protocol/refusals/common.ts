@@ -31,6 +31,9 @@ export const DB_OUT_OF_RANGE = refusal('ERR', 'DB index is out of range');
 /** Valkey exits in this case. */
 export const NO_MEMORY = refusal('OOM', 'command not allowed as the system has no memory left.');
 
+/** See datatypes/heap.ts. */
+export const HEAP_FULL = refusal('OOM', 'the request does not fit in the JavaScript heap');
+
 export const OUT_OF_MEMORY = refusal('OOM', "command not allowed when used memory > 'maxmemory'.");
 export const INTERNAL_ERROR = refusal('ERR', 'internal error');
 

@@ -15,10 +15,10 @@ import {
 } from '../auxiliary/arguments.js';
 import { typeName } from '../machine/describe.js';
 import { failure, LuaError, where } from '../machine/error.js';
-import { Bytes } from '../machine/heap.js';
 import type { Machine } from '../machine/machine.js';
 import { formatNumber, parseInBase, parseNumber } from '../machine/numbers.js';
 import { checkKey, findMetamethod, metatableOf } from '../machine/operators.js';
+import { Bytes } from '../machine/sizes.js';
 import { Table } from '../machine/table.js';
 import { Thread } from '../machine/thread.js';
 import {

@@ -7,9 +7,9 @@
 
 import { argumentError, fail, register } from '../auxiliary/arguments.js';
 import { failure, LuaError } from '../machine/error.js';
-import { Bytes } from '../machine/heap.js';
 import type { Machine } from '../machine/machine.js';
 import { formatNumber } from '../machine/numbers.js';
+import { Bytes } from '../machine/sizes.js';
 import { Table } from '../machine/table.js';
 import { PENDING, Thread } from '../machine/thread.js';
 import { Closure, type NativeBody, NativeFunction } from '../machine/values.js';

@@ -14,8 +14,8 @@ import {
 } from '../auxiliary/arguments.js';
 import { readDoubleAt, readFloatAt, readLongAt, readSmallAt } from '../auxiliary/binary.js';
 import type { LuaError } from '../machine/error.js';
-import { Bytes } from '../machine/heap.js';
 import { checkKey } from '../machine/operators.js';
+import { Bytes } from '../machine/sizes.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';

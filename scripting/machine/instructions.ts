@@ -2,9 +2,9 @@
 
 import type { Instruction } from './code.js';
 import { failure } from './error.js';
-import { Bytes } from './heap.js';
 import type { Machine } from './machine.js';
 import { isFunction, toNumber } from './operators.js';
+import { Bytes } from './sizes.js';
 import { Table } from './table.js';
 import { Finish, type Frame, type Thread } from './thread.js';
 import { HOST_ROOM } from './value-stack.js';

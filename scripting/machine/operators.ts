@@ -10,9 +10,9 @@
 import { type Instruction, Op } from './code.js';
 import { operandError, typeName } from './describe.js';
 import { failure, type LuaError } from './error.js';
-import { Bytes } from './heap.js';
 import type { Machine } from './machine.js';
 import { formatNumber, parseNumber } from './numbers.js';
+import { Bytes } from './sizes.js';
 import { Table } from './table.js';
 import { Finish, type Frame, type Thread } from './thread.js';
 import { Closure, type LuaValue, NativeFunction, Userdata } from './values.js';

@@ -6,10 +6,10 @@
  * Functions that allocate may throw "not enough memory", so `frame.pc` must be saved before them.
  */
 import type { Instruction } from './code.js';
-import { Bytes } from './heap.js';
 import type { Machine } from './machine.js';
 import { formatNumber } from './numbers.js';
 import { findMetamethod, LONG_STRING } from './operators.js';
+import { Bytes } from './sizes.js';
 import { Table } from './table.js';
 import type { LuaValue } from './values.js';
 

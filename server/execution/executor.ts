@@ -6,7 +6,7 @@ import type { Command } from '../../datatypes/command/command.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { transactionRefused } from '../../protocol/refusals/commands.js';
-import { INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
+import { HEAP_FULL, INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
@@ -526,6 +526,7 @@ export class Executor implements CommandRunner {
   /** A command threw. Unless it was a `Refusal`, its partial reply is dropped, and an internal error sent instead. */
   private failed(call: ClientCall, entry: CommandEntry, error: unknown, replyStart: number): void {
     if (error instanceof Refusal) {
+      if (error === HEAP_FULL) call.reply.truncate(replyStart);
       call.reply.error(error);
       return;
     }

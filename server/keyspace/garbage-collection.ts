@@ -1,6 +1,5 @@
 /** Has V8 collect garbage: only then does the system get back shared memory that the arena released. */
-import v8 from 'node:v8';
-import vm from 'node:vm';
+import { collectGarbage } from '../../datatypes/heap.js';
 import type { ServerContext } from '../context/context.js';
 
 /** How often the arena is asked for pages that nothing needs. */
@@ -14,7 +13,6 @@ const WORTHWHILE_BYTES = 64 * 1024 * 1024;
 
 export class GarbageCollection {
   private readonly context: ServerContext;
-  private collector: (() => void) | null = null;
   /** Bytes released since the last collection. */
   private releasedBytes = 0;
 
@@ -64,22 +62,8 @@ export class GarbageCollection {
     if (this.releasedBytes >= WORTHWHILE_BYTES) this.collect();
   }
 
-  /** A full collection, which takes some milliseconds. */
   collect(): void {
     this.releasedBytes = 0;
-    this.collector ??= makeCollector();
-    this.collector();
+    collectGarbage();
   }
-}
-
-/** Only contexts that are made while `--expose-gc` is on see V8's `gc`. The flag is left as the host has set it. */
-function makeCollector(): () => void {
-  const find = (): unknown => vm.runInNewContext('globalThis.gc');
-  let collector = find();
-  if (collector === undefined) {
-    v8.setFlagsFromString('--expose-gc');
-    collector = find();
-    v8.setFlagsFromString('--no-expose-gc');
-  }
-  return typeof collector === 'function' ? () => void collector() : () => {};
 }

@@ -11,7 +11,6 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Acknowledgements } from '../execution/acknowledgements.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
-import type { GarbageCollection } from '../keyspace/garbage-collection.js';
 import { UserCaller } from './caller.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
@@ -20,7 +19,6 @@ import { ModuleWriter } from './writer.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
-  readonly garbage: GarbageCollection;
   readonly pause: Pause;
   readonly acknowledgements: Acknowledgements;
 }
@@ -52,7 +50,7 @@ export class Host implements ModuleHost<unknown> {
     this.name = name;
     this.args = args;
     this.keyspace = context.keyspace;
-    this.scheduler = new Scheduler(context, name, parts.garbage);
+    this.scheduler = new Scheduler(context, name);
     this.writer = new ModuleWriter(context, parts.pause);
     this.cluster =
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);

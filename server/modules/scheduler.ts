@@ -9,11 +9,9 @@ import type { Timer } from '../../datatypes/clock.js';
 import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import type { Pause, Steps, TimeLimit, Wait } from '../../modules/module.js';
-import { INTERNAL_ERROR } from '../../protocol/refusals/common.js';
-import { type Refusal, refusal } from '../../protocol/refusals/refusal.js';
-import { heapBytes, heapHasRoom } from '../../scripting/machine/heap.js';
+import { HEAP_FULL, INTERNAL_ERROR } from '../../protocol/refusals/common.js';
+import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ServerContext } from '../context/context.js';
-import type { GarbageCollection } from '../keyspace/garbage-collection.js';
 import { ownRefusal } from './declaration.js';
 
 /** Other clients wait at most about this long for a module's work in steps. */
@@ -24,8 +22,8 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The servers of a test share a thread. If one has held it for long, what it has sent arrives within so many iterations. */
 const GRACE_ITERATIONS = 32;
 
-const STEPS_PER_HEAP_CHECK = 4;
-const HEAP_FULL = refusal('OOM', 'the result does not fit in the JavaScript heap');
+/** A step may gather about this much of the data on the heap without reserving it. */
+const STEP_BYTES = 128 * 1024;
 
 /** Whoever waits for work. */
 export interface Waiter<Result> {
@@ -77,14 +75,11 @@ export class Scheduler {
   private readonly tasks = new Set<Task>();
   /** Tasks that do not sleep. */
   private readonly ready = new Denque<Task>();
-  private readonly garbage: GarbageCollection;
   private isDue = false;
-  private stepCount = 0;
 
   /** @param name - Of the module. */
-  constructor(context: ServerContext, name: string, garbage: GarbageCollection) {
+  constructor(context: ServerContext, name: string) {
     this.context = context;
-    this.garbage = garbage;
     this.name = name;
   }
 
@@ -103,9 +98,9 @@ export class Scheduler {
 
   /** Runs steps for `ms`, or until they end or want to sleep. @throws What they throw. */
   slice<Result>(steps: Steps<Result>, ms = SLICE_MS): IteratorResult<Pause, Result> {
-    const { clock } = this.context;
+    const { clock, keyspace } = this.context;
     for (const untilMs = clock.elapsedMs() + ms; ; ) {
-      const step = this.isHeapFull() ? steps.throw(HEAP_FULL) : steps.next();
+      const step = keyspace.heap.mayReserve(STEP_BYTES) ? steps.next() : steps.throw(HEAP_FULL);
       if (step.done || step.value !== undefined || clock.elapsedMs() >= untilMs) return step;
     }
   }
@@ -123,14 +118,6 @@ export class Scheduler {
   /** Gives up all tasks. Their waiters hear nothing. */
   close(): void {
     for (const task of this.tasks) this.remove(task);
-  }
-
-  /** Work may gather more of the data than the heap can hold, which would end the process. */
-  private isHeapFull(): boolean {
-    if (++this.stepCount % STEPS_PER_HEAP_CHECK !== 0 || heapHasRoom(0)) return false;
-    this.garbage.collect();
-    // With less room than this, the next collection would come a few steps later.
-    return !heapHasRoom(heapBytes() / 8);
   }
 
   private pause(task: Task, wait: Wait | undefined): void {

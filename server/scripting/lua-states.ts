@@ -38,12 +38,11 @@ export interface LuaStateParts {
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
   readonly elapsedMs: () => number;
-  readonly collectGarbage: () => void;
 }
 
 function openEngine(parts: LuaStateParts, isEval: boolean, host: ScriptHost): LuaEngine {
-  const { api, insecure, random, collectGarbage } = parts;
-  const engine = new LuaEngine({ host, insecure, collectGarbage });
+  const { api, insecure, random } = parts;
+  const engine = new LuaEngine({ host, insecure });
   const { machine } = engine;
   machine.errorObject = (value) => (typeof value === 'string' ? errorTable(`ERR ${value}`) : value);
   openLibraries(machine, { random, cpuSeconds: () => process.cpuUsage().user / 1e6 });

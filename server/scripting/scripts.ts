@@ -83,7 +83,6 @@ export interface ScriptsParts extends ScriptLimitsParts {
   readonly unitTime: UnitTime;
   readonly maxmemory: Maxmemory;
   readonly expiryPolicy: ExpiryPolicy;
-  readonly garbage: { collect(): void };
   readonly loading: Loading;
   readonly commandLog: CommandLog;
   readonly makeCall: CallMaker;
@@ -302,7 +301,6 @@ export class Scripts implements ScriptHost {
       random: this.random,
       insecure: config.values.luaEnableInsecureApi,
       elapsedMs: () => clock.elapsedMs(),
-      collectGarbage: () => this.parts.garbage.collect(),
     };
   }
 

@@ -8,8 +8,8 @@
 import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
 import { TextBuilder } from '../../auxiliary/text-builder.js';
 import type { LuaError } from '../../machine/error.js';
-import { Bytes } from '../../machine/heap.js';
 import { readDouble } from '../../machine/numbers.js';
+import { Bytes } from '../../machine/sizes.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import type { LuaValue } from '../../machine/values.js';

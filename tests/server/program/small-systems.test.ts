@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
-import { oldGenerationBytes } from '../../../scripting/machine/heap.js';
+import { oldGenerationBytes } from '../../../datatypes/heap.js';
 import { endWithParent } from '../../helpers/end-with-parent.js';
 import { freePort } from '../../helpers/ports.js';
 import { programCommand, startProgram, temporaryFolder } from '../../helpers/program.js';
