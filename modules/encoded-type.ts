@@ -6,6 +6,8 @@ import type { Call } from '../datatypes/command/call.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { Collection } from '../datatypes/store/collection.js';
 import type { ValueType } from '../persistence/values/module.js';
+import { isBytes } from '../protocol/checks.js';
+import { Misuse, withoutPromise } from '../protocol/misuse.js';
 import { addValue, NONE, readValue, typeCode } from './values.js';
 
 export interface EncodedTypeOptions<T> {
@@ -77,10 +79,12 @@ class EncodedValue extends Collection {
 /** Declares a type whose values are decoded for each read and encoded for each write, so they should be small. */
 export function encodedType<T>(options: EncodedTypeOptions<T>): EncodedType<T> {
   const { name, version = 0 } = options;
-  const decode = (bytes: Uint8Array, from: number) => options.decode(Buffer.from(bytes), from);
+  const decode = (bytes: Uint8Array, from: number) =>
+    withoutPromise(`decode of ${name}`, options.decode(Buffer.from(bytes), from));
   const store = (keyspace: Keyspace, value: T) => {
-    const encoded = options.encode(value);
+    const encoded = withoutPromise(`encode of ${name}`, options.encode(value));
     const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;
+    if (!isBytes(bytes)) throw new Misuse(`encode of ${name} must return text or bytes`);
     return new EncodedValue(keyspace).fill(bytes);
   };
   const type: ValueType<EncodedValue> = {

@@ -1,5 +1,5 @@
 /**
- * The interface of modules, which the package exports as `valkey-ts/module`. docs/modules.md explains it.
+ * The interface of modules, which the package exports as `valkey-ts/module`. docs/writing-modules.md explains it.
  *
  * A module may bring its own copy of this file, as the built-in ones do. So the server recognizes what a module throws
  * by its shape, never by its class, and nothing here keeps state.
@@ -10,6 +10,8 @@ import type { HashValue } from '../datatypes/hash/value.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
+import type { Answer } from '../protocol/answer.js';
+import type { NoPromise } from '../protocol/misuse.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import type { CommandSpec } from '../protocol/spec.js';
 import type { ModuleCluster, ModulePeer } from './peers.js';
@@ -29,6 +31,7 @@ export type {
   ModuleDigest,
   ValueType,
 } from '../persistence/values/module.js';
+export type { Answer } from '../protocol/answer.js';
 export { refusal } from '../protocol/refusals/refusal.js';
 export type { ReplyWriter } from '../protocol/reply.js';
 export { key } from '../protocol/spec.js';
@@ -86,8 +89,11 @@ export interface ModuleCommandSpec
 
 export interface ModuleCommand<Settings = ModuleSettings, State = ModuleState> {
   readonly spec: ModuleCommandSpec;
-  /** Writes exactly one reply, or throws a `refusal` before it has changed anything. */
-  run(call: Call, host: ModuleHost<Settings>, state: State): void;
+  /**
+   * Returns its reply as an `Answer`, writes it to `call.reply`, or throws a `refusal` before it has changed anything.
+   * It is synchronous, and `call` ends with it.
+   */
+  run(call: Call, host: ModuleHost<Settings>, state: State): NoPromise;
   readonly extras?: CommandExtras;
   /** Makes it a container, which never runs itself. Their names are `CONTAINER|SUBCOMMAND`. */
   readonly subcommands?: readonly ModuleCommand<Settings, State>[];
@@ -109,9 +115,13 @@ export interface ModuleHost<Settings = ModuleSettings> {
    * keep `call` or anything in the arena. In a transaction or script it runs at once. Its `finally` blocks also run if
    * the client goes, the time is over or the server closes.
    *
-   * @param steps - Returns the function that writes the reply.
+   * @param steps - Returns the reply, or a function that writes it.
    */
-  replyInSteps(call: Call, steps: Steps<(reply: ReplyWriter) => void>, limit?: TimeLimit): void;
+  replyInSteps(
+    call: Call,
+    steps: Steps<Answer | ((reply: ReplyWriter) => NoPromise)>,
+    limit?: TimeLimit,
+  ): void;
   /** Calls `keyChanged` now for what the running transaction or script has changed so far. */
   reportKeyChanges(): void;
   /** One of the server's own: a module's copy of the class would register its copy of the hash table's. @internal */
@@ -134,18 +144,18 @@ export interface ModuleState {
    * Called once for each key that was changed, created or deleted, when the command, transaction or script has ended.
    * Expiry and eviction count; loading a file does not, except with DEBUG RELOAD NOFLUSH. It must not change keys.
    */
-  keyChanged?(database: Database, key: Uint8Array): void;
+  keyChanged?(database: Database, key: Uint8Array): NoPromise;
   /** All keys of these databases are about to be deleted. */
-  flushed?(databases: readonly Database[]): void;
+  flushed?(databases: readonly Database[]): NoPromise;
   /** SWAPDB has exchanged the keys of two databases. */
-  swapped?(one: Database, other: Database): void;
+  swapped?(one: Database, other: Database): NoPromise;
   readonly aux?: AuxiliaryData;
   /** Background work of at most `budgetMs`, `hz` times a second. Returns false to be called again sooner. */
   slice?(budgetMs: number): boolean;
   /** Makes the module known to other nodes, and answers them. @internal */
   readonly peer?: ModulePeer;
   /** The module is unloaded, or the server closes. Must free the blocks that belong to no key. */
-  close?(): void;
+  close?(): NoPromise;
 }
 
 /** Declares a module. Its type arguments give the commands the types of settings and state. */

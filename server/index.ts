@@ -33,6 +33,7 @@ export type { Clock, Timer } from '../datatypes/clock.js';
 export { ManualClock } from '../datatypes/clock.js';
 export type { SlotRange } from '../datatypes/store/slots/slots.js';
 export { type TimerGlobals, TimersClock } from '../datatypes/timers-clock.js';
+export type { Answer } from '../protocol/answer.js';
 export { ReplyError, type ReplyValue } from '../protocol/reply-decoder.js';
 export type { StartedCluster } from './in-process/cluster/start.js';
 export { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
@@ -79,7 +80,6 @@ export {
   type StreamState,
   stream,
 } from './in-process/plain-values.js';
-export type { Answer } from './in-process/reply-value.js';
 export type { ReportOptions } from './in-process/report/report.js';
 export type { ResetOptions } from './in-process/reset.js';
 export { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';

@@ -5,6 +5,7 @@ import type { Collection, CollectionClass } from '../../datatypes/store/collecti
 import { Encoding, FIRST_MODULE_TYPE, type Type } from '../../datatypes/store/entry.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
+import type { NoPromise } from '../../protocol/misuse.js';
 import { isError } from '../../protocol/thrown.js';
 import { finishDump } from '../rdb/dump-payload.js';
 import {
@@ -42,7 +43,7 @@ export interface ValueType<Value extends Collection = Collection> {
    */
   rewrite?(value: Value, key: Uint8Array, out: AofRequests): Generator<void, void>;
   /** For DEBUG DIGEST. Default: what `save` writes. */
-  digest?(value: Value, into: ModuleDigest): void;
+  digest?(value: Value, into: ModuleDigest): NoPromise;
   /** The duplicate for a snapshot, if that differs from the one for COPY. */
   freeze?(value: Value): Value;
 }
@@ -53,9 +54,9 @@ export interface AuxiliaryData {
   readonly name: string;
   readonly version: number;
   /** Called when a snapshot begins. If it writes nothing, the file has no section of the module. */
-  save(out: ModuleWriter): void;
+  save(out: ModuleWriter): NoPromise;
   /** Called after the keys of the file are loaded. Throws if the data is invalid. */
-  load(reader: ModuleReader, version: number): void;
+  load(reader: ModuleReader, version: number): NoPromise;
   /** The requests that make the data anew, before any key: for an AOF without RDB preamble, and `server.snapshot`. */
   rewrite?(): readonly AuxiliaryRequest[];
 }

@@ -68,6 +68,9 @@ export class ServerContext {
    */
   busy: Refusal | null = null;
 
+  /** The exception behind the latest internal error. */
+  lastUnexpected: unknown;
+
   constructor({ config, clock, log, disk, network, seed }: ContextParts, lifecycle: Lifecycle) {
     this.lifecycle = lifecycle;
     this.effects = new ServerEffects(lifecycle, (error) =>
@@ -130,6 +133,7 @@ export class ServerContext {
    */
   unexpected(where: string, error: unknown): void {
     this.stats.unexpectedErrors++;
+    this.lastUnexpected = error;
     this.log.warning(`Unexpected error ${where}: ${traceOf(error)}`);
   }
 

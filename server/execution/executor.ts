@@ -5,6 +5,7 @@
 import type { Command } from '../../datatypes/command/command.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
+import { internalErrorOf } from '../../protocol/misuse.js';
 import { transactionRefused } from '../../protocol/refusals/commands.js';
 import { HEAP_FULL, INTERNAL_ERROR, NO_MEMORY } from '../../protocol/refusals/common.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
@@ -534,7 +535,7 @@ export class Executor implements CommandRunner {
     this.context.unexpected(`in command '${entry.fullName}'`, error);
     // The command may have changed data before the error, and such a change was not propagated.
     if (entry.mayReplicate) this.context.lifecycle.propagationFailed();
-    call.reply.error(error instanceof OutOfMemoryError ? NO_MEMORY : INTERNAL_ERROR);
+    call.reply.error(error instanceof OutOfMemoryError ? NO_MEMORY : internalErrorOf(error));
   }
 
   /** Counting or timing a command failed, or reporting it. */

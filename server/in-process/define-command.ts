@@ -1,5 +1,6 @@
 /** Custom commands: the same table entry as built-in commands, and a function that returns the reply as a value. */
 import { type Command, command } from '../../datatypes/command/command.js';
+import { type Answer, isAnswer, writeAnswer } from '../../protocol/answer.js';
 import {
   A_FUNCTION,
   A_STRING,
@@ -10,6 +11,7 @@ import {
   type Requirements,
   TRUE_OR_FALSE,
 } from '../../protocol/checks.js';
+import { isPromise } from '../../protocol/misuse.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { ReplyWriter } from '../../protocol/reply.js';
@@ -18,8 +20,8 @@ import { type RequestArgument, RequestWriter } from '../../protocol/request-writ
 import type { CommandSpec } from '../../protocol/spec.js';
 import { isError } from '../../protocol/thrown.js';
 import { unknownCommandOf } from '../command-table/unknown-command.js';
+import { Loan } from '../modules/loan.js';
 import type { Server, ServerCall } from '../server.js';
-import { type Answer, isAnswer, writeAnswer } from './reply-value.js';
 
 /** The spec of a custom command. Only the name is required. */
 export interface CommandDefinition extends Partial<Omit<CommandSpec, 'name' | 'module'>> {
@@ -73,7 +75,10 @@ export function defineCommand(
     const args = Array.from({ length: call.argc - 1 }, (_, i) =>
       Uint8Array.from(call.bytes(i + 1)),
     );
-    writeAnswer(call.reply, answerOf(answer, nested.contextOf(call, args)));
+    const loan = new Loan(name);
+    const value = answerOf(answer, nested.contextOf(loan.lend(call), args));
+    loan.isOver = true;
+    writeAnswer(call.reply, value);
   };
   server.commands.add(command(specOf({ ...definition, name }), run));
 }
@@ -81,6 +86,8 @@ export function defineCommand(
 function answerOf(answer: CommandFunction, context: CommandContext): Answer {
   try {
     const value = answer(context, ...context.bytes.map((bytes) => Buffer.from(bytes).toString()));
+    // A promise is refused below. Its rejection must not end the process.
+    if (isPromise(value)) value.then(undefined, () => {});
     check('answer a command', 'the value', AN_ANSWER, value);
     return value;
   } catch (error) {

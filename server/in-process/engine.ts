@@ -4,6 +4,7 @@ import type { Clock } from '../../datatypes/clock.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { check, type Requirement } from '../../protocol/checks.js';
+import { traceOf } from '../../protocol/thrown.js';
 import { splitIntoRules } from '../acl/rules.js';
 import { CommandTable } from '../command-table/table.js';
 import { Config } from '../config/config.js';
@@ -127,6 +128,8 @@ function unknownParameter(name: string): RangeError {
 
 function loadModules({ context, modules }: Server, given: readonly GivenModule[]): void {
   const settings = context.config.moduleSettings;
+  modules.onFault = (name, error) =>
+    process.stderr.write(`valkey-ts: module '${name}' failed: ${traceOf(error)}\n`);
   for (const one of new Set(given)) {
     const source =
       typeof one === 'string'

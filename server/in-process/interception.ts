@@ -9,11 +9,13 @@ import type { Request } from '../../protocol/request.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../clients/state/client.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { Interceptor } from '../execution/interceptor.js';
+import { SocketTransport } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 import type { CommandHistory, SentCommand } from './command-history.js';
 import { type ClaimAddress, type FaultAction, Faults } from './faults.js';
 import { LocalConnection } from './local-connection.js';
 import { RequestReader, type SentRequest, textOf } from './match.js';
+import type { LocalNetwork } from './network/local-network.js';
 import { Recorder } from './report/recorder.js';
 
 /** The client in the events `client` and `disconnect`. */
@@ -42,10 +44,12 @@ export class Interception implements Interceptor {
   history: CommandHistory | null = null;
   recorder: Recorder | null = null;
 
+  private readonly network: LocalNetwork;
   private server: Server;
   private reader: RequestReader;
 
-  constructor(server: Server, claimAddress: ClaimAddress) {
+  constructor(server: Server, network: LocalNetwork, claimAddress: ClaimAddress) {
+    this.network = network;
     this.server = server;
     this.faults = new Faults(server, claimAddress);
     this.reader = new RequestReader(server);
@@ -90,8 +94,9 @@ export class Interception implements Interceptor {
     }
     if (faults.holdWhileFrozen(client)) return;
     // What servers tell each other is no request of a client: see `LocalNetwork` for their faults.
-    if (client.isPrimary || client.isReplica)
+    if (client.isPrimary || client.isReplica || this.isServer(client)) {
       return server.executor.execute(client, request, entry);
+    }
     const sent = this.reader.read(client, request, entry);
     const wasDelayed = faults.wasDelayed(client);
     if (isObserved && !wasDelayed) this.record(client, request, sent);
@@ -105,6 +110,11 @@ export class Interception implements Interceptor {
       server.executor.execute(client, request, entry, refused);
       if (action?.kind === 'drop') server.clients.closeNow(client);
     }
+  }
+
+  /** Whether it is another server of the network: a Sentinel, MIGRATE, or a replica, also before its PSYNC. */
+  private isServer({ transport }: Client): boolean {
+    return transport instanceof SocketTransport && this.network.isLink(transport.socket);
   }
 
   private record(client: Client, request: Request, sent: SentRequest): void {

@@ -1,6 +1,7 @@
 /** A client inside the process. Its requests are handled like those of a socket, but replies are returned as values. */
 import Denque from 'denque';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
+import { INTERNAL_ERROR } from '../../protocol/refusals/common.js';
 import { Decoder, Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import {
   encodeRequest,
@@ -160,8 +161,11 @@ export class LocalConnection extends ProcessTransport implements LocalClient {
   /** Resolves or rejects the oldest pending call. */
   private completeCall(reply: ReplyValue | ReplyError): void {
     const call = this.pending.shift();
-    if (reply instanceof ReplyError) call?.reject(reply);
-    else call?.resolve(reply);
+    if (!(reply instanceof ReplyError)) return call?.resolve(reply);
+    if (reply.message.startsWith(INTERNAL_ERROR.message)) {
+      reply.cause = this.server.context.lastUnexpected;
+    }
+    call?.reject(reply);
   }
 
   /** The words of a push message; null if `value` is a reply. SUBSCRIBE's reply is its first push message. */

@@ -562,7 +562,9 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** Installs the interception of requests when it is first used; until then, requests are not slowed down. */
   private get interception(): Interception {
     if (this.installed === null) {
-      this.installed = new Interception(this.engine, (address) => claimAddress(this, address));
+      this.installed = new Interception(this.engine, this.network, (address) =>
+        claimAddress(this, address),
+      );
     }
     return this.installed;
   }

@@ -9,6 +9,7 @@ import {
   type Requirement,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { withoutPromise } from '../../protocol/misuse.js';
 import { Refusal, refusal } from '../../protocol/refusals/refusal.js';
 import type { CommandSpec } from '../../protocol/spec.js';
 import { aclCategories } from '../command-table/facts.js';
@@ -134,7 +135,11 @@ export function ownRefusal(thrown: unknown): Refusal | null {
 export function parameterOf(declared: ModuleParameter): Parameter<unknown> {
   const flags: Flags = declared.hasNoEffect ? { effect: 'none' } : {};
   if (declared.type === 'boolean') return bool(declared.default, flags);
-  if (declared.type === 'string') return text(declared.default, flags, declared.check);
+  if (declared.type === 'string') {
+    return text(declared.default, flags, (value) =>
+      withoutPromise('check of a parameter', declared.check?.(value)),
+    );
+  }
   const make = declared.type === 'memory' ? memory : integer;
   return make(declared.min, declared.max, declared.default, flags);
 }

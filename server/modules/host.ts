@@ -3,7 +3,13 @@
 import type { Call } from '../../datatypes/command/call.js';
 import { HashValue } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
-import type { Caller, ModuleHost, Steps, TimeLimit } from '../../modules/module.js';
+import type {
+  Caller,
+  ModuleHost,
+  Pause as StepPause,
+  Steps,
+  TimeLimit,
+} from '../../modules/module.js';
 import type { ClientCall } from '../clients/call.js';
 import type { Pause } from '../clients/pause.js';
 import type { Answer } from '../clients/state/blocked-request.js';
@@ -12,6 +18,7 @@ import type { ServerContext } from '../context/context.js';
 import type { Acknowledgements } from '../execution/acknowledgements.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
 import { UserCaller } from './caller.js';
+import type { AnyCommand } from './declaration.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
 import { Scheduler, type Waiter } from './scheduler.js';
@@ -56,6 +63,11 @@ export class Host implements ModuleHost<unknown> {
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);
   }
 
+  /** Runs a command of the module. */
+  run(command: AnyCommand, call: Call, state: unknown): void {
+    command.run(call, this, state);
+  }
+
   log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void {
     this.context.log[level](`<${this.name}> ${message}`);
   }
@@ -78,11 +90,18 @@ export class Host implements ModuleHost<unknown> {
     return `${libraryName} ${libraryVersion}`;
   }
 
-  replyInSteps(call: Call, steps: Steps<Answer>, limit?: TimeLimit): void {
+  replyInSteps(call: Call, given: Steps<unknown>, limit?: TimeLimit): void {
     const { scheduler } = this;
+    // The steps of built-in modules return functions.
+    const steps = given as Steps<Answer>;
     if (!call.mayBlock) return scheduler.runAtOnce(steps, limit)(call.reply);
     const first = scheduler.slice(steps);
     if (first.done) return first.value(call.reply);
+    this.block(call, steps, first.value, limit);
+  }
+
+  /** Blocks the client of `call` until the steps have ended. @param wait - What they have yielded last. */
+  protected block(call: Call, steps: Steps<Answer>, wait: StepPause, limit?: TimeLimit): void {
     const { client, entry } = call as ClientCall;
     const answer = this.parts.blockedClients.blockUntilAnswered(call as ClientCall);
     const { waiting } = client;
@@ -94,6 +113,6 @@ export class Host implements ModuleHost<unknown> {
       },
       failed: (refusal) => answer((reply) => reply.error(refusal)),
     };
-    scheduler.add(steps, waiter, first.value ?? undefined, limit);
+    this.scheduler.add(steps, waiter, wait ?? undefined, limit);
   }
 }

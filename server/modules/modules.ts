@@ -7,6 +7,7 @@ import { FIRST_MODULE_TYPE, TYPE_CODES } from '../../datatypes/store/entry.js';
 import type { ModuleParameter, ModuleState } from '../../modules/module.js';
 import { ModuleFormats } from '../../persistence/values/module.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
+import { withoutPromise } from '../../protocol/misuse.js';
 import {
   MODULE_HAS_BLOCKED_CLIENTS,
   MODULE_HAS_TYPES,
@@ -19,6 +20,8 @@ import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
 import { builtInModule, importFile } from './code.js';
 import { checkFormat, checkModule, commandOf, parameterOf } from './declaration.js';
+import { type FaultListener, Guard } from './guard.js';
+import { GuardedHost } from './guarded-host.js';
 import { Host, type HostParts } from './host.js';
 import { KeyEvents } from './key-events.js';
 import { type AnyModule, BUILT_IN_MODULES, builtInNamed } from './names.js';
@@ -49,6 +52,9 @@ export function builtInAt(path: string): AnyModule | undefined {
 export class Modules implements ModuleTraffic {
   /** In the order in which they were loaded. */
   loaded: readonly LoadedModule[] = [];
+  onFault: FaultListener = () => {};
+  /** Called once, before the first file is imported. */
+  beforeImport: (() => void) | null = null;
 
   private readonly context: ServerContext;
   private readonly parts: HostParts;
@@ -70,7 +76,9 @@ export class Modules implements ModuleTraffic {
     const { config } = this.context;
     const dir = resolve(config.path('dir'), config.isShardNode ? '..' : '.');
     const file = resolve(dir, Buffer.from(path, 'latin1').toString());
-    const exported = defaultOf(await importFile(pathToFileURL(file).href));
+    this.beforeImport?.();
+    this.beforeImport = null;
+    const exported = defaultOf(await importFile(pathToFileURL(file).href).catch(explainImport));
     if (exported === undefined) throw new Error('the file has no default export');
     // TypeScript that was compiled to CommonJS has its default export a level deeper.
     return checkModule(defaultOf(exported) ?? exported);
@@ -183,25 +191,29 @@ export class Modules implements ModuleTraffic {
     const { module } = source;
     const args = source.args.map((arg) => Buffer.from(arg, 'latin1').toString());
     this.keyEvents ??= new KeyEvents(context);
-    const host = new Host(context, this.parts, module.name, args, this.keyEvents);
+    const parts = [context, this.parts, module.name, args, this.keyEvents] as const;
+    const isBuiltIn = source.path !== null && builtInAt(source.path) === module;
+    const guard = isBuiltIn ? null : new Guard(context, module.name, this.onFault);
+    const host = guard === null ? new Host(...parts) : new GuardedHost(guard, ...parts);
     const formats = keyspace.singleton(ModuleFormats);
     const typeCount = keyspace.typeNames.length;
-    let state: ModuleState;
+    let own: ModuleState;
     try {
       this.addParameters(module, host, settings);
-      for (const type of module.types ?? []) formats.add(keyspace, type);
-      state = module.attach?.(host) ?? {};
-      if (state.aux !== undefined) checkFormat(`load module ${module.name}`, state.aux);
+      for (const type of module.types ?? []) formats.add(keyspace, guard?.type(type) ?? type);
+      own = withoutPromise(`attach of ${module.name}`, module.attach?.(host)) ?? {};
+      if (own.aux !== undefined) checkFormat(`load module ${module.name}`, own.aux);
     } catch (error) {
       this.removeParameters(module);
       formats.removeFrom(keyspace, typeCount);
       throw error;
     }
+    const state = guard?.state(own) ?? own;
     if (state.aux !== undefined) formats.auxiliaries.add(state.aux);
     if (module.aclCategory !== undefined) this.parts.commands.addCategory(module.aclCategory);
     this.parts.commands.add(
       ...module.commands.map((one) =>
-        commandOf(module, one, (command, call) => command.run(call, host, state)),
+        commandOf(module, one, (command, call) => host.run(command, call, own)),
       ),
     );
     this.keyEvents.add(state);
@@ -260,6 +272,13 @@ export function unusedSetting(settings: GivenSettings, modules: readonly AnyModu
 /** The text of an error, as a byte string for the log. */
 export function reasonOf(error: unknown): string {
   return byteString(String((error as Error | null)?.message ?? error));
+}
+
+function explainImport(error: unknown): never {
+  if (!/^Unknown file extension "\.[cm]?ts"/.test(reasonOf(error))) throw error;
+  throw new Error(
+    `Node ${process.versions.node} does not strip types here. Use Node 22.18 or later, or compile the module to JavaScript`,
+  );
 }
 
 function firstTaken(names: readonly string[], isTaken: (name: string) => boolean) {

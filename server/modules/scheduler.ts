@@ -9,7 +9,8 @@ import type { Timer } from '../../datatypes/clock.js';
 import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import type { Pause, Steps, TimeLimit, Wait } from '../../modules/module.js';
-import { HEAP_FULL, INTERNAL_ERROR } from '../../protocol/refusals/common.js';
+import { internalErrorOf } from '../../protocol/misuse.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ServerContext } from '../context/context.js';
 import { ownRefusal } from './declaration.js';
@@ -167,7 +168,7 @@ export class Scheduler {
     } catch (thrown) {
       const refused = ownRefusal(thrown);
       if (refused === null) this.context.unexpected(`in module '${this.name}'`, thrown);
-      this.fail(task, refused ?? INTERNAL_ERROR);
+      this.fail(task, refused ?? internalErrorOf(thrown));
     }
   }
 

@@ -26,7 +26,7 @@ export class SocketTransport implements Transport {
   readonly socketPath: string;
   readonly fileDescriptor: number;
   readonly isUnixSocket: boolean;
-  protected readonly socket: net.Socket;
+  readonly socket: net.Socket;
   private readonly resumeClient: (client: Client) => void;
 
   /**

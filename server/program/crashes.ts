@@ -2,6 +2,7 @@
 
 import { type Crash, crashedBy } from '../context/failures.js';
 import type { Log } from '../log/log.js';
+import { LoanEnded } from '../modules/loan.js';
 import type { Server } from '../server.js';
 import { reportCrash } from './crash-report.js';
 
@@ -22,6 +23,7 @@ export class Crashes {
   /** Ends the process at an uncaught error, because the data may be inconsistent. */
   handleUncaughtErrors(): void {
     process.on('uncaughtException', (error) => {
+      if (error instanceof LoanEnded) return this.server?.context.unexpected('in a module', error);
       const reason = ['The server ends: an error was not handled'];
       const stack = error.stack ?? String(error);
       if (this.settings.crashLogEnabled) this.report({ reason, stack });

@@ -38,6 +38,7 @@ import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
 import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
+import { provideModuleApi } from './module-api.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
 import { followTitleTemplate } from './process-title.js';
@@ -183,6 +184,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   });
   logModeAndPort(server, log);
   warnOfBacklog(values, log);
+  server.modules.beforeImport = provideModuleApi;
   // Before the users, whose rules may name commands of modules.
   if (!(await loadModules(server, options.modules))) process.exit(1);
   warnOfUnusedSettings(config, log);

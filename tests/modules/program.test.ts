@@ -1,5 +1,6 @@
 /** How the program loads modules: `loadmodule`, `--bundle` and MODULE LOAD. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { freePort, freePorts } from '../helpers/ports.js';
@@ -7,7 +8,7 @@ import { startProgram, temporaryFolder } from '../helpers/program.js';
 import { connect } from '../helpers/wire.js';
 
 const GREETER = `
-import { command, refusal } from ${JSON.stringify(import.meta.resolve('valkey-ts/module'))};
+import { command, refusal } from 'valkey-ts/module';
 export default {
   name: 'greeter',
   version: 3,
@@ -108,6 +109,37 @@ t.test(
     }
   },
 );
+
+t.test('a CommonJS module needs no node_modules either', async (t) => {
+  const source = GREETER.replace(/import (.*) from (.*);/, 'const $1 = require($2);');
+  const file = fileWith(t, 'greeter.cjs', source.replace('export default', 'module.exports ='));
+  const { ask } = await start(t, '--loadmodule', file);
+  t.equal(await ask('GREET', 'x'), '-RUDE no arguments\r\n');
+});
+
+for (const node of [process.execPath, process.env.NEWEST_NODE]) {
+  const skip = !existsSync(node ?? '') && 'NEWEST_NODE names no program';
+  t.test('TypeScript loads, or the log says what to do', { skip }, async (t) => {
+    const file = fileWith(t, 'greeter.mts', `${GREETER}\nexport type Word = string;`);
+    const stripsTypes = execFileSync(node, ['-p', '!!process.features.typescript']).includes(
+      'true',
+    );
+    const args = ['--port', `${await freePort()}`, '--save', '', '--loadmodule', file];
+    const program = startProgram(t, args, '', [], node);
+    await program.says(
+      stripsTypes ? "Module 'greeter' loaded" : 'Use Node 22.18 or later, or compile',
+    );
+    t.equal(program.stdout().includes('failed to load'), !stripsTypes);
+  });
+}
+
+t.test('the program outlives a call that is used in a callback', async (t) => {
+  const source = GREETER.replace(/call.reply.text.*/, 'setImmediate(() => call.reply.nil());');
+  const { ask, program } = await start(t, '--loadmodule', fileWith(t, 'late.mjs', source));
+  t.equal(await ask('GREET'), '+OK\r\n');
+  await program.says('greet used its argument after it had returned');
+  t.equal(await ask('PING'), '+PONG\r\n');
+});
 
 t.test('a module that cannot be loaded stops the start', async (t) => {
   const cases: [string[], RegExp][] = [

@@ -45,6 +45,8 @@ const NOT_A_MEMBER =
 export class LocalNetwork {
   private readonly clock: Clock;
   private readonly members: Member[] = [];
+  /** Connections that servers have opened through the system. */
+  private readonly systemLinks = new Set<net.Socket>();
   private connections = 0;
 
   /** @param clock - Delays are measured by it. */
@@ -163,6 +165,22 @@ export class LocalNetwork {
       door.accept(accepted.pause() as unknown as net.Socket);
     });
     return socket;
+  }
+
+  /** @internal */
+  noteSystemLink(socket: net.Socket): net.Socket {
+    this.systemLinks.add(socket);
+    return socket.once('close', () => this.systemLinks.delete(socket));
+  }
+
+  /** Whether a server of this network has opened the connection that another has accepted. @internal */
+  isLink(accepted: net.Socket): boolean {
+    if (accepted instanceof MemorySocket) return true;
+    for (const { localPort, remotePort } of this.systemLinks) {
+      if (localPort === undefined) continue;
+      if (localPort === accepted.remotePort && remotePort === accepted.localPort) return true;
+    }
+    return false;
   }
 
   private memberAt(address: Address): Member | undefined {

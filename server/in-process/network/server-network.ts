@@ -56,7 +56,7 @@ export class ServerNetwork implements Network {
 
   connect(address: Address, isSecure: boolean, opened: () => void): net.Socket {
     if (!this.local.carries(address, isSecure)) {
-      return this.system.connect(address, isSecure, opened);
+      return this.local.noteSystemLink(this.system.connect(address, isSecure, opened));
     }
     const socket = this.local.connect(this.member, address);
     return (socket as unknown as net.Socket).once('connect', opened);

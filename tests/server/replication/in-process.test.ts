@@ -101,6 +101,18 @@ t.test('faults and the command history of a replica are about its clients only',
   t.equal(await replica.call('GET', 'a'), '2');
 });
 
+t.test("a replica's handshake is not in the history, and uses up no fault", async (t) => {
+  const primary = await startPrimary(t);
+  const { commands, faults } = primary.server;
+  const fault = faults.fail({ command: 'ping', times: 1 }, 'ERR for the application');
+  const replica = await startReplica(t, primary);
+  await primary.call('CLIENT', 'KILL', 'TYPE', 'replica');
+  await primary.clock.advance(2000);
+  await replica.server.inSync();
+  t.same([commands.all, fault.hits], [[], 0]);
+  await t.rejects(primary.server.client().call('PING'), /for the application/);
+});
+
 t.test('replicas work while a test runner fakes nextTick', async (t) => {
   const primary = await startPrimary(t);
   const { nextTick } = process;

@@ -1,10 +1,10 @@
 /** Writes JavaScript values as replies. */
-import { isBytes, isMap, isPlainObject, isSet } from '../../protocol/checks.js';
-import { refusal } from '../../protocol/refusals/refusal.js';
-import type { ReplyWriter } from '../../protocol/reply.js';
-import { isError } from '../../protocol/thrown.js';
+import { isBytes, isMap, isPlainObject, isSet } from './checks.js';
+import { refusal } from './refusals/refusal.js';
+import type { ReplyWriter } from './reply.js';
+import { isError } from './thrown.js';
 
-/** The reply of a custom command. A plain object becomes a map, undefined becomes `OK`. */
+/** The reply of a custom command, or of a module's. A plain object becomes a map, undefined becomes `OK`. */
 export type Answer =
   | string
   | number

@@ -1,0 +1,42 @@
+/** Mistakes of code that users add to a server: modules and custom commands. */
+import { INTERNAL_ERROR } from './refusals/common.js';
+import { type Refusal, refusal } from './refusals/refusal.js';
+import { isError } from './thrown.js';
+
+/** Such code has broken a rule of its interface. The message holds no data, so clients may see it. */
+export class Misuse extends TypeError {
+  override readonly name = 'Misuse';
+}
+
+/** The reply to a request that ended in an exception. A module may have its own copy of `Misuse`. */
+export function internalErrorOf(thrown: unknown): Refusal {
+  if (!isError(thrown) || thrown.name !== 'Misuse') return INTERNAL_ERROR;
+  return refusal('ERR', `internal error: ${thrown.message}`);
+}
+
+/** What a function may return where a promise is refused. A compiler's error quotes the type of `then`. */
+export type NoPromise =
+  | ReturnType<() => void>
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | (object & { readonly then?: 'no promise: a command can wait with host.replyInSteps' });
+
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
+}
+
+/**
+ * Returns what the function `what` has returned, unless that is a promise.
+ *
+ * @param rejected - Gets the promise's rejection, which would otherwise end the process.
+ */
+export function withoutPromise<T>(what: string, value: T, rejected = (_: unknown) => {}): T {
+  if (!isPromise(value)) return value;
+  value.then(undefined, rejected);
+  throw new Misuse(
+    `${what} returned a promise, but must be synchronous. A module's command can wait with host.replyInSteps`,
+  );
+}
