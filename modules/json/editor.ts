@@ -28,7 +28,7 @@ interface Splice {
 }
 
 /** What happens to the child `index` of its parent. */
-class Change {
+export class Change {
   readonly index: number;
   replacement: Node | null = null;
   readonly splices: Splice[] = [];
@@ -48,12 +48,19 @@ class Change {
     return this.children.get(index) as Change;
   }
 
+  get changedChildren(): Change[] {
+    return this.first === null ? [] : [this.first, ...(this.children?.values() ?? [])];
+  }
+
+  changedChild(index: number): Change | undefined {
+    return this.first?.index === index ? this.first : this.children?.get(index);
+  }
+
   /** By index. A splice comes before the change of the child at its index. */
   get inOrder(): (Splice | Change)[] {
     const { children, first, splices } = this;
     if (first !== null && children === null && splices.length === 0) return [first];
-    const all = [...splices, ...(first === null ? [] : [first]), ...(children?.values() ?? [])];
-    return all.sort((a, b) => a.index - b.index);
+    return [...splices, ...this.changedChildren].sort((a, b) => a.index - b.index);
   }
 }
 
@@ -71,10 +78,16 @@ interface Pass {
   count: number;
 }
 
+/** A change on V8's heap, with a new value and a result. */
+const CHANGE_BYTES = 500;
+
 export class Editor {
   readonly packer: Packer;
+  /** The change of the root. */
+  planned: Change | null = null;
+  /** How many replacements and splices are planned. */
+  count = 0;
   private readonly transaction: Transaction;
-  private planned: Change | null = null;
 
   constructor(transaction: Transaction) {
     this.transaction = transaction;
@@ -86,7 +99,17 @@ export class Editor {
   }
 
   replace(place: Place, value: Node): void {
-    this.changeOf(place).replacement = value;
+    this.plan(place).replacement = value;
+  }
+
+  /** Whether a place, or one above it, is to be replaced. */
+  replaces(place: Place): boolean {
+    const walk = ({ parent, index }: Place): Change | undefined => {
+      if (parent === null) return this.planned ?? undefined;
+      const above = walk(parent);
+      return above?.replacement ? above : above?.changedChild(index);
+    };
+    return Boolean(walk(place)?.replacement);
   }
 
   /** @param place - Not the root. */
@@ -96,7 +119,7 @@ export class Editor {
 
   /** Indexes are those before any change. */
   splice(container: Place, index: number, removed: number, nodes: readonly Node[] = []): void {
-    this.changeOf(container).splices.push({ index, removed, nodes });
+    this.plan(container).splices.push({ index, removed, nodes });
   }
 
   /** Adds a member that the object does not have. */
@@ -113,7 +136,14 @@ export class Editor {
 
   reset(): void {
     this.planned = null;
+    this.count = 0;
     this.packer.empty();
+  }
+
+  private plan(place: Place): Change {
+    this.transaction.blocks.heap.reserve(CHANGE_BYTES * (1 + place.depth));
+    this.count++;
+    return this.changeOf(place);
   }
 
   private changeOf({ parent, index }: Place): Change {

@@ -3,6 +3,7 @@ import type { Module } from '../module.js';
 import { ARRAY_COMMANDS } from './commands/arrays.js';
 import { DEBUG_COMMAND } from './commands/debug.js';
 import { GET_COMMANDS } from './commands/get.js';
+import { mset } from './commands/mset.js';
 import { SCALAR_COMMANDS } from './commands/scalars.js';
 import { type JsonSettings, Session } from './commands/session.js';
 import { SET_COMMANDS } from './commands/set.js';
@@ -18,6 +19,7 @@ export const json: Module<JsonSettings, Session> = {
   },
   commands: [
     ...SET_COMMANDS,
+    mset,
     ...GET_COMMANDS,
     ...SCALAR_COMMANDS,
     ...ARRAY_COMMANDS,

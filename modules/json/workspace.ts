@@ -7,8 +7,12 @@ import { Transaction } from './tree/packer.js';
 import { JsonReader } from './tree/reader.js';
 import { JsonWriter } from './tree/writer.js';
 
-const MAX_CACHED_PATHS = 512;
+/** Of the texts of all cached paths. */
+const MAX_CACHED_BYTES = 16 * 1024;
 const MAX_CACHED_PATH_BYTES = 512;
+
+/** What a parsed path takes on V8's heap for a byte of its text, at most. */
+const PATH_EXPANSION = 200;
 
 export class Workspace {
   readonly blocks: Blocks;
@@ -19,6 +23,7 @@ export class Workspace {
   /** Not that of commands: a command can make a snapshot write another document. */
   readonly savingWriter: JsonWriter;
   private readonly paths = new Map<string, Path>();
+  private cachedBytes = 0;
 
   constructor(keyspace: Keyspace) {
     this.blocks = blocksOf(keyspace);
@@ -34,9 +39,14 @@ export class Workspace {
     const { paths } = this;
     let path = paths.get(text);
     if (path !== undefined) return path;
+    this.blocks.heap.reserve(PATH_EXPANSION * text.length);
     path = parsePath(text, (literal) => this.reader.read(literal, 0, literal.length, 0));
     if (text.length > MAX_CACHED_PATH_BYTES) return path;
-    if (paths.size === MAX_CACHED_PATHS) paths.clear();
+    this.cachedBytes += text.length;
+    if (this.cachedBytes > MAX_CACHED_BYTES) {
+      paths.clear();
+      this.cachedBytes = text.length;
+    }
     paths.set(text, path);
     return path;
   }

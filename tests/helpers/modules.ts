@@ -1,5 +1,6 @@
 /** Servers with the built-in modules, and clients that see their exact replies. */
 import type { Test } from 'tap';
+import { Destination } from '../../persistence/propagation.js';
 import type { ValkeyServer } from '../../server/index.js';
 import { BytesClient } from './bytes-client.js';
 import { type StartedServer, startServer } from './server.js';
@@ -43,4 +44,20 @@ export class ExactClient extends BytesClient {
     this.unread = '';
     return unread;
   }
+}
+
+/** Returns a function that gives the requests that replicas were sent since its last call. */
+export function propagatedBy({ engine }: ValkeyServer): () => string[] {
+  let stream = '';
+  engine.context.effects.addSink({
+    destination: Destination.replicas,
+    write(_database, bytes, start, end) {
+      stream += Buffer.from(bytes.subarray(start, end)).toString('latin1');
+    },
+  });
+  return () => {
+    const requests = stream.split(/(?:^|\r\n)\*\d+(?=\r\n\$)/).slice(1);
+    stream = '';
+    return requests.map((text) => text.replace(/\r\n\$\d+\r\n/g, ' ').trim());
+  };
 }

@@ -109,7 +109,6 @@ t.test('a JSON command for which there is no memory changes nothing', async (t) 
   let refusals = 0;
   for (let i = 0; i < runSize(60, 1000); i++) {
     const [request, before] = [started.next(), documents()];
-    if (request[0] === 'JSON.MSET') continue;
     let left = random.int(4);
     blocks.allocate = (size: number) => (left-- > 0 ? allocate(size) : arena.allocate(2 ** 40));
     started.client.ask(...request);

@@ -36,6 +36,8 @@ interface Exception {
   readonly request: RegExp;
   /** Tested against the recorded reply. */
   readonly reply?: RegExp;
+  /** Tested against our reply. */
+  readonly ours?: RegExp;
   /** The data differs from then on, so the rest of the case is not compared. */
   readonly endsCase?: boolean;
   /** How many steps differ, in each protocol. */
@@ -80,6 +82,27 @@ const EXCEPTIONS: Readonly<Record<string, readonly Exception[]>> = {
       endsCase: true,
       steps: 1,
     },
+    {
+      reason:
+        'valkey-json reports a mistake in a path only if a value gets that far, and never in JSON.DEL',
+      request: /^JSON/,
+      ours: /^-(SYNTAXERR (Invalid|Step|Expression)|LIMIT Total number)/,
+      steps: 72,
+    },
+    {
+      reason: 'in valkey-json, `!= null` selects nothing',
+      request: /!= ?null/,
+      steps: 1,
+    },
+    {
+      reason:
+        'valkey-json passes over a triple of JSON.MSET that an earlier one has made impossible',
+      request: /^JSON.MSET/,
+      reply: /^\+OK/,
+      ours: /^-ERROR Cannot insert/,
+      endsCase: true,
+      steps: 4,
+    },
   ],
 };
 
@@ -107,7 +130,10 @@ for (const module of ['bloom', 'json']) {
             continue;
           }
           const exception = exceptions.find(
-            (one) => one.request.test(request.join(' ')) && (one.reply?.test(recorded) ?? true),
+            (one) =>
+              one.request.test(request.join(' ')) &&
+              (one.reply?.test(recorded) ?? true) &&
+              (one.ours?.test(got) ?? true),
           );
           if (exception === undefined) differences.push({ name, request, recorded, got });
           else excused.set(exception.reason, (excused.get(exception.reason) ?? 0) + 1);

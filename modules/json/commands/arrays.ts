@@ -1,7 +1,8 @@
 /** The commands for arrays. */
 import type { Call } from '../../module.js';
-import { distinct, type Place } from '../path/place.js';
+import type { Place } from '../path/place.js';
 import { isArray, type Node } from '../tree/nodes.js';
+import { shortened } from '../tree/numbers.js';
 import {
   NO_SUCH_DOCUMENT,
   NOT_AN_ARRAY,
@@ -55,10 +56,9 @@ function insert(
 ): void {
   const root = session.existing(call);
   const path = session.path(call, 2);
-  const { depth, matches } = session.selectWanted(root, path, ARRAYS);
+  const { depth, places } = session.selectWanted(root, path, ARRAYS);
   const values: Node[] = [];
   for (let i = first; i < call.argc; i++) values.push(session.value(call, i, depth));
-  const places = distinct(matches);
   session.checkRoom(call, root, values, places.filter(isArray).length);
   const lengths = resultsOf(places, ARRAYS, (array) => {
     const count = session.blocks.countOf(array);
@@ -77,8 +77,8 @@ const arrpop = jsonCommand(
     const given = readIndex(call, 3, -1);
     const root = session.existing(call);
     const path = session.path(call, 2);
-    const { matches } = session.selectWanted(root, path, ARRAYS);
-    const texts = resultsOf(distinct(matches), ARRAYS, (array) => {
+    const { places } = session.selectWanted(root, path, ARRAYS);
+    const texts = resultsOf(places, ARRAYS, (array) => {
       const count = session.blocks.countOf(array);
       if (count === 0) return null;
       const index = Math.min(Math.max(given < 0 ? count + given : given, 0), count - 1);
@@ -103,8 +103,8 @@ const arrtrim = jsonCommand(writes('JSON.ARRTRIM', 5, ['delete']), (call, sessio
   const [first, last] = [Math.max(readIndex(call, 3, 0), 0), readIndex(call, 4, 0)];
   const root = session.existing(call);
   const path = session.path(call, 2);
-  const { matches } = session.selectWanted(root, path, ARRAYS);
-  const lengths = resultsOf(distinct(matches), ARRAYS, (array) => {
+  const { places } = session.selectWanted(root, path, ARRAYS);
+  const lengths = resultsOf(places, ARRAYS, (array) => {
     const count = session.blocks.countOf(array);
     const start = Math.min(first, count);
     const end = Math.max(start, Math.min(last + 1, count));
@@ -125,7 +125,7 @@ const arrindex = jsonCommand(
     if (root === null) throw NO_SUCH_DOCUMENT;
     const path = session.path(call, 2);
     const { matches } = session.lookUp(root, path, ARRAYS);
-    const value = session.value(call, 3);
+    const value = shortened(session.value(call, 3));
     const indexIn = (array: Place) => {
       const elements = session.children(array);
       for (let has = elements.seek(start); has && elements.index < end; has = elements.next()) {

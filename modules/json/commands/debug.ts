@@ -7,6 +7,7 @@ import { type Call, container, type Database, key, refusal } from '../../module.
 import type { Path } from '../path/parser.js';
 import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
 import { isContainer, isObject, type Node } from '../tree/nodes.js';
+import { isLackOfMemory } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
 import { replyEach, writeMatches } from './get.js';
 import { type JsonCommand, jsonCommand, type Session } from './session.js';
@@ -48,7 +49,7 @@ function subcommand(
 function figures(name: string, figureOf: (session: Session, node: Node, path: Path) => number) {
   const run = (call: Call, session: Session) => {
     const root = session.read(call, 2);
-    if (root === null) return call.reply.nil();
+    if (root === null) return session.replyMissing(call, 3);
     const path = session.path(call, 3);
     const { matches } = session.lookUp(root, path);
     replyEach(call, path, matches, (node) => call.reply.integer(figureOf(session, node, path)));
@@ -121,7 +122,9 @@ function countNames(call: Call, session: Session): void {
   const note = (_depth: number, name: Node | null) => {
     if (name === null) return;
     members++;
-    names.add(stringOf(name));
+    const text = stringOf(name);
+    if (!names.has(text)) call.heap.reserve(100 + text.length);
+    names.add(text);
   };
   for (const database of call.keyspace.databases) {
     visitDocuments(call, session, database, (root) => visitBelow(session, root, note));
@@ -136,9 +139,9 @@ function getForModules(call: Call, session: Session): void {
   const root = session.read(call, 2);
   if (root === null) throw UNKNOWN_KEY;
   try {
-    writeMatches(session, root, session.path(call, 3));
+    session.compose((out) => writeMatches(session, out, root, session.path(call, 3)));
   } catch (error) {
-    throw error instanceof Refusal ? INVALID_SHARED_PATH : error;
+    throw error instanceof Refusal && !isLackOfMemory(error) ? INVALID_SHARED_PATH : error;
   }
   session.replyText(call);
 }

@@ -7,6 +7,7 @@ import { formatShortDouble, numberOf } from '../tree/numbers.js';
 import { COMMAND_SYNTAX, INVALID_PATH, NO_SUCH_PATH, NOT_AN_OBJECT } from '../tree/refusals.js';
 import { isTrue } from '../tree/scalars.js';
 import { contentsOf, stringNode } from '../tree/strings.js';
+import type { TextSink } from '../tree/writer.js';
 import {
   type JsonCommand,
   jsonCommand,
@@ -18,14 +19,20 @@ import {
 } from './session.js';
 
 const OBJECTS: Wanted = { fits: isObject, otherwise: NOT_AN_OBJECT };
+const DOLLAR = 0x24;
 const LAYOUT_OPTIONS = ['indent', 'newline', 'space'] as const;
 
 const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
   const pathsAt = readGetOptions(call, session);
   const root = session.read(call);
-  if (root === null) return call.reply.nil();
-  if (pathsAt.length > 1) writePaths(call, session, root, pathsAt);
-  else writeMatches(session, root, session.path(call, pathsAt[0] ?? call.argc));
+  if (root === null) {
+    for (const i of pathsAt) session.validPath(call, i);
+    return call.reply.nil();
+  }
+  session.compose((out) => {
+    if (pathsAt.length > 1) writePaths(call, session, out, root, pathsAt);
+    else writeMatches(session, out, root, session.path(call, pathsAt[0] ?? call.argc));
+  });
   session.replyText(call);
 });
 
@@ -44,46 +51,50 @@ function readGetOptions(call: Call, { writer }: Session): number[] {
 }
 
 /** Writes an array of all matches for a JSONPath, and the first match for a legacy path. */
-export function writeMatches(session: Session, root: Node, path: Path): void {
-  const { writer } = session;
-  const matches = path.isRoot ? [root] : session.lookUp(root, path).matches;
-  if (!path.isJsonPath) writer.value(matches[0] as Node);
-  else if (matches.length === 0) writer.text('[]');
-  else writeArray(session, matches, 0);
-}
-
-function writeArray({ writer }: Session, values: readonly Node[], level: number): void {
-  writer.text('[');
-  for (const [i, value] of values.entries()) {
-    writer.beginChild(i, level + 1);
-    writer.value(value, level + 1);
-  }
-  writer.beginLine(level);
-  writer.text(']');
+export function writeMatches(
+  session: Session,
+  out: TextSink,
+  root: Node,
+  path: Path,
+  level = 0,
+  isJsonPath = path.isJsonPath,
+): void {
+  if (path.isRoot && !isJsonPath) return out.value(root, level);
+  let count = 0;
+  const visit = (node: Node) => {
+    if (isJsonPath) {
+      out.beginChild(count, level + 1);
+      out.value(node, level + 1);
+    } else if (count === 0) out.value(node, level);
+    count++;
+  };
+  if (isJsonPath) out.text('[');
+  session.lookUp(root, path, undefined, { isJsonPath, visit });
+  if (isJsonPath && (count > 0 || level > 0)) out.beginLine(level);
+  if (isJsonPath) out.text(']');
 }
 
 /** Writes an object with a member for each path. If one is a JSONPath, all are treated as such. */
-function writePaths(call: Call, session: Session, root: Node, pathsAt: readonly number[]): void {
-  const { writer } = session;
-  const isJsonPath = pathsAt.some((i) => call.text(i).startsWith('$'));
-  writer.text('{');
+function writePaths(call: Call, session: Session, out: TextSink, root: Node, pathsAt: number[]) {
+  const isJsonPath = pathsAt.some((i) => call.bytes(i)[0] === DOLLAR);
+  out.text('{');
   for (const [index, i] of pathsAt.entries()) {
-    const { matches } = session.lookUp(root, session.path(call, i), undefined, isJsonPath);
-    writer.beginChild(index, 1);
-    writer.name(stringNode(untilZero(call.text(i))));
-    if (isJsonPath) writeArray(session, matches, 1);
-    else writer.value(matches[0] as Node, 1);
+    const path = session.path(call, i);
+    out.beginChild(index, 1);
+    out.name(stringNode(untilZero(call.text(i))));
+    writeMatches(session, out, root, path, 1, isJsonPath);
   }
-  writer.beginLine(0);
-  writer.text('}');
+  out.beginLine(0);
+  out.text('}');
 }
 
-/** The result of `work`; null if it finds that the path selects nothing or is invalid. */
-export function unlessPathMisses<T>(work: () => T): T | null {
+/** The result of `work`; null if it finds that a legacy path, which is well-formed, does not fit the document. */
+export function unlessPathMisses<T>(path: Path, work: () => T): T | null {
   try {
     return work();
   } catch (error) {
-    if (error === NO_SUCH_PATH || error === INVALID_PATH) return null;
+    const misses = error === NO_SUCH_PATH || error === INVALID_PATH;
+    if (misses && !path.isJsonPath && path.error === null) return null;
     throw error;
   }
 }
@@ -93,15 +104,22 @@ const mget = jsonCommand(
   (call, session) => {
     const { reply } = call;
     const { writer } = session;
+    const path = session.path(call, call.argc - 1);
+    const roots: (Node | null)[] = [];
     // All texts are written before the reply begins, as an error for one key is the whole reply.
     const ends: number[] = [];
-    for (let i = 1; i < call.argc - 1; i++) {
-      const root = session.read(call, i);
-      if (root !== null) {
-        unlessPathMisses(() => writeMatches(session, root, session.path(call, call.argc - 1)));
+    session.compose((out) => {
+      for (let i = 0; i < call.argc - 2; i++) {
+        if (i === roots.length) roots.push(session.read(call, i + 1));
+        const [root, start] = [roots[i], writer.used];
+        const isNil =
+          !root || unlessPathMisses(path, () => writeMatches(session, out, root, path)) === null;
+        if (out !== writer) continue;
+        if (isNil) writer.used = start;
+        ends.push(writer.used);
       }
-      ends.push(writer.used);
-    }
+    });
+    session.validPath(call, call.argc - 1);
     reply.array(ends.length);
     for (const [i, end] of ends.entries()) {
       const start = ends[i - 1] ?? 0;
@@ -127,9 +145,9 @@ const type = jsonCommand(
   reads('JSON.TYPE', -2),
   (call, session) => {
     const root = session.read(call);
-    if (root === null) return call.reply.nil();
+    if (root === null) return session.replyMissing(call, 2);
     const path = session.path(call, 2);
-    const matches = unlessPathMisses(() => session.lookUp(root, path).matches);
+    const matches = unlessPathMisses(path, () => session.lookUp(root, path).matches);
     if (matches === null) return call.reply.nil();
     replyEach(call, path, matches, (node) => call.reply.simple(kindOf(node)));
   },
@@ -140,9 +158,10 @@ const resp = jsonCommand(
   reads('JSON.RESP', -2),
   (call, session) => {
     const root = session.read(call);
-    if (root === null) return call.reply.nil();
+    if (root === null) return session.replyMissing(call, 2);
     const path = session.path(call, 2);
     const { matches } = session.lookUp(root, path);
+    session.checkReply(path.isJsonPath ? matches : []);
     replyEach(call, path, matches, (node) => replyResp(call.reply, session, node));
   },
   3,
@@ -179,7 +198,7 @@ export function lengthCommand(
 ): JsonCommand {
   const run = (call: Call, session: Session) => {
     const root = session.read(call);
-    if (root === null) return call.reply.nil();
+    if (root === null) return session.replyMissing(call, 2);
     const path = session.path(call, 2);
     const { matches } = session.lookUp(root, path, wanted);
     replyIntegers(
@@ -198,10 +217,11 @@ const objkeys = jsonCommand(
   (call, session) => {
     const { reply } = call;
     const root = session.read(call);
-    if (root === null) return reply.nil();
+    if (root === null) return session.replyMissing(call, 2);
     const path = session.path(call, 2);
-    const matches = unlessPathMisses(() => session.lookUp(root, path, OBJECTS).matches);
+    const matches = unlessPathMisses(path, () => session.lookUp(root, path, OBJECTS).matches);
     if (matches === null) return reply.nil();
+    if (path.mayRepeat) session.checkReply(matches);
     const countOf = (node: Node) => (isObject(node) ? session.blocks.countOf(node) : 0);
     // A legacy path answers for the first object that has members.
     const firstFilled = path.isJsonPath ? undefined : matches.find((node) => countOf(node) > 0);

@@ -4,7 +4,7 @@ import { formatSeventeen } from '../../../protocol/bytes/doubles.js';
 import type { Count } from '../../../protocol/bytes/int64.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Call } from '../../module.js';
-import { distinct, type Place } from '../path/place.js';
+import type { Place } from '../path/place.js';
 import {
   isContainer,
   isNumber,
@@ -14,9 +14,17 @@ import {
   scalarNode,
   textOf,
 } from '../tree/nodes.js';
-import { doubleNode, integerNode, integerOf, isWholeDouble, numberOf } from '../tree/numbers.js';
+import {
+  doubleNode,
+  integerNode,
+  integerOf,
+  isWholeDouble,
+  numberOf,
+  shortened,
+} from '../tree/numbers.js';
 import {
   ADDITION_OVERFLOW,
+  isLackOfMemory,
   MULTIPLICATION_OVERFLOW,
   NOT_A_BOOLEAN,
   NOT_A_NUMBER,
@@ -35,6 +43,7 @@ import {
   type Wanted,
   writes,
 } from './session.js';
+import { outermost } from './set.js';
 
 const NUMBERS: Wanted = { fits: isNumber, otherwise: NOT_A_NUMBER };
 const STRINGS: Wanted = { fits: isString, otherwise: NOT_A_STRING };
@@ -45,40 +54,25 @@ const FALSE = scalarNode(latin1('false'));
 const EMPTY_STRING = scalarNode(latin1('""'));
 const INTEGER_ZERO = integerNode(0);
 const DOUBLE_ZERO = scalarNode(latin1('0.0'));
+/** Of a number in a reply that is joined on V8's heap. */
+const TEXT_BYTES = 64;
 const TWO_63 = 2 ** 63;
 
 /**
- * Keeps replicas equal where a result depends on whether a number is a whole double (see `isWholeDouble`), which a
- * replica that has loaded it cannot know. A command that is obeyed takes every such number for an integer, and the
- * primary follows it with a JSON.SET for each result that differs then.
+ * The new value of a number, which depends on whether that is an integer. A replica that has loaded a whole double (see
+ * `isWholeDouble`) cannot know that it is none. So a command that is obeyed takes every such number for an integer,
+ * and where that gives another result, the effects are propagated.
  */
-class Corrections {
-  private readonly call: Call;
-  private readonly requests: Uint8Array[][] = [];
-
-  constructor(call: Call) {
-    this.call = call;
-  }
-
-  /** The new value of a number, which depends on whether that is an integer. */
-  result(place: Place, compute: (isInteger: boolean) => Node): Node {
-    if (!isWholeDouble(place)) return compute(kindOf(place) === 'integer');
-    const { call } = this;
-    const result = compute(call.mustObey);
-    if (call.effects.propagates && Buffer.compare(textOf(result), textOf(compute(true))) !== 0) {
-      // `$` itself would replace the key, which drops its TTL.
-      const path = place.parent === null ? '' : place.path;
-      this.requests.push([latin1('JSON.SET'), call.bytes(1), latin1(path), textOf(result)]);
-    }
-    return result;
-  }
-
-  propagate(): void {
-    const { call, requests } = this;
-    if (requests.length === 0) return;
-    call.effects.propagateAs(Array.from({ length: call.argc }, (_, i) => call.bytes(i)));
-    for (const request of requests) call.effects.propagateAs(request);
-  }
+function resultFor(
+  call: Call,
+  session: Session,
+  number: Node,
+  compute: (isInteger: boolean) => Node,
+) {
+  if (!isWholeDouble(number)) return compute(kindOf(number) === 'integer');
+  const result = compute(call.mustObey);
+  if (Buffer.compare(textOf(result), textOf(compute(true))) !== 0) session.propagateEffects();
+  return result;
 }
 
 type Operation = (number: Node, isInteger: boolean, operand: Node) => Node;
@@ -115,17 +109,18 @@ function arithmeticCommand(name: string, operation: Operation) {
     const operand = readOperand(call, session);
     const root = session.existing(call);
     const path = session.path(call, 2);
-    const { matches } = session.selectWanted(root, path, NUMBERS);
-    const corrections = new Corrections(call);
-    const texts = resultsOf(distinct(matches), NUMBERS, (place) => {
-      const result = corrections.result(place, (isInteger) => operation(place, isInteger, operand));
+    const { places } = session.selectWanted(root, path, NUMBERS);
+    const texts = resultsOf(places, NUMBERS, (place) => {
+      const result = resultFor(call, session, place, (isInteger) =>
+        operation(place, isInteger, operand),
+      );
       session.editor.replace(place, result);
       // The reply is a double even for an integer. It shows the sign of a zero product, which is not stored.
       const shown = operation === multiply ? productOf(place, operand) : Number(numberOf(result));
       return formatSeventeen(shown);
     });
+    call.heap.reserve(TEXT_BYTES * texts.length);
     session.commit(call, event);
-    corrections.propagate();
     if (path.isJsonPath) call.reply.latin1(`[${texts.map(String).join(',')}]`);
     else call.reply.latin1(texts.findLast((text) => text !== null) as string);
   });
@@ -138,9 +133,9 @@ function productOf(one: Node, other: Node): number {
 function readOperand(call: Call, session: Session): Node {
   try {
     const operand = session.value(call, 3);
-    if (isNumber(operand)) return operand;
+    if (isNumber(operand)) return shortened(operand);
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof Refusal) || isLackOfMemory(error)) throw error;
   }
   throw VALUE_NOT_NUMBER;
 }
@@ -152,10 +147,9 @@ const strappend = jsonCommand(
   (call, session) => {
     const root = session.existing(call);
     const path = session.path(call, call.argc === 4 ? 2 : call.argc);
-    const { matches } = session.selectWanted(root, path, STRINGS);
+    const { places } = session.selectWanted(root, path, STRINGS);
     const suffix = session.value(call, call.argc - 1);
     if (!isString(suffix)) throw VALUE_NOT_STRING;
-    const places = distinct(matches);
     session.checkRoom(call, root, [suffix], places.filter(isString).length);
     const lengths = resultsOf(places, STRINGS, (place) => {
       const halves = [textOf(place).subarray(0, -1), textOf(suffix).subarray(1)];
@@ -174,8 +168,8 @@ const toggle = jsonCommand(
   (call, session) => {
     const root = session.existing(call);
     const path = session.path(call, 2);
-    const { matches } = session.lookUp(root, path, BOOLEANS);
-    const results = resultsOf(distinct(matches), BOOLEANS, (place) => {
+    const { places } = session.lookUp(root, path, BOOLEANS);
+    const results = resultsOf(places, BOOLEANS, (place) => {
       session.editor.replace(place, isTrue(place) ? FALSE : TRUE);
       return isTrue(place) ? 0 : 1;
     });
@@ -190,20 +184,16 @@ const clear = jsonCommand(
   writes('JSON.CLEAR', -2, ['delete']),
   (call, session) => {
     const root = session.existing(call);
-    const { matches } = session.select(root, session.path(call, 2), 'read');
-    const corrections = new Corrections(call);
-    const emptied = new Set<Place>();
-    const isGone = ({ parent }: Place): boolean =>
-      parent !== null && (emptied.has(parent.identity) || isGone(parent));
-    const places = distinct(matches).filter((place) => !isEmpty(session, place));
-    for (const place of places) if (isContainer(place)) emptied.add(place.identity);
-    const cleared = places.filter((place) => !isGone(place));
+    const { places } = session.select(root, session.path(call, 2), 'read');
+    const cleared = outermost(
+      call,
+      places.filter((place) => !isEmpty(session, place)),
+    );
     for (const place of cleared) {
       if (isContainer(place)) session.editor.splice(place, 0, session.blocks.countOf(place));
-      else session.editor.replace(place, emptyScalar(place, corrections));
+      else session.editor.replace(place, emptyScalar(call, session, place));
     }
     session.commit(call, 'json.clear');
-    corrections.propagate();
     call.reply.integer(cleared.length);
   },
   3,
@@ -215,9 +205,9 @@ function isEmpty({ blocks }: Session, node: Node): boolean {
   return isString(node) ? textOf(node).length === 2 : !isTrue(node);
 }
 
-function emptyScalar(place: Place, corrections: Corrections): Node {
+function emptyScalar(call: Call, session: Session, place: Place): Node {
   if (!isNumber(place)) return isString(place) ? EMPTY_STRING : FALSE;
-  return corrections.result(place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
+  return resultFor(call, session, place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
 }
 
 export const SCALAR_COMMANDS = [

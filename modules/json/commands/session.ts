@@ -16,15 +16,17 @@ import {
 } from '../../module.js';
 import { NONE, typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
+import { Effects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
 import { JSON_TYPE, MAX_DEPTH } from '../format.js';
 import type { Path } from '../path/parser.js';
 import type { Place } from '../path/place.js';
-import { type Purpose, Selection } from '../path/walker.js';
+import { type Purpose, Selection, type WalkOptions } from '../path/walker.js';
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
 import { JsonDocument, newHead, rootOf } from '../tree/document.js';
 import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
-import type { Node } from '../tree/nodes.js';
+import { TextMeter } from '../tree/meter.js';
+import { type Node, nodeEnd } from '../tree/nodes.js';
 import {
   isFatal,
   NO_SUCH_DOCUMENT,
@@ -34,7 +36,7 @@ import {
   TOO_DEEP,
   TOO_LARGE,
 } from '../tree/refusals.js';
-import type { JsonWriter } from '../tree/writer.js';
+import type { JsonWriter, TextSink } from '../tree/writer.js';
 import { type Workspace, workspaceOf } from '../workspace.js';
 
 export interface JsonSettings {
@@ -45,6 +47,9 @@ export interface JsonSettings {
 const MAX_PATH_BYTES = 128 * 1024;
 /** Whatever `json.max-document-size` says, so that the text of a document fits one buffer. */
 const MAX_DOCUMENT_BYTES = 2 ** 30;
+
+const FOR_CLIENT: WalkOptions = { isObeyed: false };
+const FOR_OBEYED: WalkOptions = { isObeyed: true };
 
 /** The kind of value that a command works on, and the error for a legacy path that selects none. */
 export interface Wanted {
@@ -61,6 +66,10 @@ export class Session implements ModuleState {
   readonly type: Type;
   private readonly settings: JsonSettings;
   private readonly legacyRoot: Path;
+  private walkOptions = FOR_CLIENT;
+  /** Whether the running command is propagated as its effects, since valkey-json might do something else for it. */
+  private isOwn = false;
+  private effects: Effects | null = null;
 
   constructor({ keyspace, settings }: ModuleHost<JsonSettings>) {
     this.workspace = workspaceOf(keyspace);
@@ -75,6 +84,27 @@ export class Session implements ModuleState {
   info() {
     const { documents, usedBytes } = this.blocks;
     return { core_metrics: { total_memory_bytes: usedBytes, num_documents: documents } };
+  }
+
+  /** Runs a command, and then propagates its effects if it has noted any. */
+  run(call: Call, run: (call: Call, session: Session) => void): void {
+    this.walkOptions = call.mustObey ? FOR_OBEYED : FOR_CLIENT;
+    this.blocks.indexes.beginCommand();
+    try {
+      run(call, this);
+      if (this.isOwn) call.effects.propagateNothing();
+      for (const request of this.effects?.requests ?? []) call.effects.propagateAs(request);
+    } finally {
+      this.isOwn = false;
+      this.effects = null;
+      this.blocks.indexes.endCommand();
+      this.workspace.reset();
+    }
+  }
+
+  /** Has the changes that are written from now on propagated in place of the request. */
+  propagateEffects(): void {
+    this.isOwn = true;
   }
 
   /** The root of the document in an entry; null for NONE. @throws {Refusal} NOT_A_DOCUMENT. */
@@ -101,6 +131,19 @@ export class Session implements ModuleState {
     return root;
   }
 
+  /** Replies nil for a key that does not exist, unless the path in argument `i` is invalid. */
+  replyMissing(call: Call, i: number): void {
+    this.validPath(call, i);
+    call.reply.nil();
+  }
+
+  /** As `path`, where it is not walked. @throws {Refusal} If it cannot be parsed. */
+  validPath(call: Call, i: number): Path {
+    const path = this.path(call, i);
+    if (path.error !== null && !call.mustObey) throw path.error;
+    return path;
+  }
+
   /** The path in argument `i`; `.` if the request ends before it. */
   path(call: Call, i: number): Path {
     if (i >= call.argc) return this.legacyRoot;
@@ -119,31 +162,61 @@ export class Session implements ModuleState {
     return node;
   }
 
-  /** Refuses to add `copies` of these values to a document if it might then be too large. */
-  checkRoom(call: Call, root: Node | null, values: readonly Node[], copies = 1): void {
-    const limit = this.settings['max-document-size'];
-    if (limit === 0 || call.mustObey) return;
-    const added = values.reduce(
-      (sum, value) => sum + VALUE_BYTES + modelSize(this.blocks, value),
-      0,
-    );
-    const present = root === null ? 0 : DOCUMENT_BYTES + modelSize(this.blocks, root);
-    if (present + Math.max(copies, 1) * added > limit) throw TOO_LARGE;
+  limitsSize(call: Call): boolean {
+    return this.settings['max-document-size'] !== 0 && !call.mustObey;
+  }
+
+  /**
+   * Refuses to add `copies` of these values to a document if it might then be too large.
+   *
+   * @param replaced - The values that go.
+   */
+  checkRoom(
+    call: Call,
+    root: Node | null,
+    values: readonly Node[],
+    copies = 1,
+    replaced: readonly Node[] = [],
+  ): void {
+    if (call.mustObey) return;
+    const { blocks } = this;
+    const growth = copies * this.bytesOf(values) - this.bytesOf(replaced);
+    const bytes = growth + (root === null ? 0 : blocks.bytesBelow(root));
+    if (growth > 0 && bytes > MAX_DOCUMENT_BYTES) throw TOO_LARGE;
+    if (!this.limitsSize(call)) return;
+    const added = values.reduce((sum, value) => sum + VALUE_BYTES + modelSize(blocks, value), 0);
+    const present = root === null ? 0 : DOCUMENT_BYTES + modelSize(blocks, root);
+    if (present + Math.max(copies, 1) * added > this.settings['max-document-size']) throw TOO_LARGE;
+  }
+
+  private bytesOf(nodes: readonly Node[]): number {
+    let bytes = 0;
+    for (const node of nodes) {
+      bytes += nodeEnd(node.bytes, node.at) - node.at + this.blocks.bytesBelow(node);
+    }
+    return bytes;
+  }
+
+  /** Selects, and leaves `Selection.error` to the caller. */
+  walk(root: Node, path: Path, purpose: Purpose, options = this.walkOptions): Selection {
+    const selection = new Selection(this.blocks, root, path, purpose, options);
+    if (selection.differsFromValkey) this.propagateEffects();
+    return selection;
   }
 
   /** Selects for a command that reads: with `$`, a step that does not fit the document just selects nothing. */
-  lookUp(root: Node, path: Path, wanted?: Wanted, isJsonPath = path.isJsonPath): Selection {
-    const selection = new Selection(this.blocks, root, path, 'read', isJsonPath);
-    const { error } = selection;
+  lookUp(root: Node, path: Path, wanted?: Wanted, options = this.walkOptions): Selection {
+    const selection = this.walk(root, path, 'read', options);
+    const { error, isJsonPath } = selection;
     if (error !== null && (!isJsonPath || isFatal(error))) throw error;
-    return checked(selection, wanted);
+    return checked(this.parsed(selection, path), wanted);
   }
 
   /** Selects for a command that writes: any error of the walk refuses it. */
   select(root: Node, path: Path, purpose: Purpose): Selection {
-    const selection = new Selection(this.blocks, root, path, purpose);
+    const selection = this.walk(root, path, purpose);
     if (selection.error !== null) throw selection.error;
-    return selection;
+    return this.parsed(selection, path);
   }
 
   /** As `select`, for a command that changes values of one kind. */
@@ -151,36 +224,85 @@ export class Session implements ModuleState {
     return checked(this.select(root, path, 'read'), wanted);
   }
 
+  /** Refuses a mistake in the path that the walk did not come to. */
+  private parsed(selection: Selection, { error }: Path): Selection {
+    if (error !== null && !this.walkOptions.isObeyed) throw error;
+    return selection;
+  }
+
   children(container: Node): Children {
     return new Children(this.blocks, container);
   }
 
-  /** Applies what the editor has planned to the document at the key in argument `i`, and reports the command. */
-  commit(call: Call, event: string, i = 1): void {
-    const { blocks, editor } = this;
-    if (editor.hasChanges) {
-      const { entries } = call.keyspace;
-      const entry = call.db.entryOf(call.buffer, call.start(i), call.end(i));
-      const old = entries.value(entry);
-      const root = editor.rewrite(rootOf(blocks, old));
-      const grows = blocks.bytesBelow(root) > blocks.bytesBelow(rootOf(blocks, old));
-      if (grows && blocks.bytesBelow(root) > MAX_DOCUMENT_BYTES && !call.mustObey) throw TOO_LARGE;
-      entries.setValue(entry, newHead(blocks, root));
-      blocks.freeAlone(old);
-      this.workspace.transaction.commit();
-    }
-    call.changed(i, EventClass.generic, event);
+  entryOf(call: Call, i: number): Ref {
+    return call.db.entryOf(call.buffer, call.start(i), call.end(i));
   }
 
-  /** Sets the key in argument `i` to a new document, without a TTL, and reports the command. */
-  store(call: Call, event: string, i: number, root: Node): void {
-    const { buffer, db, keyspace } = call;
-    const [start, end] = [call.start(i), call.end(i)];
-    const { head } = new JsonDocument(keyspace).fill(root);
+  /** Applies what the editor has planned to the document at the key in argument 1, and reports the command. */
+  commit(call: Call, event: string): void {
+    if (this.editor.hasChanges) {
+      const { entries } = call.keyspace;
+      const entry = this.entryOf(call, 1);
+      entries.setValue(entry, this.rewrite(call, 1, entries.value(entry)));
+    }
+    call.changed(1, EventClass.generic, event);
+  }
+
+  /** Applies what the editor has planned to a document of the key in argument `i`. Returns its new head. */
+  rewrite(call: Call, i: number, head: Ref): Ref {
+    const { blocks, editor } = this;
+    if (editor.planned === null) return head;
+    const old = rootOf(blocks, head);
+    const root = editor.rewrite(old);
+    const grows = blocks.bytesBelow(root) > blocks.bytesBelow(old);
+    if (grows && blocks.bytesBelow(root) > MAX_DOCUMENT_BYTES && !call.mustObey) throw TOO_LARGE;
+    if (editor.count > MAX_SINGLE_EFFECTS)
+      this.noted(call)?.set(call.bytes(i), ROOT_IN_PLACE, root);
+    else this.noted(call)?.change(call.bytes(i), '$', old, editor.planned);
+    const rewritten = newHead(blocks, root);
+    blocks.freeAlone(head);
     this.workspace.transaction.commit();
-    const previous = db.entryOf(buffer, start, end);
-    db.addCollection(buffer, start, end, this.type, Encoding.module, head, previous);
-    call.changed(i, EventClass.generic, event);
+    return rewritten;
+  }
+
+  /** Sets the key in argument 1 to a new document, without a TTL, and reports the command. */
+  store(call: Call, event: string, root: Node): void {
+    this.replaceKey(call, 1, this.newDocument(call, 1, root));
+    call.changed(1, EventClass.generic, event);
+  }
+
+  /** A document that is to replace the key in argument `i`. */
+  newDocument(call: Call, i: number, root: Node): JsonDocument {
+    this.noted(call)?.set(call.bytes(i), '$', root);
+    const document = new JsonDocument(call.keyspace).fill(root);
+    this.workspace.transaction.commit();
+    return document;
+  }
+
+  replaceKey(call: Call, i: number, { head }: JsonDocument): void {
+    const [start, end, previous] = [call.start(i), call.end(i), this.entryOf(call, i)];
+    call.db.addCollection(call.buffer, start, end, this.type, Encoding.module, head, previous);
+  }
+
+  /** Where the effects of the running command go; null if they are not wanted. */
+  private noted(call: Call): Effects | null {
+    if (!this.isOwn || !call.effects.propagates) return null;
+    this.effects ??= new Effects(this.blocks, this.workspace.savingWriter);
+    return this.effects;
+  }
+
+  /** Fills the writer by `write`. If the text grows long, `write` is run once more, to refuse it if it is too long. */
+  compose(write: (out: TextSink) => void): void {
+    const { blocks, writer } = this;
+    writer.beforeLong = () => write(new TextMeter(blocks, writer.layout));
+    write(writer);
+  }
+
+  /** Refuses a reply with these values if their text would be too long. */
+  checkReply(values: readonly Node[]): void {
+    if (this.bytesOf(values) <= MAX_DOCUMENT_BYTES) return;
+    const meter = new TextMeter(this.blocks);
+    for (const value of values) meter.value(value);
   }
 
   /** Replies with what the writer has. */
@@ -190,9 +312,9 @@ export class Session implements ModuleState {
 }
 
 function checked(selection: Selection, wanted: Wanted | undefined): Selection {
-  const { isJsonPath, matches } = selection;
+  const { count, isJsonPath, matches } = selection;
   if (isJsonPath) return selection;
-  if (matches.length === 0) throw NO_SUCH_PATH;
+  if (count === 0) throw NO_SUCH_PATH;
   if (wanted !== undefined && !matches.some(wanted.fits)) throw wanted.otherwise;
   return selection;
 }
@@ -227,11 +349,7 @@ export function jsonCommand(
 ): JsonCommand {
   const checkedRun: JsonCommand['run'] = (call, _host, session) => {
     if (call.argc > maxArgc) throw wrongArity(spec.name);
-    try {
-      run(call, session);
-    } finally {
-      session.workspace.reset();
-    }
+    session.run(call, run);
   };
   return command(spec, checkedRun, { takesFastPath: true });
 }

@@ -1,109 +1,65 @@
-/** The commands that set and delete values of any kind: JSON.SET, MSET, MERGE, DEL and FORGET. */
-import { wrongArity } from '../../../protocol/refusals/common.js';
-import { Refusal } from '../../../protocol/refusals/refusal.js';
-import { type Call, EventClass, key } from '../../module.js';
-import { distinct, Place } from '../path/place.js';
-import type { Selection, Vacancy } from '../path/walker.js';
+/** The commands that set and delete values of any kind: JSON.SET, MERGE, DEL and FORGET. */
+import { type Call, EventClass } from '../../module.js';
+import { PLACE_BYTES, Place } from '../path/place.js';
+import type { Selection } from '../path/walker.js';
 import { initialCapacity } from '../tree/memory.js';
 import { isObject, kindOf, type Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { unlessPathMisses } from './get.js';
 import { jsonCommand, type Session, writes } from './session.js';
 
-type Condition = 'nx' | 'xx' | null;
-
 const set = jsonCommand(
   writes('JSON.SET', -4, ['update'], ['denyoom']),
   (call, session) => {
     const condition = call.argc === 4 ? null : readCondition(call);
-    const apply = planSet(call, session, 1, condition, NEW_KEY_NOT_ROOT);
-    if (apply === null) return call.reply.nil();
-    apply('json.set');
+    const root = session.write(call);
+    const path = session.path(call, 2);
+    if (path.isRoot) {
+      if (condition === (root === null ? 'xx' : 'nx')) return call.reply.nil();
+      session.store(call, 'json.set', checkedValue(call, session, 3));
+      return call.reply.ok();
+    }
+    if (root === null) throw NEW_KEY_NOT_ROOT;
+    const selection = session.select(root, path, 'set');
+    const obstacles = condition === 'nx' ? selection.matches : selection.vacancies;
+    if (condition !== null && obstacles.length > 0) return call.reply.nil();
+    planSet(session, selection, checkedValue(call, session, 3, root, selection));
+    session.commit(call, 'json.set');
     call.reply.ok();
   },
   5,
 );
 
-function readCondition(call: Call): Condition {
+function readCondition(call: Call): 'nx' | 'xx' {
   if (call.is(4, 'nx')) return 'nx';
   if (call.is(4, 'xx')) return 'xx';
   throw COMMAND_SYNTAX;
 }
 
-/**
- * Checks `key path json` from argument `i` on, and returns the function that makes the change. Returns null if the
- * condition is not met.
- *
- * @param notRoot - The error for a missing key with a path other than the root.
- */
-function planSet(
+/** The value in argument `i`, if there is room for it at all selected places, or else as a new document. */
+export function checkedValue(
   call: Call,
   session: Session,
   i: number,
-  condition: Condition,
-  notRoot: Refusal,
-): ((event: string) => void) | null {
-  const root = session.write(call, i);
-  const path = session.path(call, i + 1);
-  if (path.isRoot) {
-    if (condition === (root === null ? 'xx' : 'nx')) return null;
-    const value = session.value(call, i + 2);
-    session.checkRoom(call, null, [value]);
-    return (event) => session.store(call, event, i, value);
-  }
-  if (root === null) throw notRoot;
-  const selection = session.select(root, path, 'set');
-  const { matches, vacancies } = selection;
-  if (condition !== null && (condition === 'nx' ? matches : vacancies).length > 0) return null;
-  const value = session.value(call, i + 2, selection.depth);
-  session.checkRoom(call, root, [value], matches.length + vacancies.length);
-  return (event) => {
-    for (const place of matches) session.editor.replace(place, value);
-    addMembers(session, vacancies, value);
-    session.commit(call, event, i);
-  };
+  root: Node | null = null,
+  selection?: Selection,
+): Node {
+  const value = session.value(call, i, selection?.depth);
+  const copies = selection === undefined ? 1 : selection.count + selection.vacancies.length;
+  session.checkRoom(call, root, [value], copies, selection?.matches);
+  return value;
 }
 
-function addMembers({ editor }: Session, vacancies: readonly Vacancy[], value: Node): void {
-  const [first] = vacancies;
+export function planSet(session: Session, selection: Selection, value: Node): void {
+  for (const place of selection.matches) session.editor.replace(place, value);
+  addMembers(session, selection, value);
+}
+
+function addMembers({ editor }: Session, selection: Selection, value: Node): void {
+  const [first] = selection.vacancies;
   if (first === undefined) return;
-  for (const object of distinct(vacancies.map((vacancy) => vacancy.object))) {
-    editor.addMember(object, first.name, value);
-  }
+  for (const object of selection.vacantObjects) editor.addMember(object, first.name, value);
 }
-
-/**
- * All triples are checked first, against the documents as they were. One that an earlier triple has made impossible is
- * passed over, as in valkey-json, and is not propagated: a replica with other limits might apply it.
- */
-const mset = jsonCommand(
-  { ...writes('JSON.MSET', -4, [], ['denyoom']), keys: [key(1, ['RW', 'update'], -3, 3)] },
-  (call, session) => {
-    if (call.argc % 3 !== 1) throw wrongArity('JSON.MSET');
-    const triples = Array.from({ length: (call.argc - 1) / 3 }, (_, n) => 1 + 3 * n);
-    const plan = (i: number) => planSet(call, session, i, null, COMMAND_SYNTAX);
-    for (const i of triples) {
-      plan(i);
-      session.workspace.reset();
-    }
-    const applied = triples.filter((i) => {
-      try {
-        plan(i)?.('json.mset');
-        return true;
-      } catch (error) {
-        if (error instanceof Refusal) return false;
-        throw error;
-      } finally {
-        session.workspace.reset();
-      }
-    });
-    if (applied.length > 0 && applied.length < triples.length) {
-      const words = applied.flatMap((i) => [call.bytes(i), call.bytes(i + 1), call.bytes(i + 2)]);
-      call.effects.propagateAs(['JSON.MSET', ...words]);
-    }
-    call.reply.ok();
-  },
-);
 
 /** Not in valkey-json. The path is as for JSON.SET, and the patch as in RFC 7396. */
 const merge = jsonCommand(writes('JSON.MERGE', 4, ['update'], ['denyoom']), (call, session) => {
@@ -113,23 +69,23 @@ const merge = jsonCommand(writes('JSON.MERGE', 4, ['update'], ['denyoom']), (cal
     if (!path.isRoot) throw NEW_KEY_NOT_ROOT;
     const value = withoutNulls(session, session.value(call, 3));
     session.checkRoom(call, null, [value]);
-    session.store(call, 'json.merge', 1, value);
+    session.store(call, 'json.merge', value);
     return call.reply.ok();
   }
   const selection = session.select(root, path, 'set');
-  const { matches, vacancies } = selection;
-  const patch = session.value(call, 3, selection.depth);
-  session.checkRoom(call, root, [patch], matches.length + vacancies.length);
-  for (const place of outermost(selection)) mergeInto(session, place, patch);
-  if (kindOf(patch) !== 'null' && vacancies.length > 0) {
-    addMembers(session, vacancies, withoutNulls(session, patch));
+  const patch = checkedValue(call, session, 3, root, selection);
+  for (const place of outermost(call, selection.matches)) mergeInto(session, place, patch);
+  if (kindOf(patch) !== 'null' && selection.vacancies.length > 0) {
+    addMembers(session, selection, withoutNulls(session, patch));
   }
   session.commit(call, 'json.merge');
   call.reply.ok();
 });
 
 /** The matches that are not below another one. */
-function outermost({ matches }: Selection): Place[] {
+export function outermost({ heap }: Call, matches: Place[]): Place[] {
+  if (matches.length < 2) return matches;
+  heap.reserve(matches.reduce((sum, { depth }) => sum + PLACE_BYTES * depth, 0));
   const all = new Set(matches.map(({ identity }) => identity));
   const isBelow = ({ parent }: Place): boolean =>
     parent !== null && (all.has(parent.identity) || isBelow(parent));
@@ -174,16 +130,16 @@ function withoutNulls(session: Session, patch: Node): Node {
 function deleteValues(call: Call, session: Session): void {
   const { reply } = call;
   const root = session.write(call);
+  const path = session.validPath(call, 2);
   if (root === null) return reply.integer(0);
-  const path = session.path(call, 2);
   if (path.isRoot) {
     call.db.delete(call.buffer, call.start(1), call.end(1));
     call.changed(1, EventClass.generic, 'json.del');
     return reply.integer(1);
   }
-  const matches = unlessPathMisses(() => session.select(root, path, 'delete').matches);
-  if (matches === null || (matches.length === 0 && !path.isJsonPath)) return reply.integer(0);
-  const places = distinct(matches).filter(({ parent }) => parent !== null);
+  const selection = unlessPathMisses(path, () => session.select(root, path, 'delete'));
+  if (selection === null || (selection.count === 0 && !path.isJsonPath)) return reply.integer(0);
+  const places = selection.places.filter(({ parent }) => parent !== null);
   for (const place of places) session.editor.remove(place);
   session.commit(call, 'json.del');
   reply.integer(places.length);
@@ -191,7 +147,6 @@ function deleteValues(call: Call, session: Session): void {
 
 export const SET_COMMANDS = [
   set,
-  mset,
   merge,
   jsonCommand(writes('JSON.DEL', -2, ['delete']), deleteValues, 3),
   jsonCommand(writes('JSON.FORGET', -2, ['delete']), deleteValues, 3),

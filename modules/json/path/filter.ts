@@ -1,19 +1,28 @@
 /** Evaluates the condition of a filter, `[?(...)]`. */
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
-import { isArray, isContainer, isObject, type Node } from '../tree/nodes.js';
+import { isArray, isContainer, isObject, kindOf, type Node } from '../tree/nodes.js';
 import { INVALID_PATH } from '../tree/refusals.js';
 import { compareScalars, type Scalar, scalarOf } from '../tree/scalars.js';
 import type { Comparison, Condition, Operator, Path } from './parser.js';
 
+export interface FilterScope {
+  /** Finds the one scalar that a path within a condition selects. @throws {Refusal} */
+  operand(path: Path): Scalar;
+  /** The result of `!= null` for a value that is not null. */
+  isUnequalToNull(): boolean;
+}
+
+/** An index in an array or a set, which grow by leaps. */
+const INDEX_BYTES = 50;
+
 export class Filter {
   private readonly blocks: Blocks;
-  /** Finds the one scalar that a path within a condition selects. @throws {Refusal} */
-  private readonly resolve: (path: Path) => Scalar;
+  private readonly scope: FilterScope;
 
-  constructor(blocks: Blocks, resolve: (path: Path) => Scalar) {
+  constructor(blocks: Blocks, scope: FilterScope) {
     this.blocks = blocks;
-    this.resolve = resolve;
+    this.scope = scope;
   }
 
   /**
@@ -29,25 +38,33 @@ export class Filter {
     }
     if (condition.kind === 'compare') {
       const { operand } = condition;
-      const value = 'path' in operand ? this.resolve(operand.path) : operand.value;
+      const value = 'path' in operand ? this.scope.operand(operand.path) : operand.value;
       // valkey-json looks into an array member only for the elements of an array.
       if (condition.element !== null && !isArray(node)) return [];
       return this.where(node, (subject) => this.holds(condition, subject, value));
     }
-    return condition.operands
-      .map((operand) => this.select(operand, node))
-      .reduce((left, right) => {
-        if (condition.kind === 'or') return [...new Set(left.concat(right))];
-        const both = new Set(right);
-        return left.filter((index) => both.has(index));
-      });
+    let selected: number[] | null = null;
+    for (const operand of condition.operands) {
+      const indexes = this.select(operand, node);
+      selected = selected === null ? indexes : this.join(condition.kind, selected, indexes);
+    }
+    return selected as number[];
+  }
+
+  private join(kind: 'or' | 'and', left: number[], right: number[]): number[] {
+    this.blocks.heap.reserve(INDEX_BYTES * (left.length + right.length));
+    if (kind === 'or') return [...new Set(left.concat(right))];
+    const both = new Set(right);
+    return left.filter((index) => both.has(index));
   }
 
   private where(node: Node, test: (value: Node) => boolean): number[] {
     if (!isArray(node)) return test(node) ? [0] : [];
     const indexes: number[] = [];
     for (const elements = new Children(this.blocks, node); elements.next(); ) {
-      if (test(elements)) indexes.push(elements.index);
+      if (!test(elements)) continue;
+      this.blocks.heap.reserve(INDEX_BYTES);
+      indexes.push(elements.index);
     }
     return indexes;
   }
@@ -55,15 +72,22 @@ export class Filter {
   private holds({ element, name, operator }: Comparison, subject: Node, value: Scalar): boolean {
     const node = name === null ? subject : this.member(subject, name);
     if (node === null) return false;
-    if (element === null) return compares(node, operator, value);
+    if (element === null) return this.compares(node, operator, value);
     if (!isArray(node)) return false;
     const elements = new Children(this.blocks, node);
     if (element === 'any') {
-      while (elements.next()) if (compares(elements, operator, value)) return true;
+      while (elements.next()) if (this.compares(elements, operator, value)) return true;
       return false;
     }
     const index = element < 0 ? element + this.blocks.countOf(node) : element;
-    return index >= 0 && elements.seek(index) && compares(elements, operator, value);
+    return index >= 0 && elements.seek(index) && this.compares(elements, operator, value);
+  }
+
+  private compares(node: Node, operator: Operator, value: Scalar): boolean {
+    if (value !== null)
+      return !isContainer(node) && comparesScalars(scalarOf(node), operator, value);
+    if (kindOf(node) === 'null') return operator === '==';
+    return operator === '!=' && this.scope.isUnequalToNull();
   }
 
   private member(node: Node, name: Node): Node | null {
@@ -73,12 +97,10 @@ export class Filter {
   }
 }
 
-/** Values of different types are neither equal nor unequal, and null is only equal to null. */
-function compares(node: Node, operator: Operator, value: Scalar): boolean {
-  if (isContainer(node)) return false;
-  const order = compareScalars(scalarOf(node), value);
+/** Values of different types are neither equal nor unequal. */
+function comparesScalars(one: Scalar, operator: Operator, other: Scalar): boolean {
+  const order = compareScalars(one, other);
   if (operator === '==') return order === 0;
-  if (value === null) return false;
   if (operator === '!=') return order < 0 || order > 0;
   if (operator === '<') return order < 0;
   if (operator === '>') return order > 0;

@@ -2,8 +2,8 @@
  * Parses a path into steps. One grammar serves JSONPath, which begins with `$`, and the legacy syntax.
  *
  * It is the dialect of valkey-json, which differs from RFC 9535 in most rarer cases. That module parses while it walks
- * a document, so a mistake in a path is an error only if some value gets that far. Here a mistake becomes a last step
- * that fails.
+ * a document, so there a mistake in a path is an error only if some value gets that far. Its AOF and its replication
+ * stream may have such paths, so a mistake becomes a last step that fails. Clients get `Path.error` in any case.
  */
 import { latin1, untilZero } from '../../../protocol/bytes/bytes.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
@@ -30,7 +30,13 @@ export interface Path {
   readonly isRoot: boolean;
   /** How many `..` it has. */
   readonly descents: number;
+  /** Whether it has only single names and indexes, and so selects one place at most. */
+  readonly isPlain: boolean;
+  /** Whether it can come to a place by several ways. */
+  readonly mayRepeat: boolean;
   readonly steps: readonly Step[];
+  /** Its first mistake, also within a filter. */
+  readonly error: Refusal | null;
 }
 
 export type Step =
@@ -87,6 +93,7 @@ class PathParser {
   private at = 0;
   private level: number;
   private descents = 0;
+  private error: Refusal | null = null;
   /** Whether the bracket that is being read is known to be a slice or a union of indexes. */
   private needsArray = false;
 
@@ -105,9 +112,14 @@ class PathParser {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       steps.push({ kind: 'fail', error, needsArray: this.needsArray });
+      this.error ??= error;
     }
     const isRoot = text === '$' || text === '.';
-    return { isJsonPath: text.startsWith('$'), isRoot, descents: this.descents, steps };
+    const { descents, error } = this;
+    const has = (kind: Step['kind']) => steps.some((step) => step.kind === kind);
+    const isPlain = steps.every(({ kind }) => kind === 'member' || kind === 'index');
+    const mayRepeat = has('members') || has('indexes') || descents > (has('filter') ? 0 : 1);
+    return { isJsonPath: text.startsWith('$'), isRoot, descents, isPlain, mayRepeat, steps, error };
   }
 
   private step(): void {
@@ -288,6 +300,7 @@ class PathParser {
   private operand(): Comparison['operand'] {
     if (this.sees('$')) {
       const path = new PathParser(this.innerPath(), this.readLiteral, this.level + 2).parse();
+      this.error ??= path.error;
       return { path };
     }
     return { value: scalarOf(this.readLiteral(latin1(this.literal()))) };

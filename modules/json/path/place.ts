@@ -1,7 +1,9 @@
 /** A value together with where it is in its document. */
-import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Children } from '../tree/children.js';
-import { isObject, type Node, textOf } from '../tree/nodes.js';
+import type { Node } from '../tree/nodes.js';
+
+/** A place on V8's heap with its identity, and a command's result for it. */
+export const PLACE_BYTES = 200;
 
 /** Places are told apart by their indexes, not by their addresses: two places of a document can share a block. */
 export class Place implements Node {
@@ -12,22 +14,20 @@ export class Place implements Node {
   /** Its position among the children of its parent. */
   readonly index: number;
   readonly depth: number;
-  private readonly nameAt: number;
   private knownIdentity: Place | null = null;
   private identities: Map<number, Place> | null = null;
 
-  constructor(node: Node, parent: Place | null = null, index = 0, nameAt = 0) {
+  constructor(node: Node, parent: Place | null = null, index = 0) {
     this.bytes = node.bytes;
     this.at = node.at;
     this.parent = parent;
     this.index = index;
     this.depth = parent === null ? 0 : parent.depth + 1;
-    this.nameAt = nameAt;
   }
 
   /** The place of the child that a cursor over this value is at. */
   child(cursor: Children): Place {
-    return new Place(cursor, this, cursor.index, cursor.nameAt);
+    return new Place(cursor, this, cursor.index);
   }
 
   /** One object for all that stand for the same place below the same root. */
@@ -41,22 +41,4 @@ export class Place implements Node {
     }
     return this.knownIdentity;
   }
-
-  /** A JSONPath that selects this place alone, with one character per byte. */
-  get path(): string {
-    const { bytes, parent } = this;
-    if (parent === null) return '$';
-    if (!isObject(parent)) return `${parent.path}[${this.index}]`;
-    const name = textOf({ bytes, at: this.nameAt });
-    // A path cannot have a backslash before the closing quote of a name.
-    const quoted = toLatin1(name, 0, name.length).replace(/\\./g, (pair) =>
-      pair === '\\\\' ? '\\u005c' : pair,
-    );
-    return `${parent.path}[${quoted}]`;
-  }
-}
-
-/** The first of each place that occurs more than once. */
-export function distinct(places: Place[]): Place[] {
-  return places.length < 2 ? places : [...new Set(places.map(({ identity }) => identity))];
 }

@@ -2,11 +2,12 @@
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
-import { isArray, isContainer, isObject, type Node } from '../tree/nodes.js';
+import { isArray, isContainer, isObject, type Node, textOf } from '../tree/nodes.js';
 import {
   DOLLAR_BELOW_ROOT,
   INVALID_PATH,
   isFatal,
+  isLackOfMemory,
   MEMBER_OF_NON_OBJECT,
   NO_SUCH_PATH,
   NOT_AN_ARRAY,
@@ -15,9 +16,10 @@ import {
   WILDCARD_ON_SCALAR,
 } from '../tree/refusals.js';
 import { type Scalar, scalarOf } from '../tree/scalars.js';
-import { Filter } from './filter.js';
+import { elementsAt, sliceOf } from './elements.js';
+import { Filter, type FilterScope } from './filter.js';
 import type { Path, Step } from './parser.js';
-import { distinct, Place } from './place.js';
+import { PLACE_BYTES, Place } from './place.js';
 
 /**
  * What the matches are for. For `delete` and `set`, a name below a value that is no object is an error. For `set`, so is
@@ -36,46 +38,89 @@ const MAX_REPEATS = 4096;
 
 type Outcome = Refusal | null;
 
-export class Selection {
+const NO_OPTIONS: WalkOptions = {};
+
+export interface WalkOptions {
+  /** Default: whether the path begins with `$`. */
+  readonly isJsonPath?: boolean;
+  /** Whether `!= null` selects nothing, as in valkey-json: for a request from a primary or an AOF. */
+  readonly isObeyed?: boolean;
+  /** Gets the matches one by one, and `matches` stays empty. */
+  readonly visit?: (place: Place) => void;
+}
+
+export class Selection implements FilterScope {
   /** In the order of the path. A union can select a place twice. */
-  matches: Place[] = [];
+  readonly matches: Place[] = [];
   readonly vacancies: Vacancy[] = [];
+  /** The number of matches, also of those that were only visited. */
+  count = 0;
   /** The depth of the deepest value that the walk came to. */
   depth = 0;
   /** What ended the walk. Matches that were found before are kept. */
   readonly error: Outcome;
   readonly isJsonPath: boolean;
+  /** Whether valkey-json may select other places. */
+  differsFromValkey = false;
 
   private readonly blocks: Blocks;
   private readonly root: Place;
-  private readonly steps: readonly Step[];
+  private readonly path: Path;
   private readonly purpose: Purpose;
+  private readonly options: WalkOptions;
   private repeats = 1;
   /** With several `..`: by step, the places below which it has searched. Without this the work would be exponential. */
   private readonly searched: Set<Place>[] | null;
+  /** With `..`, no place is selected twice. */
+  private readonly selected: Set<Place> | null;
   /** The values of the paths in filters. */
   private operands: Map<Path, Scalar> | null = null;
 
-  constructor(
-    blocks: Blocks,
-    root: Node,
-    path: Path,
-    purpose: Purpose,
-    isJsonPath = path.isJsonPath,
-  ) {
+  constructor(blocks: Blocks, root: Node, path: Path, purpose: Purpose, options = NO_OPTIONS) {
     this.blocks = blocks;
     this.root = new Place(root);
-    this.steps = path.steps;
+    this.path = path;
     this.purpose = purpose;
-    this.isJsonPath = isJsonPath;
+    this.options = options;
+    this.isJsonPath = options.isJsonPath ?? path.isJsonPath;
     this.searched = path.descents > 1 ? [] : null;
+    this.selected = path.descents > 0 && path.mayRepeat ? new Set() : null;
     this.error = this.follow(this.root, 0);
-    if (path.descents > 0) this.matches = distinct(this.matches);
+  }
+
+  /** The matches, each place once. */
+  get places(): Place[] {
+    return this.distinct(this.matches);
+  }
+
+  /** The objects that have a vacancy, each once. */
+  get vacantObjects(): Place[] {
+    return this.distinct(this.vacancies.map(({ object }) => object));
+  }
+
+  private distinct(places: Place[]): Place[] {
+    if (!this.path.mayRepeat) return places;
+    const seen = new Set<Place>();
+    return places.filter((place) => this.isNewIn(seen, place));
+  }
+
+  private isNewIn(seen: Set<Place>, place: Place): boolean {
+    this.blocks.heap.reserve(2 * PLACE_BYTES * place.depth);
+    return seen.size < seen.add(place.identity).size;
+  }
+
+  private add(place: Place): void {
+    if (this.selected !== null && !this.isNewIn(this.selected, place)) return;
+    this.count++;
+    if (this.options.visit !== undefined) return this.options.visit(place);
+    this.blocks.heap.reserve(PLACE_BYTES * place.depth);
+    this.matches.push(place);
   }
 
   /** Applies the steps from `first` on. */
   private follow(start: Place, first: number): Outcome {
-    const { blocks, steps } = this;
+    const { blocks } = this;
+    const { steps } = this.path;
     let place = start;
     for (let i = first; ; i++) {
       if (place.depth > this.depth) this.depth = place.depth;
@@ -94,13 +139,14 @@ export class Selection {
         place = place.child(elements);
       } else return this.branch(place, step, i + 1);
     }
-    this.matches.push(place);
+    this.add(place);
     return null;
   }
 
   private missing(object: Place, { name, isLast }: Step & { kind: 'member' }, i: number): Outcome {
     if (this.purpose !== 'set') return null;
-    if (!isLast) return this.steps.slice(0, i).some(isDescent) ? null : NO_SUCH_PATH;
+    if (!isLast) return this.path.steps.slice(0, i).some(isDescent) ? null : NO_SUCH_PATH;
+    this.blocks.heap.reserve(PLACE_BYTES * (1 + object.depth));
     this.vacancies.push({ object, name });
     this.depth = Math.max(this.depth, object.depth + 1);
     return null;
@@ -142,8 +188,7 @@ export class Selection {
   private descend(place: Place, next: number): Outcome {
     if (this.searched !== null) {
       this.searched[next] ??= new Set();
-      if (this.searched[next].has(place.identity)) return null;
-      this.searched[next].add(place.identity);
+      if (!this.isNewIn(this.searched[next], place)) return null;
     }
     let error = this.follow(place, next);
     for (const children = new Children(this.blocks, place); !isFatal(error) && children.next(); ) {
@@ -167,7 +212,11 @@ export class Selection {
     const count = this.blocks.countOf(place);
     if (count === 0 && indexes.some((i) => i >= 0)) return OUT_OF_BOUNDS;
     const found = indexes.map((i) => (i < 0 ? i + count : i)).filter((i) => i >= 0 && i < count);
-    return this.followUnion(this.elements(place, found), next, (error) => error !== null);
+    return this.followUnion(
+      [...elementsAt(this.blocks, place, found)],
+      next,
+      (error) => error !== null,
+    );
   }
 
   private followUnion(places: Place[], next: number, ends: (error: Outcome) => boolean): Outcome {
@@ -182,57 +231,58 @@ export class Selection {
   private followSlice(place: Place, slice: Step & { kind: 'slice' }, next: number): Outcome {
     const count = this.blocks.countOf(place);
     const within = (i: number) => Math.min(Math.max(i < 0 ? i + count : i, 0), count);
-    const [end, indexes] = [within(slice.end), [] as number[]];
-    for (let i = within(slice.start); slice.step > 0 ? i < end : i > end; i += slice.step) {
-      if (i < count) indexes.push(i);
-    }
-    return this.followEach(this.elements(place, indexes), next, isFatal);
+    const [start, end] = [within(slice.start), within(slice.end)];
+    const first = start === count && slice.step < 0 ? start + slice.step : start;
+    const elements = sliceOf(this.blocks, place, first, end, slice.step);
+    return this.followEach(elements, next, isFatal);
   }
 
   private followFilter(place: Place, step: Step & { kind: 'filter' }, next: number): Outcome {
     if (step.needsArray && !isArray(place)) return INVALID_PATH;
     let indexes: number[];
     try {
-      indexes = new Filter(this.blocks, (path) => this.operand(path)).select(step.condition, place);
+      indexes = new Filter(this.blocks, this).select(step.condition, place);
     } catch (error) {
-      if (error instanceof Refusal) return error;
+      if (error instanceof Refusal && !isLackOfMemory(error)) return error;
       throw error;
     }
-    if (isArray(place)) return this.followEach(this.elements(place, indexes), next, isFatal);
+    if (isArray(place))
+      return this.followEach(elementsAt(this.blocks, place, indexes), next, isFatal);
     if (indexes.length === 0) return null;
     return isObject(place) ? this.follow(place, next) : this.followEach([place], next, isFatal);
   }
 
-  private operand(path: Path): Scalar {
+  isUnequalToNull(): boolean {
+    this.differsFromValkey = !this.options.isObeyed;
+    return this.differsFromValkey;
+  }
+
+  operand(path: Path): Scalar {
     this.operands ??= new Map();
     if (!this.operands.has(path)) {
-      const { error, matches } = new Selection(this.blocks, this.root, path, 'read');
+      const { isObeyed = false } = this.options;
+      const inner = new Selection(this.blocks, this.root, path, 'read', { isObeyed });
+      const { error, matches } = inner;
+      this.differsFromValkey ||= inner.differsFromValkey;
       if (error !== null) throw error;
       const [only] = matches;
       if (only === undefined || matches.length > 1 || isContainer(only)) throw INVALID_PATH;
+      this.blocks.heap.reserve(textOf(only).length);
       this.operands.set(path, scalarOf(only));
     }
     return this.operands.get(path) as Scalar;
   }
 
-  private followEach(places: Place[], next: number, ends: (error: Outcome) => boolean): Outcome {
+  private followEach(
+    places: Iterable<Place>,
+    next: number,
+    ends: (error: Outcome) => boolean,
+  ): Outcome {
     for (const place of places) {
       const error = this.follow(place, next);
       if (ends(error)) return error;
     }
     return null;
-  }
-
-  /** The elements with these indexes, in their order. They are found in one pass, as a cursor only moves forward. */
-  private elements(array: Place, indexes: readonly number[]): Place[] {
-    const cursor = new Children(this.blocks, array);
-    const places = new Array<Place>(indexes.length);
-    const order = indexes.map((index, at) => ({ index, at })).sort((a, b) => a.index - b.index);
-    for (const { index, at } of order) {
-      cursor.seek(index);
-      places[at] = array.child(cursor);
-    }
-    return places;
   }
 }
 

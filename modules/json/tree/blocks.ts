@@ -12,7 +12,10 @@
  * The contents of a block never change. Blocks are shared by reference counts: between a document and its copy, a
  * snapshot, or another place in the same document.
  */
+import type { Heap } from '../../../datatypes/heap.js';
+import type { HashFunction } from '../../../datatypes/store/hash-function.js';
 import type { Arena, Keyspace, Ref } from '../../module.js';
+import { MemberIndexes } from './names.js';
 import {
   directoryOf,
   inlineCapacity,
@@ -30,6 +33,8 @@ const Directory = { segments: 2, count: 3, capacity: 4, weight: 5, entries: 6 } 
 const ENTRY_WORDS = 3;
 const Segment = { length: 2, modelSize: 3, filter: 4 } as const;
 const FILTER_WORDS = 64;
+/** What a segment takes on V8's heap while its directory is being made. */
+const ENTRY_HEAP_BYTES = 250;
 const GRANULE_BYTES = 16;
 const MAX_WEIGHT = 0x7fff_ffff;
 
@@ -42,12 +47,17 @@ export interface Run {
 
 export class Blocks {
   readonly arena: Arena;
+  readonly heap: Heap;
+  readonly hash: HashFunction;
+  readonly indexes = new MemberIndexes();
   /** For INFO: the memory of all documents, and their number. */
   usedBytes = 0;
   documents = 0;
 
-  constructor(arena: Arena) {
+  constructor({ arena, heap, hash }: Keyspace) {
     this.arena = arena;
+    this.heap = heap;
+    this.hash = hash;
   }
 
   allocate(bytes: number): Ref {
@@ -59,6 +69,7 @@ export class Blocks {
   /** Frees a block that has one owner, but not the blocks that it refers to. */
   freeAlone(block: Ref): void {
     this.usedBytes -= this.arena.capacity(block);
+    this.indexes.forget(block);
     this.arena.release(block);
   }
 
@@ -94,7 +105,11 @@ export class Blocks {
 
   /** The number of children of a container. */
   countOf(node: Node): number {
-    return isLarge(node) ? this.word(directoryOf(node), Directory.count) : inlineCount(node);
+    return isLarge(node) ? this.childCount(directoryOf(node)) : inlineCount(node);
+  }
+
+  childCount(directory: Ref): number {
+    return this.word(directory, Directory.count);
   }
 
   capacityOf(node: Node): number {
@@ -149,6 +164,7 @@ export class Blocks {
   addSegment(entries: SegmentList, run: Run, count: number, isObject: boolean): Ref {
     const { bytes, start, end } = run;
     const header = segmentHeaderBytes(isObject);
+    this.heap.reserve(ENTRY_HEAP_BYTES);
     const block = this.allocate(header + end - start);
     const [words, first] = [this.wordsOf(block), firstWord(block)];
     const filter = first + Segment.filter;
@@ -240,6 +256,6 @@ class OwnBlocks {
 
 export function blocksOf(keyspace: Keyspace): Blocks {
   const own = keyspace.singleton(OwnBlocks);
-  own.blocks ??= new Blocks(keyspace.arena);
+  own.blocks ??= new Blocks(keyspace);
   return own.blocks;
 }

@@ -1,6 +1,7 @@
 /** A cursor over the children of a container, small or large. */
 import type { Ref } from '../../module.js';
 import type { Blocks } from './blocks.js';
+import type { MemberIndex } from './names.js';
 import {
   CONTAINER_HEADER,
   directoryOf,
@@ -78,6 +79,8 @@ export class Children implements Node {
   find(name: Node): boolean {
     const { blocks, directory } = this;
     if (directory === 0) return this.findInRun(name);
+    const index = blocks.indexes.for(blocks, directory);
+    if (index !== null) return this.findByIndex(index, name);
     const hash = nameHash(name.bytes, name.at);
     while (this.hasMoreSegments) {
       if (blocks.mayHaveName(blocks.segmentAt(directory, this.nextSegment), hash)) {
@@ -86,6 +89,17 @@ export class Children implements Node {
       } else this.skipSegment();
     }
     return false;
+  }
+
+  private findByIndex({ names, segments, offsets, firsts }: MemberIndex, name: Node): boolean {
+    const index = names.find(name);
+    if (index < 0) return false;
+    this.nextSegment = segments[index] as number;
+    this.endIndex = firsts[this.nextSegment] as number;
+    this.enterSegment();
+    this.nextAt = offsets[index] as number;
+    this.index = index - 1;
+    return this.next();
   }
 
   private findInRun(name: Node): boolean {

@@ -7,7 +7,7 @@ import { formatSeventeen } from '../../../protocol/bytes/doubles.js';
 import { grisuDigits, LOWER_DIGITS } from '../../../protocol/bytes/grisu.js';
 import { type Count, countOf } from '../../../protocol/bytes/int64.js';
 import { parseBigInt64, parseSafeInteger } from '../../../protocol/bytes/numbers.js';
-import { kindOf, type Node, nodeEnd, scalarNode, textStart } from './nodes.js';
+import { kindOf, LONG_SCALAR, type Node, nodeEnd, scalarNode, tagOf, textStart } from './nodes.js';
 
 /** The value of a number whose text is that of an integer; null for others. */
 export function integerOf({ bytes, at }: Node): Count | null {
@@ -30,6 +30,13 @@ export function numberOf(node: Node): number | bigint {
  */
 export function isWholeDouble(node: Node): boolean {
   return kindOf(node) === 'number' && integerOf(node) !== null;
+}
+
+/** For a value that is used with many others: a number with very many digits is parsed only once. */
+export function shortened(node: Node): Node {
+  if (tagOf(node) !== LONG_SCALAR || kindOf(node) !== 'number') return node;
+  const value = Number(numberOf(node));
+  return scalarNode(latin1(value.toExponential()));
 }
 
 export function integerNode(value: Count): Node {

@@ -2,6 +2,7 @@
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
 import { initialCapacity } from './memory.js';
+import { NameTable } from './names.js';
 import {
   CONTAINER_HEADER,
   directoryOf,
@@ -103,25 +104,29 @@ export class JsonReader {
     if (!this.skip(closer)) throw INVALID_JSON;
     const capacity = initialCapacity(count, isObject);
     const first = start + CONTAINER_HEADER;
-    if (isObject && mayRepeatNames(packer.bytes, first, count)) count = this.mergeMembers(first);
+    if (isObject && mayRepeatNames(packer.bytes, first, count))
+      count = this.mergeMembers(first, count);
     packer.close(start, isObject, count, capacity);
   }
 
   /** Of members with the same name, the last value takes the place of the first. Returns how many are left. */
-  private mergeMembers(start: number): number {
-    const { packer } = this;
+  private mergeMembers(start: number, count: number): number {
+    const { packer, transaction } = this;
     const bytes = Buffer.from(packer.bytes.subarray(start, packer.used));
-    const members = new Map<string, number>();
-    for (let at = 0; at < bytes.length; at = nodeEnd(bytes, nodeEnd(bytes, at))) {
-      const name = toLatin1(bytes, at, nodeEnd(bytes, at));
-      const earlier = members.get(name);
-      const lost = earlier === undefined ? null : { bytes, at: nodeEnd(bytes, earlier) };
-      if (lost !== null && isLarge(lost)) this.transaction.dropped.push(directoryOf(lost));
-      members.set(name, at);
+    const offsets = new Uint32Array(count);
+    const nameOf = (index: number) => ({ bytes, at: offsets[index] as number });
+    const names = new NameTable(count, transaction.blocks.hash, nameOf);
+    let left = 0;
+    for (let at = 0; at < bytes.length; at = nextMember(bytes, at)) {
+      const index = names.add({ bytes, at }, left);
+      const lost = index === left ? null : { bytes, at: nodeEnd(bytes, nameOf(index).at) };
+      if (lost === null) left++;
+      else if (isLarge(lost)) transaction.dropped.push(directoryOf(lost));
+      offsets[index] = at;
     }
     packer.used = start;
-    for (const at of members.values()) packer.copy(bytes, at, nodeEnd(bytes, nodeEnd(bytes, at)));
-    return members.size;
+    for (const at of offsets.subarray(0, left)) packer.copy(bytes, at, nextMember(bytes, at));
+    return left;
   }
 
   private string(): void {

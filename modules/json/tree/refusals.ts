@@ -67,6 +67,11 @@ const FATAL: ReadonlySet<Refusal> = new Set([
   TOO_MANY_REPEATS,
 ]);
 
+/** Such an error is about the server, so no command may take it for a fact about a path or a value. */
+export function isLackOfMemory(error: Refusal): boolean {
+  return error.code === 'OOM';
+}
+
 /** Whether an error ends the whole walk of a path. Others end only one branch of a wildcard, slice, filter or `..`. */
 export function isFatal(error: Refusal | null): error is Refusal {
   return error !== null && FATAL.has(error);

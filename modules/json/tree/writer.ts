@@ -33,9 +33,15 @@ const [OPEN_ARRAY, OPEN_OBJECT, COMMA, COLON] = [0x5b, 0x7b, 0x2c, 0x3a];
 const TO_CLOSER = 2;
 const FIRST_BYTES = 4096;
 /** A layout, or a path with overlapping matches, can make a text far longer than its document. */
-const MAX_TEXT_BYTES = 2 ** 31 - 1;
+export const MAX_TEXT_BYTES = 2 ** 31 - 1;
+const LONG_TEXT_BYTES = 16 * 2 ** 20;
+
+/** What a reply's text is written to. */
+export type TextSink = Pick<JsonWriter, 'text' | 'value' | 'beginChild' | 'name' | 'beginLine'>;
 
 export class JsonWriter extends GrowingBytes {
+  /** Called once, before the text grows long. It may throw. */
+  beforeLong: (() => void) | null = null;
   /** Null for compact text. */
   layout: Layout | null = null;
   private readonly blocks: Blocks;
@@ -46,13 +52,21 @@ export class JsonWriter extends GrowingBytes {
   }
 
   override reserve(bytes: number): void {
-    if (this.used + bytes > MAX_TEXT_BYTES) throw REPLY_TOO_LARGE;
+    if (this.used + bytes > LONG_TEXT_BYTES) this.checkLong(this.used + bytes);
     super.reserve(bytes);
+  }
+
+  private checkLong(length: number): void {
+    const { beforeLong } = this;
+    this.beforeLong = null;
+    beforeLong?.();
+    if (length > MAX_TEXT_BYTES) throw REPLY_TOO_LARGE;
   }
 
   override empty(): void {
     super.empty();
     this.layout = null;
+    this.beforeLong = null;
   }
 
   /** The text so far, valid until more is written. */

@@ -1,0 +1,133 @@
+/** Errors, limits and propagation of JSON commands, where they go beyond valkey-json's recorded replies. */
+import t from 'tap';
+import { blocksOf } from '../../modules/json/tree/blocks.js';
+import { TextMeter } from '../../modules/json/tree/meter.js';
+import { workspaceOf } from '../../modules/json/workspace.js';
+import { randomJson } from '../helpers/module-requests.js';
+import { propagatedBy, startWithModules } from '../helpers/modules.js';
+import { seeded } from '../helpers/seeded.js';
+
+const members = (count: number, value: (i: number) => unknown = (i) => i) =>
+  Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, value(i)]));
+
+t.test('JSON.MSET applies all triples or none', async (t) => {
+  const { call } = await startWithModules(t, { config: { 'json.max-document-size': 1000 } });
+  const long = JSON.stringify('x'.repeat(600));
+  await call('JSON.SET', 'k', '$', '{"a":{}}');
+  await t.rejects(call('JSON.MSET', 'new', '$', '1', 'k', '$.b', long, 'k', '$.c', long), /^LIMIT/);
+  await t.rejects(call('JSON.MSET', 'k', '$.a', '1', 'k', '$.a.b', '2'), /^ERROR Cannot insert/);
+  t.same(await call('JSON.MGET', 'k', 'new', '.'), ['{"a":{}}', null]);
+  t.match(await call('INFO', 'json'), /json_num_documents:1\r/);
+});
+
+t.test('each triple of JSON.MSET sees those before it', async (t) => {
+  const { call } = await startWithModules(t);
+  await call('JSON.SET', 'k', '$', '{"a":{"x":0},"b":[{},{}]}');
+  await call('EXPIRE', 'k', 1000);
+  const pairs = { '$.n': 1, '$.a.x': 2, '$.b[0].n': 3, '$.b[1].n': 4, '.n': 5, '$.a': { y: 6 } };
+  const triples = Object.entries({ ...pairs, '$.a.z': 7, '$.b[*].n': 8, '.b[0].n': 9 });
+  await call(
+    'JSON.MSET',
+    ...triples.flatMap(([path, value]) => ['k', path, JSON.stringify(value)]),
+  );
+  t.equal(await call('JSON.GET', 'k'), '{"a":{"y":6,"z":7},"b":[{"n":9},{"n":8}],"n":5}');
+  t.ok((await call('TTL', 'k')) > 0);
+});
+
+t.test('a path that cannot be parsed is an error in every command', async (t) => {
+  const { call } = await startWithModules(t);
+  await call('JSON.SET', 'k', '$', '[{"home":{"city":"Oslo"}}]');
+  const names = 'DEL FORGET GET MGET TYPE RESP OBJKEYS OBJLEN ARRLEN STRLEN'.split(' ');
+  for (const path of [
+    '$[?(@.home.city=="Oslo")]',
+    '$[0].none[',
+    '$...a',
+    '$[0][?(@.a==$.b[1:])]',
+  ]) {
+    for (const name of names) {
+      for (const key of ['k', 'missing'])
+        await t.rejects(call(`JSON.${name}`, key, path), /^SYNTAXERR/);
+    }
+    for (const name of ['CLEAR', 'TOGGLE', 'ARRPOP']) {
+      await t.rejects(call(`JSON.${name}`, 'k', path), /^SYNTAXERR/);
+    }
+  }
+});
+
+t.test(
+  '`!= null` selects what is not null, and such a write is propagated as its effects',
+  async (t) => {
+    const { call, server } = await startWithModules(t);
+    await call('JSON.SET', 'k', '$', '[{"m":null},{"m":"a"},{},{"m":[]},{"m":0}]');
+    t.equal(await call('JSON.GET', 'k', '$[?(@.m!=null)].m'), '["a",[],0]');
+    const propagated = propagatedBy(server);
+    t.equal(await call('JSON.DEL', 'k', '$[?(@.m!=null && @.m)]'), 3);
+    const deletions = ['$[4:5]', '$[3:4]', '$[1:2]'].map((path) => `JSON.DEL k ${path}`);
+    t.same(propagated(), ['MULTI', ...deletions, 'EXEC']);
+    // The replay at the end of the test compares the results of these.
+    await call('JSON.SET', 'k', '$', JSON.stringify(Array(500).fill({ m: { 'a"\\': [1, 2] } })));
+    await call('EXPIRE', 'k', 1000);
+    for (const some of ['$[0:3][?(@.m!=null)].m', '$[?(@.m!=null)].m']) {
+      await call('JSON.MSET', 'k', `${some}.n`, '1', 'other', '$', '2');
+      await call('JSON.ARRINSERT', 'k', `${some}.*`, 0, '7', '8');
+      await call('JSON.ARRTRIM', 'k', `${some}.*`, 1, 2);
+      await call('JSON.MERGE', 'k', some, '{"n":null,"b":[1],"c":2}');
+      await call('JSON.CLEAR', 'k', `${some}.b`);
+    }
+  },
+);
+
+t.test('a result over a limit is refused before it is built', async (t) => {
+  const { call, server } = await startWithModules(t);
+  const { blocks, writer } = workspaceOf(server.engine.context.keyspace);
+  const megabyte = 'x'.repeat(2 ** 20);
+  await call('JSON.SET', 'k', '$', JSON.stringify({ a: Array(3000).fill(''), b: [megabyte] }));
+  let [blockCount, longest] = [0, 0];
+  const [allocate, empty] = [blocks.allocate.bind(blocks), writer.empty.bind(writer)];
+  blocks.allocate = (bytes) => {
+    blockCount++;
+    return allocate(bytes);
+  };
+  writer.empty = () => {
+    longest = Math.max(longest, writer.used);
+    empty();
+  };
+  for (const name of ['SET', 'MERGE', 'STRAPPEND']) {
+    await t.rejects(call(`JSON.${name}`, 'k', '$.a[*]', `"${megabyte}"`), /^LIMIT Document size/);
+  }
+  const repeated = `$.b[${Array(3000).fill(0)}]`;
+  await t.rejects(call('JSON.GET', 'k', repeated), /^LIMIT Reply size/);
+  await t.rejects(call('JSON.RESP', 'k', repeated), /^LIMIT Reply size/);
+  await t.rejects(call('JSON.GET', 'k', 'INDENT', megabyte), /^LIMIT Reply size/);
+  await t.rejects(call('JSON.MGET', ...Array(3000).fill('k'), '.b'), /^LIMIT Reply size/);
+  t.same([blockCount, longest <= 16 * 2 ** 20], [0, true]);
+});
+
+t.test('the meter counts what the writer writes', async (t) => {
+  const random = seeded(t);
+  const { keyspace } = (await startWithModules(t)).server.engine.context;
+  const workspace = workspaceOf(keyspace);
+  for (let i = 0; i < 30; i++) {
+    const text = Buffer.from(JSON.stringify(randomJson(random, 100 * i)));
+    const node = workspace.reader.read(text, 0, text.length, 1000);
+    const layout = i % 3 === 0 ? null : { indent: '123', newline: '12345', space: '1234567' };
+    const meter = new TextMeter(blocksOf(keyspace), layout);
+    workspace.writer.layout = layout;
+    for (const out of [meter, workspace.writer]) out.value(node, 2);
+    t.equal(meter.length, workspace.writer.used);
+    workspace.reset();
+  }
+});
+
+t.test('a large object that one command searches often gives the same answers', async (t) => {
+  const { call } = await startWithModules(t);
+  const object = members(5000);
+  const text = JSON.stringify(object);
+  await call('JSON.SET', 'k', '$', `[${text.slice(0, -1)},"k7":"again"}]`);
+  const reversed = Object.entries({ ...object, k7: 'again' }).reverse();
+  t.same(await call('JSON.ARRINDEX', 'k', '$', JSON.stringify(Object.fromEntries(reversed))), [0]);
+  const patch = members(6000, (i) => (i % 2 === 0 ? null : -i));
+  await call('JSON.MERGE', 'k', '$[0]', JSON.stringify(patch));
+  const expected = Object.entries(patch).filter(([, value]) => value !== null);
+  t.ok((await call('JSON.GET', 'k', '[0]')) === JSON.stringify(Object.fromEntries(expected)));
+});
