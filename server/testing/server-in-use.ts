@@ -4,7 +4,7 @@
  * refuses connections.
  *
  * This state is global, because code under test creates its clients without knowing of a server. All entry points of
- * the package share it: see `.ci/library.mjs`.
+ * the package share it: see `scripts/library.mjs`.
  */
 import { type Address, addressKey } from '../in-process/connection/address.js';
 import {

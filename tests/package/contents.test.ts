@@ -39,7 +39,7 @@ t.test('Its types do not have the engine', async (t) => {
 });
 
 t.test('The public API is that of tests/fixtures/valkey-ts.api.md', async (t) => {
-  t.doesNotThrow(() => run(ROOT, process.execPath, '.ci/api-report.mjs'));
+  t.doesNotThrow(() => run(ROOT, process.execPath, 'scripts/api-report.mjs'));
 });
 
 t.test('docs/api.md names each export of the library', async (t) => {

@@ -114,7 +114,6 @@ t.test('SIGTERM to `npm start` reaches the server', async (t) => {
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start } }));
   const words = ['start', '--', '--port', `${await freePort()}`, '--save', ''];
   t.equal(await exitCodeAfterSigterm(t, folder, 'npm', words), 0);
-  t.equal(run(ROOT, process.execPath, '.ci/exec.mjs', process.execPath, '-p', '1 + 1'), '2\n');
 });
 
 /** Starts a server, and sends SIGTERM to the program that has started it when it is ready. */

@@ -132,7 +132,7 @@ t.test(
   { skip: LONG_RUN_ONLY.skip || noGit },
   async (t) => {
     const [small, project] = [emptyProject(t), emptyProject(t)];
-    cpSync(join(ROOT, '.ci/global-link.mjs'), join(small, 'global-link.mjs'));
+    cpSync(join(ROOT, 'scripts/global-link.mjs'), join(small, 'global-link.mjs'));
     const prepare = `node -e "import('./global-link.mjs').then((one) => one.removeLinkToClone())"`;
     const manifest = { name: 'valkey-ts', version: '0.1.0', bin: 'main.js', scripts: { prepare } };
     writeFileSync(join(small, 'package.json'), JSON.stringify(manifest));

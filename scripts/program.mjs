@@ -145,7 +145,7 @@ export async function bundleProgram() {
   inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
   writeLicenses(FOLDER, inputs);
   const modules = await bundleModules(build, FOLDER);
-  writeStamp(FOLDER, [...inputs, ...modules, '.ci/program.mjs', 'tsconfig.json']);
+  writeStamp(FOLDER, [...inputs, ...modules, 'scripts/program.mjs', 'tsconfig.json']);
 }
 
 /** Puts the licenses of the packages in a bundle beside it. */

@@ -21,5 +21,10 @@ export async function bundleConsole(build, path) {
     .replace('<!--style-->', () => `<style>${textOf('.css')}</style>`)
     .replace('<!--script-->', () => `<script>${textOf('.js')}</script>`);
   writeFileSync(path, html);
-  return [...Object.keys(metafile.inputs), TEMPLATE, 'console/tsconfig.json', '.ci/console.mjs'];
+  return [
+    ...Object.keys(metafile.inputs),
+    TEMPLATE,
+    'console/tsconfig.json',
+    'scripts/console.mjs',
+  ];
 }

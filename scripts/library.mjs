@@ -79,7 +79,7 @@ export async function bundleLibrary() {
   writeReexports();
   const inputs = [core, ...entries].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   inputs.push(...(await bundleModules(build, FOLDER)));
-  const tools = ['.ci/library.mjs', '.ci/program.mjs', 'package.json', 'tsconfig.json'];
+  const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json', 'tsconfig.json'];
   writeStamp(FOLDER, [...inputs.filter((input) => input !== 'core'), ...tools]);
 }
 

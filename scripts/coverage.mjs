@@ -24,7 +24,7 @@ const options = [
   ...folders.filter((folder) => folder !== 'bench').map((folder) => `--include=dist/${folder}/**`),
   ...['--reporter=html', '--reporter=json-summary', '--merge-async'],
 ];
-const tests = [process.execPath, '.ci/test.mjs', ...process.argv.slice(2)];
+const tests = [process.execPath, 'scripts/test.mjs', ...process.argv.slice(2)];
 const { status } = spawnSync(
   process.execPath,
   ['node_modules/c8/bin/c8.js', ...options, ...tests],

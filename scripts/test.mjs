@@ -1,0 +1,164 @@
+// Runs tests, after compiling and bundling what has changed. A file's name says its tier.
+//
+//   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
+//   test.mjs --system        the system tier, NAME.system.test.ts: each file has a process of its own
+//   test.mjs --long          the system tier, and the quick files that have seeds or sizes, with new seeds and at full size
+//   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
+//
+// The files use tap. Its own runner would put a module loader into each process, which doubles the time of most files.
+import { spawn } from 'node:child_process';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, relative } from 'node:path';
+import { createInterface } from 'node:readline';
+import { compile } from './compile.mjs';
+import { bundleLibrary } from './library.mjs';
+import { bundleProgram } from './program.mjs';
+
+const words = process.argv.slice(2);
+const isLong = words.includes('--long');
+const paths = words.filter((word) => !['--long', '--system'].includes(word));
+/** The time that one file may take. */
+const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
+/** Most files wait for other processes or for timers part of the time. */
+const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
+const MAX_FAILURE_LINES = 150;
+const SLOWEST_FILES = 10;
+
+const isSystem = (file) => file.endsWith('.system.test.ts');
+const imports = (file, helper) => readFileSync(file, 'utf8').includes(`/${helper}.js'`);
+const grows = (file) => imports(file, 'long-run');
+const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
+
+function isSelected(file) {
+  if (isLong) return isSystem(file) || grows(file) || imports(file, 'seeded');
+  if (words.includes('--system')) return isSystem(file);
+  return paths.length > 0 || !isSystem(file);
+}
+
+function testsIn(path) {
+  if (!statSync(path).isDirectory()) return [relative('.', path)];
+  return readdirSync(path, { recursive: true })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => relative('.', join(path, file)))
+    .filter(isSelected)
+    .sort();
+}
+
+/** Starts Node. `timer.refresh()` gives it the time of another file. */
+function start(args, stdio, files = 1) {
+  // coverage.mjs has a module to be loaded first.
+  const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
+  const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
+    env: { ...process.env, TAP_TIMEOUT: `${TIMEOUT_S * files}`, ...(isLong && { LONG_RUN: '1' }) },
+    stdio,
+  });
+  // tap's own timeout needs the event loop. And a process that a test has left behind may hold the pipes open.
+  const timer = setTimeout(() => child.kill('SIGKILL'), (TIMEOUT_S + 10) * 1000);
+  child.once('exit', () => {
+    clearTimeout(timer);
+    setTimeout(() => [child.stdout?.destroy(), child.stderr?.destroy()], 5000).unref();
+  });
+  const status = new Promise((resolve) =>
+    child.once('close', (code, signal) => resolve(code ?? signal)),
+  );
+  return { child, timer, status };
+}
+
+/** Counts the assertions that pass, and the tests that fail or are skipped. A line with a time sums up a subtest. */
+function countsIn(lines) {
+  const counts = { pass: 0, fail: 0, skip: 0 };
+  for (const line of lines) {
+    const [, indent, not] = /^( *)(not )?ok \d+/.exec(line) ?? [];
+    if (indent === undefined) continue;
+    if (/ # (SKIP|TODO)\b/.test(line)) counts.skip++;
+    else if (not) counts.fail += Number(indent === '');
+    else if (!/ # time=[\d.]+ms$/.test(line)) counts.pass++;
+  }
+  return counts;
+}
+
+/** The lines from the first failure on, or the last ones. */
+function failureIn(output) {
+  const lines = output.filter((line) => !/^ *ok \d+/.test(line));
+  const first = lines.findIndex((line) => /^ *not ok /.test(line));
+  const start = first < 0 ? -MAX_FAILURE_LINES : Math.max(0, first - 2);
+  return lines.slice(start).slice(0, MAX_FAILURE_LINES);
+}
+
+/**
+ * Runs files in one process, and hands each one's result to `report`. A process that crashes, hangs or exits with an
+ * error fails the file that was running, and the remaining files get a new one.
+ */
+async function runTogether(files, report) {
+  const loader = files.length === 1 ? [] : ['scripts/test-process.mjs'];
+  const args = [...loader, ...files.map(compiled)];
+  const { child, timer, status } = start(args, ['ignore', 'pipe', 'pipe'], files.length);
+  const left = [...files];
+  let [lines, startMs, hasFailed] = [[], performance.now(), false];
+  const endFile = (hasCrashed) => {
+    const counts = countsIn(lines);
+    if (hasCrashed) counts.fail ||= 1;
+    report({ file: left.shift(), ...counts, lines, seconds: (performance.now() - startMs) / 1000 });
+    [lines, startMs, hasFailed] = [[], performance.now(), hasFailed || counts.fail > 0];
+  };
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on('line', (line) => {
+      // The last file answers for the end of the process too.
+      if (line !== '# end of file' || left.length === 1) return lines.push(line);
+      endFile(false);
+      timer.refresh();
+    });
+  }
+  const ending = await status;
+  const isWhole = files.length === 1 || lines.includes('# end of file');
+  lines.push(`The process ended with ${ending}`);
+  // tap exits with 1 after a failure in any file.
+  endFile(!isWhole || (ending !== 0 && !(ending === 1 && hasFailed)));
+  if (left.length > 0) await runTogether(left, report);
+}
+
+/** The files of each process, in the order of their start. Which files meet does not depend on timing. */
+function processesFor(files) {
+  const alone = files.filter((file) => isSystem(file) || (isLong && grows(file)));
+  const shared = files.filter((file) => !alone.includes(file));
+  // What grows in the long run starts first, so that it does not run alone at the end.
+  return [
+    ...alone.filter(grows).map((file) => [file]),
+    ...Array.from({ length: JOBS }, (_, job) => shared.filter((_, i) => i % JOBS === job)),
+    ...alone.filter((file) => !grows(file)).map((file) => [file]),
+  ].filter((some) => some.length > 0);
+}
+
+async function runAll(files) {
+  const results = [];
+  const report = ({ lines, ...result }) => {
+    const { fail, file, pass, seconds, skip } = result;
+    const facts = `${pass} passed${skip > 0 ? `, ${skip} skipped` : ''}, ${seconds.toFixed(1)} s`;
+    console.log(`${fail > 0 ? 'not ok' : 'ok'} ${results.push(result)} - ${file} (${facts})`);
+    if (fail > 0) for (const line of failureIn(lines)) console.log(`#   ${line}`);
+  };
+  const queue = processesFor(files);
+  const work = async () => {
+    while (queue.length > 0) await runTogether(queue.shift(), report);
+  };
+  console.log(`TAP version 14\n1..${files.length}`);
+  await Promise.all(Array.from({ length: JOBS }, work));
+
+  const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES);
+  for (const { file, seconds } of slowest) console.log(`# slow: ${seconds.toFixed(1)} s ${file}`);
+  for (const { file } of results.filter(({ fail }) => fail > 0)) console.log(`# failed: ${file}`);
+  const [pass, fail, skip] = ['pass', 'fail', 'skip'].map((name) =>
+    results.reduce((sum, result) => sum + result[name], 0),
+  );
+  console.log(`# { total: ${pass + fail + skip}, pass: ${pass}, fail: ${fail}, skip: ${skip} }`);
+  return fail === 0 && pass > 0;
+}
+
+await Promise.all([compile(), bundleProgram(), bundleLibrary()]);
+const files = (paths.length > 0 ? paths : ['tests']).flatMap(testsIn);
+const isOk =
+  files.length === 1
+    ? (await start([compiled(files[0])], 'inherit').status) === 0
+    : await runAll(files);
+process.exitCode = isOk ? 0 : 1;
