@@ -115,7 +115,7 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   // They block, and on Valkey they change the replication offset in ROLE even without replicas.
   wait: 0,
   waitaof: 0,
-  // Without MULTI. `several-clients.test.ts` has transactions.
+  // Without MULTI. `several-clients.system.test.ts` has transactions.
   multi: 0,
   exec: 1,
   discard: 1,

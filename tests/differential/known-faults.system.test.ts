@@ -1,7 +1,7 @@
 /**
  * The known faults of Valkey 9.1.2: those that the release notes of 9.1.3 and 9.2 list as fixed. Each case runs on this
  * server, which must be right, and on 9.1.2, which must still be wrong. The other differential tests leave these
- * requests out: see helpers/known-faults.ts. Back lengths of listpacks are in persistence/back-lengths.test.ts.
+ * requests out: see helpers/known-faults.ts. Back lengths of listpacks are in persistence/back-lengths.system.test.ts.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

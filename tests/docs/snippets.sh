@@ -1,4 +1,4 @@
-# The functions that the script of a page calls: see snippets.test.ts. `__place` is the block that runs.
+# The functions that the script of a page calls: see snippets.system.test.ts. `__place` is the block that runs.
 __fail() {
   printf '%s: %s\n' "$__place" "$1"
   tail -40 "$2"

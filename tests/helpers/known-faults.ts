@@ -1,6 +1,6 @@
 /**
  * Faults of Valkey 9.1.2 that this server does not have, as far as random requests meet them.
- * tests/differential/known-faults.test.ts shows those that later versions have fixed, and the right behaviour.
+ * tests/differential/known-faults.system.test.ts shows those that later versions have fixed, and the right behaviour.
  */
 
 type Words = readonly string[];

@@ -110,7 +110,7 @@ t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
 const newestNode = process.env.NEWEST_NODE ?? '';
 const noNewestNode = !existsSync(newestNode) && 'NEWEST_NODE names no program';
 t.test('A smoke test on the newest Node LTS', { skip: noNewestNode }, async (t) => {
-  const files = ['entries', 'host'].map((name) => `dist/tests/package/${name}.test.js`);
+  const files = ['entries', 'host'].map((name) => `dist/tests/package/${name}.system.test.js`);
   for (const file of [...files, 'dist/tests/server/in-process/restart.test.js']) {
     t.match(
       run(ROOT, 'env', 'TAP_TIMEOUT=600', newestNode, file),
