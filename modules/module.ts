@@ -55,6 +55,9 @@ export interface Module<Settings = ModuleSettings, State extends ModuleState = M
   attach?(host: ModuleHost<Settings>): State;
 }
 
+/** The values of the parameter `emulate`. */
+export type Emulated = 'valkey' | 'redis';
+
 export type ModuleSettings = Readonly<Record<string, number | boolean | string>>;
 
 export type ModuleParameter<Value = number | boolean | string> = ParameterOf<Value> & {
@@ -95,6 +98,8 @@ export interface ModuleCommand<Settings = ModuleSettings, State = ModuleState> {
    */
   run(call: Call, host: ModuleHost<Settings>, state: State): NoPromise;
   readonly extras?: CommandExtras;
+  /** Clients have it only under this `emulate`. A primary and an AOF always have it. @internal */
+  readonly only?: Emulated;
   /** Makes it a container, which never runs itself. Their names are `CONTAINER|SUBCOMMAND`. */
   readonly subcommands?: readonly ModuleCommand<Settings, State>[];
 }
@@ -130,6 +135,10 @@ export interface ModuleHost<Settings = ModuleSettings> {
   callerOf(call: Call): Caller;
   /** What the client has set as `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
   libraryOf(call: Call): string;
+  /** The parameter `emulate`, which never changes. @internal */
+  readonly emulate: Emulated;
+  /** Tells the operator of `emulate redis`, once. @param sign - What a client did: `sent SCORER`. @internal */
+  expectsRedis(sign: string): void;
   /** For steps that change data. @internal */
   readonly writer: BackgroundWriter;
   /** Null without `cluster-enabled`. @internal */

@@ -17,6 +17,7 @@ import { COMMANDS } from './commands/index.js';
 import { sentinelCommands } from './commands/sentinel/table.js';
 import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
+import { givenValue } from './in-process/engine.js';
 import { LocalNetwork } from './in-process/network/local-network.js';
 import {
   CLUSTER_OPTIONS,
@@ -130,8 +131,12 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
   const { replicaOf } = options;
   const clock = clockOf(options.clock ?? replicaOf?.clock ?? 'system');
   const network = replicaOf?.network ?? options.network ?? new LocalNetwork(clock);
-  const modules = options.modules ?? replicaOf?.setup.modules;
-  const server = new ValkeyServer({ ...options, clock, commands, modules, network });
+  const modules = options.modules ?? (replicaOf && modulesOf(replicaOf));
+  const emulate =
+    options.emulate ??
+    givenValue(options.config, 'emulate')?.toString() ??
+    replicaOf?.engine.context.emulation.name;
+  const server = new ValkeyServer({ ...options, clock, commands, emulate, modules, network });
   return { server, ready: server.begin() };
 }
 
@@ -192,6 +197,11 @@ export async function createSentinel<C extends Clock = Clock>(
     throw error;
   }
   return sentinel;
+}
+
+/** Also those that its `emulate` implies, as a replica may have another. */
+function modulesOf({ engine, setup }: ValkeyServer): NonNullable<ServerOptions['modules']> {
+  return [...(setup.modules ?? []), ...engine.context.emulation.profile.modules];
 }
 
 function clockOf(clock: NonNullable<ServerOptions['clock']>): Clock {

@@ -217,6 +217,8 @@ export class CommandTable {
   /** The result of the last successful lookup, and its name. */
   private last: CommandEntry | undefined;
   private lastName = NO_NAME;
+  /** Commands that clients do not have, but a primary or an AOF may send. */
+  private obeyedOnly: CommandTable | null = null;
   private flat: readonly CommandEntry[] | null = null;
 
   constructor(commands: readonly Command[]) {
@@ -244,6 +246,12 @@ export class CommandTable {
     for (const command of commands) this.enter(command);
     this.fill();
     this.onAdded();
+  }
+
+  addObeyedOnly(commands: readonly Command[]): void {
+    if (commands.length === 0) return;
+    this.obeyedOnly ??= new CommandTable([]);
+    this.obeyedOnly.add(...commands);
   }
 
   /** Removes commands that no ACL rule names. @param names - In lower case. */
@@ -321,6 +329,11 @@ export class CommandTable {
     const entry = this.lookup(request, 0);
     if (entry === undefined || entry.subcommands === null) return entry;
     return entry.subcommands.lookup(request, 1) ?? entry;
+  }
+
+  /** For a request that `resolve` does not know: the command that it has for a primary or an AOF. */
+  resolveObeyedOnly(request: Request): CommandEntry | undefined {
+    return this.obeyedOnly?.resolve(request);
   }
 
   /** Finds a command by a name such as `config|get`. */

@@ -10,7 +10,6 @@ import {
 import type { RespVersion } from '../../protocol/reply-values.js';
 import { block, integer, text } from '../../protocol/spec.js';
 import { isFitForLine } from '../clients/description.js';
-import { serverIdentity } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { ServerCall } from '../server.js';
 import { replyModules } from './module.js';
@@ -92,7 +91,7 @@ function replyServerInfo(call: ServerCall): void {
   const { isReplica } = server.context;
   const { availabilityZone } = server.context.config.values;
   const isSentinel = server.sentinel !== null;
-  const { name, version } = serverIdentity(server.context.config.values);
+  const { name, version } = server.context.emulation.identity;
   reply.map(7 - Number(isSentinel) + Number(availabilityZone !== ''));
   reply.text('server');
   reply.text(name);

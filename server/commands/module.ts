@@ -59,14 +59,18 @@ const list = command(
 
 /** Writes the list of modules, for MODULE LIST and HELLO. */
 export function replyModules({ reply, server }: ServerCall): void {
-  const all = [{ module: LUA_MODULE, path: null, args: [] }, ...server.modules.loaded];
+  const { listed } = server.context.emulation.profile;
+  const all = [{ module: LUA_MODULE, path: null, args: [] }, ...server.modules.loaded].filter(
+    ({ module }) => listed.get(module.name) !== null,
+  );
   reply.array(all.length);
   for (const { module, path, args } of all) {
+    const { name, version } = listed.get(module.name) ?? module;
     reply.map(4);
     reply.text('name');
-    reply.text(module.name);
+    reply.text(name);
     reply.text('ver');
-    reply.integer(module.version);
+    reply.integer(version);
     reply.text('path');
     reply.latin1(path ?? module.name);
     reply.text('args');

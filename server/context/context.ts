@@ -22,6 +22,7 @@ import { Background } from './background.js';
 import { Cron } from './cron.js';
 import { DatasetGate } from './dataset-gate.js';
 import { ServerEffects } from './effects.js';
+import { Emulation } from './emulation.js';
 import type { Lifecycle } from './lifecycle.js';
 import { type Network, SystemNetwork } from './network.js';
 import { Shutdown } from './shutdown.js';
@@ -42,6 +43,7 @@ export class ServerContext {
   readonly config: Config;
   readonly clock: Clock;
   readonly log: LogWriter;
+  readonly emulation: Emulation;
   readonly disk: Disk;
   readonly network: Network;
   readonly random: Random;
@@ -79,6 +81,7 @@ export class ServerContext {
     this.config = config;
     this.clock = clock;
     this.log = log;
+    this.emulation = new Emulation(config.values, log);
     this.disk = disk ?? new SystemDisk();
     this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values);
     this.random = new Random(seed ?? new SystemRandom().int(2 ** 53));

@@ -19,24 +19,5 @@ export function versionLine(): string {
   return `Valkey server v=${VERSION} sha=${COMMIT}:0 malloc=${ALLOCATOR} bits=64 build=${BUILD}`;
 }
 
-/** The Redis version reported to clients that expect Redis. */
-export const REDIS_VERSION = '7.2.4';
-
 /** The version of this package. Not read from package.json, which a bundle may lack; a test compares the two. */
 export const PACKAGE_VERSION = '0.1.0';
-
-/** The name and version that the server reports to clients. */
-export interface ServerIdentity {
-  readonly name: 'valkey' | 'redis';
-  /** The name for use in texts. */
-  readonly title: 'Valkey' | 'Redis';
-  readonly version: string;
-}
-
-const VALKEY: ServerIdentity = { name: 'valkey', title: 'Valkey', version: VERSION };
-const REDIS: ServerIdentity = { name: 'redis', title: 'Redis', version: REDIS_VERSION };
-
-/** With `extended-redis-compatibility` the server reports itself as Redis, because some clients accept nothing else. */
-export function serverIdentity(values: { extendedRedisCompatibility: boolean }): ServerIdentity {
-  return values.extendedRedisCompatibility ? REDIS : VALKEY;
-}

@@ -157,10 +157,12 @@ export class Executor implements CommandRunner {
   execute(
     client: Client,
     request: Request,
-    entry: CommandEntry | undefined,
+    known: CommandEntry | undefined,
     refused: Refusal | null = null,
   ): void {
     const { call } = this;
+    const entry =
+      known ?? (client.mustObey ? this.parts.commands.resolveObeyedOnly(request) : undefined);
     call.reply = this.clients.reply;
     if (entry?.takesFastPath && refused === null && this.maySkipGate(client, request, entry)) {
       const { transaction } = client;

@@ -19,7 +19,6 @@ import { ModuleHints } from '../command-table/module-hints.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
-import { serverIdentity } from '../context/version.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Aof } from '../persistence/aof.js';
@@ -162,7 +161,7 @@ export class Gate {
     const { aof, rdbSave } = this.parts;
     if (!rdbSave.refusesWrites)
       return aof.diskError === null ? null : aofWriteFailed(aof.diskError);
-    const { name } = serverIdentity(this.context.config.values);
+    const { name } = this.context.emulation.identity;
     return rdbSaveFailed(name === 'redis' ? 'Redis' : 'Valkey');
   }
 
@@ -188,6 +187,8 @@ export class Gate {
     }
     if (!client.limits.authenticated) return NOAUTH;
     this.moduleHints.note(request, this.parts.commands, this.context.log);
+    const ofRedis = this.parts.commands.resolveObeyedOnly(request);
+    if (ofRedis) this.context.emulation.expectsRedis(`sent ${ofRedis.fullName.toUpperCase()}`);
     return unknownCommandOf(request);
   }
 

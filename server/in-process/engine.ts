@@ -31,6 +31,7 @@ export interface EngineOptions {
   readonly commands: readonly Command[];
   readonly config?: GivenConfig | undefined;
   readonly modules?: readonly (BuiltInModuleName | object)[] | undefined;
+  readonly emulate?: string | undefined;
   readonly users?: Readonly<Record<string, string>> | undefined;
   /** Whether other servers have the same `dir`, although it is given. @internal */
   readonly sharesDir?: boolean;
@@ -65,6 +66,7 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { clock, commands, network } = options;
   const { exit, log, member, seed } = parts;
   const config = configOf(options.config ?? {});
+  if (options.emulate !== undefined) apply(config, 'emulate', options.emulate);
   if (options.sharesDir || givenValue(options.config, 'dir') === undefined) {
     config.sharedDir = config.values.dir;
   }
@@ -126,7 +128,7 @@ function unknownParameter(name: string): RangeError {
   );
 }
 
-function loadModules({ context, modules }: Server, given: readonly GivenModule[]): void {
+function loadModules({ context, modules, sentinel }: Server, given: readonly GivenModule[]): void {
   const settings = context.config.moduleSettings;
   modules.onFault = (name, error) =>
     process.stderr.write(`valkey-ts: module '${name}' failed: ${traceOf(error)}\n`);
@@ -137,6 +139,7 @@ function loadModules({ context, modules }: Server, given: readonly GivenModule[]
         : { module: one, path: null };
     modules.load({ ...source, args: [] }, settings);
   }
+  if (sentinel === null) modules.loadImplied(settings);
   const unused = unusedSetting(
     settings,
     modules.loaded.map(({ module }) => module),

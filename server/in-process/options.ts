@@ -66,6 +66,11 @@ export interface ServerOptions {
    * `config`, as `json.max-path-limit`. Default: none, or those of `replicaOf`.
    */
   readonly modules?: readonly ('json' | 'bloom' | 'search' | object)[];
+  /**
+   * `redis`: the server answers as Redis 8 does, and has JSON, Bloom and Search. Default: `valkey`, or that of
+   * `replicaOf`.
+   */
+  readonly emulate?: 'valkey' | 'redis';
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */
@@ -77,7 +82,7 @@ type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | '
 /** Each node gets the options of a server. A `tls-port` in `config` is that of the first node. */
 export interface ClusterOptions
   extends SharedOptions,
-    Pick<ServerOptions, 'clock' | 'data' | 'modules'> {
+    Pick<ServerOptions, 'clock' | 'data' | 'emulate' | 'modules'> {
   /** How many primaries share the slots. Default: 3. */
   readonly shards?: number;
   /** How many replicas each primary has. Default: 0. */
@@ -140,6 +145,11 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
     what: `an array of ${BUILT_IN_MODULES.map((name) => `'${name}'`).join(', ')}, and modules of your own`,
     fits: (value) => Array.isArray(value) && value.every(isModule),
   },
+  emulate: {
+    what: 'valkey or redis',
+    fits: (value) => value === 'valkey' || value === 'redis',
+    type: 'string',
+  },
   data: AN_OBJECT,
   recordCommands: TRUE_OR_FALSE,
 };
@@ -154,6 +164,7 @@ export const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
   port: wholeNumber(1, 65_535),
   clock,
   modules: SERVER_OPTIONS.modules,
+  emulate: SERVER_OPTIONS.emulate,
   ...SHARED,
 };
 

@@ -2,7 +2,6 @@
 import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { NOT_A_FLOAT } from '../../protocol/refusals/common.js';
 import { WRONG_LOLWUT } from '../../protocol/refusals/server.js';
-import { serverIdentity } from '../context/version.js';
 import type { ServerCall } from '../server.js';
 
 /** From far outside the set to inside it. */
@@ -28,7 +27,7 @@ interface Picture {
 
 /** Reads the arguments and draws the picture. @throws {Refusal} WRONG_LOLWUT, NOT_AN_INTEGER or NOT_A_FLOAT. */
 export function lolwutText(call: ServerCall): string {
-  const { title, version: ourVersion } = serverIdentity(call.server.context.config.values);
+  const { title, version: ourVersion } = call.server.context.emulation.identity;
   const versioned = call.argc > 2 && call.is(1, 'version');
   const version = versioned ? call.int(2) : 9;
   const from = versioned ? 3 : 1;

@@ -2,14 +2,7 @@
 import os from 'node:os';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { secondsBetween } from '../clients/description.js';
-import {
-  BUILD,
-  COMMIT,
-  PACKAGE_VERSION,
-  REDIS_VERSION,
-  serverIdentity,
-  VERSION,
-} from '../context/version.js';
+import { BUILD, COMMIT, PACKAGE_VERSION, VERSION } from '../context/version.js';
 import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
@@ -32,9 +25,9 @@ export function modeOf({ context, sentinel }: Server): 'cluster' | 'sentinel' | 
 }
 
 function program(server: Server): string {
-  const { config } = server.context;
-  const modeField = serverIdentity(config.values).name === 'redis' ? 'redis_mode' : 'server_mode';
-  return `redis_version:${REDIS_VERSION}\r
+  const { identity, profile } = server.context.emulation;
+  const modeField = identity.name === 'redis' ? 'redis_mode' : 'server_mode';
+  return `redis_version:${profile.redisVersion}\r
 server_name:valkey\r
 valkey_version:${VERSION}\r
 valkey_release_stage:ga\r

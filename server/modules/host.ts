@@ -5,6 +5,7 @@ import { HashValue } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type {
   Caller,
+  Emulated,
   ModuleHost,
   Pause as StepPause,
   Steps,
@@ -21,6 +22,7 @@ import { UserCaller } from './caller.js';
 import type { AnyCommand } from './declaration.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
+import { builtInNamed } from './names.js';
 import { Scheduler, type Waiter } from './scheduler.js';
 import { ModuleWriter } from './writer.js';
 
@@ -41,6 +43,7 @@ export class Host implements ModuleHost<unknown> {
   readonly reportKeyChanges: () => void;
 
   private readonly name: string;
+  private readonly isBuiltIn: boolean;
   private readonly context: ServerContext;
   private readonly parts: HostParts;
 
@@ -55,6 +58,7 @@ export class Host implements ModuleHost<unknown> {
     this.context = context;
     this.parts = parts;
     this.name = name;
+    this.isBuiltIn = builtInNamed(name) !== undefined;
     this.args = args;
     this.keyspace = context.keyspace;
     this.scheduler = new Scheduler(context, name);
@@ -63,8 +67,19 @@ export class Host implements ModuleHost<unknown> {
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);
   }
 
+  get emulate(): Emulated {
+    return this.context.emulation.name;
+  }
+
+  expectsRedis(sign: string): void {
+    this.context.emulation.expectsRedis(sign);
+  }
+
   /** Runs a command of the module. */
   run(command: AnyCommand, call: Call, state: unknown): void {
+    if (call.reply.resp === 3 && this.isBuiltIn && isNodeRedis((call as ClientCall).client)) {
+      this.expectsRedis(`asked the module ${this.name} in RESP3 with node-redis`);
+    }
     command.run(call, this, state);
   }
 
@@ -115,4 +130,8 @@ export class Host implements ModuleHost<unknown> {
     };
     this.scheduler.add(steps, waiter, wait ?? undefined, limit);
   }
+}
+
+function isNodeRedis({ identity }: ClientCall['client']): boolean {
+  return identity.libraryName.startsWith('node-redis');
 }

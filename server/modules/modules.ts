@@ -100,6 +100,14 @@ export class Modules implements ModuleTraffic {
     this.context.log.notice(`Module '${module.name}' loaded from ${source.path ?? module.name}`);
   }
 
+  /** Loads the built-in modules that `emulate` implies, but for those that are there. Throws as `load`. */
+  loadImplied(settings: GivenSettings): void {
+    for (const module of this.context.emulation.profile.modules.map(builtInModule)) {
+      if (this.loaded.some((one) => one.module === module)) continue;
+      this.load({ module, path: null, args: [] }, settings);
+    }
+  }
+
   /** Loads the modules of another server, with their settings. This one has a copy of its command table. */
   copyFrom(original: Modules): void {
     const { config } = original.context;
@@ -211,11 +219,12 @@ export class Modules implements ModuleTraffic {
     const state = guard?.state(own) ?? own;
     if (state.aux !== undefined) formats.auxiliaries.add(state.aux);
     if (module.aclCategory !== undefined) this.parts.commands.addCategory(module.aclCategory);
-    this.parts.commands.add(
-      ...module.commands.map((one) =>
-        commandOf(module, one, (command, call) => host.run(command, call, own)),
-      ),
-    );
+    const declared = (areOffered: boolean) =>
+      module.commands
+        .filter(({ only = host.emulate }) => (only === host.emulate) === areOffered)
+        .map((one) => commandOf(module, one, (command, call) => host.run(command, call, own)));
+    this.parts.commands.add(...declared(true));
+    this.parts.commands.addObeyedOnly(declared(false));
     this.keyEvents.add(state);
     this.loaded = [...this.loaded, { ...source, host, state }];
     if (state.peer !== undefined) host.cluster?.join(state.peer);

@@ -9,12 +9,19 @@ export type AnyModule = Omit<Module<unknown, ModuleState>, 'parameters'> & {
   readonly parameters?: object;
 };
 
+const OTHER_NAMES = new Map([
+  ['bf', 'bloom'],
+  ['rejson', 'json'],
+  ['redisbloom', 'bloom'],
+  ['redisearch', 'search'],
+]);
+
 /**
  * The built-in module that a path of `loadmodule` or MODULE LOAD stands for. The files of the valkey-bundle image, such
- * as `/usr/lib/valkey/libjson.so`, count, so that its configuration works here.
+ * as `/usr/lib/valkey/libjson.so`, and those of Redis 8 count, so that their configurations work here.
  */
 export function builtInNamed(path: string): BuiltInModuleName | undefined {
   const library = /(?:^|[\\/])(?:lib)?(?:valkey[-_]?)?(\w+)\.(?:so|dylib)$/.exec(path)?.[1];
-  const name = library ?? (path === 'bf' ? 'bloom' : path);
+  const name = OTHER_NAMES.get(library ?? path) ?? library ?? path;
   return BUILT_IN_MODULES.find((one) => one === name);
 }

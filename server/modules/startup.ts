@@ -32,6 +32,12 @@ export async function loadModules(
       return false;
     }
   }
+  try {
+    modules.loadImplied(config.moduleSettings);
+  } catch (error) {
+    log.warning(`${reasonOf(error)}: server aborting`);
+    return false;
+  }
   const loaded = modules.loaded.map(({ module }) => module);
   const unused = unusedSetting(config.moduleSettings, loaded);
   if (unused === undefined) return true;

@@ -325,7 +325,8 @@ export class AofLoader {
   /** Returns the command of a request. @throws {LoadFailure} When it is unknown, or has the wrong arity. */
   private check(request: Request, name: string) {
     const { log } = this.context;
-    const entry = this.parts.commands.resolve(request);
+    const { commands } = this.parts;
+    const entry = commands.resolve(request) ?? commands.resolveObeyedOnly(request);
     let refusal: Refusal | null = null;
     if (entry === undefined) refusal = unknownCommandOf(request);
     else if (entry.subcommands !== null && request.argc > 1) refusal = unknownSubcommandOf(request);

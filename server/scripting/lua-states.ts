@@ -77,7 +77,7 @@ export class FunctionState {
     };
     this.engine = openEngine(parts, false, { tick });
     const library = new Table();
-    registerConstants(library);
+    registerConstants(library, parts.api.redisVersion);
     register(library, {
       log: makeLogFunction(parts.api.log),
       register_function: makeRegisterFunction((made) => this.addFunction(made)),

@@ -12,7 +12,7 @@ import { Table } from '../../scripting/machine/table.js';
 import type { Thread } from '../../scripting/machine/thread.js';
 import type { LuaValue, NativeBody } from '../../scripting/machine/values.js';
 import { tagged } from '../../scripting/reply-reader.js';
-import { REDIS_VERSION, VERSION } from '../context/version.js';
+import { VERSION } from '../context/version.js';
 import type { LogWriter } from '../log/log.js';
 import type { ScriptCalls } from './redis-call.js';
 import { sha1Of } from './script-cache.js';
@@ -24,6 +24,7 @@ const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 export interface RedisLibraryParts {
   readonly calls: ScriptCalls;
   readonly log: LogWriter;
+  readonly redisVersion: string;
   /** Returns the running script. */
   readonly run: () => ScriptRun;
 }
@@ -34,15 +35,15 @@ function versionNumber(version: string): number {
 }
 
 /** Adds the constants that are available everywhere, even while a library is being loaded. */
-export function registerConstants(table: Table): void {
+export function registerConstants(table: Table, redisVersion: string): void {
   const constants: Record<string, LuaValue> = {
     LOG_DEBUG: 0,
     LOG_VERBOSE: 1,
     LOG_NOTICE: 2,
     LOG_WARNING: 3,
     SERVER_NAME: 'valkey',
-    REDIS_VERSION,
-    REDIS_VERSION_NUM: versionNumber(REDIS_VERSION),
+    REDIS_VERSION: redisVersion,
+    REDIS_VERSION_NUM: versionNumber(redisVersion),
     VALKEY_VERSION: VERSION,
     VALKEY_VERSION_NUM: versionNumber(VERSION),
   };
@@ -174,7 +175,7 @@ export function openRedisLibrary(
   parts: RedisLibraryParts,
 ): void {
   const table = new Table();
-  registerConstants(table);
+  registerConstants(table, parts.redisVersion);
   const replication = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
   for (const [name, value] of Object.entries(replication)) table.set(name, value);
   register(table, {

@@ -28,7 +28,6 @@ import type { QueuedRequest } from '../clients/state/transaction.js';
 import type { Redirects } from '../cluster/redirects.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import { serverIdentity } from '../context/version.js';
 import type { Gate } from '../execution/gate.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
@@ -110,7 +109,7 @@ export class ScriptLimits {
   private refuseUnsaved(client: Client): Refusal | null {
     const { aof, rdbSave } = this.parts;
     if (client.isPrimary) return null;
-    const { name } = serverIdentity(this.context.config.values);
+    const { name } = this.context.emulation.identity;
     const server = name === 'redis' ? 'Redis' : 'Valkey';
     if (rdbSave.refusesWrites) return scriptNotSaved(server);
     return aof.diskError === null ? null : scriptNotSaved(server, aof.diskError);

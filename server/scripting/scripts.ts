@@ -296,7 +296,12 @@ export class Scripts implements ScriptHost {
   private stateParts(): LuaStateParts {
     const { clock, config, log } = this.context;
     return {
-      api: { calls: this.calls, log, run: () => this.current },
+      api: {
+        redisVersion: this.context.emulation.profile.redisVersion,
+        calls: this.calls,
+        log,
+        run: () => this.current,
+      },
       host: this,
       random: this.random,
       insecure: config.values.luaEnableInsecureApi,

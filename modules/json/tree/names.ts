@@ -1,7 +1,7 @@
 /** Finds the members of large objects by a hash table, which lies outside V8's heap. */
+import type { Heap } from '../../../datatypes/heap.js';
 import type { HashFunction } from '../../../datatypes/store/hash-function.js';
 import type { Ref } from '../../module.js';
-import type { Blocks } from './blocks.js';
 import { isSameScalar, type Node, nodeEnd } from './nodes.js';
 
 /** Gives each name the number with which it was first added. */
@@ -40,6 +40,16 @@ export class NameTable {
   }
 }
 
+/** What an index needs of `Blocks`. */
+interface Segments {
+  readonly heap: Heap;
+  readonly hash: HashFunction;
+  childCount(directory: Ref): number;
+  segmentCount(directory: Ref): number;
+  segmentAt(directory: Ref, index: number): Ref;
+  runOf(segment: Ref): { bytes: Uint8Array; start: number; end: number };
+}
+
 /** Where the members of one large object are. */
 export class MemberIndex {
   readonly names: NameTable;
@@ -49,7 +59,7 @@ export class MemberIndex {
   /** By segment: the index of its first member. */
   readonly firsts: Uint32Array;
 
-  constructor(blocks: Blocks, directory: Ref) {
+  constructor(blocks: Segments, directory: Ref) {
     const count = blocks.childCount(directory);
     blocks.heap.reserve(1000 + 100 * blocks.segmentCount(directory));
     const runs = Array.from({ length: blocks.segmentCount(directory) }, (_, i) =>
@@ -99,7 +109,7 @@ export class MemberIndexes {
   }
 
   /** Counts a search of an object. Returns null until an index pays. */
-  for(blocks: Blocks, directory: Ref): MemberIndex | null {
+  for(blocks: Segments, directory: Ref): MemberIndex | null {
     if (!this.isInCommand) return null;
     const known = this.known.get(directory) ?? 0;
     if (typeof known !== 'number') return known;

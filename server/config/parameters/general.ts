@@ -34,6 +34,7 @@ export const general = {
   'hide-user-data-from-log': bool(true),
   'crash-log-enabled': bool(true),
   'extended-redis-compatibility': bool(false),
+  emulate: oneOf(['valkey', 'redis'], 'valkey', { immutable: true, since: 'valkey-ts' }),
 
   'commandlog-execution-slower-than': integer(-1, LONG_MAX, 10_000, {
     alias: 'slowlog-log-slower-than',

@@ -1,0 +1,78 @@
+/**
+ * The parameter `emulate`: which server this one answers as. Code that differs between the two looks its replies and
+ * texts up by `Emulation.name`, or takes them from here. What is stored and propagated never depends on it.
+ */
+import type { Emulated } from '../../modules/module.js';
+import type { ConfigValues } from '../config/parameters/table.js';
+import type { LogWriter } from '../log/log.js';
+import { VERSION } from './version.js';
+
+/** The name and version that the server reports to clients. */
+export interface ServerIdentity {
+  readonly name: Emulated;
+  /** The name for use in texts. */
+  readonly title: 'Valkey' | 'Redis';
+  readonly version: string;
+}
+
+interface Profile {
+  readonly identity: ServerIdentity;
+  /** `redis_version` of INFO, and `REDIS_VERSION` in scripts. */
+  readonly redisVersion: string;
+  /** The built-in modules that are loaded without being asked for. */
+  readonly modules: readonly ('json' | 'bloom' | 'search')[];
+  /** What MODULE LIST says of a module, where that differs from its declaration. Null leaves it out. */
+  readonly listed: ReadonlyMap<string, { readonly name: string; readonly version: number } | null>;
+}
+
+const PROFILES: Readonly<Record<Emulated, Profile>> = {
+  valkey: {
+    identity: { name: 'valkey', title: 'Valkey', version: VERSION },
+    redisVersion: '7.2.4',
+    modules: [],
+    listed: new Map(),
+  },
+  redis: {
+    identity: { name: 'redis', title: 'Redis', version: '8.8.0' },
+    redisVersion: '8.8.0',
+    modules: ['json', 'bloom', 'search'],
+    listed: new Map([
+      ['lua', null],
+      ['json', { name: 'ReJSON', version: 80800 }],
+      ['bf', { name: 'bf', version: 80800 }],
+      ['search', { name: 'search', version: 80800 }],
+    ]),
+  },
+};
+
+export class Emulation {
+  readonly name: Emulated;
+  readonly profile: Profile;
+
+  private readonly values: ConfigValues;
+  private readonly log: LogWriter;
+  private hasHinted = false;
+
+  constructor(values: ConfigValues, log: LogWriter) {
+    this.name = values.emulate;
+    this.profile = PROFILES[values.emulate];
+    this.values = values;
+    this.log = log;
+  }
+
+  /** With `extended-redis-compatibility` Valkey too reports itself as Redis, because some clients accept nothing else. */
+  get identity(): ServerIdentity {
+    const { identity, redisVersion } = this.profile;
+    if (!this.values.extendedRedisCompatibility) return identity;
+    return { name: 'redis', title: 'Redis', version: redisVersion };
+  }
+
+  /** Tells the operator of the parameter, once. @param sign - What a client did: `sent XNACK`. */
+  expectsRedis(sign: string): void {
+    if (this.hasHinted || this.name === 'redis') return;
+    this.hasHinted = true;
+    this.log.warning(
+      `A client ${sign}, so it seems to expect Redis. This server answers as Valkey does. To have it answer as Redis 8, start it with "emulate redis"`,
+    );
+  }
+}
