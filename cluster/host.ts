@@ -39,6 +39,8 @@ export interface ClusterHost {
   isStreamSettled(): boolean;
   /** Whether the data of a full sync is being loaded. */
   isLoading(): boolean;
+  /** Whether this replica has lost its dataset or a write, so that it must not win an automatic failover. */
+  lacksData(): boolean;
   /** For how long the primary has sent nothing; `Infinity` if it never has, 0 if this server is a primary. */
   primarySilentMs(): number;
 

@@ -208,8 +208,9 @@ export class ClusterState {
     };
   }
 
-  /** Whether `cluster-replica-no-failover` keeps this node from an automatic failover now. */
+  /** Whether missing data or `cluster-replica-no-failover` keeps this node from an automatic failover now. */
   get declinesFailover(): boolean {
+    if (this.host.lacksData()) return true;
     const { replicaNoFailover } = this.settings;
     if (replicaNoFailover !== 'if-empty') return replicaNoFailover === 'yes';
     return this.myself.isReplica && this.host.replicationOffset() === 0;

@@ -3,8 +3,8 @@
  * syncWithPrimary.
  *
  * This part does no I/O. It is told what happened, and asks its host to act. A link that fails is opened again: at once
- * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so one that cannot be loaded
- * is retried with a backoff.
+ * for a partial resync, else with the next tick. A full sync costs the primary a snapshot, so after one that cannot be
+ * loaded, or whose stream cannot be applied, the next has a backoff.
  */
 import type { ReplicationPosition } from './replication-ids.js';
 
@@ -108,6 +108,9 @@ export class ReplicaHandshake {
   private psyncPosition: ReplicationPosition | null = null;
   /** Full syncs in a row that could not be loaded, and when the next may begin. */
   private failedLoads = 0;
+  /** Streams in a row that failed soon after they began, and when the last one began. */
+  private failedStreams = 0;
+  private streamBeganAtMs = 0;
   private retryAtMs = 0;
   private reconnects = 0;
 
@@ -120,6 +123,7 @@ export class ReplicaHandshake {
     this.stop(nowMs);
     this.address = address;
     this.failedLoads = 0;
+    this.failedStreams = 0;
     this.retryAtMs = 0;
     this.state = 'connect';
     this.connect(nowMs);
@@ -169,8 +173,17 @@ export class ReplicaHandshake {
 
   /** The data of a full sync could not be stored or loaded. The next attempts wait 1, 1, 2, 4 ... seconds. */
   loadFailed(nowMs: number): void {
-    const delayMs = this.failedLoads < 2 ? 0 : 1000 * 2 ** (this.failedLoads - 1);
-    this.failedLoads++;
+    this.backOff(this.failedLoads++, nowMs);
+  }
+
+  /** The stream could not be applied. As `loadFailed`, since the next such write may follow right after the sync. */
+  streamFailed(nowMs: number): void {
+    if (nowMs - this.streamBeganAtMs > MAX_BACKOFF_MS) this.failedStreams = 0;
+    this.backOff(this.failedStreams++, nowMs);
+  }
+
+  private backOff(earlierFailures: number, nowMs: number): void {
+    const delayMs = earlierFailures < 2 ? 0 : 1000 * 2 ** (earlierFailures - 1);
     this.retryAtMs = nowMs + Math.min(delayMs, MAX_BACKOFF_MS);
     this.fail(nowMs);
   }
@@ -178,6 +191,7 @@ export class ReplicaHandshake {
   /** The RDB is loaded, or a partial resync was accepted: the link is up. */
   streamBegan(nowMs: number): void {
     this.state = 'connected';
+    this.streamBeganAtMs = nowMs;
     this.failedLoads = 0;
     this.heardAtMs = nowMs;
   }

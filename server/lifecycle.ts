@@ -34,8 +34,9 @@ export class ServerLifecycle implements Lifecycle {
    * @throws {StartRefused} When the AOF cannot be written.
    */
   async startFromDisk(): Promise<void> {
-    const { aof, loading } = this.server;
+    const { aof, loading, primaryLink } = this.server;
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
+    primaryLink.recallMissingData();
     this.start();
   }
 

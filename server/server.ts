@@ -65,6 +65,7 @@ import { PushQueue } from './pubsub/push-queue.js';
 import { Failover } from './replication/failover.js';
 import { FullSyncReceiver } from './replication/replica/full-sync.js';
 import { ReplicaLimits } from './replication/replica/limits.js';
+import { MissingData } from './replication/replica/missing-data.js';
 import { PrimaryLink } from './replication/replica/primary-link.js';
 import { PrimaryStream } from './replication/replica/primary-stream.js';
 import { WritableReplicaExpiry } from './replication/replica/writable-expiry.js';
@@ -132,6 +133,7 @@ export class Server {
   cluster: ServerCluster | null = null;
   /** Moves of slots from and to this server; null without a cluster. */
   slotMigrations: SlotMigrations | null = null;
+  readonly missingData: MissingData;
   readonly fullSync: FullSyncReceiver;
   readonly primaryStream: PrimaryStream;
   readonly primaryLink: PrimaryLink;
@@ -199,6 +201,7 @@ export class Server {
     this.aof = new Aof(context, this);
 
     this.replication = new Replication(context, this);
+    this.missingData = new MissingData(context, this);
     this.fullSync = new FullSyncReceiver(context, this);
     this.primaryStream = new PrimaryStream(context, this);
     this.primaryLink = new PrimaryLink(context, this);
@@ -229,12 +232,12 @@ export class Server {
     this.turns = new Turns(context, this);
     this.clientCron = new ClientCron(context, this.clients, this.replies);
     this.listener = new Listener(context, this);
-    if (config.values.clusterEnabled) this.makeClusterParts();
-    this.startBackgroundWork();
+    this.finishSetup();
   }
 
-  private startBackgroundWork(): void {
+  private finishSetup(): void {
     const { clock, config, cron, stats } = this.context;
+    if (config.values.clusterEnabled) this.makeClusterParts();
     refuseTooManyClients(config);
     rebindOnChange(this.context, this.listener);
     cron.every('rates', () => this.rates.sample(stats, clock.elapsedMs()), Rates.PERIOD_MS);

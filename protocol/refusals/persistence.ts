@@ -51,3 +51,8 @@ export const AOF_RELOAD_FAILED = refusal(
   'ERR',
   'Error trying to load the AOF files, check server logs.',
 );
+
+export const DATASET_DROPPED = refusal(
+  'ERR',
+  'This replica dropped its dataset for a full sync that failed. Its files are kept as they are',
+);

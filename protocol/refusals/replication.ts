@@ -125,3 +125,8 @@ export const REPLICA_TOO_OLD = refusal(
   'NOMASTERLINK',
   "Can't SYNC while the data has path hashes: they need a replica of Valkey 9.2 or later",
 );
+
+export const LACKS_DATA = refusal(
+  'ERR',
+  'This replica lacks data: only an operator may promote it',
+);

@@ -47,6 +47,7 @@ type HostEffects = Pick<
   | 'replicateFrom'
   | 'promote'
   | 'replicationOffset'
+  | 'lacksData'
   | 'primarySilentMs'
   | 'pauseWrites'
   | 'resumeWrites'
@@ -107,6 +108,7 @@ export class ServerCluster {
       promote: () => effects.promote(),
       replicationOffset: () => effects.replicationOffset(),
       isLoading: () => context.dataset.phase === 'loading',
+      lacksData: () => effects.lacksData(),
       isStreamSettled: () => !context.effects.isMidTransaction,
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),

@@ -4,6 +4,7 @@ import type { Pause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import type { FullSyncReceiver } from '../replication/replica/full-sync.js';
+import type { MissingData } from '../replication/replica/missing-data.js';
 import type { PrimaryLink } from '../replication/replica/primary-link.js';
 import type { Replication } from '../replication/replication.js';
 import type { ShutdownWait } from '../replication/shutdown-wait.js';
@@ -13,6 +14,7 @@ import { replicationPortOf } from './endpoint.js';
 export interface EffectsParts {
   readonly context: ServerContext;
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
+  readonly missingData: Pick<MissingData, 'reason'>;
   readonly modules: ModuleTraffic;
   readonly pause: Pause;
   readonly pubsub: Pubsub;
@@ -43,6 +45,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       if (primaryLink.handshake.state === 'connected') hasShardData = true;
       return hasShardData ? (primaryLink.position?.offset ?? 0) : 0;
     },
+    lacksData: () => parts.missingData.reason !== null,
     primarySilentMs() {
       const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
       if (state === 'none') return 0;

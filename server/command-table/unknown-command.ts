@@ -25,3 +25,9 @@ function shown(request: Request, i: number, limit = MAX_SHOWN): string {
   const zero = bytes.indexOf(0);
   return Buffer.from(zero === -1 ? bytes : bytes.subarray(0, zero)).toString('latin1');
 }
+
+/** The name of an unknown command, safe for a line of the log or of INFO. */
+export function printableNameOf(request: Request): string {
+  const name = Buffer.from(request.argument(0).subarray(0, 64)).toString('latin1');
+  return name.toLowerCase().replace(/[^\w.|-]/g, '?');
+}

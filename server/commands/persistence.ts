@@ -3,6 +3,7 @@ import { type Command, command } from '../../datatypes/command/command.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   BARE_ERROR,
+  DATASET_DROPPED,
   NO_SAVE_IN_PROGRESS,
   REWRITE_FAILED,
   REWRITE_IN_PROGRESS,
@@ -25,6 +26,7 @@ const save = command(
   },
   ({ server, reply }: ServerCall) => {
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
+    if (server.context.dataset.isDropped) throw DATASET_DROPPED;
     if (!server.rdbSave.save()) throw BARE_ERROR;
     reply.ok();
   },
@@ -54,6 +56,7 @@ const bgsave = command(
     if (call.argc === 2 && call.is(1, 'cancel')) return cancel(call);
     if (call.argc > 1 && !maySchedule) throw SYNTAX_ERROR;
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
+    if (server.context.dataset.isDropped) throw DATASET_DROPPED;
     // A snapshot must not contain half a transaction: the save waits for its end.
     const inTransaction = server.context.effects.isMidTransaction;
     if (server.context.dataset.maySnapshot) {
@@ -103,6 +106,7 @@ const bgrewriteaof = command(
   ({ server, reply }: ServerCall) => {
     const { rewrite } = server.aof;
     if (rewrite.inProgress) throw REWRITE_IN_PROGRESS;
+    if (server.context.dataset.isDropped) throw DATASET_DROPPED;
     if (!server.context.dataset.maySnapshot) {
       rewrite.isScheduled = true;
       server.context.log.notice('Background append only file rewriting scheduled.');

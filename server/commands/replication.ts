@@ -21,6 +21,7 @@ import {
   FORCE_NEEDS_TARGET_AND_TIMEOUT,
   INVALID_PRIMARY_HOST,
   INVALID_PRIMARY_PORT,
+  LACKS_DATA,
   NO_FAILOVER,
   NO_FILTERS,
   NO_PRIMARY_LINK,
@@ -324,6 +325,9 @@ const slaveof = replicaofAs('slaveof', '1.0.0', {
   replacedBy: '`REPLICAOF`',
 });
 
+/** The name that Sentinels give their connections. */
+const SENTINEL_CLIENT = /^sentinel-[0-9a-f]{8}-cmd$/;
+
 function runReplicaof(call: ServerCall): void {
   const { client, reply, server } = call;
   const { context, primaryLink } = server;
@@ -332,6 +336,9 @@ function runReplicaof(call: ServerCall): void {
   const who = server.clients.identify(client);
   if (call.is(1, 'no') && call.is(2, 'one')) {
     if (context.isReplica) {
+      // A Sentinel chooses by an INFO that may be seconds old.
+      if (SENTINEL_CLIENT.test(client.identity.name) && server.missingData.isUnfit)
+        throw LACKS_DATA;
       primaryLink.promote();
       context.log.notice(`PRIMARY MODE enabled (user request from '${who}')`);
     }

@@ -13,6 +13,7 @@
  * | stopping | are held      | only the final save | no      | waits          |
  *
  * While a script or MIGRATE is suspended, the dataset holds half of an execution unit: all three wait for its end.
+ * What a failed full sync has left of a dataset is never saved: see `isDropped`.
  */
 import type { Clock } from '../../datatypes/clock.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
@@ -44,6 +45,9 @@ export interface DatasetContext {
 }
 
 export class DatasetGate {
+  /** Whether the data was dropped for a full sync that failed. The files still have it, and must not be replaced. */
+  isDropped = false;
+
   private readonly context: DatasetContext;
   private isStarted = false;
   private load: LoadMode | null = null;
@@ -94,7 +98,7 @@ export class DatasetGate {
 
   /** Whether a `SnapshotJob` may begin now. */
   get maySnapshot(): boolean {
-    return this.isSettled && !this.job?.inProgress;
+    return this.isSettled && !this.isDropped && !this.job?.inProgress;
   }
 
   /** @throws {Error} Unless `maySnapshot`. */
@@ -111,7 +115,7 @@ export class DatasetGate {
   snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
     const { clock, effects, keyspace, stats } = this.context;
     const isWhole = this.isStarted && this.load === null && !effects.isMidTransaction;
-    this.require(isWhole, 'take a snapshot');
+    this.require(isWhole && !this.isDropped, 'take a snapshot');
     return new SnapshotRun({
       ...events,
       snapshot: new Snapshot(parts, true),
@@ -123,7 +127,7 @@ export class DatasetGate {
 
   /** Writes a whole snapshot before it returns. */
   snapshotNow(parts: SnapshotParts): void {
-    this.require(!this.isLoading, 'take a snapshot');
+    this.require(!this.isLoading && !this.isDropped, 'take a snapshot');
     new Snapshot(parts, false).finish();
   }
 

@@ -2,6 +2,7 @@
  * Runs requests: the gate's checks, the command, then statistics, MONITOR and propagation. Valkey: processCommand and
  * call.
  */
+
 import type { Command } from '../../datatypes/command/command.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
@@ -24,6 +25,7 @@ import type { QueuedRequest, Transaction } from '../clients/state/transaction.js
 import type { Redirects } from '../cluster/redirects.js';
 import { demandsOf } from '../command-table/demands.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
+import { printableNameOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import type { ServerEffects } from '../context/effects.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
@@ -220,7 +222,7 @@ export class Executor implements CommandRunner {
       }
       this.running = null;
       this.count(call, entry);
-      if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
+      if (reply.errors !== this.attributedErrors) this.countFailure(call, entry);
       const replyBytes = reply.pendingBytes - replyStart;
       if (!entry.hasBoundedTime || !timing.addToBatch(entry, replyBytes)) {
         this.timeLast(call, entry, replyBytes);
@@ -364,7 +366,7 @@ export class Executor implements CommandRunner {
     const { transaction } = client;
     client.stats.lastCommand = namedCommand(entry, request);
     if (entry && client.stats.lastCommand !== null) entry.rejectedCalls++;
-    if (client.mustObey) this.reportDivergence(client, refused, entry?.fullName ?? '<unknown>');
+    if (client.mustObey) this.reportDivergence(client, refused, entry, request);
     if (transaction?.isOpen) transaction.abort();
     if (!entry?.isExec) return replies.error(client, refused);
     watchedKeys.endTransaction(client);
@@ -430,7 +432,7 @@ export class Executor implements CommandRunner {
       if (client.waiting !== null) timing.readClock();
       else {
         this.count(call, entry);
-        if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
+        if (reply.errors !== this.attributedErrors) this.countFailure(call, entry);
         if (!isShort) this.time(call, entry, startMs, usecBefore, replyBytes);
         else if (isInner) {
           if (!isEstimated || !timing.estimate(entry, replyBytes))
@@ -469,7 +471,7 @@ export class Executor implements CommandRunner {
   close(call: ClientCall, entry: CommandEntry, start: CallStart): void {
     const { reply } = call;
     this.count(call, entry);
-    if (reply.errors !== this.attributedErrors) this.countFailure(reply, entry);
+    if (reply.errors !== this.attributedErrors) this.countFailure(call, entry);
     this.time(call, entry, start.startMs, start.usecBefore, start.replyBytes);
     this.feedMonitors(call, entry);
     this.effects.end(call.request, start.dirtyBefore);
@@ -484,18 +486,25 @@ export class Executor implements CommandRunner {
     if (hotKeys.gap > 0 && --hotKeys.gap === 0) hotKeys.sample(call, entry);
   }
 
-  private countFailure(reply: ReplyWriter, entry: CommandEntry): void {
+  private countFailure({ reply, request }: ClientCall, entry: CommandEntry): void {
     this.attributedErrors = reply.errors;
     entry.failedCalls++;
     if (reply.lastError === null) return;
     this.stats.countError(reply.lastError);
     const { executing } = this.clients;
-    if (executing?.mustObey) this.reportDivergence(executing, reply.lastError, entry.fullName);
+    if (executing?.mustObey) this.reportDivergence(executing, reply.lastError, entry, request);
   }
 
   /** A request of the primary, or of the source of a slot migration, has failed here. */
-  private reportDivergence(client: Client, error: Refusal, command: string): void {
-    (client.slotSource ?? this.parts.primaryStream).requestFailed(error, command);
+  private reportDivergence(
+    client: Client,
+    error: Refusal,
+    entry: CommandEntry | undefined,
+    request: Request,
+  ): void {
+    const command = entry?.fullName ?? printableNameOf(request);
+    if (client.slotSource !== null) client.slotSource.requestFailed(error, command);
+    else this.parts.primaryStream.requestFailed(error, command, entry);
   }
 
   ignoreEarlierErrors(reply: ReplyWriter): void {

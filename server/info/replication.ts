@@ -37,7 +37,13 @@ repl_backlog_histlen:${buffer === null ? 0 : buffer.end - buffer.first}\r
 };
 
 /** What a replica says of its link to the primary. */
-function primaryLines({ context, fullSync, primaryLink, replication }: Server): string {
+function primaryLines({
+  context,
+  fullSync,
+  missingData,
+  primaryLink,
+  replication,
+}: Server): string {
   const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
   const { replicaAnnounced, replicaPriority, replicaReadOnly } = context.config.values;
   const secondsSince = (ms: number) => Math.floor((context.clock.elapsedMs() - ms) / 1000);
@@ -54,6 +60,9 @@ master_sync_perc:${percent.toFixed(2)}\r
 master_sync_last_io_seconds_ago:${secondsSince(heardAtMs)}\r
 `;
   const down = `master_link_down_since_seconds:${downSinceMs < 0 ? -1 : secondsSince(downSinceMs)}\r\n`;
+  const missing = missingData.reason === null ? '' : `replica_lacks_data:${missingData.reason}\r\n`;
+  // Any Sentinel, also Valkey's, passes over a replica of priority 0.
+  const priority = missingData.isUnfit ? 0 : replicaPriority;
   return `master_host:${host}\r
 master_port:${port}\r
 master_link_status:${isUp ? 'up' : 'down'}\r
@@ -63,7 +72,7 @@ slave_read_repl_offset:${hasPosition ? replication.readOffset : NO_OFFSET}\r
 slave_repl_offset:${hasPosition ? replication.offset : NO_OFFSET}\r
 replicas_repl_buffer_size:${primaryLink.pendingBytes}\r
 replicas_repl_buffer_peak:${primaryLink.peakPendingBytes}\r
-${state === 'sync' ? sync : ''}${isUp ? '' : down}slave_priority:${replicaPriority}\r
+${state === 'sync' ? sync : ''}${isUp ? '' : down}${missing}slave_priority:${priority}\r
 slave_read_only:${replicaReadOnly ? 1 : 0}\r
 replica_announced:${replicaAnnounced ? 1 : 0}\r
 `;

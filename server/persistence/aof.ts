@@ -479,7 +479,7 @@ export class Aof {
       log.warning('There is a child rewriting the AOF. Killing it!');
       this.rewrite.abort();
     }
-    if (this.state === 'off' || wasFirstRewrite) return true;
+    if (this.state === 'off' || wasFirstRewrite || this.context.dataset.isDropped) return true;
     if (!this.flush()) return false;
     if (this.writer.isOpen) log.notice('Calling fsync() on the AOF file.');
     const isSynced = this.writer.seal() && this.writer.bufferedBytes === 0;

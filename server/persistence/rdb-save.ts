@@ -291,7 +291,8 @@ export class RdbSave implements SnapshotJob {
     this.abort();
     const { config, dataset, effects } = this.context;
     // After it is propagated, so that the replication offset in the file includes it. Not while the AOF is replayed.
-    if (config.values.save.length > 0 && !dataset.isLoading) effects.afterUnit(() => this.save());
+    if (dataset.isLoading || dataset.isDropped) return;
+    if (config.values.save.length > 0) effects.afterUnit(() => this.save());
   }
 
   /** Saves if that is configured or asked for. Returns false to cancel the shutdown. */
@@ -304,6 +305,12 @@ export class RdbSave implements SnapshotJob {
     const isWanted =
       options.has('save') || (config.values.save.length > 0 && !options.has('nosave'));
     if (!isWanted) return true;
+    if (dataset.isDropped) {
+      log.warning(
+        'Not saving before exiting: the dataset was dropped for a full sync that failed.',
+      );
+      return true;
+    }
     log.notice('Saving the final RDB snapshot before exiting.');
     return this.saveFinally().then((saved) => {
       if (saved) return true;

@@ -189,6 +189,10 @@ export class ModelProcess implements BusProcess, ClusterHost {
     return this.node.isSynced || this.node.follows === '' ? this.node.offset : 0;
   }
 
+  lacksData(): boolean {
+    return false;
+  }
+
   isLoading(): boolean {
     return false;
   }

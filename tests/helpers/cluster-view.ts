@@ -27,6 +27,7 @@ export function enterCluster(server: Server): ClusterView {
     promote() {},
     replicationOffset: () => 0,
     isLoading: () => false,
+    lacksData: () => false,
     isStreamSettled: () => true,
     primarySilentMs: () => 0,
     pauseWrites() {},

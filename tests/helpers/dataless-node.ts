@@ -28,6 +28,7 @@ export function startDatalessNode(
     promote: () => {},
     replicationOffset: () => 0,
     isLoading: () => false,
+    lacksData: () => false,
     isStreamSettled: () => true,
     primarySilentMs: () => 0,
     pauseWrites: () => {},

@@ -1,6 +1,9 @@
-/** Writes the primary's RDB to a temporary file, renames that to `dbfilename`, and loads it. */
-import { closeSync, openSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+/**
+ * Writes the primary's RDB to a temporary file, loads it, and renames it to `dbfilename`. Valkey renames it first, and so
+ * loses its old file to one that it cannot load.
+ */
+import { openSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
@@ -18,9 +21,8 @@ export class DiskLoad implements RdbReceiver {
   private readonly context: ServerContext;
   private readonly loading: Loading;
   private readonly header: BulkHeader;
-  private readonly temporaryPath: string;
-  /** Whether `path` is for this sync alone: see `scratchPath`. */
-  private readonly isScratch: boolean;
+  /** Where the file stays once it is loaded; null if it is for this sync alone: see `scratchPath`. */
+  private readonly finalPath: string | null;
   private readonly file: DiskFile;
   private writtenBytes = 0;
   /** The last bytes received, to find the EOF mark. */
@@ -34,12 +36,11 @@ export class DiskLoad implements RdbReceiver {
     this.header = header;
     const { values } = context.config;
     const scratch = scratchPath(context.config);
-    this.isScratch = scratch !== null;
-    this.path = scratch ?? filePath(values, values.dbfilename);
-    this.temporaryPath = join(dirname(this.path), newTemporaryName('', 'rdb'));
+    this.finalPath = scratch === null ? filePath(values, values.dbfilename) : null;
+    this.path = scratch ?? filePath(values, newTemporaryName('', 'rdb'));
     this.file = this.attempt(
       'Opening the temp file needed for PRIMARY <-> REPLICA synchronization',
-      () => context.disk.open(this.temporaryPath, 'w'),
+      () => context.disk.open(this.path, 'w'),
     );
   }
 
@@ -76,7 +77,9 @@ export class DiskLoad implements RdbReceiver {
   async finish(): Promise<void> {
     const { context, loading, path } = this;
     context.dataset.beginReplace();
-    const descriptor = this.openAndRename();
+    const descriptor = this.attempt(`Failed trying to open the temp DB ${IN_SYNC}`, () =>
+      openSync(path, 'r'),
+    );
     context.log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     this.hasReplaced = true;
     try {
@@ -86,50 +89,43 @@ export class DiskLoad implements RdbReceiver {
       // The version of the file is not supported: the old data is still there.
       if (error instanceof LoadFailure && error.isHarmless) this.hasReplaced = false;
       throw error;
-    } finally {
-      this.removeUnwanted(path);
     }
   }
 
-  /** Opens the file before it has its final name, under which another server in the same folder may replace it. */
-  private openAndRename(): number {
-    const { context, path, temporaryPath } = this;
-    const name = context.config.values.dbfilename;
-    const descriptor = this.attempt(`Failed trying to open the temp DB ${IN_SYNC}`, () =>
-      openSync(temporaryPath, 'r'),
-    );
+  keepFile(): string | null {
+    const { context, finalPath, path } = this;
+    const { config, disk, log } = context;
+    // `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's.
+    if (finalPath === null || deletesSyncFiles(config.values)) {
+      log.notice(
+        'Removing the RDB file obtained from the primary. This replica has persistence disabled',
+      );
+      removeQuietly(disk, path);
+      if (finalPath !== null) removeQuietly(disk, finalPath);
+      return null;
+    }
     try {
-      this.attempt(`Failed trying to rename the temp DB into ${name} ${IN_SYNC}`, () =>
-        context.disk.rename(temporaryPath, path),
-      );
-      this.attempt(`Failed trying to sync DB directory ${name} ${IN_SYNC}`, () =>
-        context.disk.syncFolder(dirname(path)),
-      );
+      disk.rename(path, finalPath);
+      disk.syncFolder(dirname(finalPath));
+      return finalPath;
     } catch (error) {
-      closeSync(descriptor);
-      throw error;
+      const name = config.values.dbfilename;
+      log.warning(
+        `Failed trying to rename the temp DB into ${name} ${IN_SYNC}: ${systemErrorText(error)}`,
+      );
+      removeQuietly(disk, path);
+      return null;
     }
-    return descriptor;
   }
 
-  /** `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's. */
-  private removeUnwanted(path: string): void {
-    const { config, disk, log } = this.context;
-    if (!this.isScratch && !deletesSyncFiles(config.values)) return;
-    log.notice(
-      'Removing the RDB file obtained from the primary. This replica has persistence disabled',
-    );
-    removeQuietly(disk, path);
-  }
-
-  discard(): void {
+  discard(): boolean {
     const { context, loading } = this;
     this.file.close();
-    removeQuietly(context.disk, this.temporaryPath);
-    if (this.isScratch) removeQuietly(context.disk, this.path);
-    if (!this.hasReplaced) return;
+    removeQuietly(context.disk, this.path);
+    if (!this.hasReplaced) return false;
     context.log.notice('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');
     loading.empty();
+    return true;
   }
 
   private attempt<T>(what: string, work: () => T): T {

@@ -23,6 +23,7 @@ export class DisklessLoad implements RdbReceiver {
   private keysWaitedFor = 0;
   /** Whether the RDB was corrupt; that is already logged. */
   private isDamaged = false;
+  private isSwapped = false;
   /** The bytes after the RDB. */
   private rest: Buffer = Buffer.alloc(0);
 
@@ -134,6 +135,7 @@ export class DisklessLoad implements RdbReceiver {
 
   private swapIn(databases: readonly Database[]): void {
     const { effects, keyspace } = this.context;
+    this.isSwapped = true;
     effects.flushed(keyspace.databases, 0);
     for (const [i, database] of keyspace.databases.entries()) {
       const loaded = databases[i] as Database;
@@ -156,7 +158,7 @@ export class DisklessLoad implements RdbReceiver {
     }
   }
 
-  discard(): void {
+  discard(): boolean {
     const { tempData, context, loader, loading } = this;
     const { log } = context;
     this.logShortRead();
@@ -171,5 +173,6 @@ export class DisklessLoad implements RdbReceiver {
         'PRIMARY <-> REPLICA sync: RDB version or signature incompatible, old data preserved',
       );
     }
+    return tempData === undefined ? loader.hasStarted : this.isSwapped;
   }
 }

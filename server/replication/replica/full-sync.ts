@@ -4,6 +4,7 @@
  * By default the RDB is written to disk and then loaded; with `repl-diskless-load` it is parsed from the socket. The
  * AOF is off during the load, and restarts with the new dataset as its base.
  */
+
 import { sleep, type Timer } from '../../../datatypes/clock.js';
 import type { BulkHeader } from '../../../replication/handshake.js';
 import type { ServerContext } from '../../context/context.js';
@@ -11,6 +12,7 @@ import type { Aof } from '../../persistence/aof.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
 import { DiskLoad } from './disk-load.js';
 import { DisklessLoad } from './diskless-load.js';
+import type { MissingData } from './missing-data.js';
 import type { RdbReceiver, SyncOptions } from './rdb-receiver.js';
 
 const KEEP_ALIVE_MS = 1000;
@@ -32,6 +34,7 @@ export interface SyncOwner extends SyncOptions {
 export interface FullSyncReceiverParts {
   readonly aof: Aof;
   readonly loading: Loading;
+  readonly missingData: Pick<MissingData, 'clear' | 'datasetDropped'>;
 }
 
 /** A sync under way. `load` is null until its first bytes are here. */
@@ -132,12 +135,14 @@ export class FullSyncReceiver {
       await load.finish();
       if (this.sync !== sync) return;
       this.end();
+      const path = load.keepFile?.() ?? null;
       this.parts.loading.end();
+      this.parts.missingData.clear();
       this.context.effects.dirty++;
       sync.owner.ended(true);
       log.notice('PRIMARY <-> REPLICA sync: Finished with success');
       // Before any of the stream is applied, so that the RDB can serve as the AOF's base.
-      this.parts.aof.resume(load.path);
+      this.parts.aof.resume(path);
     } catch (error) {
       this.fail(sync, error);
     }
@@ -158,7 +163,7 @@ export class FullSyncReceiver {
     // A diskless load fails with its link.
     if (sync?.load?.path === null) this.logFailure('socket');
     if (!sync?.load) return;
-    sync.load.discard();
+    if (sync.load.discard()) this.parts.missingData.datasetDropped();
     this.parts.loading.end();
   }
 

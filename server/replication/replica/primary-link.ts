@@ -4,6 +4,7 @@
  * After the handshake an RDB may follow, which `FullSyncReceiver` loads. Then the connection becomes a client, whose
  * requests are the replication stream: see `PrimaryStream`.
  */
+
 import type net from 'node:net';
 import { nextIteration } from '../../../datatypes/event-loop.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
@@ -26,6 +27,7 @@ import type { Loading } from '../../persistence/loading.js';
 import { LineInput } from '../line-input.js';
 import type { Replication } from '../replication.js';
 import type { FullSyncReceiver } from './full-sync.js';
+import type { MissingData } from './missing-data.js';
 import type { PrimaryStream } from './primary-stream.js';
 import { RdbChannel } from './rdb-channel.js';
 
@@ -38,6 +40,7 @@ export interface PrimaryLinkParts {
   readonly primaryStream: PrimaryStream;
   readonly replication: Replication;
   readonly fullSync: FullSyncReceiver;
+  readonly missingData: MissingData;
   readonly loading: Pick<Loading, 'position'>;
   /** The remaining parts are constructed after this one. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
@@ -109,6 +112,11 @@ export class PrimaryLink implements HandshakeHost {
     return state === 'none' || state === 'connected';
   }
 
+  /** Whether the link has been up. A position from its own files, or from its time as a primary, does as well. */
+  get hasSynced(): boolean {
+    return this.isUp || this.handshake.downSinceMs >= 0 || Boolean(this.position?.offset);
+  }
+
   /** The dataset loaded at the start stands at this position: allows a partial resync from there. */
   resume(position: DatabasePosition): void {
     this.parts.replication.resume(position);
@@ -120,6 +128,11 @@ export class PrimaryLink implements HandshakeHost {
   start(): void {
     const address = addressIn(this.settings.replicaof);
     if (address !== null) this.begin(address);
+  }
+
+  /** The dataset is loaded. Files that lack a write allow no partial resync. */
+  recallMissingData(): void {
+    if (this.parts.missingData.recall()) this.discardCachedPrimary('a write is missing');
   }
 
   /** REPLICAOF host port. Valkey: replicationSetPrimary. */
@@ -165,6 +178,9 @@ export class PrimaryLink implements HandshakeHost {
     this.handshake.stop(this.nowMs);
     this.handshake.downSinceMs = -1;
     this.disconnect();
+    const { reason } = parts.missingData;
+    if (reason !== null) this.warning(`Promoted although this replica lacks data: ${reason}.`);
+    parts.missingData.clear();
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();
     parts.fullSync.restartAof();
@@ -184,8 +200,14 @@ export class PrimaryLink implements HandshakeHost {
 
   /** See `Lifecycle.propagationFailed`. On a replica, a write of the primary may have been applied in part. */
   changeLost(): void {
-    if (this.parts.clients.serving?.isPrimary)
-      this.forceFullResync('a write of the primary failed');
+    if (this.parts.clients.serving?.isPrimary) this.writeFailed('an internal error');
+  }
+
+  /** A write of the primary was not applied. The link is closed at once, so that no ACK confirms it. */
+  writeFailed(detail: string): void {
+    if (!this.hasCachedPrimary) return;
+    this.parts.missingData.writeFailed(detail);
+    this.forceFullResync('a write of the primary failed');
   }
 
   /** The data differs from the primary's: drops the link, and asks for a full resync. */
@@ -193,7 +215,7 @@ export class PrimaryLink implements HandshakeHost {
     if (!this.hasCachedPrimary) return;
     this.warning(`A full resynchronization is needed: ${reason}.`);
     this.discardCachedPrimary(reason);
-    this.handshake.fail(this.nowMs);
+    this.handshake.streamFailed(this.nowMs);
   }
 
   /** The dataset no longer matches its replication ID and offset. Valkey: replicationDiscardCachedPrimary. */

@@ -7,12 +7,13 @@
  */
 
 import type { FileMetadata } from '../../../persistence/rdb-encoder.js';
-import { DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY } from '../../../protocol/refusals/common.js';
+import { DB_OUT_OF_RANGE, INTERNAL_ERROR } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import type { Clients } from '../../clients/clients.js';
 import { HeldClients } from '../../clients/held-clients.js';
 import type { Client } from '../../clients/state/client.js';
+import type { CommandEntry } from '../../command-table/table.js';
 import { quoted } from '../../config/parameters/quoting.js';
 import type { ServerContext } from '../../context/context.js';
 import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
@@ -24,8 +25,17 @@ const TICK_MS = 1000;
 /** How much of the stream the log shows after an error. */
 const SHOWN_BYTES = 256;
 
-/** Errors that come from this server's limits: the request was valid, and a full resync can repair the divergence. */
-const OWN_FAULTS: readonly Refusal[] = [DB_OUT_OF_RANGE, INTERNAL_ERROR, NO_MEMORY];
+/**
+ * Whether the data lacks something after a request of the primary has failed.
+ *
+ * @param entry - Undefined for an unknown command.
+ * @param isReadOnly - If not, the replica's own clients may have caused the error, e.g. WRONGTYPE. That is their right.
+ */
+function losesWrite(error: Refusal, entry: CommandEntry | undefined, isReadOnly: boolean): boolean {
+  if (entry === undefined || error.code === 'OOM') return true;
+  if (error === DB_OUT_OF_RANGE || error === INTERNAL_ERROR) return true;
+  return isReadOnly && (entry.isWrite || entry.runsScript || entry.isExec);
+}
 
 export interface PrimaryStreamParts {
   readonly clients: Clients;
@@ -33,7 +43,11 @@ export interface PrimaryStreamParts {
   readonly replication: Replication;
   readonly aof: Pick<Aof, 'syncedOffset'>;
   /** Constructed after this part. */
-  readonly primaryLink: { heard(): void; forceFullResync(reason: string): void };
+  readonly primaryLink: {
+    heard(): void;
+    forceFullResync(reason: string): void;
+    writeFailed(detail: string): void;
+  };
 }
 
 export class PrimaryStream {
@@ -120,7 +134,7 @@ export class PrimaryStream {
   }
 
   /** A request failed that succeeded on the primary: the datasets diverge. See `propagation-error-behavior`. */
-  requestFailed(error: Refusal, command: string): void {
+  requestFailed(error: Refusal, command: string, entry: CommandEntry | undefined): void {
     const { config, log, shutdown, stats } = this.context;
     log.warning(
       `== CRITICAL == This replica is sending an error to its primary: '-${errorForLog(error.message, config.values)}' after processing the command '${command}'`,
@@ -129,8 +143,9 @@ export class PrimaryStream {
     stats.errorRepliesToPeers++;
     const { propagationErrorBehavior, replicaReadOnly } = config.values;
     if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) {
-      if (OWN_FAULTS.includes(error))
-        this.parts.primaryLink.forceFullResync('a request of the primary failed');
+      if (!losesWrite(error, entry, replicaReadOnly)) return;
+      const problem = entry === undefined ? 'is unknown' : `failed with ${error.code}`;
+      this.parts.primaryLink.writeFailed(`${command} ${problem}`);
       return;
     }
     log.warning(

@@ -7,7 +7,7 @@ export interface SyncOptions {
   delay(ms: number): void;
 }
 
-/** Receives and loads one RDB. All methods but `discard` throw `LoadFailure`; the reason is logged. */
+/** Receives and loads one RDB. `take`, `prepare` and `finish` throw `LoadFailure`; the reason is logged. */
 export interface RdbReceiver {
   /** Consumes bytes of the transfer. Returns the bytes after its end, or null while it is incomplete. */
   take(bytes: Buffer): Buffer | null;
@@ -19,6 +19,8 @@ export interface RdbReceiver {
   prepare(): Promise<void>;
   /** Called after `prepare`. Resolves when the data is in place; the caller then ends the load. */
   finish(): Promise<void>;
-  /** Deletes the temporary file and any half-loaded data. */
-  discard(): void;
+  /** Called after `finish`: gives the RDB file its final name. Returns its path; null if no file stays. */
+  keepFile?(): string | null;
+  /** Deletes the temporary file and any half-loaded data. Returns whether the old data is gone. */
+  discard(): boolean;
 }
