@@ -50,13 +50,17 @@ export function oldGenerationBytes(heapLimit: number, options: string): number {
   return heapLimit - Math.min(MAX_YOUNG_BYTES, heapLimit * (isPercentage ? 0.75 : 0.25));
 }
 
-const OLD_BYTES = Math.min(
+/** The size of the old generation: the limit of the heap. */
+export const OLD_BYTES = Math.min(
   oldGenerationBytes(
     v8.getHeapStatistics().heap_size_limit,
     [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' '),
   ),
   (resourceLimits.maxOldGenerationSizeMb ?? Number.POSITIVE_INFINITY) * MIB,
 );
+
+/** What an integer takes in an array, and in a `Set`, while that grows; and a small object or a view in an array. */
+export const HeapBytes = { slot: 24, setEntry: 80, object: 200 } as const;
 
 /** The used heap in bytes, with garbage. */
 export function heapBytes(): number {
@@ -68,21 +72,36 @@ export function heapHasRoom(bytes: number, share = WORK_SHARE): boolean {
   const room = OLD_BYTES * share - bytes;
   if (heapBytes() <= room) return true;
   if (room <= 0) return false;
+  // Most garbage is young, and much quicker to collect.
+  collectGarbage('minor');
+  if (heapBytes() <= room) return true;
   collectGarbage();
   return heapBytes() * (1 + SLACK) <= room;
 }
 
-/** A full collection, which takes some milliseconds. */
-export function collectGarbage(): void {
-  // Only contexts that are made while `--expose-gc` is on see V8's `gc`. The flag is left as the host has set it.
-  const find = (): unknown => vm.runInNewContext('globalThis.gc');
-  let collector = find();
-  if (collector === undefined) {
+type Collector = (options?: { readonly type: 'minor' }) => void;
+
+/** V8's `gc` belongs to the process, and is looked up once: that takes milliseconds. */
+const lookedUp = new Map<'gc', Collector>();
+
+/** A major collection takes some milliseconds, and more with a large heap. */
+export function collectGarbage(type: 'minor' | 'major' = 'major'): void {
+  const collect = lookedUp.get('gc') ?? findCollector();
+  lookedUp.set('gc', collect);
+  if (type === 'minor') collect({ type });
+  else collect();
+}
+
+/** Only contexts that are made while `--expose-gc` is on see V8's `gc`. The flag is left as the host has set it. */
+function findCollector(): Collector {
+  const find = () => vm.runInNewContext('globalThis.gc') as Collector | undefined;
+  let found = find();
+  if (found === undefined) {
     v8.setFlagsFromString('--expose-gc');
-    collector = find();
+    found = find();
     v8.setFlagsFromString('--no-expose-gc');
   }
-  if (typeof collector === 'function') collector();
+  return found ?? (() => {});
 }
 
 /** One server's use of the heap. */

@@ -3,21 +3,49 @@
  *
  * jest and vitest replace the global functions only, `node:test` also those of the module `node:timers`.
  */
+
 import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { MessageChannel } from 'node:worker_threads';
+import { nextIteration } from './event-loop.js';
 
 const { setTimeout, clearTimeout } = timers;
 /** Fakes have another `name`. */
 const IS_REAL = setTimeout.name === 'setTimeout';
 
+const elapsedNow = performance.now.bind(performance);
+/** A timer that is later than this was held up by work on this thread. */
+const LATE_MS = 5;
+
 /**
- * Runs `task` after `delayMs`.
+ * Runs `task` after `delayMs`. If this thread was busy at that time, what has arrived meanwhile is read first: Node runs
+ * timers before I/O, and a timeout would blame a peer whose answer is waiting in the socket.
  *
+ * @param task - Is told whether the thread was busy.
  * @param keepsAlive - Whether the timer keeps the process alive.
  * @returns A function that cancels the timer.
  */
-export function startTimer(task: () => void, delayMs: number, keepsAlive: boolean): () => void {
+export function startTimer(
+  task: (wasBusy: boolean) => void,
+  delayMs: number,
+  keepsAlive: boolean,
+): () => void {
+  const lateFromMs = elapsedNow() + delayMs + LATE_MS;
+  let isWanted = true;
+  const due = () => {
+    if (elapsedNow() < lateFromMs) return task(false);
+    // In one iteration a waiting connection is accepted, in the next it is read.
+    nextIteration(() => nextIteration(() => isWanted && task(true)));
+  };
+  const cancel = startNodeTimer(due, delayMs, keepsAlive);
+  return () => {
+    isWanted = false;
+    cancel();
+  };
+}
+
+function startNodeTimer(task: () => void, delayMs: number, keepsAlive: boolean): () => void {
   if (!IS_REAL) return startSocketTimer(task, delayMs, keepsAlive);
   const timer = setTimeout(task, delayMs);
   if (!keepsAlive) timer.unref();

@@ -39,7 +39,8 @@ interface QueuedRequest {
 const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n');
 const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n');
 const SMALLEST_BUFFER_BYTES = 4096;
-/** With this many bytes queued, they are written before the unit ends. */
+/** With this many bytes or requests queued, they are written before the unit ends. */
+const LONG_COUNT = 16_384;
 const LONG_BYTES = 16 * 1024 * 1024;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
@@ -87,7 +88,7 @@ export class Propagation {
   /** Queues a request as the client sent it. */
   queue(database: number, request: Request, destinations: number = Destination.all): void {
     if ((destinations & this.wantedDestinations) === 0 || this.isLost) return;
-    if (this.buffer.used >= LONG_BYTES) this.writePart();
+    if (this.buffer.used >= LONG_BYTES || this.count >= LONG_COUNT) this.writePart();
     const { argc, bytes, starts, ends, wireStart } = request;
     const { buffer } = this;
     const start = buffer.used;
@@ -128,7 +129,7 @@ export class Propagation {
     destinations: number = Destination.all,
   ): void {
     if ((destinations & this.wantedDestinations) === 0 || this.isLost) return;
-    if (this.buffer.used >= LONG_BYTES) this.writePart();
+    if (this.buffer.used >= LONG_BYTES || this.count >= LONG_COUNT) this.writePart();
     const { buffer } = this;
     const start = buffer.used;
     this.writeHeader(STAR, words.length);

@@ -33,8 +33,11 @@ export class RdbFile {
   /** What was read or decoded, and has not been given to the loader. */
   private decoded: Uint8Array = NOTHING;
 
-  /** @throws {RdbFailure} For an envelope that is not known. */
-  constructor(descriptor: number) {
+  /**
+   * @param verifies - Whether the checksums of a frame are verified.
+   * @throws {RdbFailure} For an envelope that is not known.
+   */
+  constructor(descriptor: number, verifies: boolean) {
     this.descriptor = descriptor;
     const envelope = Buffer.alloc(ENVELOPE_BYTES);
     const count = this.read(envelope);
@@ -47,7 +50,7 @@ export class RdbFile {
       throw new RdbFailure('Invalid or unsupported RDB stream envelope', { isIncompatible: true });
     }
     this.codec = codec[0];
-    this.frame = codec[1]((bytes) => this.readExactly(bytes));
+    this.frame = codec[1]((bytes) => this.readExactly(bytes), verifies);
   }
 
   /** Gives the loader up to `maxBytes` more of the RDB. @throws {RdbFailure} */

@@ -291,6 +291,7 @@ t.test('only these modules have an object that lives as long as the process', as
   // Constants are written in capitals. Each of these files says why it must be so.
   const living = linesWith(/^(export )?const [a-z]\w* = new /, SOURCES);
   t.same(living.map((place) => place.split(':')[0]).sort(), [
+    'datatypes/heap.ts',
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
     'server/in-process/connection/claimed-addresses.ts',

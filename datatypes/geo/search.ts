@@ -1,7 +1,9 @@
 /** Finds the members of a sorted set inside a shape, and replies with them or stores them. */
+
 import { formatDecimals } from '../../protocol/bytes/doubles.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Call } from '../command/call.js';
+import type { Heap } from '../heap.js';
 import { LargeSortedSet } from '../sorted-set/large.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
@@ -13,6 +15,8 @@ import { geohashesCovering } from './search-areas.js';
 import type { Shape } from './shape.js';
 
 const FIRST_BYTES = 256;
+/** What a member takes of the heap in the arrays of `FoundMembers`, with room to grow; and again to be sorted. */
+const MEMBER_BYTES = 64;
 
 /** Up to this COUNT, members are selected by insertion instead of sorting all that were found. */
 const FEW = 64;
@@ -38,12 +42,18 @@ class FoundMembers {
   private readonly starts: number[] = [0];
   private readonly scores: number[] = [];
   private readonly distancesM: number[] = [];
+  private readonly heap: Heap;
+
+  constructor(heap: Heap) {
+    this.heap = heap;
+  }
 
   get size(): number {
     return this.scores.length;
   }
 
   add(page: Uint8Array, start: number, end: number, score: number, distanceM: number): void {
+    this.heap.reserve(MEMBER_BYTES);
     const at = this.start(this.size);
     const next = at + end - start;
     if (next > this.bytes.length) {
@@ -61,6 +71,7 @@ class FoundMembers {
   chosen({ order, count }: Search): readonly number[] {
     const { distancesM, size } = this;
     const most = count > 0 ? Math.min(count, size) : size;
+    this.heap.reserve(size * MEMBER_BYTES);
     if (order === 'none') return Array.from({ length: most }, (_, i) => i);
     const keys = order === 'descending' ? distancesM.map((metres) => -metres) : distancesM;
     if (most <= FEW && most < size) return firstOf(keys, most);
@@ -97,13 +108,11 @@ class FoundMembers {
 const FIRST_WALK = 4;
 const MAX_WALK = 256;
 
-function find(set: SortedSet, shape: Shape, most: number): FoundMembers {
-  const found = new FoundMembers();
+function find(set: SortedSet, shape: Shape, most: number, found: FoundMembers): void {
   for (const area of geohashesCovering(shape)) {
     if (found.size >= most) break;
     findInArea(set, area, shape, most, found);
   }
-  return found;
 }
 
 function findInArea(
@@ -141,7 +150,8 @@ function findInArea(
 export function runSearch(call: Call, set: SortedSet | null, search: Search, event: string): void {
   const { shape, any, count, storeAt } = search;
   const most = any ? count : Infinity;
-  const found = set === null || shape === null ? new FoundMembers() : find(set, shape, most);
+  const found = new FoundMembers(call.heap);
+  if (set !== null && shape !== null) find(set, shape, most, found);
   const chosen = found.chosen(search);
   if (storeAt === 0) replyFound(call.reply, found, chosen, search);
   else storeFound(call, found, chosen, search, event);

@@ -14,6 +14,7 @@
 
 import { expiredBefore } from '../clock.js';
 import { type Call, EventClass } from '../command/call.js';
+import { HeapBytes } from '../heap.js';
 import type { Database } from '../keyspace/database.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
@@ -408,6 +409,7 @@ export class HashValue {
 
   /** Visits `count` different random fields, much fewer than the hash has: draws them one by one. */
   visitFew(table: FieldTable, count: number, visit: PairVisitor): void {
+    this.keyspace.heap.reserve(count * HeapBytes.setEntry);
     const taken = new Set<Ref>();
     while (taken.size < count) {
       const ref = table.fields.random(this.keyspace.random);

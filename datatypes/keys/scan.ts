@@ -3,6 +3,7 @@
  *
  * A cursor is a 32-bit position in the order of hashes (see Dict), at which the next call continues.
  */
+
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { parseLenientUint64 } from '../../protocol/bytes/numbers.js';
 import { REPEATED_SLOT, SLOT_OUT_OF_RANGE } from '../../protocol/refusals/cluster-commands.js';
@@ -16,6 +17,7 @@ import {
 import { integer, pattern, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';
 import { hasSlots, scanKeys } from '../keyspace/slot-keys.js';
 import { patternSlot, SLOT_COUNT } from '../keyspace/slots.js';
@@ -169,6 +171,7 @@ export function replyKeys(
   const found: Ref[] = [];
   const expired: Ref[] = [];
   const next = scanSome((ref) => {
+    call.heap.reserve(HeapBytes.slot);
     if (fitsScan(call, options, ref)) (call.db.isExpired(ref) ? expired : found).push(ref);
   });
   call.reply.array(2);

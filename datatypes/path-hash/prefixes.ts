@@ -1,10 +1,12 @@
 /** The commands that search paths by prefix: PHPATHCOUNT, PHPATHSCAN and PHPREFIXES. */
+
 import { CURSOR_OF_OTHER_PREFIX } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { INVALID_CURSOR } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import {
   DEFAULT_SCAN_COUNT,
   fieldsArgument,
@@ -75,6 +77,7 @@ export const phpathscan = command(
         next = `1:${Buffer.from(names[count - 1] as Uint8Array).toString('hex')}`;
         break;
       }
+      call.heap.reserve(HeapBytes.object);
       names.push(name);
     }
     reply.array(2);

@@ -12,6 +12,7 @@ import { integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { checkRandomCount } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import { NONE, type Ref } from '../store/arena.js';
 import type { MemberVisitor } from '../store/encodings/member-table.js';
 import { Encoding, Type } from '../store/entry.js';
@@ -175,6 +176,7 @@ function drawAny(call: Call, set: SetValue, count: number, visit: MemberVisitor)
 
 /** Draws random members of a table until `count` different ones are found. */
 function drawDistinct(call: Call, set: SetValue, count: number, visit: MemberVisitor): void {
+  call.heap.reserve(count * HeapBytes.setEntry);
   const drawn = new Set<Ref>();
   while (drawn.size < count) {
     set.random(call.random, (bytes, start, end, block, hash) => {

@@ -112,7 +112,7 @@ export function makeList(
   indexes: Uint32Array,
 ): void {
   const lists = listsOf(call.keyspace);
-  const lengths = Array.from(indexes, (index) => strings.end(index) - strings.start(index));
+  const lengths = indexes.map((index) => strings.end(index) - strings.start(index));
   // Checked before the new list replaces the old value.
   if (!call.keyspace.arena.prepareLongValues(lengths)) throw NO_MEMORY;
   let ref = lists.create(call, i, 0, previous);

@@ -1,10 +1,12 @@
 /** ZRANDMEMBER. */
+
 import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import { OUT_OF_LONG_RANGE, OUT_OF_RANGE, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { checkRandomCount } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import { LargeSortedSet } from './large.js';
 import { replyMember, replyMemberCount, replySpan } from './reply.js';
 import type { SortedSet } from './sorted-set.js';
@@ -88,7 +90,8 @@ function replyDistinct(call: Call, set: SortedSet, count: number, withScores: bo
 }
 
 /** `count` different random ranks below `size`. Source: R. Floyd, "A Sample of Brilliance" (1987). */
-function distinctRanks({ random }: Call, size: number, count: number): Iterable<number> {
+function distinctRanks({ heap, random }: Call, size: number, count: number): Iterable<number> {
+  heap.reserve(count * HeapBytes.setEntry);
   const ranks = new Set<number>();
   for (let last = size - count; last < size; last++) {
     const rank = random.int(last + 1);

@@ -142,11 +142,12 @@ export class ArenaMemory {
    *
    * @param values - The length of each value of the command in bytes. Short ones need no page.
    */
-  prepareLongValues(values: readonly number[]): boolean {
-    const long = values.filter((bytes) => bytes > GUARANTEED_BYTES);
-    return this.reserve.prepareLongPages(
-      long.map((bytes) => blockBytesFor(bytes + VALUE_OVERHEAD_BYTES)),
-    );
+  prepareLongValues(values: Iterable<number>): boolean {
+    const long: number[] = [];
+    for (const bytes of values) {
+      if (bytes > GUARANTEED_BYTES) long.push(blockBytesFor(bytes + VALUE_OVERHEAD_BYTES));
+    }
+    return this.reserve.prepareLongPages(long);
   }
 
   /** Whether pages of `prepareLongValues` were not used: `prepareLongValues([])` gives them back. */

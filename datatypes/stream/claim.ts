@@ -13,6 +13,7 @@ import {
 import { integer, key, keyArg, text, unixTime, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import type { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
@@ -188,6 +189,7 @@ function replyAutoClaim(call: Call, claim: Claim, place: RecordPlace, count: num
   const { reply } = call;
   const { stream, group } = claim;
   const { pending } = group;
+  call.heap.reserve(Math.min(count, pending.size) * HeapBytes.object);
   const id = new StreamId();
   const claimed: StreamId[] = [];
   const deleted: StreamId[] = [];

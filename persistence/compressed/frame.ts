@@ -10,10 +10,11 @@ export type FrameInput = (count: number) => Buffer;
  * Yields the contents of one frame in pieces, each valid until the next one is asked for. It reads no byte behind the
  * frame, and ends after it has verified the frame's checksum.
  *
- * @returns Whether there was a checksum of the contents.
+ * @param verifies - If false, checksums are skipped: `rdbchecksum no`.
+ * @returns Whether a checksum of the contents was verified.
  * @throws {FrameError}
  */
-export type FrameReader = (input: FrameInput) => Generator<Uint8Array, boolean>;
+export type FrameReader = (input: FrameInput, verifies: boolean) => Generator<Uint8Array, boolean>;
 
 export function check(holds: boolean, fault: string): void {
   if (!holds) throw new FrameError(fault);

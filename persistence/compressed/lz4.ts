@@ -23,7 +23,7 @@ const WINDOW_BYTES = 64 * 1024;
 
 const checksumOf = (bytes: Uint8Array) => new Xxh32().update(bytes).checksum;
 
-function readHeader(input: FrameInput) {
+function readHeader(input: FrameInput, verifies: boolean) {
   check(input(4).readUInt32LE() === MAGIC, 'it does not begin as one');
   const descriptor = input(2);
   const [flags = 0, sizes = 0] = descriptor;
@@ -31,15 +31,18 @@ function readHeader(input: FrameInput) {
   check((flags & Flag.dictionary) === 0, 'it needs a dictionary');
   const size = input(flags & Flag.contentSize ? 8 : 0);
   const expected = (checksumOf(Buffer.concat([descriptor, size])) >>> 8) & 0xff;
-  check(input(1)[0] === expected, 'wrong checksum of its header');
+  check(input(1)[0] === expected || !verifies, 'wrong checksum of its header');
   const contentBytes = size.length === 0 ? null : Number(size.readBigUInt64LE());
   return { flags, contentBytes, maxBlockBytes: 2 ** (8 + 2 * (sizes >>> 4)) };
 }
 
 /** See `FrameReader`. */
-export function* readLz4Frame(input: FrameInput): Generator<Uint8Array, boolean> {
-  const { flags, contentBytes, maxBlockBytes } = readHeader(input);
-  const hash = flags & Flag.contentChecksum ? new Xxh32() : null;
+export function* readLz4Frame(
+  input: FrameInput,
+  verifies: boolean,
+): Generator<Uint8Array, boolean> {
+  const { flags, contentBytes, maxBlockBytes } = readHeader(input, verifies);
+  const hash = verifies && flags & Flag.contentChecksum ? new Xxh32() : null;
   // Each block is decoded behind the last bytes of those before it.
   const output = new Uint8Array(WINDOW_BYTES + maxBlockBytes);
   let totalBytes = 0;
@@ -47,9 +50,9 @@ export function* readLz4Frame(input: FrameInput): Generator<Uint8Array, boolean>
     const length = head % IS_STORED;
     check(length <= maxBlockBytes, 'a block is too long');
     const block = input(length);
-    if (flags & Flag.blockChecksums) {
-      check(input(4).readUInt32LE() === checksumOf(block), 'wrong checksum of a block');
-    }
+    const checksum = input(flags & Flag.blockChecksums ? 4 : 0);
+    if (verifies && checksum.length > 0)
+      check(checksum.readUInt32LE() === checksumOf(block), 'wrong checksum of a block');
     let end = WINDOW_BYTES + length;
     if (head >= IS_STORED) output.set(block, WINDOW_BYTES);
     else end = lz4.decompressBlock(block, output, 0, length, WINDOW_BYTES);
@@ -64,7 +67,8 @@ export function* readLz4Frame(input: FrameInput): Generator<Uint8Array, boolean>
     contentBytes === null || contentBytes === totalBytes,
     'it has not the size that it announces',
   );
+  const checksum = input(flags & Flag.contentChecksum ? 4 : 0);
   if (hash !== null)
-    check(input(4).readUInt32LE() === hash.checksum, 'wrong checksum of its contents');
+    check(checksum.readUInt32LE() === hash.checksum, 'wrong checksum of its contents');
   return hash !== null;
 }

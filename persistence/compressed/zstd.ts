@@ -15,6 +15,10 @@ const BLOCK_OF_ONE_BYTE = 1;
 const MAX_BLOCK_BYTES = 128 * 1024;
 /** The default limit of the `zstd` program. */
 const MAX_WINDOW_BYTES = 128 * 1024 * 1024;
+/** `fzstd` reads at most 25 bits of an offset behind its leading one, and gets longer matches wrong without an error. */
+const MAX_OFFSET = 2 ** 26 - 4;
+const TOO_FAR =
+  'its window of 64 MB or more is beyond this decoder: decompress it with the zstd program';
 
 function readHeader(input: FrameInput) {
   const start = input(5);
@@ -29,16 +33,20 @@ function readHeader(input: FrameInput) {
   const [code = 0] = window;
   const windowBytes = isSingle ? stated : 2 ** (7 + (code >>> 3)) * (8 + (code & 7));
   check(windowBytes <= MAX_WINDOW_BYTES, 'its window is larger than 128 MB');
-  return { flags, contentBytes, header: Buffer.concat([start, window, size]) };
+  return { flags, contentBytes, windowBytes, header: Buffer.concat([start, window, size]) };
 }
 
 /** See `FrameReader`. */
-export function* readZstdFrame(input: FrameInput): Generator<Uint8Array, boolean> {
-  const { flags, contentBytes, header } = readHeader(input);
-  const hash = flags & Flag.checksum ? new Xxh64() : null;
+export function* readZstdFrame(
+  input: FrameInput,
+  verifies: boolean,
+): Generator<Uint8Array, boolean> {
+  const { flags, contentBytes, header, windowBytes } = readHeader(input);
+  const hash = verifies && flags & Flag.checksum ? new Xxh64() : null;
   const decoded: Uint8Array[] = [];
   const decoder = new Decompress((contents) => decoded.push(contents));
   let [totalBytes, isLast] = [0, false];
+  const mayBeWrong = () => Math.min(windowBytes, totalBytes) > MAX_OFFSET;
   let before: Buffer = header;
   let checksum: Buffer = Buffer.alloc(0);
   while (!isLast) {
@@ -47,7 +55,7 @@ export function* readZstdFrame(input: FrameInput): Generator<Uint8Array, boolean
     check(bits >>> 3 <= MAX_BLOCK_BYTES, 'a block is too long');
     const block = input(((bits >>> 1) & 3) === BLOCK_OF_ONE_BYTE ? 1 : bits >>> 3);
     isLast = (bits & 1) === 1;
-    if (isLast && hash !== null) checksum = input(4);
+    if (isLast && flags & Flag.checksum) checksum = input(4);
     try {
       decoder.push(new Uint8Array(Buffer.concat([before, head, block, checksum])), isLast);
     } catch (error) {
@@ -57,6 +65,8 @@ export function* readZstdFrame(input: FrameInput): Generator<Uint8Array, boolean
     for (const contents of decoded.splice(0)) {
       hash?.update(contents);
       totalBytes += contents.length;
+      // With a checksum, it will be known whether any match was that long.
+      check(hash !== null || !mayBeWrong(), TOO_FAR);
       yield contents;
     }
   }
@@ -64,7 +74,7 @@ export function* readZstdFrame(input: FrameInput): Generator<Uint8Array, boolean
     contentBytes === null || contentBytes === totalBytes,
     'it has not the size that it announces',
   );
-  if (hash !== null)
-    check(checksum.readUInt32LE() === hash.checksum, 'wrong checksum of its contents');
+  const fault = mayBeWrong() ? TOO_FAR : 'wrong checksum of its contents';
+  if (hash !== null) check(checksum.readUInt32LE() === hash.checksum, fault);
   return hash !== null;
 }

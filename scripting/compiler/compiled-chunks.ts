@@ -8,13 +8,15 @@
  * lookup, which is verified before use, and the counts and translations of regions. A translation holds only constants
  * of the script.
  */
+
 import { LRUCache } from 'lru-cache';
+import { OLD_BYTES } from '../../datatypes/heap.js';
 import type { Code } from '../machine/code.js';
 import { bytesOf } from './code-size.js';
 import { Compiler } from './compiler.js';
 
 /** Maximum memory, in bytes. */
-const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_BYTES = Math.min(16 * 1024 * 1024, Math.floor(OLD_BYTES / 16));
 
 export class CompiledChunks {
   private readonly codes: LRUCache<string, Code>;

@@ -6,7 +6,9 @@
  * integers. A function with `...` in its parameters gets `local arg;` inserted before its body: in 5.1 it has such a
  * variable, which holds the additional arguments if the body does not use `...`.
  */
+import { heapHasRoom } from '../../datatypes/heap.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { parseNumber } from '../machine/numbers.js';
 import { mayBeInvalid, type Rules } from './rules.js';
 import { ScriptSyntaxError } from './syntax-error.js';
@@ -53,6 +55,10 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
 /** Progress in the parameters of a function. */
 const Parameters = { none: 0, expected: 1, open: 2, dots: 3 } as const;
 
+/** What the parser and the decoder may yet make of a token, in bytes; and how often the heap is checked for that. */
+const TOKEN_BYTES = 400;
+const TOKENS_PER_CHECK = 4096;
+
 export class Tokenizer {
   line = 1;
   /** The source text of the last word, number or string. */
@@ -63,6 +69,7 @@ export class Tokenizer {
   private last = NUL;
   /** Offset of the next character. */
   at = 0;
+  private tokenCount = 0;
   private parameters: number = Parameters.none;
   private readonly source: string;
   private readonly chunk: string;
@@ -87,8 +94,11 @@ export class Tokenizer {
    *
    * @param isAhead - Whether the parser only peeks at it. In that case 5.1 does not notice that it is on another
    *   line.
+   * @throws {Refusal} HEAP_FULL
    */
   next(isAhead = false): Token {
+    const count = ++this.tokenCount;
+    if (count % TOKENS_PER_CHECK === 0 && !heapHasRoom(count * TOKEN_BYTES)) throw HEAP_FULL;
     if (this.pending.length > 0) return this.pending.pop() ?? EOF;
     const { line, rules } = this;
     let found = this.usual();

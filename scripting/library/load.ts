@@ -1,9 +1,10 @@
 /** `load` and `loadstring`, with which scripts compile code. */
 
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { checkFunction, checkString, optionalString } from '../auxiliary/arguments.js';
 import { compiledChunks } from '../compiler/compiled-chunks.js';
 import { ScriptSyntaxError } from '../compiler/syntax-error.js';
-import { where } from '../machine/error.js';
+import { failure, OUT_OF_MEMORY, where } from '../machine/error.js';
 import { formatNumber } from '../machine/numbers.js';
 import type { Thread } from '../machine/thread.js';
 import { Closure, type NativeBody } from '../machine/values.js';
@@ -33,6 +34,7 @@ export function loaders(): Record<string, NativeBody> {
       const code = compiledChunks.compiler.compile(source, chunkName(name));
       return thread.answer(new Closure(code, thread.machine.globals, []));
     } catch (thrown) {
+      if (thrown === HEAP_FULL) throw failure(thread, OUT_OF_MEMORY);
       if (!(thrown instanceof ScriptSyntaxError)) throw thrown;
       thread.push(undefined);
       thread.push(thrown.text);

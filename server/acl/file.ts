@@ -164,6 +164,8 @@ function readAclFile(
       error = fault
         ? `${place}: ${fault}. `
         : applyRules((all) => role.changeEach(all), rules, place);
+    } else if (keyword.toLowerCase() === 'role') {
+      error = `${place} should start with role keyword followed by the role name. `;
     } else if (keyword.toLowerCase() !== 'user' || name === undefined) {
       error = `${place} should start with user keyword followed by the username. `;
     } else if (hasBlanks(name)) {

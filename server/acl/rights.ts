@@ -40,7 +40,7 @@ export abstract class Rights {
   /** The rules that make the selectors. */
   toString(): string {
     const [first, ...others] = this.ownSelectors;
-    return [first, ...others.map((selector) => `(${selector})`)].join(' ');
+    return [first, ...others.map((selector) => selector.toNestedRule())].join(' ');
   }
 
   protected copySelectorsOf({ ownSelectors: [first, ...others] }: Rights): void {
@@ -57,7 +57,9 @@ export abstract class Rights {
     if (rule.toLowerCase() === 'clearselectors') this.ownSelectors = [this.ownSelectors[0]];
     else if (rule.startsWith('(') && rule.endsWith(')')) {
       const selector = this.newSelector();
-      for (const inner of splitWords(rule.slice(1, -1)) ?? []) selector.apply(inner);
+      const inside = rule.slice(1, -1);
+      // A quote that is never closed is part of its pattern: release 0.1.0 saved it so.
+      for (const inner of splitWords(inside) ?? inside.trim().split(/ +/)) selector.apply(inner);
       this.ownSelectors.push(selector);
     } else if (rule !== '') this.ownSelectors[0].apply(rule);
   }

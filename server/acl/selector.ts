@@ -4,6 +4,7 @@
  */
 
 import type { CommandTable } from '../command-table/table.js';
+import { quoted } from '../config/parameters/quoting.js';
 import { CommandRights } from './command-rights.js';
 import { InvalidRule, RuleFault } from './invalid-rule.js';
 import { ChannelPatterns, KeyPatterns } from './patterns.js';
@@ -63,13 +64,24 @@ export class Selector {
 
   /** The rules that make this selector, as ACL LIST shows them. */
   toString(): string {
+    return this.rules.join(' ');
+  }
+
+  /** The same as one rule in parentheses. There, quotes are syntax, a bare 0xff is dropped, and a final `)` closes it. */
+  toNestedRule(): string {
+    const nested = (rule: string) =>
+      /["'\xff]|\)$/.test(rule) ? quoted(rule).replaceAll(')', '\\x29') : rule;
+    return `(${this.rules.map(nested).join(' ')})`;
+  }
+
+  private get rules(): string[] {
     const { channels, commands, databases, keys } = this;
     const parts = [...keys.rules];
     if (!channels.allowsAll) parts.push('resetchannels');
     parts.push(...channels.rules);
     // That all databases are allowed is left out: older versions do not know the rule.
     if (databases !== null) parts.push(databases.length === 0 ? 'resetdbs' : this.databaseRule);
-    return [...parts, commands].join(' ');
+    return [...parts, ...`${commands}`.split(' ')];
   }
 
   /** The allowed databases as a rule: `db=0,1`; empty when there are none. */

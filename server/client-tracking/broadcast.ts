@@ -17,6 +17,9 @@ const PREFIX_BYTES = 660;
 export type SendKeys = (client: Client, keys: readonly Uint8Array[]) => void;
 
 export class TrackingBroadcast {
+  /** How many keys are to be sent, counted for each of their prefixes. */
+  pendingCount = 0;
+
   private readonly arena: Arena;
   private readonly prefixes: BytesMap<Prefix>;
   /** Prefixes of each length. */
@@ -73,6 +76,7 @@ export class TrackingBroadcast {
       if (prefix === undefined) continue;
       prefix.changed.set(text, by);
       this.touched.add(prefix);
+      this.pendingCount++;
     }
   }
 
@@ -80,6 +84,7 @@ export class TrackingBroadcast {
   sendAll(send: SendKeys): void {
     const prefixes = [...this.touched].sort((one, other) => compare(one.name, other.name));
     this.touched = new Set();
+    this.pendingCount = 0;
     for (const prefix of prefixes) {
       const { changed } = prefix;
       prefix.changed = new Map();

@@ -1,18 +1,23 @@
 /**
  * The tracking table of client-side caching: the clients that have read each key, and may have it cached.
  *
- * Clients are stored by ID. IDs of closed clients stay until the key changes. Most keys are read by one client only, so
- * a set is created for the second one. As in Valkey, keys of the same name in different databases are not
+ * Clients are stored by ID. Those of closed clients are swept out in the background. Most keys are read by one client
+ * only, so a set is created for the second one. As in Valkey, keys of the same name in different databases are not
  * distinguished.
  */
+import { OLD_BYTES } from '../../datatypes/heap.js';
 import type { Arena } from '../../datatypes/store/arena.js';
 
 /** A `Map` holds at maximum 2^24 entries. */
 const MAX_KEYS = 16_000_000;
+/** The table is a cache, and leaves most of the heap to what cannot be dropped. */
+const MAX_BYTES = OLD_BYTES / 8;
+/** Pairs of a key and a client that one step of a sweep looks at. */
+const SWEPT_AT_ONCE = 20_000;
 /** Keys removed at a time when there are too many. The number grows each time it was not enough. */
 const REMOVED_AT_ONCE = 100;
 /** Measured memory of a key with one client, without its bytes; of the second client; and of each further client. */
-const KEY_BYTES = 64;
+export const KEY_BYTES = 64;
 const SET_BYTES = 152;
 const READER_BYTES = 30;
 
@@ -24,6 +29,9 @@ export class TrackingTable {
   private batchSize = REMOVED_AT_ONCE;
   /** Estimated memory of the table. */
   private bytes = 0;
+  /** The keys that the sweep in progress has yet to visit, and whether another must follow. */
+  private unswept: Iterator<string> | null = null;
+  private isSweepDue = false;
 
   /** @param arena - Counts the table's memory. */
   constructor(arena: Arena) {
@@ -75,6 +83,30 @@ export class TrackingTable {
     return readers;
   }
 
+  /** A client has closed that may be in the table. */
+  readerGone(): void {
+    this.isSweepDue = true;
+  }
+
+  /** Removes some IDs of closed clients, and keys that then have no reader. */
+  sweep(isGone: (clientId: number) => boolean): void {
+    if (this.unswept === null && !this.isSweepDue) return;
+    if (this.unswept === null) [this.unswept, this.isSweepDue] = [this.readers.keys(), false];
+    for (let left = SWEPT_AT_ONCE; left > 0; ) {
+      const { done, value: key } = this.unswept.next();
+      if (done) {
+        this.unswept = null;
+        return;
+      }
+      const readers = this.readers.get(key) ?? [];
+      const ids = typeof readers === 'number' ? [readers] : [...readers];
+      left -= ids.length;
+      if (!ids.some(isGone)) continue;
+      this.remove(key);
+      for (const id of ids) if (!isGone(id)) this.add(key, id);
+    }
+  }
+
   clear(): void {
     this.readers.clear();
     this.itemCount = 0;
@@ -82,14 +114,16 @@ export class TrackingTable {
   }
 
   /**
-   * Returns keys to be removed because the table has more than `limit`, the oldest first. A long excess is returned in
+   * Returns keys to be removed because the table has more than `limit` or is too large, the oldest first. A long excess is returned in
    * several calls.
    *
    * @param limit - The setting `tracking-table-max-keys`; 0 for no limit.
    */
   keysOverLimit(limit: number): readonly string[] {
     const maximum = limit === 0 ? MAX_KEYS : Math.min(limit, MAX_KEYS);
-    const excess = this.readers.size - maximum;
+    const { size } = this.readers;
+    const fitting = this.bytes > MAX_BYTES ? Math.floor((size * MAX_BYTES) / this.bytes) : size;
+    const excess = size - Math.min(maximum, fitting);
     if (excess <= 0) {
       this.batchSize = REMOVED_AT_ONCE;
       return [];

@@ -20,7 +20,7 @@ import type { ServerContext } from '../context/context.js';
 import type { KeyListener } from '../context/key-changes.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
 import { TrackingBroadcast } from './broadcast.js';
-import { TrackingTable } from './table.js';
+import { KEY_BYTES, TrackingTable } from './table.js';
 
 interface Invalidation {
   readonly client: Client;
@@ -39,6 +39,8 @@ const MESSAGE = latin1('message');
 const CHANNEL = latin1('__redis__:invalidate');
 const BROKEN = latin1('tracking-redir-broken');
 const NO_BYTES = new Uint8Array(0);
+/** So many invalidations are sent without waiting for the end of the command, or of the iteration. */
+const MAX_PENDING = 10_000;
 
 export class Tracking implements KeyListener {
   readonly table: TrackingTable;
@@ -49,6 +51,8 @@ export class Tracking implements KeyListener {
   private readonly replies: Replies;
   private readonly pushes: PushQueue;
   private readonly trackers = new Set<Client>();
+  /** Clients that may be in the table, also if they have turned tracking off since. */
+  private readonly readers = new Set<Client>();
   private isListening = false;
   /** Messages that wait for the end of the command that changed the keys. */
   private pending: Invalidation[] = [];
@@ -61,8 +65,17 @@ export class Tracking implements KeyListener {
     const { arena, hash } = context.keyspace;
     this.table = new TrackingTable(arena);
     this.broadcast = new TrackingBroadcast(arena, (...bytes) => hash.hash(...bytes));
-    context.cron.every('tracking', () => this.limit());
-    clients.whenGone((client) => this.disable(client));
+    context.cron.every('tracking', () => this.tick());
+    clients.whenGone((client) => {
+      this.disable(client);
+      if (this.readers.delete(client)) this.table.readerGone();
+    });
+  }
+
+  private tick(): void {
+    this.limit();
+    this.table.sweep((id) => this.clients.get(id) === undefined);
+    this.stopListening();
   }
 
   /** Clients that track. */
@@ -76,6 +89,7 @@ export class Tracking implements KeyListener {
     const cachingChosen = client.tracking?.cachingChosen ?? false;
     client.tracking = { ...options, prefixes: present, isBroken: false, cachingChosen };
     this.trackers.add(client);
+    if (!options.broadcasts) this.readers.add(client);
     const wanted = prefixes.length > 0 || !options.broadcasts ? prefixes : [NO_BYTES];
     for (const name of wanted) {
       if (present.find(name, 0, name.length) !== undefined) continue;
@@ -101,7 +115,10 @@ export class Tracking implements KeyListener {
     const { cachingChosen, optIn, optOut } = tracking;
     if (optIn ? !cachingChosen : optOut && cachingChosen) return;
     for (const { index } of findKeys(entry.command, call) ?? []) {
-      this.table.add(call.text(index), client.id);
+      // A key that there is no room to remember is invalidated right after the reply.
+      if (call.heap.mayRetain(KEY_BYTES + call.length(index)))
+        this.table.add(call.text(index), client.id);
+      else this.sendLater(client, copied(call.bytes(index)));
     }
   }
 
@@ -110,12 +127,13 @@ export class Tracking implements KeyListener {
     if (this.broadcast.prefixCount > 0) {
       this.broadcast.note(key, text, unasked ? null : this.clients.executing);
       if (this.broadcast.isPending) this.replies.flushSoon();
+      if (this.broadcast.pendingCount >= MAX_PENDING) this.sendBroadcasts();
     }
     this.invalidate(key, text);
     if (this.trackers.size === 0) this.stopListening();
   }
 
-  /** Drops keys from the table when there are more than `tracking-table-max-keys`. */
+  /** Drops keys from the table when there are more than `tracking-table-max-keys`, or than its share of the heap. */
   limit(): void {
     for (const key of this.table.keysOverLimit(this.context.config.values.trackingTableMaxKeys)) {
       this.invalidate(latin1(key), key);
@@ -162,6 +180,7 @@ export class Tracking implements KeyListener {
   private sendLater(client: Client, key: Uint8Array | null): void {
     this.pending.push({ client, key });
     this.context.effects.notifyAtUnitEnd();
+    if (this.pending.length >= MAX_PENDING) this.unitEnded();
   }
 
   /** Sends an invalidation message for a client's cache. @param keys - Null for all keys. */

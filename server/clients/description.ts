@@ -104,7 +104,7 @@ function statePart(client: Client, usage: ClientUsage): string {
     `qbuf=${input.unreadBytes}`,
     `qbuf-free=${input.bytes.length - input.end}`,
     `argv-mem=${argumentBytes || (input.partial?.argumentBytes ?? 0)}`,
-    `multi-mem=${transaction?.queueBytes ?? 0}`,
+    `multi-mem=${transaction?.queue.memoryBytes ?? 0}`,
     `rbs=${client.output.bufferBytes}`,
     `rbp=${client.output.peakBytes}`,
     `obl=${output.bufferedBytes}`,

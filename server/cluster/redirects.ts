@@ -20,8 +20,9 @@ import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
 import type { BlockedRequest } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
+import type { QueuedRequest } from '../clients/state/command-queue.js';
 import type { ClientOptions } from '../clients/state/options.js';
-import type { QueuedRequest, Transaction } from '../clients/state/transaction.js';
+import type { Transaction } from '../clients/state/transaction.js';
 import { mayHaveKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
@@ -100,7 +101,7 @@ export class Redirects {
     const found = entry.isExec
       ? this.find(
           options,
-          queued === null ? [] : [{ entry, request }, ...queued.queue],
+          queued === null ? [] : withFirst({ entry, request }, queued.queue),
           db,
           isWrite,
         )
@@ -155,18 +156,18 @@ export class Redirects {
    */
   find(
     { isAsking, isQueued = false, readonlyMode }: RoutingOptions,
-    requests: readonly QueuedRequest[],
+    requests: Iterable<QueuedRequest>,
     database: Database,
     writes: boolean,
   ): Destination | null {
     const keys = new RequestedKeys(requests, database, this.context.keyspace.databases);
-    const { slot } = keys;
+    const { commands, slot } = keys;
     if (slot === undefined) return null;
-    const has = (name: string) => requests.some(({ entry }) => entry.fullName === name);
+    const has = (name: string) => commands.some(({ fullName }) => fullName === name);
     const route = routeOf(this.refreshState(), {
       slot,
       writes,
-      isShardPubsub: requests.some(({ entry }) => entry.usesChannels),
+      isShardPubsub: commands.some(({ usesChannels }) => usesChannels),
       isMigrate: has('migrate'),
       allowsReplicas: readonlyMode,
       isAsking: isAsking || has('restore-asking'),
@@ -195,4 +196,14 @@ export class Redirects {
     const host = hostFor(client, node, this.context.config.values) ?? '';
     return redirect(type === 'ask' ? 'ASK' : 'MOVED', slot, host, portFor(client, node));
   }
+}
+
+/** It can be iterated more than once, and makes no array: a transaction may be very long. */
+function withFirst<T>(first: T, rest: Iterable<T>): Iterable<T> {
+  return {
+    *[Symbol.iterator]() {
+      yield first;
+      yield* rest;
+    },
+  };
 }

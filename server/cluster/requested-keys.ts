@@ -6,76 +6,86 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { keySlot } from '../../datatypes/keyspace/slots.js';
 import { NONE } from '../../datatypes/store/arena.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
-import type { QueuedRequest } from '../clients/state/transaction.js';
+import type { QueuedRequest } from '../clients/state/command-queue.js';
 import { findKeys, mayHaveKeys } from '../command-table/keys.js';
+import type { CommandEntry } from '../command-table/table.js';
 
 /** For reading the arguments of a request. */
 class Arguments extends RequestArguments {}
 
-interface RequestedKey {
-  readonly bytes: Uint8Array;
-  readonly database: Database;
-}
-
+/** Keeps no object for each key, as there may be millions. */
 export class RequestedKeys implements RequestKeys {
+  /** Undefined without any keys, and null if they are in several slots. */
+  slot: number | null | undefined;
+  areSeveral = false;
   areInSeveralDatabases = false;
-  private readonly keys: RequestedKey[] = [];
+  /** The commands of the requests, each once. */
+  readonly commands: CommandEntry[] = [];
+
+  private count = 0;
   private readonly args = new Arguments();
+  private readonly requests: Iterable<QueuedRequest>;
+  private readonly database: Database;
   private readonly databases: readonly Database[];
 
   /** @param database - The selected one. A SELECT among the requests counts for those after it. */
   constructor(
-    requests: readonly QueuedRequest[],
+    requests: Iterable<QueuedRequest>,
     database: Database,
     databases: readonly Database[],
   ) {
+    this.requests = requests;
+    this.database = database;
     this.databases = databases;
-    let selected = database;
-    for (const one of requests) {
-      this.args.request = one.request;
-      if (one.entry.fullName === 'select') selected = this.databaseIn(1) ?? selected;
-      else if (mayHaveKeys(one.entry.command)) this.add(one, selected);
+    let first: Uint8Array | undefined;
+    this.forEach((key) => {
+      const slot = keySlot(key);
+      first ??= key;
+      if (this.count++ === 0) this.slot = slot;
+      else {
+        if (slot !== this.slot) this.slot = null;
+        this.areSeveral ||= Buffer.compare(key, first) !== 0;
+      }
+    });
+  }
+
+  get existing(): number {
+    let count = 0;
+    this.forEach((key, database) => {
+      if (database.peek(key, 0, key.length) !== NONE) count++;
+    });
+    return count;
+  }
+
+  get missing(): number {
+    return this.count - this.existing;
+  }
+
+  private forEach(visit: (key: Uint8Array, database: Database) => void): void {
+    const { args, commands } = this;
+    let selected = this.database;
+    for (const { entry, request } of this.requests) {
+      args.request = request;
+      if (!commands.includes(entry)) commands.push(entry);
+      if (entry.fullName === 'select') selected = this.databaseIn(1) ?? selected;
+      if (!mayHaveKeys(entry.command)) continue;
+      for (const { index } of findKeys(entry.command, args) ?? []) {
+        visit(request.argument(index), selected);
+      }
+      this.areInSeveralDatabases ||= this.namesOtherDatabase(entry, selected);
     }
   }
 
-  private add({ entry, request }: QueuedRequest, database: Database): void {
-    const { args } = this;
-    const { command, fullName } = entry;
-    for (const { index } of findKeys(command, args) ?? []) {
-      this.keys.push({ bytes: request.argument(index), database });
-    }
-    // Valkey takes MOVE as a request for two databases even if it names the same one twice.
-    const named =
-      command.databases === undefined || command.databases === 'all' ? [] : command.databases(args);
-    if (fullName === 'move' || named.some((index) => this.databaseIn(index) !== database)) {
-      this.areInSeveralDatabases = true;
-    }
+  /** Valkey takes MOVE as a request for two databases even if it names the same one twice. */
+  private namesOtherDatabase({ command, fullName }: CommandEntry, selected: Database): boolean {
+    const { databases } = command;
+    const named = databases === undefined || databases === 'all' ? [] : databases(this.args);
+    return fullName === 'move' || named.some((index) => this.databaseIn(index) !== selected);
   }
 
   /** The database whose number is argument `i`; undefined if there is none. */
   private databaseIn(i: number): Database | undefined {
     const { args, databases } = this;
     return databases[parseSafeInteger(args.buffer, args.start(i), args.end(i))];
-  }
-
-  /** Undefined without any keys, and null if they are in several slots. */
-  get slot(): number | null | undefined {
-    const [first, ...others] = this.keys.map(({ bytes }) => keySlot(bytes));
-    return others.every((slot) => slot === first) ? first : null;
-  }
-
-  get existing(): number {
-    const exists = ({ bytes, database }: RequestedKey) =>
-      database.peek(bytes, 0, bytes.length) !== NONE;
-    return this.keys.filter(exists).length;
-  }
-
-  get missing(): number {
-    return this.keys.length - this.existing;
-  }
-
-  get areSeveral(): boolean {
-    const [first] = this.keys;
-    return this.keys.some(({ bytes }) => Buffer.compare(bytes, first?.bytes ?? bytes) !== 0);
   }
 }

@@ -2,12 +2,14 @@
  * The commands of a server, by name, and what the server knows of each. They are looked up from the bytes of a request,
  * without creating a string.
  */
+
 import type { Command } from '../../datatypes/command/command.js';
 import type { Request } from '../../protocol/request.js';
 import type { ArgumentSpec } from '../../protocol/spec.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
 import type { Demands } from './demands.js';
 import { ACL_CATEGORIES, aclCategories } from './facts.js';
+import { type HeapDemand, heapDemandOf } from './heap-demand.js';
 import { onlyKeyOf } from './keys.js';
 
 /** The index of a command's first key, if it is the same in all requests; otherwise 0. */
@@ -101,6 +103,7 @@ export class CommandEntry implements Demands {
   readonly repliesImmediately: boolean;
   /** Whether a client with subscriptions may call it in RESP2. */
   readonly runsWhileSubscribed: boolean;
+  readonly heapDemand: HeapDemand;
 
   /** Null for most commands: they always demand the same. */
   demandsOfRequest: DemandsOfRequest | null = null;
@@ -150,6 +153,7 @@ export class CommandEntry implements Demands {
     const isSingle = !spec.flags.includes('blocking') && !command.subcommands;
     this.takesFastPath = command.takesFastPath === true;
     this.repliesImmediately = isSingle && !this.isNoScript && !this.runsScript;
+    this.heapDemand = heapDemandOf(spec);
     this.command = command;
     this.run = command.run;
     this.fullName = command.spec.name;
@@ -206,7 +210,7 @@ export class CommandTable {
   readonly originals = new Map<string, CommandEntry>();
   /** One more than the highest id of a command. The id of one that was removed is not given again. */
   idCount = 0;
-  /** All ACL categories. That of a module stays when the module is unloaded, as rules may name it. */
+  /** All ACL categories. A module may add one. */
   categories: readonly string[] = ACL_CATEGORIES;
   /** Called when commands were added or removed. */
   onAdded: () => void = () => {};
@@ -268,6 +272,11 @@ export class CommandTable {
 
   addCategory(name: string): void {
     if (!this.categories.includes(name)) this.categories = [...this.categories, name];
+  }
+
+  /** Removes the category of a module, which no ACL rule names. */
+  removeCategory(name: string): void {
+    this.categories = this.categories.filter((other) => other !== name);
   }
 
   private enter(command: Command): void {

@@ -22,7 +22,7 @@ const multi = command(
     summary: 'Begins a transaction: requests that follow are queued.',
   },
   ({ client, reply, request, server }: ServerCall) => {
-    client.transaction ??= new Transaction(server.context.requestCopies);
+    client.transaction ??= new Transaction(server.context);
     client.transaction.open(request);
     reply.ok();
   },

@@ -219,7 +219,7 @@ class Loader {
   /** Parameters that an earlier line has set. */
   private readonly seen = new Set<string>();
   private readonly sentinelLines: WordsOfLine[] = [];
-  /** The `user` and `role` lines that a Sentinel has appended to its file. */
+  /** The `user` and `role` lines that a rewrite may have repeated. */
   private readonly savedAcl: Record<'role' | 'user', WordsOfLine[]> = { role: [], user: [] };
   /** The number of the main file's line after which rewrites append. */
   private signatureLine = Number.POSITIVE_INFINITY;
@@ -245,12 +245,22 @@ class Loader {
   /**
    * A Sentinel writes all that it knows into its main file, also what an included file or the command line said. At the
    * next start it has that twice. Of a primary, the main file knows the present state; a user is as its author says.
+   * CONFIG REWRITE repeats users too. As with parameters, the command line goes first, and then the main file.
    */
   finish(): void {
     for (const directive of ['role', 'user'] as const) {
       const declared = new Set(this.directives[directive].map(([name]) => name));
-      for (const { line, words } of this.savedAcl[directive]) {
-        if (!declared.has(words[0])) this.check(line, this.addDirective(directive, words));
+      const saved = this.savedAcl[directive];
+      const inMainFile = new Set(
+        saved.flatMap(({ line, words }) => (line.isInMainFile ? words[0] : [])),
+      );
+      for (const { line, words } of saved) {
+        if (!line.isInMainFile && inMainFile.has(words[0])) {
+          this.warn(
+            line,
+            `ignored, as CONFIG REWRITE has put this ${directive} into ${this.config.file}`,
+          );
+        } else if (!declared.has(words[0])) this.check(line, this.addDirective(directive, words));
       }
     }
     const optionOf = ({ words }: WordsOfLine) => words[0]?.toLowerCase() ?? '';
@@ -318,10 +328,11 @@ class Loader {
       return undefined;
     }
     if (!isDirective(name, words.length)) return BAD_DIRECTIVE;
+    if (name !== 'user' && name !== 'role') return this.addDirective(name, values);
     const isAppended = line.isInMainFile && line.number > this.signatureLine;
-    if ((name !== 'user' && name !== 'role') || !isAppended || !this.sources.isSentinel) {
+    const isRewritten = line.path !== undefined && Number.isFinite(this.signatureLine);
+    if (!(this.sources.isSentinel ? isAppended : isRewritten))
       return this.addDirective(name, values);
-    }
     this.savedAcl[name].push({ words: values, line });
     return undefined;
   }

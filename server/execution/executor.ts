@@ -19,9 +19,10 @@ import type { Pause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
 import type { Answer, BlockedRequest } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
+import type { CommandQueue } from '../clients/state/command-queue.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { TrackingState } from '../clients/state/tracking-state.js';
-import type { QueuedRequest, Transaction } from '../clients/state/transaction.js';
+import type { Transaction } from '../clients/state/transaction.js';
 import type { Redirects } from '../cluster/redirects.js';
 import { demandsOf } from '../command-table/demands.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
@@ -262,7 +263,7 @@ export class Executor implements CommandRunner {
   }
 
   /** Runs requests of a transaction, within its EXEC. */
-  runQueue({ client, reply }: ClientCall, queue: readonly QueuedRequest[]): void {
+  runQueue({ client, reply }: ClientCall, queue: CommandQueue): void {
     const { queuedCall } = this;
     const { unitTime } = this.parts;
     queuedCall.client = client;
@@ -270,8 +271,8 @@ export class Executor implements CommandRunner {
     queuedCall.mustObey = client.mustObey;
     unitTime.begin(this.timing.lastReadMs);
     try {
-      for (let i = 0; i < queue.length; i++) {
-        const { request, entry } = queue[i] as QueuedRequest;
+      for (let next = queue.take(); next !== undefined; next = queue.take()) {
+        const { request, entry } = next;
         const refused = this.access.refuseQueued(client, entry, request);
         if (refused !== null) {
           this.parts.replies.error(client, refused);
@@ -281,7 +282,7 @@ export class Executor implements CommandRunner {
         queuedCall.entry = entry;
         queuedCall.db = client.db;
         this.run(queuedCall, entry);
-        if (this.suspended.isSuspending) return this.suspended.addRest(queue.slice(i + 1));
+        if (this.suspended.isSuspending) return this.suspended.addRest(queue);
         this.context.requestCopies.release(request);
       }
     } finally {

@@ -1,8 +1,9 @@
 /** The gate: all checks of whether a request may run now, in the order of Valkey's processCommand. */
+
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { KEYS_FROM_MONITOR, NOAUTH, notWhileSubscribed } from '../../protocol/refusals/clients.js';
 import { commandNotAllowed, notInTransaction } from '../../protocol/refusals/commands.js';
-import { wrongArity } from '../../protocol/refusals/common.js';
+import { HEAP_FULL, wrongArity } from '../../protocol/refusals/common.js';
 import { aofWriteFailed, LOADING, rdbSaveFailed } from '../../protocol/refusals/persistence.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { KEYS_FROM_REPLICA, NO_REPLICAS } from '../../protocol/refusals/replication.js';
@@ -15,6 +16,7 @@ import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { Redirects } from '../cluster/redirects.js';
 import { type Demands, demandsOf } from '../command-table/demands.js';
+import { fitsHeap } from '../command-table/heap-demand.js';
 import { ModuleHints } from '../command-table/module-hints.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
@@ -81,6 +83,7 @@ export class Gate {
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
     if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc)) return wrongArity(entry.fullName);
+    if (!fitsHeap(context.keyspace.heap, entry.heapDemand, request)) return HEAP_FULL;
     if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
       return commandNotAllowed(entry.guard);

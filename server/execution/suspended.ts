@@ -10,7 +10,7 @@ import type { Deferred } from '../../protocol/reply-buffer.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
 import type { Client } from '../clients/state/client.js';
-import type { QueuedRequest } from '../clients/state/transaction.js';
+import type { CommandQueue } from '../clients/state/command-queue.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
@@ -29,7 +29,7 @@ interface SuspendedCommand extends CallStart {
   readonly call: ClientCall;
   readonly entry: CommandEntry;
   /** The requests of a transaction that are to run after it. */
-  rest: readonly QueuedRequest[] | null;
+  rest: CommandQueue | null;
 }
 
 /** The methods of the executor that `SuspendedCommands` uses. */
@@ -40,7 +40,7 @@ export interface CommandRunner {
   ignoreEarlierErrors(reply: ReplyWriter): void;
   /** Counts and times a command that has ended, and ends its unit of effects. */
   close(call: ClientCall, entry: CommandEntry, start: CallStart): void;
-  runQueue(call: ClientCall, queue: readonly QueuedRequest[]): void;
+  runQueue(call: ClientCall, queue: CommandQueue): void;
   endRequest(client: Client, entry: CommandEntry | undefined): void;
 }
 
@@ -88,7 +88,7 @@ export class SuspendedCommands {
   }
 
   /** Keeps the requests of a transaction that follow the unfinished one. */
-  addRest(rest: readonly QueuedRequest[]): void {
+  addRest(rest: CommandQueue): void {
     const last = this.commands[this.addedCount - 1];
     if (last !== undefined) last.rest = rest;
   }

@@ -35,7 +35,7 @@ export class WatchedKeys implements KeyListener {
   /** Has `client` watch a key of its database. */
   watch(client: Client, key: Uint8Array): void {
     const { db } = client;
-    client.transaction ??= new Transaction(this.context.requestCopies);
+    client.transaction ??= new Transaction(this.context);
     const { transaction } = client;
     if (transaction.watchedKeyChanged) return;
     const hash = this.context.keyspace.hash.hash(key, 0, key.length);

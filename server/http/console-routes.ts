@@ -9,7 +9,10 @@ import { loadPackages } from './files.js';
 import { isKnownHost, isLocalUrl, knownOrigin, listedOrigins, readHost } from './origins.js';
 import { Page } from './page.js';
 
-const UNKNOWN_HOST = plain(403, 'Unknown host name: use an IP address, or add it to http-origins');
+export const UNKNOWN_HOST = plain(
+  403,
+  'Unknown host name: use an IP address, or add it to http-origins',
+);
 const UNKNOWN_ORIGIN = plain(403, 'Unknown origin: add it to http-origins');
 
 export interface ConsoleOptions {
@@ -33,7 +36,8 @@ export class ConsoleRoutes {
     this.upgrader = new (loadPackages().WebSocketServer)(options);
   }
 
-  private hostOf({ headers, socket }: IncomingMessage): URL | null {
+  /** Null for a name that a stranger may control. */
+  hostOf({ headers, socket }: IncomingMessage): URL | null {
     const host = readHost(headers.host, 'encrypted' in socket);
     return host !== null && isKnownHost(host, this.origins) ? host : null;
   }

@@ -17,6 +17,7 @@ const MAX_HEADER_BYTES = 16 * 1024;
 const REQUEST_TIMEOUT_MS = 5000;
 /** For the peer to read the answer. */
 const RESPONSE_TIMEOUT_MS = 30_000;
+const MAX_RENEWALS = 2;
 /** Beyond this the oldest connection is closed, so that idle peers cannot lock out a probe. */
 const MAX_CONNECTIONS = 128;
 
@@ -95,13 +96,15 @@ export class HttpListener {
     return this.secure.acceptor;
   }
 
-  private limit(socket: net.Socket, ms: number): void {
+  /** A deadline that passes while this thread is busy begins anew: a TLS handshake needs several round trips. */
+  private limit(socket: net.Socket, ms: number, renewals = MAX_RENEWALS): void {
     if (socket.destroyed) return;
     if (!this.release(socket)) socket.once('close', () => this.release(socket));
-    this.deadlines.set(
-      socket,
-      startTimer(() => socket.destroy(), ms, false),
-    );
+    const expire = (wasBusy: boolean) => {
+      if (wasBusy && renewals > 0) this.limit(socket, ms, renewals - 1);
+      else socket.destroy();
+    };
+    this.deadlines.set(socket, startTimer(expire, ms, false));
   }
 
   private release(socket: net.Socket): boolean {

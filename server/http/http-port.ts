@@ -80,7 +80,9 @@ export class HttpPort implements HttpHandler {
   }
 
   private async metrics(server: Server, request: IncomingMessage): Promise<Answer> {
-    const refusal = refuseWithoutCertificate(server, request) ?? refuseScraper(server, request);
+    const isKnownHost = request.headers.host === undefined || this.console.hostOf(request) !== null;
+    const refusal =
+      refuseWithoutCertificate(server, request) ?? refuseScraper(server, request, isKnownHost);
     if (refusal !== null) return refusal;
     const body = await this.scraper.scrape(server);
     return { status: 200, body, headers: { 'Content-Type': METRICS_TYPE } };

@@ -1,4 +1,5 @@
 /** Who may read /metrics: whoever could connect, log in and run INFO. */
+
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -10,13 +11,22 @@ import { addressText } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 import { userNamesIn } from '../tls/user-names.js';
 import { type Answer, plain } from './answer.js';
+import { UNKNOWN_HOST } from './console-routes.js';
 
 const LOG_IN = plain(401, 'A user and password are needed', {
   'WWW-Authenticate': 'Basic realm="valkey-ts", charset="UTF-8"',
 });
 
-/** Returns the refusal, or null. Wrong passwords and missing rights go to ACL LOG. */
-export function refuseScraper(server: Server, { headers, socket }: IncomingMessage): Answer | null {
+/**
+ * Returns the refusal, or null. Wrong passwords and missing rights go to ACL LOG.
+ *
+ * @param isKnownHost - See origins.ts. Under any other name it takes a secret, which a stranger's page does not have.
+ */
+export function refuseScraper(
+  server: Server,
+  { headers, socket }: IncomingMessage,
+  isKnownHost: boolean,
+): Answer | null {
   const { acl, authentication, commands, context } = server;
   const isProtected = context.config.values.protectedMode && authentication.needsNoPassword;
   if (isProtected && !isLoopback(socket.remoteAddress ?? '')) {
@@ -29,6 +39,8 @@ export function refuseScraper(server: Server, { headers, socket }: IncomingMessa
     return LOG_IN;
   }
   if (user === undefined) return LOG_IN;
+  const hasSecret = given === null ? user !== acl.users.default : !user.needsNoPassword;
+  if (!isKnownHost && !hasSecret) return UNKNOWN_HOST;
   const info = commands.originals.get('info');
   const request = new RequestWriter().write(['info']);
   if (info && acl.permissions.findDenial(user, info, request, 0) === null) return null;

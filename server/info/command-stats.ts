@@ -27,7 +27,9 @@ export const ERROR_STATS: InfoSection = {
   shown: 'default',
   lines({ context: { stats } }) {
     const codes = [...stats.errorsByCode].sort(([a], [b]) => (a < b ? -1 : 1));
-    return codes.map(([code, count]) => `errorstat_${code}:count=${count}\r\n`).join('');
+    return codes
+      .map(([code, count]) => `errorstat_${code.replace(/[#:\r\n]/g, '_')}:count=${count}\r\n`)
+      .join('');
   },
 };
 

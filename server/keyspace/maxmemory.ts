@@ -29,10 +29,8 @@ const BYTES_PER_ARGUMENT = 100;
 /** Keys evicted between two looks at the clock. */
 const KEYS_PER_LOOK = 16;
 
-function lengthsOf({ argc, starts, ends }: Request): number[] {
-  const lengths: number[] = [];
-  for (let i = 0; i < argc; i++) lengths.push((ends[i] as number) - (starts[i] as number));
-  return lengths;
+function lengthsOf({ argc, starts, ends }: Request): Int32Array {
+  return ends.subarray(0, argc).map((end, i) => end - (starts[i] as number));
 }
 
 export interface MaxmemoryParts {

@@ -43,6 +43,8 @@ export class Stats {
   denials: Readonly<Record<DenialReason, number>> = NO_DENIALS;
   /** Error replies by their first word, such as `WRONGTYPE`. */
   readonly errorsByCode = new Map<string, number>();
+  /** The same for metrics, where all words that scripts made up are `SCRIPT`: such a word may be a key. */
+  readonly errorsByLabel = new Map<string, number>();
 
   /** All that came from clients and other servers, and all that went to them. */
   get allInputBytes(): number {
@@ -70,8 +72,10 @@ export class Stats {
    * share a counter.
    */
   countError({ code, isFromScript }: Refusal): void {
-    const { errorsByCode } = this;
+    const { errorsByCode, errorsByLabel } = this;
     this.errorReplies++;
+    const label = !isFromScript || COMMON_CODES.has(code) ? code : 'SCRIPT';
+    errorsByLabel.set(label, (errorsByLabel.get(label) ?? 0) + 1);
     const count = errorsByCode.get(code);
     if (count === undefined && isFromScript && errorsByCode.size >= MAX_ERROR_CODES) {
       errorsByCode.set(OVERFLOW, (errorsByCode.get(OVERFLOW) ?? 0) + 1);
@@ -85,5 +89,11 @@ export class Stats {
   }
 }
 
+/** Codes of the server that scripts pass on. */
+const COMMON_CODES: ReadonlySet<string> = new Set(
+  'ERR WRONGTYPE OOM NOPERM READONLY NOSCRIPT MISCONF NOREPLICAS NOGROUP BUSYGROUP BUSYKEY'.split(
+    ' ',
+  ),
+);
 const MAX_ERROR_CODES = 128;
 const OVERFLOW = 'ERRORSTATS_OVERFLOW';

@@ -1,14 +1,40 @@
 /** Tells modules of changed keys: each key once, when the command, transaction or script that changed it has ended. */
+
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { ModuleState } from '../../modules/module.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { PackedRequests } from '../../protocol/packed-requests.js';
+import { Request } from '../../protocol/request.js';
 import type { ServerContext } from '../context/context.js';
 import type { KeyListener } from '../context/key-changes.js';
+
+/** Of more keys in one unit, the earlier ones leave V8's heap. A key that changes again after that is told twice. */
+const MAX_IN_SET = 10_000;
+
+class ChangedKeys {
+  private readonly recent = new Set<string>();
+  /** The keys are the arguments of these requests. */
+  private earlier: PackedRequests | null = null;
+
+  add(key: Uint8Array): void {
+    if (this.recent.add(toLatin1(key, 0, key.length)).size < MAX_IN_SET) return;
+    this.earlier ??= new PackedRequests();
+    this.earlier.push(Request.of(Array.from(this.recent, latin1)));
+    this.recent.clear();
+  }
+
+  forEach(visit: (key: Uint8Array) => void): void {
+    for (const { request } of this.earlier ?? []) {
+      for (let i = 0; i < request.argc; i++) visit(request.argument(i));
+    }
+    for (const key of this.recent) visit(latin1(key));
+  }
+}
 
 export class KeyEvents implements KeyListener {
   private readonly context: ServerContext;
   private readonly states = new Set<ModuleState>();
-  private readonly changed = new Map<Database, Set<string>>();
+  private readonly changed = new Map<Database, ChangedKeys>();
 
   constructor(context: ServerContext) {
     this.context = context;
@@ -28,8 +54,9 @@ export class KeyEvents implements KeyListener {
   }
 
   keyChanged(database: Database, key: Uint8Array): void {
-    const keys = this.changed.get(database) ?? new Set();
-    this.changed.set(database, keys.add(toLatin1(key, 0, key.length)));
+    const keys = this.changed.get(database) ?? new ChangedKeys();
+    keys.add(key);
+    this.changed.set(database, keys);
     this.context.effects.notifyAtUnitEnd();
   }
 
@@ -41,7 +68,7 @@ export class KeyEvents implements KeyListener {
   /** Keys that were changed before are now in the other database. */
   swapped(one: Database, other: Database): void {
     const { changed } = this;
-    const [ofOne = new Set<string>(), ofOther = new Set<string>()] = [
+    const [ofOne = new ChangedKeys(), ofOther = new ChangedKeys()] = [
       changed.get(one),
       changed.get(other),
     ];
@@ -64,7 +91,9 @@ export class KeyEvents implements KeyListener {
     // A module that looks at a key may find it expired, which adds to the map.
     for (const [database, keys] of this.changed) {
       this.changed.delete(database);
-      for (const key of keys) this.tell((state) => state.keyChanged?.(database, latin1(key)));
+      keys.forEach((key) => {
+        this.tell((state) => state.keyChanged?.(database, key));
+      });
     }
   }
 

@@ -1,4 +1,5 @@
 /** The modules of one server: loads and unloads them. */
+
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Link } from '../../cluster/node.js';
@@ -15,6 +16,7 @@ import {
   NO_SUCH_MODULE,
 } from '../../protocol/refusals/server.js';
 import type { ModuleTraffic } from '../cluster/cluster.js';
+import { ACL_CATEGORIES } from '../command-table/facts.js';
 import type { ModuleParameterName } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
@@ -126,15 +128,29 @@ export class Modules implements ModuleTraffic {
     const names = one.module.commands.map(({ spec }) => spec.name.toLowerCase());
     const { all, allRoles } = this.parts.acl.users;
     const selectors = [...all, ...allRoles].flatMap(({ ownSelectors }) => ownSelectors);
-    if (selectors.some(({ commands }) => names.some((each) => commands.mentions(each)))) {
+    // A rule that outlived what it names would be saved, and no server could start with that file.
+    const category = this.ownCategoryOf(one.module);
+    const named = category === undefined ? names : [...names, `@${category}`];
+    if (selectors.some(({ commands }) => named.some((each) => commands.mentions(each)))) {
       throw MODULE_IN_ACL;
     }
+    if (category !== undefined) this.parts.commands.removeCategory(category);
     this.loaded = this.loaded.filter((other) => other !== one);
     this.parts.commands.remove(names);
     this.keyEvents?.remove(one.state);
     this.removeParameters(one.module);
     this.context.attempt('in a module', () => one.state.close?.());
     this.context.log.notice(`Module ${name} unloaded`);
+  }
+
+  /** The ACL category that exists only because of this module. */
+  private ownCategoryOf(module: AnyModule): string | undefined {
+    const others = this.loaded.flatMap((one) =>
+      one.module === module ? [] : one.module.aclCategory,
+    );
+    return [...ACL_CATEGORIES, ...others].includes(module.aclCategory)
+      ? undefined
+      : module.aclCategory;
   }
 
   /** Calls `keyChanged` of the modules for each key that has changed since the last call. */

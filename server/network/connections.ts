@@ -27,6 +27,9 @@ const LOCAL = '127.0.0.1';
 const TLS_RECORD_BYTES = 16 * 1024;
 
 /** A connection that another thread has accepted, reads and writes. It came by TCP. */
+/** What a connection takes of the heap, with its client. */
+const CONNECTION_BYTES = 8192;
+
 export interface ThreadedConnection extends Transport {
   /** Null with TLS before the end of the handshake, and when nobody was let in. */
   client: Client | null;
@@ -187,7 +190,9 @@ export class Connections {
   }
 
   private get isFull(): boolean {
-    return this.count >= this.context.config.values.maxclients;
+    const { config, keyspace } = this.context;
+    // Not `retain`: whatever others have made the server remember, an operator must get in.
+    return this.count >= config.values.maxclients || !keyspace.heap.mayReserve(CONNECTION_BYTES);
   }
 
   /** Returns the error for a client that is not let in, otherwise null. */

@@ -60,10 +60,9 @@ export class Input {
       return;
     }
     input.parser.at = start;
-    if (!this.runRequests(client, bytes, end)) {
-      input.keepRest(bytes, end);
-      this.isOverLimit(client);
-    }
+    if (!this.runRequests(client, bytes, end)) input.keepRest(bytes, end);
+    else if (!client.transaction?.isOpen) return;
+    this.isOverLimit(client);
   }
 
   /** Runs a request that did not come as bytes, of a client that nothing holds back. */
@@ -145,10 +144,12 @@ export class Input {
     this.replies.closeAfter(client);
   }
 
-  /** Closes a client whose buffer is beyond `client-query-buffer-limit`. */
+  /** Closes a client whose buffer and queued transaction are beyond `client-query-buffer-limit`. */
   private isOverLimit(client: Client): boolean {
     const { config, log, stats } = this.context;
-    if (client.isPrimary || client.input.end <= config.values.clientQueryBufferLimit) return false;
+    const bytes = client.input.end + (client.transaction?.queue.argumentBytes ?? 0);
+    if (client.mustObey || client.closed || bytes <= config.values.clientQueryBufferLimit)
+      return false;
     stats.queryBufferLimitDisconnections++;
     log.warning(
       `Closing client that reached max query buffer length: ${this.clients.describe(client)}`,

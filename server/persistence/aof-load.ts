@@ -15,12 +15,14 @@ import { readFully, withFile } from '../../persistence/disk.js';
 import { RdbFile } from '../../persistence/rdb-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
-import { DB_OUT_OF_RANGE, wrongArity } from '../../protocol/refusals/common.js';
+import { PackedRequests } from '../../protocol/packed-requests.js';
+import { DB_OUT_OF_RANGE, HEAP_FULL, wrongArity } from '../../protocol/refusals/common.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
+import { fitsHeap } from '../command-table/heap-demand.js';
 import type { CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
@@ -54,9 +56,9 @@ export class AofLoader {
   /** Size of the files that are completely loaded. */
   private loadedFilesBytes = 0;
   /** The requests read since MULTI; null outside of a transaction. */
-  private transaction: Request[] | null = null;
-  /** The requests of the running transaction that have not run yet, in reverse order. */
-  private rest: Request[] = [];
+  private transaction: PackedRequests | null = null;
+  /** The requests of the running transaction that have not run yet. */
+  private rest: PackedRequests | null = null;
   /** The replication ID and offset of the loaded data; null unless the last file ends with a `#REPL` annotation. */
   position: StreamPosition | null = null;
   /** The number of error replies before the running request. */
@@ -194,7 +196,7 @@ export class AofLoader {
     const file = openSync(path, 'r');
     const rules = { empties: false, replaces: false, dropsExpired: false };
     try {
-      const source = new RdbFile(file);
+      const source = new RdbFile(file, loading.verifiesChecksums);
       const loader = loading.makeLoader(rules, source);
       while (!loader.isDone) {
         source.feed(loader);
@@ -215,7 +217,7 @@ export class AofLoader {
     const { config, clock, keyspace } = this.context;
     const intervalBytes = config.values.loadingProcessEventsIntervalBytes;
     this.transaction = null;
-    this.rest = [];
+    this.rest = null;
     let validBytes = reader.offset;
     let pausedAtBytes = reader.offset;
     let pausedAtCount = 0;
@@ -272,16 +274,16 @@ export class AofLoader {
     if (isHdelWithoutFields(request)) {
       this.context.log.warning(`Skipping an HDEL without fields in the append only file ${name}`);
     } else if (command === 'multi' && this.transaction === null) {
-      this.transaction = [];
+      this.transaction = new PackedRequests();
     } else if (command === 'exec' && this.transaction !== null) {
-      this.rest = this.transaction.reverse();
+      this.rest = this.transaction;
       this.transaction = null;
       this.runRest(call, name);
     } else if (command === 'discard' && this.transaction !== null) {
       this.transaction = null;
     } else if (this.transaction !== null) {
       this.check(request, name);
-      this.transaction.push(request.copy());
+      this.transaction.push(request);
     } else {
       this.run(call, request, name);
     }
@@ -290,7 +292,7 @@ export class AofLoader {
   /** Runs the remaining requests of a transaction, until a slow script is suspended. */
   private runRest(call: ClientCall, name: string): void {
     while (this.context.busy === null) {
-      const request = this.rest.pop();
+      const request = this.rest?.shift()?.request;
       if (request === undefined) return;
       this.run(call, request, name);
     }
@@ -304,6 +306,7 @@ export class AofLoader {
     call.db = client.db;
     call.entry = entry;
     try {
+      if (!fitsHeap(call.heap, entry.heapDemand, request)) throw HEAP_FULL;
       entry.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -339,7 +342,7 @@ export class AofLoader {
   /**
    * Logs an error reply. There should be none, because the command succeeded when it was written to the file.
    *
-   * @throws {LoadFailure} With `propagation-error-behavior panic`.
+   * @throws {LoadFailure} With `propagation-error-behavior panic`, and for lack of memory: a valid write would be lost.
    */
   private logRefusal(refusal: Refusal, command: string): void {
     const shown = refusal.code === 'ERR' ? textOf(refusal) : `-${refusal.message}`;
@@ -347,6 +350,10 @@ export class AofLoader {
       `== CRITICAL == This server is sending an error to its AOF-loading-client: '${errorForLog(shown, this.context.config.values)}' after processing the command '${command}'`,
     );
     this.context.stats.errorRepliesToPeers++;
+    if (refusal.code === 'OOM') {
+      this.context.log.warning(`FATAL: Cannot load the append only file: ${refusal.message}`);
+      throw new LoadFailure(false);
+    }
     if (this.context.config.values.propagationErrorBehavior !== 'panic') return;
     this.context.log.warning(
       `This server panicked sending an error to its AOF-loading-client after processing the command '${command}'`,

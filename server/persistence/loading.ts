@@ -134,7 +134,7 @@ export class Loading {
     if (file === null) return false;
     try {
       const generation = this.begin(fs.fstatSync(file).size);
-      const source = new RdbFile(file);
+      const source = new RdbFile(file, this.verifiesChecksums);
       const loader = this.makeLoader(rules, source);
       const interval = config.values.loadingProcessEventsIntervalBytes;
       let untilBytes = interval;
@@ -181,7 +181,7 @@ export class Loading {
     if (file === null) throw new LoadFailure();
     this.begin(fs.fstatSync(file).size);
     try {
-      const source = new RdbFile(file);
+      const source = new RdbFile(file, this.verifiesChecksums);
       const loader = this.makeLoader(rules, source);
       while (!loader.isDone) source.feed(loader);
       this.summarize(loader, source);
@@ -243,10 +243,14 @@ export class Loading {
     return (Math.max(0, this.context.config.values.keyLoadDelay) * keys) / 1000;
   }
 
+  get verifiesChecksums(): boolean {
+    return this.context.config.values.rdbchecksum && !this.context.keyspace.skipsChecksums;
+  }
+
   /** @param source - Left out for what comes from a socket. */
   makeLoader(rules: LoadRules, source?: RdbFile): RdbLoader {
     const { config, keyspace } = this.context;
-    const { rdbVersionCheck, rdbchecksum } = config.values;
+    const { rdbVersionCheck } = config.values;
     const loader = new RdbLoader({
       keyspace,
       ...(rules.tempData && {
@@ -255,7 +259,7 @@ export class Loading {
       }),
       listener: this.listener(rules, Boolean(source?.codec)),
       relaxed: rdbVersionCheck === 'relaxed',
-      verifiesChecksum: rdbchecksum && !keyspace.skipsChecksums,
+      verifiesChecksum: this.verifiesChecksums,
       dropsExpired: rules.dropsExpired,
       replaces: rules.replaces,
       namesKeys: !this.context.config.values.hideUserDataFromLog,
@@ -342,7 +346,8 @@ export class Loading {
   /** Stores and logs the number of keys loaded. */
   summarize(loader: RdbLoader, source?: RdbFile): void {
     if (source?.codec) {
-      const checksum = source.isVerified ? 'its checksum is right' : 'it has no checksum';
+      const unverified = this.verifiesChecksums ? 'it has no checksum' : 'no checksum is verified';
+      const checksum = source.isVerified ? 'its checksum is right' : unverified;
       this.context.log.notice(`The RDB file is compressed with ${source.codec}; ${checksum}.`);
     }
     const { keysLoaded, keysExpired, emptyKeys, expiredHashes } = loader;

@@ -4,21 +4,17 @@
  * A message that a client's own command brings about comes after the command's reply; a transaction counts as one
  * command. CLIENT REPLY does not hold messages back.
  */
+import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 
-interface Deferred {
-  readonly client: Client;
-  readonly bytes: Uint8Array;
-}
-
 export class PushQueue {
   private readonly clients: Clients;
   private readonly replies: Replies;
-  /** Messages for clients whose command still runs. */
-  private deferred: Deferred[] = [];
+  /** Messages for clients whose command still runs. A transaction may bring about millions. */
+  private readonly deferred = new Map<Client, GrowingBytes>();
 
   constructor(clients: Clients, replies: Replies) {
     this.clients = clients;
@@ -27,14 +23,16 @@ export class PushQueue {
 
   /** Whether messages wait for the end of a command. */
   get isWaiting(): boolean {
-    return this.deferred.length > 0;
+    return this.deferred.size > 0;
   }
 
   send(client: Client, message: PushMessage): void {
     if (client.closing || client.closed) return;
     const bytes = message.encoded(client.resp);
     if (client === this.clients.executing) {
-      this.deferred.push({ client, bytes });
+      const deferred = this.deferred.get(client) ?? new GrowingBytes(bytes.length);
+      this.deferred.set(client, deferred);
+      deferred.copy(bytes, 0, bytes.length);
       return;
     }
     const output = this.replies.outputOf(client);
@@ -46,11 +44,9 @@ export class PushQueue {
 
   /** Sends what waited for the end of the client's command. */
   release(client: Client): void {
-    if (this.deferred.length === 0) return;
-    const output = this.replies.outputOf(client);
-    // When a blocked client is served at the end of another one's command, there are messages for both.
-    const others = this.deferred.filter((one) => one.client !== client);
-    for (const one of this.deferred) if (one.client === client) output.shared(one.bytes);
-    this.deferred = others;
+    const deferred = this.deferred.get(client);
+    if (deferred === undefined) return;
+    this.deferred.delete(client);
+    this.replies.outputOf(client).shared(deferred.bytes.subarray(0, deferred.used));
   }
 }

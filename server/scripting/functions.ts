@@ -1,4 +1,5 @@
 /** All function libraries of a server. */
+import type { Heap } from '../../datatypes/heap.js';
 import {
   functionExists,
   LIBRARY_NOT_FOUND,
@@ -19,6 +20,7 @@ export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 export class Functions {
   private readonly openState: () => FunctionState;
+  private readonly heap: Heap;
   private luaState: FunctionState | null = null;
   private byName = new Map<string, Library>();
   /** By lower-case name: FCALL ignores case. */
@@ -26,7 +28,8 @@ export class Functions {
   functionCount = 0;
   private bytes = 0;
 
-  constructor(openState: () => FunctionState) {
+  constructor(openState: () => FunctionState, heap: Heap) {
+    this.heap = heap;
     this.openState = openState;
   }
 
@@ -163,7 +166,11 @@ export class Functions {
     } catch (thrown) {
       throw loadRefusal(thrown);
     }
-    return new Library(name, source, registered);
+    const library = new Library(name, source, registered);
+    // What was accepted before may use the heap's reserve for work.
+    if (isTimed) this.heap.retain(library.memoryBytes);
+    else this.heap.reserve(library.memoryBytes);
+    return library;
   }
 
   /** @throws {Refusal} When a function of `loaded` exists in a library that is not replaced. */

@@ -24,7 +24,7 @@ import {
 } from '../../protocol/refusals/scripts.js';
 import type { Request } from '../../protocol/request.js';
 import type { Client } from '../clients/state/client.js';
-import type { QueuedRequest } from '../clients/state/transaction.js';
+import type { QueuedRequest } from '../clients/state/command-queue.js';
 import type { Redirects } from '../cluster/redirects.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';

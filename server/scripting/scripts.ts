@@ -5,7 +5,9 @@
  * suspended: the event loop continues, other clients get the error BUSY, and the script runs in short slices. Until it
  * ends, its changes are not propagated, no key expires, and its client is blocked. See `SuspendedCommands`.
  */
+
 import { nextIteration } from '../../datatypes/event-loop.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
   BUSY_WITH_FUNCTION,
@@ -118,7 +120,10 @@ export class Scripts implements ScriptHost {
     for (const entry of commands.all) {
       if (entry.runsScript) entry.demandsOfRequest = (entry, request) => demands.of(entry, request);
     }
-    this.functions = new Functions(() => new FunctionState(this.stateParts()));
+    this.functions = new Functions(
+      () => new FunctionState(this.stateParts()),
+      context.keyspace.heap,
+    );
     context.config.onChange(INSECURE_SETTING, () => this.flushScripts());
   }
 
@@ -160,7 +165,9 @@ export class Scripts implements ScriptHost {
     const { code, flags } = readScript(body);
     const closure = this.compiled(() => this.evalEngine.compile(code, 'user_script'));
     const script = makeScript(body, closure, flags, isPinned);
-    this.cache.add(script);
+    // EVAL runs its script even if there is no room to cache it.
+    if (this.context.keyspace.heap.mayRetain(script.memoryBytes)) this.cache.add(script);
+    else if (isPinned) throw HEAP_FULL;
     return script;
   }
 

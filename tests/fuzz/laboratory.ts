@@ -15,7 +15,7 @@ export interface Question {
 /** The promise that is broken when the thread ends or does not answer. It takes long to detect that. */
 export const STAYS_ALIVE = 'The server neither ends its process nor hangs';
 /** The limit for the JavaScript heap of the thread. */
-const HEAP_MB = 400;
+const HEAP_MB = 96;
 /** The interval at which the thread is checked. */
 const CHECK_INTERVAL_MS = 500;
 /** A hundred times the CPU time of a usual trial. Unlike elapsed time, it does not depend on other processes. */

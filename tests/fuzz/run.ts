@@ -5,6 +5,7 @@ import { faultOfCrashes } from '../server/replication/chaos/crashes.js';
 import { runReplicas } from '../server/replication/chaos/run-many.js';
 import { runLifeCycles } from '../simulation/trial.js';
 import { Laboratory } from './laboratory.js';
+import { runLarge } from './large.js';
 import { report } from './report.js';
 
 interface Options {
@@ -39,6 +40,7 @@ const runCrashes: Runner = async (first, count, onEnd) => {
 const RUNNERS: Readonly<Record<string, Runner>> = {
   lifecycles: runLifeCycles,
   requests: runRequests,
+  large: runLarge,
   replicas: runReplicas,
   crashes: runCrashes,
 };
@@ -53,7 +55,7 @@ const program = new Command('npm run fuzz --')
   .addArgument(
     new Argument(
       '[what]',
-      'life cycles of whole servers, clients that attack a server, replicas in virtual time, or processes that are killed',
+      'life cycles of whole servers, clients that attack a server, large requests on a small heap, replicas in virtual time, or processes that are killed',
     )
       .choices(Object.keys(RUNNERS))
       .default('lifecycles'),

@@ -1,14 +1,16 @@
 /** Files and payloads as Valkey 9.2 writes them. The `lz4` and `zstd` programs make the compressed ones. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
+import { readZstdFrame } from '../../persistence/compressed/zstd.js';
 import { finishDump } from '../../persistence/rdb/dump-payload.js';
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { peek } from '../helpers/contents.js';
-import { runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { fileOf, savedBytes } from '../helpers/rdb.js';
 import { recordLog } from '../helpers/replicas.js';
@@ -56,9 +58,9 @@ t.test('payloads of version 81 are restored, and written only for a path hash', 
 });
 
 /** A server that loads files with DEBUG RELOAD. `load` resolves to the log of a failure, or to null. */
-async function startLoader(t: Test) {
+async function startLoader(t: Test, config = {}) {
   const dir = temporaryFolder(t);
-  const started = await startServer(t, { config: { ...DEBUG, dir } });
+  const started = await startServer(t, { config: { ...DEBUG, dir, ...config } });
   const { loading } = started.server.engine;
   const load = (file: Uint8Array) => {
     writeFileSync(join(dir, 'dump.rdb'), file);
@@ -146,6 +148,14 @@ for (const { program, codec, usual, others } of PROGRAMS) {
     }
   });
 
+  t.test(`${program}: rdbchecksum no skips the checksum of a frame`, options, async (t) => {
+    const { call, load } = await startLoader(t, { rdbchecksum: 'no' });
+    const file = compress(t, fileOf('VALKEY081', [[{ key: 'k', value: hex('000176') }]]));
+    file[file.length - 1] ^= 1;
+    t.equal(load(file), null);
+    t.equal(await call('GET', 'k'), 'v');
+  });
+
   t.test(`${program}: a cut or changed frame is refused`, options, async (t) => {
     const { call, load, server } = await startLoader(t);
     await call('DEBUG', 'POPULATE', 200);
@@ -198,3 +208,21 @@ for (const { program, codec, usual, others } of PROGRAMS) {
     },
   );
 }
+
+t.test(
+  'a Zstd frame is refused once a match could be too long to decode',
+  LONG_RUN_ONLY,
+  async (t) => {
+    // A window of 64 MB, no checksum, and blocks that repeat one byte 128 K times.
+    const frame = hex(`28b52ffd0080${'02001023'.repeat(512)}03001023`);
+    let [at, decodedBytes] = [0, 0];
+    const input = (count: number) => {
+      at += count;
+      return frame.subarray(at - count, at);
+    };
+    t.throws(() => {
+      for (const piece of readZstdFrame(input, true)) decodedBytes += piece.length;
+    }, /window of 64 MB or more/);
+    t.equal(decodedBytes, 511 * 128 * 1024);
+  },
+);

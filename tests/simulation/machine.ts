@@ -76,7 +76,9 @@ export class Machine {
   isReady = false;
   /** Whether an allocation was made to fail in this process. */
   hasLackedMemory = false;
-  /** Whether a load was in progress when the last steps of the shutdown began, so that nothing was saved. */
+  /** What this replica lacks that its primary has, so that it may fail to follow; null if nothing. */
+  handicap: 'command' | 'modules' | 'databases' | null = null;
+  /** Whether it had only a part of its data when the last steps of the shutdown began, so that nothing was saved. */
   wasLoadingAtStop = false;
   private readonly site: Site;
   private readonly network: ServerNetwork;
@@ -112,11 +114,12 @@ export class Machine {
       site.note(`${this.name}: ${line.slice(0, 600)}`);
       if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
       const isInjected = this.hasLackedMemory && /injected|OOM|EXECABORT/.test(line);
-      if (ALARMING.test(line) && !isInjected) site.fault(`${this.name} logs: ${line}`);
+      const isExpected = this.handicap !== null && line.startsWith('== CRITICAL');
+      if (ALARMING.test(line) && !isInjected && !isExpected) site.fault(`${this.name} logs: ${line}`);
     };
     this.disk = new SimulatedDisk(site.timeline, site.random);
     const server = new Server({
-      config: configOf(this.settings),
+      config: configOf({ ...this.settings, ...(this.handicap === 'databases' && { databases: '2' }) }),
       clock: this.clock,
       disk: this.disk,
       network: this.network,
@@ -129,7 +132,7 @@ export class Machine {
       },
     });
     this.server = server;
-    if (site.hasModules) loadModules(server);
+    if (site.hasModules && this.handicap !== 'modules') loadModules(server);
     this.hasLackedMemory = false;
     this.network.member.engine = server;
     const { facts } = server.rdbSave;
@@ -139,8 +142,8 @@ export class Machine {
     };
     const { beforeShutdown } = server.aof;
     server.aof.beforeShutdown = (options) => {
-      const { isAsyncLoading, isLoading } = server.context.dataset;
-      this.wasLoadingAtStop = isLoading || isAsyncLoading;
+      const { isAsyncLoading, isDropped, isLoading } = server.context.dataset;
+      this.wasLoadingAtStop = isLoading || isAsyncLoading || isDropped;
       return beforeShutdown.call(server.aof, options);
     };
     server.listener.bind({ host: this.host, port: PORT, isSecure: false });
@@ -170,7 +173,9 @@ export class Machine {
     const { server } = this;
     if (server === null) return;
     const { config } = server.context;
-    for (const name of Object.keys(this.site.drawn)) this.settings[name] = config.text(name);
+    for (const name of Object.keys(this.site.drawn)) {
+      if (this.handicap !== 'modules' || !name.includes('.')) this.settings[name] = config.text(name);
+    }
     if (server.cluster === null) this.settings.replicaof = config.values.replicaof || 'no one';
     this.server = null;
     this.isReady = false;
@@ -178,6 +183,14 @@ export class Machine {
     // Nothing more leaves it. It may be in the middle of a command.
     server.lifecycle.beforeReply = () => false;
     this.closing = Promise.resolve().then(() => server.close());
+  }
+
+  /** The machine is replaced by one with an empty disk. */
+  async wipe(): Promise<void> {
+    this.kill();
+    await this.closing;
+    rmSync(this.folder, { recursive: true });
+    mkdirSync(this.folder);
   }
 
   connect(): LocalConnection {

@@ -2,6 +2,8 @@
  * Puts faults back that once lost data, to show that the simulation finds them. Each function changes the server's
  * classes, and returns what undoes that.
  */
+import { MissingData } from '../../server/replication/replica/missing-data.js';
+import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { Snapshot } from '../../persistence/snapshot.js';
@@ -108,5 +110,20 @@ export const REGRESSIONS: readonly Regression[] = [
     when: 'a failed propagation does not reach the replicas',
     seed: 13,
     putBack: () => replace(Replication, () => ({ changeLost() {} })),
+  },
+  {
+    when: 'a replica that a failed sync has emptied offers itself for a failover',
+    seed: 1,
+    putBack: () => replace(MissingData, () => ({ datasetDropped() {} })),
+  },
+  {
+    when: 'a replica goes on after a command that it lacks',
+    seed: 2,
+    putBack: () =>
+      replace(PrimaryLink, (original) => ({
+        writeFailed(detail) {
+          if (!detail.endsWith('is unknown')) original.writeFailed.call(this, detail);
+        },
+      })),
   },
 ];

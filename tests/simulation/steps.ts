@@ -99,7 +99,7 @@ export class Steps {
   }
 
   private get replica(): Machine | undefined {
-    const replicas = this.world.machines.filter((one) => one.isReady && one.isReplica);
+    const replicas = this.world.machines.filter((one) => one.isReady && one.isReplica && !one.handicap);
     return replicas.length === 0 ? undefined : this.pick(replicas);
   }
 
@@ -188,8 +188,9 @@ export class Steps {
     );
   }
 
-  /** A server that has not loaded its files must not answer. */
+  /** A server that has not loaded its files must not answer, and a replica must not claim data that it lacks. */
   probe(): void {
+    this.world.audit();
     for (const machine of this.world.machines.filter(({ isReady, server }) => server && !isReady)) {
       void machine.send(['dbsize']).then((reply) => {
         if (typeof reply === 'number')
@@ -303,6 +304,7 @@ export class Steps {
   async detour(): Promise<void> {
     const { replica, world } = this;
     if (replica === undefined || world.isCluster) return;
+    world.hasStrayed = true;
     void this.tell(replica, ['replicaof', world.outsider.host, PORT]);
     await this.wait();
     await this.wait();
@@ -311,8 +313,24 @@ export class Steps {
 
   chain(): void {
     const [one, other] = [this.replica, this.replica];
-    if (one !== other && !this.world.isCluster)
-      void this.tell(one, ['replicaof', other.host, PORT]);
+    if (one === other || this.world.isCluster) return;
+    this.world.hasStrayed = true;
+    void this.tell(one, ['replicaof', other.host, PORT]);
+  }
+
+  /** A replica loses a command, or is replaced by one without modules or with fewer databases. */
+  async handicap(): Promise<void> {
+    const { replica, world } = this;
+    if (replica === undefined) return;
+    const handicap = this.pick(['command', world.hasModules ? 'modules' : 'databases'] as const);
+    if (world.isCluster || handicap === 'command') {
+      replica.handicap = 'command';
+      replica.server.commands.rename(this.pick(['rpush', 'hset', 'sadd', 'zadd']), '');
+    } else {
+      await replica.wipe();
+      replica.handicap = handicap;
+    }
+    world.note(`${replica.name} lacks: ${replica.handicap}`);
   }
 
   /** A failover that loses nothing. */

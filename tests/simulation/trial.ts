@@ -31,6 +31,7 @@ async function play(world: World): Promise<void> {
   const share = 1 + random.int(3);
   const troubles = Object.entries(TROUBLES).filter(() => random.int(4) < share);
   const choices = [...Object.entries(TRAFFIC), ...troubles];
+  if (world.hasHandicaps) choices.push(['handicap', 1]);
   const total = choices.reduce((sum, [, weight]) => sum + weight, 0);
   const choose = () => {
     let at = random.unit() * total;

@@ -5,6 +5,7 @@
  * - After an orderly exit its files hold exactly its data. So does a complete AOF after a kill.
  * - A dump.rdb holds the data of one moment.
  * - Once the trouble is over, every replica and every AOF agrees with the primary, and the primaries with the ledger.
+ * - A replica that a Sentinel would promote has the data that it claims.
  * - Nothing unforeseen is logged.
  */
 import { createHash } from 'node:crypto';
@@ -50,6 +51,12 @@ export class World implements Site {
   readonly ledger = new Ledger();
   /** Whether confirmed writes may be lost until the next `settle`. */
   isLossy = false;
+  /** Until then: whether a replica has followed another server than the leader, and may have older or foreign data. */
+  hasStrayed = false;
+  /** By key, the ledger as all machines had it at the last `settle`. */
+  private readonly settledLedger = new Map<string, string[]>();
+  /** The processes that had it. One that has restarted since may be back at an older file. */
+  private settledServers: Server[] = [];
   readonly faults: string[] = [];
   readonly trace: string[] = [];
   /** Undo injected faults that have not struck yet. */
@@ -64,10 +71,13 @@ export class World implements Site {
 
   /** Whether the servers have JSON and Bloom: every fourth seed. */
   readonly hasModules: boolean;
+  /** Whether replicas may lack a command, the modules or databases: every fifth seed. */
+  readonly hasHandicaps: boolean;
   readonly drawn: typeof DRAWN;
 
   constructor(seed: number) {
     this.hasModules = seed % 4 === 3;
+    this.hasHandicaps = seed % 5 === 2;
     this.drawn = this.hasModules ? DRAWN_WITH_MODULES : DRAWN;
     const random = new Random(seed);
     this.random = random;
@@ -203,12 +213,39 @@ export class World implements Site {
     if (machine.server === null) await machine.start();
   }
 
+  /** Checks each replica that offers itself for a failover. */
+  audit(): void {
+    for (const one of this.machines.filter(({ isReady, isReplica }) => isReady && isReplica)) {
+      const { server } = one;
+      if (server.missingData.isUnfit || !server.context.dataset.isSettled) continue;
+      const primary = this.primaryOf(one)?.server;
+      const position = ({ replication }: Server) => `${replication.ids.id} ${replication.offset}`;
+      const isLevel = primary?.context.dataset.isSettled && position(primary) === position(server);
+      const difference =
+        one.handicap && isLevel && differenceOf(contentsOf(primary), contentsOf(server));
+      if (difference) this.fault(`${one.name} has its primary's offset, but ${difference}`);
+      if (this.isCluster || this.isLossy || this.hasStrayed) continue;
+      if (!this.settledServers.includes(server)) continue;
+      for (const [key, settled] of this.settledLedger) {
+        const list = peek(server, LEDGER_DATABASE, 'lrange', key, '0', '-1');
+        if (settled.some((number) => !list.includes(number)))
+          this.fault(`${one.name} may be promoted, but has lost writes to ${key}`);
+      }
+    }
+  }
+
   /** Ends all trouble, waits until the machines agree, and checks that they do. */
   async settle(): Promise<void> {
     this.note('settle');
     const all = [...this.machines, this.outsider];
     for (const disarm of this.disarmers.splice(0)) disarm();
     this.network.heal();
+    this.audit();
+    for (const one of all.filter(({ handicap }) => handicap !== null)) {
+      if (one.server !== null) this.kill(one, false);
+      await this.checkExits();
+      one.handicap = null;
+    }
     let reason = 'the start';
     for (let waitedMs = 0; reason !== null; waitedMs += waitedMs < 2000 ? 100 : 1000) {
       if (this.faults.length > 0) return;
@@ -286,10 +323,13 @@ export class World implements Site {
     }
     if (this.isLossy) this.ledger.forgive();
     this.isLossy = false;
+    this.hasStrayed = false;
+    this.settledServers = this.machines.map(({ server }) => server);
     for (const key of LEDGER_KEYS) {
       const list = peek(this.ownerOf(key).server, LEDGER_DATABASE, 'lrange', key, '0', '-1');
       const difference = this.ledger.check(key, list.map(Number));
       if (difference !== null) this.fault(difference);
+      this.settledLedger.set(key, list);
     }
     for (const one of this.machines) {
       if (this.hasCompleteAof(one) && one.server.aof.writer.bufferedBytes === 0) {

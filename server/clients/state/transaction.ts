@@ -1,24 +1,26 @@
 /** Transactions: the requests queued between MULTI and EXEC, and watched keys. */
+
+import type { Heap } from '../../../datatypes/heap.js';
 import { TableKey } from '../../../datatypes/keyspace/key-table.js';
 import type { Request } from '../../../protocol/request.js';
 import type { RequestCopies } from '../../../protocol/request-copies.js';
 import { SumOfDemands } from '../../command-table/demands.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import type { Client } from './client.js';
+import { CommandQueue } from './command-queue.js';
 
 export class WatchedKey extends TableKey {
   /** The clients that watch the key, each with whether the key had already expired when WATCH was called. */
   readonly watchers = new Map<Client, boolean>();
 }
 
-export interface QueuedRequest {
-  readonly request: Request;
-  readonly entry: CommandEntry;
-}
-
-/** Measured memory of a queued request without its arguments, and of a client's reference to a watched key. */
-const QUEUED_BYTES = 48;
+/** Measured memory of a client's reference to a watched key. */
 const WATCH_BYTES = 40;
+
+interface TransactionContext {
+  readonly keyspace: { readonly heap: Heap };
+  readonly requestCopies: RequestCopies;
+}
 
 /** A client's transaction. Created by its first MULTI or WATCH, and reused from then on. */
 export class Transaction {
@@ -28,7 +30,7 @@ export class Transaction {
   isAborted = false;
   /** Whether a watched key changed, so that EXEC replies null. */
   watchedKeyChanged = false;
-  queue: QueuedRequest[] = [];
+  queue = new CommandQueue();
   readonly watched: WatchedKey[] = [];
   /** What the queued requests demand together. */
   demands = new SumOfDemands();
@@ -36,16 +38,16 @@ export class Transaction {
   selected = -1;
   /** Size of the requests from MULTI on, in RESP. */
   private wireBytes = 0;
-  /** Estimated memory of the queue. */
-  queueBytes = 0;
   private readonly copies: RequestCopies;
+  private readonly heap: Heap;
 
-  constructor(copies: RequestCopies) {
-    this.copies = copies;
+  constructor({ keyspace, requestCopies }: TransactionContext) {
+    this.heap = keyspace.heap;
+    this.copies = requestCopies;
   }
 
   get memoryBytes(): number {
-    return this.queueBytes + this.watched.length * WATCH_BYTES;
+    return this.queue.memoryBytes + this.watched.length * WATCH_BYTES;
   }
 
   /** Size of the requests since MULTI, which EXEC has yet to run; 0 when the transaction is not open. */
@@ -63,10 +65,8 @@ export class Transaction {
   add(request: Request, entry: CommandEntry): void {
     this.wireBytes += request.wireBytes;
     if (this.isAborted || this.watchedKeyChanged) return;
-    const copy = this.copies.copy(request);
-    this.queue.push({ request: copy, entry });
+    this.queue.add(request, entry, this.copies, this.heap);
     this.demands.add(entry.demandsOf(request));
-    this.queueBytes += copy.memoryBytes + QUEUED_BYTES;
   }
 
   /** Called when a request could not be queued. */
@@ -84,9 +84,8 @@ export class Transaction {
   }
 
   private empty(): void {
-    this.queue = [];
+    this.queue = new CommandQueue();
     this.demands = new SumOfDemands();
     this.selected = -1;
-    this.queueBytes = 0;
   }
 }

@@ -271,8 +271,8 @@ export class SlotMigrations {
    */
   mustWait(client: Client, entry: CommandEntry, request: Request): boolean {
     const queue = entry.isExec ? (client.transaction?.queue ?? []) : [{ entry, request }];
-    if (queue.some((one) => one.entry.runsScript)) return true;
-    const { slot } = new RequestedKeys(queue, client.db, this.context.keyspace.databases);
+    const { commands, slot } = new RequestedKeys(queue, client.db, this.context.keyspace.databases);
+    if (commands.some(({ runsScript }) => runsScript)) return true;
     if (slot === undefined || slot === null) return true;
     return [...this.exports.values()].some((one) => one.holds(slot));
   }

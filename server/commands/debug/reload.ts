@@ -2,6 +2,7 @@
 import { removeQuietly } from '../../../persistence/disk.js';
 import {
   BARE_ERROR,
+  DATASET_DROPPED,
   LOADING,
   RELOAD_FAILED,
   RELOAD_OPTIONS,
@@ -13,6 +14,7 @@ import type { ServerCall } from '../../server.js';
 export function reload(call: ServerCall): void {
   const { server, reply } = call;
   if (server.context.dataset.phase !== 'serving') throw LOADING;
+  if (server.context.dataset.isDropped) throw DATASET_DROPPED;
   const options = new Set<string>();
   for (let i = 2; i < call.argc; i++) options.add(readOption(call, i));
   const { config, disk, isReplica } = server.context;

@@ -17,7 +17,7 @@ export function collectMetrics(server: Server): Family[] {
   const metrics = new Families();
   const info = infoFields(infoText(server, ['all']));
   addInstance(metrics, server, info);
-  addFields(metrics, info);
+  addFields(metrics, server, info);
   addKeyspace(metrics, server, info);
   if (server.sentinel !== null) addSentinel(metrics, server.sentinel.sentinel, info);
   else {
@@ -63,7 +63,7 @@ function addInstance(metrics: Families, server: Server, info: InfoFields): void 
 /** What the words among the values of INFO count as. */
 const STATES: Readonly<Record<string, number>> = { ok: 1, err: 0, fail: 0 };
 
-function addFields(metrics: Families, info: InfoFields): void {
+function addFields(metrics: Families, server: Server, info: InfoFields): void {
   const add = (type: 'gauge' | 'counter', entry: string) => {
     const [field = '', name = field] = entry.split(':');
     const value = info.get(field);
@@ -84,7 +84,7 @@ function addFields(metrics: Families, info: InfoFields): void {
   metrics
     .gauge('latest_fork_seconds', 'INFO latest_fork_usec')
     .add(Number(info.get('latest_fork_usec')) / 1e6);
-  for (const [err, { count }] of infoRecords(info, /^errorstat_(.*)$/)) {
+  for (const [err, count] of server.context.stats.errorsByLabel) {
     metrics.counter('errors_total', 'Error replies, by code').add(count, { err });
   }
 }

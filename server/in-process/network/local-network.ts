@@ -121,6 +121,17 @@ export class LocalNetwork {
     return member;
   }
 
+  /** Marks a server as no longer running in this network. Closing it does that by itself. */
+  leave(server: ServerInNetwork): void {
+    const member = this.members.find((one) => one.server === server);
+    if (member !== undefined) member.engine = null;
+  }
+
+  /** Whether connections to an address stay in this network. */
+  has(address: Address): boolean {
+    return isOwnHost(address.host) || this.memberAt(address) !== undefined;
+  }
+
   /** Where the others find a server: the words for REPLICAOF. */
   addressOf(server: ServerInNetwork): Address {
     return this.memberOf(server).address;

@@ -105,7 +105,10 @@ export class Recorder {
     const event: RecordedCommand = {
       kind: 'command',
       atMs: this.nowMs,
-      names: ran.flatMap((one) => one.entry?.fullName ?? []),
+      names: Array.from<{ entry: CommandEntry | undefined }, string>(
+        ran,
+        (one) => one.entry?.fullName ?? '',
+      ).filter(Boolean),
       client: identity.name || (id === INTERNAL_CLIENT_ID ? TEST_CLIENT : `client ${id}`),
       db: client.db.id,
       ...wordsOf(request, entry && secretArguments(entry, request)),

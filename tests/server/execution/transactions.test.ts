@@ -304,7 +304,7 @@ t.test('queued commands count towards the memory of their client', async (t) => 
   await other.call('SET', 'k', 'v'.repeat(100_000));
   const [client] = [...engine.clients.values()] as [Client];
   t.ok(memoryOf(client) > 100_000);
-  t.ok((client.transaction?.queueBytes ?? 0) > 100_000);
+  t.ok((client.transaction?.queue.memoryBytes ?? 0) > 100_000);
   await other.call('DISCARD');
   t.ok(memoryOf(client) < 10_000);
 });

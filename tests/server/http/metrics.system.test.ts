@@ -80,7 +80,8 @@ t.test('a primary and its replica', async (t) => {
   t.equal(values.get('redis_db_keys_expiring{db="db15"}'), 0);
   t.ok(Math.abs(values.get('redis_db_avg_ttl_seconds{db="db0"}') - 950) <= 50);
   t.ok(values.get('redis_latency_spike_duration_seconds{event_name="command"}') >= 0.001);
-  t.equal(values.get('redis_errors_total{err="A:\\"\\\\B"}'), 1);
+  t.equal(values.get('redis_errors_total{err="SCRIPT"}'), 1, 'the word of a script may be a key');
+  t.match(await primary.call('INFO', 'errorstats'), 'errorstat_A_"\\B:count=1');
   t.equal(values.get('redis_commands_latencies_usec_bucket{cmd="debug",le="16"}'), 0);
   t.equal(values.get('redis_commands_latencies_usec_bucket{cmd="set",le="+Inf"}'), 1);
   t.equal(body.match(/_bucket\{cmd="set"/g).length, 22, 'empty buckets are there');
@@ -245,4 +246,16 @@ t.test('Prometheus scrapes with a password, and keeps the names', withPrometheus
   const p99 = 'histogram_quantile(0.99, sum by (le) (redis_commands_latencies_usec_bucket))';
   t.match(await query(p99), /"value":\[[\d.]+,"\d/);
   t.match(await query('up{job="valkey"}'), /"value":\[[\d.]+,"1"\]/);
+});
+
+t.test('under an unknown host name the metrics need a password', async (t) => {
+  const { call, httpPort } = await startWithHttp(t, '--http-origins', 'http://listed.example');
+  await call('ACL', 'SETUSER', 'scraper', 'on', '>secret', '+info');
+  const statusOf = async (host: string, auth?: string) =>
+    (await get(httpPort, '/metrics', { headers: { host }, auth })).status;
+  t.equal(await statusOf('localhost'), 200);
+  t.equal(await statusOf('listed.example'), 200);
+  t.equal(await statusOf('other.example'), 403);
+  t.equal(await statusOf('other.example', 'default:any'), 403);
+  t.equal(await statusOf('other.example', 'scraper:secret'), 200);
 });

@@ -1,9 +1,13 @@
-/** Values are kept outside the JavaScript heap, whatever their type and number. */
+/** Values are kept outside the JavaScript heap, and what is on it has a limit. `npm run fuzz -- large` tries all commands. */
 
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { send } from '../../fuzz/large.js';
+import { largeValues } from '../../fuzz/large-requests.js';
+import { callerAt } from '../../helpers/http.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { startProgram, temporaryFolder } from '../../helpers/program.js';
+import { until, untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const KEYS_OF_A_TYPE = 50_000;
@@ -39,4 +43,82 @@ t.test('300,000 collections fit beside a JavaScript heap of 64 MB', LONG_RUN_ONL
     }
   }
   t.equal(`${await wire.send(['DBSIZE'])}`, ':300000\r\n');
+});
+
+const FULL = /OOM the request does not fit in the JavaScript heap/;
+
+async function startSmall(t: Test, ...args: string[]) {
+  const port = await freePort();
+  const settings = ['--port', `${port}`, '--save', '', ...args];
+  const program = startProgram(t, settings, '', ['--max-old-space-size=48']);
+  await program.says('Ready to accept');
+  const call = await callerAt(t, port);
+  return { port, program, ask: async (...words) => `${await call(...words)}` };
+}
+
+function* times(count: number, make: (i: number) => string[]) {
+  for (let i = 0; i < count; i++) yield make(i);
+}
+
+t.test('a long transaction runs, reaches a replica, and loads from the AOF', async (t) => {
+  const files = ['--dir', temporaryFolder(t), '--appendonly', 'yes'];
+  const primary = await startSmall(t, ...files, '--repl-diskless-sync-delay', '0');
+  const replica = await startSmall(t, '--replicaof', '127.0.0.1', `${primary.port}`);
+  await untilReply(() => replica.ask('INFO', 'replication'), /link_status:up/);
+  await send(primary.port, [
+    [['multi']],
+    times(300_000, (i) => ['rpush', 'l', `${i}`]),
+    [['exec']],
+  ]);
+  await untilReply(() => replica.ask('LRANGE', 'l', 299_998, -1), /^299998,299999$/);
+  t.match(await primary.ask('INFO', 'stats'), /sync_full:1/);
+  primary.program.process.kill('SIGTERM');
+  await primary.program.ended();
+  const restarted = await startSmall(t, ...files);
+  t.equal(await restarted.ask('LRANGE', 'l', 299_998, -1), '299998,299999');
+});
+
+t.test('a transaction counts for client-query-buffer-limit', async (t) => {
+  const { ask } = await startSmall(t, '--client-query-buffer-limit', '1mb');
+  await ask('MULTI');
+  const queue = async () => {
+    for (let i = 0; i < 200; i++) await ask('SET', 'k', 'v'.repeat(10_000));
+  };
+  await t.rejects(queue());
+});
+
+t.test('work that does not fit is refused before it changes anything', async (t) => {
+  const { ask, port } = await startSmall(t);
+  await send(port, [largeValues(600_000).geo0()]);
+  const area = ['geo0', 'FROMLONLAT', 0, 0, 'BYRADIUS', 900, 'km', 'ASC'];
+  t.match(await ask('GEOSEARCH', ...area), FULL);
+  t.match(await ask('GEOSEARCHSTORE', 'to', ...area), FULL);
+  t.match(await ask('ZRANDMEMBER', 'geo0', 500_000), FULL);
+  t.match(await ask('EVAL', `return {${'a.b,'.repeat(200_000)}}`, 0), FULL);
+  t.match(await ask('CONFIG', 'SET', 'save', '1 1 '.repeat(1e6)), FULL);
+  t.equal(await ask('DBSIZE'), '1');
+  t.match(await ask('GEOSEARCH', ...area, 'COUNT', 1, 'ANY'), /^\d+$/);
+});
+
+t.test('what is remembered has a limit, beyond which data and EVAL still work', async (t) => {
+  const { ask, port } = await startSmall(t);
+  await send(port, [times(30_000, (i) => ['script', 'load', `return ${i}`])]);
+  const many = Array.from({ length: 20_000 }, (_, i) => `${i}`);
+  t.match(await ask('INFO', 'errorstats'), /errorstat_OOM/);
+  for (const command of ['SUBSCRIBE', 'WATCH', 'BLPOP']) t.match(await ask(command, ...many), FULL);
+  t.equal(await ask('EVAL', 'return server.call("set", "k", "v")', 0), 'OK');
+  await ask('SCRIPT', 'FLUSH');
+  t.match(await ask('SCRIPT', 'LOAD', 'return 1'), /^[0-9a-f]{40}$/);
+});
+
+t.test('the tracking table keeps to its share, and forgets clients that have gone', async (t) => {
+  const { ask, port } = await startSmall(t);
+  const stayer = await callerAt(t, port);
+  await stayer('CLIENT', 'TRACKING', 'ON');
+  await send(port, [[['client', 'tracking', 'on']], times(400_000, (i) => ['get', `key:${i}`])]);
+  await stayer('GET', 'key:399999');
+  await until(async () =>
+    /tracking_total_keys:1\r\ntracking_total_items:1\r/.test(await ask('INFO')),
+  );
+  t.equal(await ask('PING'), 'PONG');
 });

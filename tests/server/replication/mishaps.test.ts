@@ -168,13 +168,14 @@ t.test('the log shows the end of the stream when a request of the primary fails'
   const replica = await startReplica(t, primary);
   const logged = recordLog(replica);
   await primary.call('DEBUG', 'REPLICATE', 'INCRBY', 'a', 'secret');
-  await replica.server.inSync();
+  await advanceUntil(replica, /replica_lacks_data/);
+  await advanceUntil(replica, /master_link_status:up/);
   t.notMatch(logged(), /secret/);
   await replica.call('CONFIG', 'SET', 'hide-user-data-from-log', 'no');
   await primary.call('SET', 'a', 'x'.repeat(300));
   await primary.call('DEBUG', 'REPLICATE', 'INCR', 'a');
-  await replica.server.inSync();
-  t.match(logged(), /Latest backlog is: '"x{200,256}\\r\\n.*INCR\\r\\n\$1\\r\\na\\r\\n"'$/);
+  await advanceUntil(replica, /replica_lacks_data/);
+  t.match(logged(), /Latest backlog is: '"x{200,256}\\r\\n.*INCR\\r\\n\$1\\r\\na\\r\\n"'$/m);
 });
 
 t.test('the log tells the story of a replica in the words of the real server', async (t) => {

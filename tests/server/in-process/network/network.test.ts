@@ -168,3 +168,13 @@ t.test('arguments are checked', async (t) => {
   t.throws(() => network.delay(one.server, other.server, -1), /0 or more/);
   t.throws(() => network.cut(one.server, other.server, { afterBytes: 0.5 }), /a whole number/);
 });
+
+t.test('`has` knows the addresses of the network, and `leave` takes a server out', async (t) => {
+  const { one, other } = await startPair(t);
+  const { network } = one.server;
+  const address = network.addressOf(other.server);
+  t.equal(network.has(address), true);
+  t.equal(network.has({ host: '127.0.0.1', port: 1 }), false);
+  network.leave(other.server);
+  t.equal(network.serverAt(address), null);
+});
