@@ -2,7 +2,13 @@
 import { markFailedIfQuorum } from './failure-detection.js';
 import { changeAddress, removeNode, startHandshake } from './handshake.js';
 import { ClusterNode, type Link, NO_EXTENSIONS, nameOf } from './node.js';
-import { type Extensions, type Gossip, NodeFlag, type Packet, PFAIL_OR_FAIL } from './packet.js';
+import {
+  type Extensions,
+  type GossipEntry,
+  NodeFlag,
+  type Packet,
+  PFAIL_OR_FAIL,
+} from './packet.js';
 import type { ClusterState } from './state.js';
 
 /** A ping tells of at least this many nodes, if there are as many. */
@@ -61,13 +67,13 @@ function ownExtensions(state: ClusterState): Extensions {
 }
 
 /** A random run of nodes, and all PFAIL nodes, so that failure reports reach a quorum soon. */
-function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly Gossip[] {
+function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly GossipEntry[] {
   const { host, nodes, settings } = state;
   const { list } = nodes;
   const share = Math.floor((list.length * settings.messageGossipPerc) / 100);
   const wanted = Math.max(MIN_GOSSIP_ENTRIES, share);
   const first = host.randomInt(list.length);
-  const entries: Gossip[] = [];
+  const entries: GossipEntry[] = [];
   for (let i = 0; i < list.length && entries.length < wanted; i++) {
     const node = list[(first + i) % list.length];
     if (node === undefined || node === receiver || node.has(NOT_SAMPLED_FLAGS)) continue;
@@ -78,7 +84,7 @@ function gossipFor(state: ClusterState, receiver: ClusterNode | null): readonly 
   return entries;
 }
 
-function entryOf(state: ClusterState, node: ClusterNode): Gossip {
+function entryOf(state: ClusterState, node: ClusterNode): GossipEntry {
   return {
     id: node.id,
     ip: node.ip,
@@ -93,7 +99,7 @@ function entryOf(state: ClusterState, node: ClusterNode): Gossip {
 export function receiveGossip(
   state: ClusterState,
   sender: ClusterNode,
-  entries: readonly Gossip[],
+  entries: readonly GossipEntry[],
 ): void {
   for (const entry of entries) {
     const node = state.nodes.get(entry.id);
@@ -106,13 +112,13 @@ export function receiveGossip(
  * The gossip of a node in handshake is not believed, or one forged MEET could fill the node table. But if that
  * handshake times out, another member is the way into the cluster. So one is pinged, and added if it replies.
  */
-export function probeGossip(state: ClusterState, entries: readonly Gossip[]): void {
+export function probeGossip(state: ClusterState, entries: readonly GossipEntry[]): void {
   const entry = entries.find((one) => isNewNode(state, one));
   if (entry !== undefined) startHandshake(state, entry.ip, entry.ports, true);
 }
 
 /** Whether gossip names an unknown node that has an address, and is not blacklisted. */
-function isNewNode({ nodes, nowMs }: ClusterState, { flags, id, ip }: Gossip): boolean {
+function isNewNode({ nodes, nowMs }: ClusterState, { flags, id, ip }: GossipEntry): boolean {
   if ((flags & (NodeFlag.noAddr | NodeFlag.handshake)) !== 0 || ip === '') return false;
   return nodes.get(id) === undefined && !nodes.blacklistAt(nowMs).has(id);
 }
@@ -121,7 +127,7 @@ function processGossipEntry(
   state: ClusterState,
   sender: ClusterNode,
   node: ClusterNode,
-  entry: Gossip,
+  entry: GossipEntry,
 ): void {
   const isPfailOrFail = (entry.flags & PFAIL_OR_FAIL) !== 0;
   const wasReported = node.failureReports.size > 0;
@@ -151,7 +157,7 @@ function logReport(
 }
 
 /** The sender has completed a handshake with this node, so none is needed here. */
-function addGossipedNode(state: ClusterState, entry: Gossip): void {
+function addGossipedNode(state: ClusterState, entry: GossipEntry): void {
   const { nodes, nowMs } = state;
   if (!isNewNode(state, entry)) return;
   // Its shard ID is random until its first packet.

@@ -70,7 +70,7 @@ export interface Extensions {
 }
 
 /** What the sender knows of another node. */
-export interface Gossip {
+export interface GossipEntry {
   readonly id: string;
   readonly ip: string;
   readonly ports: NodePorts;
@@ -108,7 +108,7 @@ export type Packet =
   | {
       readonly type: 'ping' | 'pong' | 'meet';
       readonly sender: Sender;
-      readonly gossip: readonly Gossip[];
+      readonly gossip: readonly GossipEntry[];
       readonly extensions: Extensions;
     }
   | { readonly type: 'fail'; readonly sender: Sender; readonly failedId: string }

@@ -53,7 +53,7 @@ export const Mark = {
   attribute: 124,
 } as const;
 
-export class ValueWriter extends ReplyBuffer {
+export class ReplyValueWriter extends ReplyBuffer {
   resp: RespVersion = 2;
   /** Number of error replies so far. If it grows while a command runs, the command failed. */
   errors = 0;

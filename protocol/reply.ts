@@ -4,9 +4,9 @@
  */
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Deferred } from './reply-buffer.js';
-import { MAX_HEADER_BYTES, Mark, ValueWriter } from './reply-values.js';
+import { MAX_HEADER_BYTES, Mark, ReplyValueWriter } from './reply-values.js';
 
-export class ReplyWriter extends ValueWriter {
+export class ReplyWriter extends ReplyValueWriter {
   emptyArray(): void {
     this.array(0);
   }

@@ -16,7 +16,7 @@ import { ClientCall } from './clients/call.js';
 import { Clients } from './clients/clients.js';
 import { Denials } from './clients/denials.js';
 import { ClientEviction } from './clients/eviction.js';
-import { Pause } from './clients/pause.js';
+import { ClientPause } from './clients/pause.js';
 import { Replies } from './clients/replies.js';
 import type { Client } from './clients/state/client.js';
 import { ServerCluster } from './cluster/cluster.js';
@@ -113,7 +113,7 @@ export class Server {
   readonly denials: Denials;
   readonly authentication: Authentication;
   readonly accounts: Accounts;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly clientEviction: ClientEviction;
 
   readonly memoryUsage: MemoryUsage;
@@ -186,7 +186,7 @@ export class Server {
     this.denials = new Denials(context, this.clients, this.acl.log);
     this.authentication = new Authentication(config, this);
     this.accounts = new Accounts(this);
-    this.pause = new Pause(context, this);
+    this.pause = new ClientPause(context, this);
 
     this.memoryUsage = new MemoryUsage(context, this);
     this.maxmemory = new Maxmemory(context, this);

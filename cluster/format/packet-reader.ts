@@ -8,7 +8,7 @@
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import type { IdSet } from '../node-table.js';
 import {
-  type Gossip,
+  type GossipEntry,
   NodeFlag,
   type NodePorts,
   type Packet,
@@ -170,7 +170,7 @@ export class PacketReader {
     const extensions = readExtensions(bytes, gossipEnd, extensionCount);
     if (extensions === 'invalid id') return this.refuseId('invalid id in an extension');
     if (!extensions) return this.refuse('invalid extensions, or a wrong length');
-    const gossip: Gossip[] = [];
+    const gossip: GossipEntry[] = [];
     const view = new DataView(bytes.buffer, bytes.byteOffset, gossipEnd);
     for (let at = HEADER_BYTES; at < gossipEnd; at += GOSSIP_BYTES) {
       const isWell = (view.getUint16(at + GossipField.flags) & PFAIL_OR_FAIL) === 0;
@@ -182,7 +182,7 @@ export class PacketReader {
     return { type, sender, gossip, extensions };
   }
 
-  private readGossip(bytes: Buffer, at: number): Gossip | null {
+  private readGossip(bytes: Buffer, at: number): GossipEntry | null {
     if (!isNodeId(bytes, at)) return this.refuseId('gossip about an invalid id');
     const ip = readIp(bytes, at + GossipField.ip);
     if (ip === null) return this.refuse('gossip with an invalid address');

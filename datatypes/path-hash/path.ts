@@ -27,7 +27,7 @@ const MAX_PACKED_BYTES = 8192;
 export type FieldVisitor = (field: Uint8Array, value: Uint8Array) => void;
 
 /** Shows one path after the other. Only a path with a single owner may be changed. */
-export class Path extends NamedBlock {
+export class StoredPath extends NamedBlock {
   private readonly hash: HashFunction;
   private readonly packView: Listpack;
   private readonly tableView: FieldTable;

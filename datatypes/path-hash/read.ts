@@ -3,7 +3,7 @@ import { block, integer, key, keyArg, pattern, text } from '../../protocol/spec.
 import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor } from '../keys/scan.js';
-import type { Path } from './path.js';
+import type { StoredPath } from './path.js';
 import {
   DEFAULT_SCAN_COUNT,
   fieldsArgument,
@@ -23,7 +23,7 @@ const READING = {
 } as const;
 
 /** The path in argument 2; null if it or the key does not exist. */
-function readPath(call: Call): Path | null {
+function readPath(call: Call): StoredPath | null {
   return readPathHash(call)?.find(call.bytes(2)) ?? null;
 }
 

@@ -5,7 +5,7 @@ import type { Call } from '../command/call.js';
 import { isStar } from '../keys/keys.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
-import type { Path } from './path.js';
+import type { StoredPath } from './path.js';
 import { PathHash } from './value.js';
 
 export const OF_PATH_HASH = { group: 'pathhash', since: '9.2.0' } as const;
@@ -35,26 +35,26 @@ function readAtLeast(call: Call, i: number, least: number): number {
 }
 
 /** The arguments from `from` up to, not including, `to`. */
-export interface Span {
+export interface ArgumentSpan {
   readonly from: number;
   readonly to: number;
 }
 
 /** Reads `FIELDS count` at argument `at`. Returns the arguments that follow it, `width` for each field. */
-export function readFields(call: Call, at: number, width: number): Span {
+export function readFields(call: Call, at: number, width: number): ArgumentSpan {
   if (at + 1 >= call.argc || !call.is(at, 'fields')) throw SYNTAX_ERROR;
   const to = at + 2 + readAtLeast(call, at + 1, 1) * width;
   if (to > call.argc) throw SYNTAX_ERROR;
   return { from: at + 2, to };
 }
 
-export interface PathFields extends Span {
+export interface PathFieldArguments extends ArgumentSpan {
   readonly pathAt: number;
 }
 
 /** Reads `path FIELDS count ...`, repeated from argument 2 to the end. */
-export function readPathsWithFields(call: Call, width: number): PathFields[] {
-  const found: PathFields[] = [];
+export function readPathsWithFields(call: Call, width: number): PathFieldArguments[] {
+  const found: PathFieldArguments[] = [];
   for (let pathAt = 2; pathAt < call.argc; ) {
     const span = readFields(call, pathAt + 1, width);
     found.push({ ...span, pathAt });
@@ -71,7 +71,7 @@ interface Options {
   match?: number;
   count?: number;
   maxpathlen?: number;
-  fields?: Span;
+  fields?: ArgumentSpan;
   lengths?: true;
   withvalues?: true;
   excludeself?: true;
@@ -100,7 +100,7 @@ export function readOptions(
 }
 
 /** Writes the value of each field of `span`, or null, without the header of their array. */
-export function replyValues(call: Call, path: Path | null, { from, to }: Span): void {
+export function replyValues(call: Call, path: StoredPath | null, { from, to }: ArgumentSpan): void {
   for (let i = from; i < to; i++) {
     const value = path?.get(call.bytes(i)) ?? null;
     if (value === null) call.reply.nil();
@@ -108,7 +108,7 @@ export function replyValues(call: Call, path: Path | null, { from, to }: Span): 
   }
 }
 
-export function replyAllFields({ reply }: Call, path: Path | null): void {
+export function replyAllFields({ reply }: Call, path: StoredPath | null): void {
   reply.map(path?.size ?? 0);
   path?.forEach((field, value) => {
     reply.bulk(field);

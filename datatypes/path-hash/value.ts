@@ -11,7 +11,7 @@ import { NONE } from '../store/arena.js';
 import { Collection, type CollectionMemory, filled } from '../store/collection.js';
 import { NameIndex } from '../store/records/name-index.js';
 import { RecordPlace } from '../store/records/record-list.js';
-import { PATH_NAME, Path } from './path.js';
+import { PATH_NAME, StoredPath } from './path.js';
 
 const STATE_WORDS = 2;
 const FIELD_COUNT = 1;
@@ -33,7 +33,7 @@ export function startsWith(name: Uint8Array, prefix: Uint8Array): boolean {
 export class PathHash extends Collection {
   private readonly memory: CollectionMemory;
   private readonly paths: NameIndex;
-  private readonly path: Path;
+  private readonly path: StoredPath;
   private readonly place = new RecordPlace();
   private state: Int32Array = new Int32Array(STATE_WORDS);
   private stateAt = 0;
@@ -42,7 +42,7 @@ export class PathHash extends Collection {
     super(memory.arena, STATE_WORDS);
     this.memory = memory;
     this.paths = new NameIndex(memory.arena, PATH_NAME);
-    this.path = new Path(memory);
+    this.path = new StoredPath(memory);
   }
 
   protected openState(words: Int32Array, at: number): void {
@@ -61,13 +61,13 @@ export class PathHash extends Collection {
   }
 
   /** The path with this name, for reading. */
-  find(name: Uint8Array): Path | null {
+  find(name: Uint8Array): StoredPath | null {
     const block = this.paths.find(name, 0, name.length);
     return block === NONE ? null : this.path.open(block);
   }
 
   /** The paths with a prefix, in order, from the name `from` on. They must not change meanwhile. */
-  *withPrefix(prefix: Uint8Array, from = prefix): Generator<Path, void> {
+  *withPrefix(prefix: Uint8Array, from = prefix): Generator<StoredPath, void> {
     const { path, paths } = this;
     const place = new RecordPlace();
     paths.seekName(from, place);
@@ -78,7 +78,7 @@ export class PathHash extends Collection {
   }
 
   /** The paths that are prefixes of `query`, or equal to it, the longest first. */
-  *prefixesOf(query: Uint8Array): Generator<Path, void> {
+  *prefixesOf(query: Uint8Array): Generator<StoredPath, void> {
     const { path, paths, place } = this;
     for (let length = query.length; length >= 0; ) {
       const rest = query.subarray(0, length);
@@ -142,7 +142,7 @@ export class PathHash extends Collection {
   }
 
   /** The path at `place`, or a copy in its place if it has other owners. */
-  private unshared(): Path {
+  private unshared(): StoredPath {
     const { path, paths, place } = this;
     const shared = paths.blockAt(place);
     if (!path.open(shared).isShared) return path;

@@ -8,7 +8,7 @@ import { Encoding, Type } from '../store/entry.js';
 import {
   fieldsArgument,
   OF_PATH_HASH,
-  type PathFields,
+  type PathFieldArguments,
   readFields,
   readPathsWithFields,
   writePathHash,
@@ -42,7 +42,7 @@ function report(call: Call, event: string, changes: number): void {
 function setFields(
   call: Call,
   existing: PathHash | null,
-  all: readonly PathFields[],
+  all: readonly PathFieldArguments[],
   event: string,
 ) {
   const fill = (value: PathHash) => {

@@ -17,7 +17,7 @@ import { SCORE_TREE_STATE_WORDS } from '../store/encodings/score-tree-nodes.js';
 import { SCORED_ELEMENT_LAYOUT, ScoredElements } from '../store/encodings/scored-elements.js';
 import type { FrozenDict } from '../store/frozen-dict.js';
 import type { HashFunction } from '../store/hash-function.js';
-import type { MemberTest, MemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
+import type { MemberTest, ScoredMemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
 
 /** Words of the state. */
 const ELEMENT_MEMORY = DICT_STATE_WORDS;
@@ -116,7 +116,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   }
 
   /** As `Dict.scan`, with members. */
-  scan(cursor: number, count: number, visit: MemberVisitor): number {
+  scan(cursor: number, count: number, visit: ScoredMemberVisitor): number {
     const { elements } = this;
     return this.dict.scan(cursor, count, (element) => {
       const page = elements.page(element);
@@ -140,7 +140,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   }
 
   /** Visits the member in a block. */
-  show(element: Ref, visit: MemberVisitor): void {
+  show(element: Ref, visit: ScoredMemberVisitor): void {
     const { elements } = this;
     const page = elements.page(element);
     const score = elements.score(element);
@@ -200,7 +200,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
     return this.tree.rankOf(this.elements.score(this.found), this.found);
   }
 
-  walk(rank: number, count: number, backwards: boolean, visit: MemberVisitor): void {
+  walk(rank: number, count: number, backwards: boolean, visit: ScoredMemberVisitor): void {
     const { elements } = this;
     this.tree.walk(rank, count, backwards, (element, score) => {
       const start = elements.start(element);
@@ -208,7 +208,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
     });
   }
 
-  walkWanted(rank: number, count: number, wants: ScoreTest, visit: MemberVisitor): void {
+  walkWanted(rank: number, count: number, wants: ScoreTest, visit: ScoredMemberVisitor): void {
     this.tree.walk(rank, count, false, (element, score) => {
       if (wants(score)) this.show(element, visit);
     });

@@ -4,18 +4,18 @@ import type { Call } from '../command/call.js';
 import { SetValue } from '../set/value.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
-import type { MemberVisitor } from './sorted-set.js';
+import type { ScoredMemberVisitor } from './sorted-set.js';
 import { openSortedSet } from './value.js';
 
-export interface Input {
+export interface Operand {
   readonly size: number;
   /** The score of member `bytes[start, end)`; NaN when it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): number;
   /** Visits all members. */
-  each(visit: MemberVisitor): void;
+  each(visit: ScoredMemberVisitor): void;
 }
 
-const NO_MEMBERS: Input = { size: 0, find: () => NaN, each: () => {} };
+const NO_MEMBERS: Operand = { size: 0, find: () => NaN, each: () => {} };
 
 /**
  * The set or sorted set of the key in argument `i`; empty when the key is missing.
@@ -23,7 +23,7 @@ const NO_MEMBERS: Input = { size: 0, find: () => NaN, each: () => {} };
  * @param n - The number of this input, from 1 on.
  * @throws {Refusal} WRONG_TYPE
  */
-export function readInput(call: Call, i: number, n: number): Input {
+export function readInput(call: Call, i: number, n: number): Operand {
   const { keyspace } = call;
   const ref = call.read(i);
   if (ref === NONE) return NO_MEMBERS;
@@ -38,7 +38,7 @@ export function readInput(call: Call, i: number, n: number): Input {
   };
 }
 
-function inputOfSet(set: SetValue): Input {
+function inputOfSet(set: SetValue): Operand {
   return {
     size: set.size,
     find: (bytes, start, end) => (set.has(bytes, start, end) ? 1 : NaN),

@@ -7,7 +7,7 @@ import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
 import type { LargeSortedSet } from './large.js';
-import { type Input, readInput } from './operation-inputs.js';
+import { type Operand, readInput } from './operation-inputs.js';
 import { replySpan } from './reply.js';
 import { storeSortedSet } from './store-result.js';
 import { newLargeSet } from './value.js';
@@ -33,7 +33,7 @@ function pick(one: number, other: number, wantsOther: boolean): number {
 const notNaN = (score: number) => (Number.isNaN(score) ? 0 : score);
 
 interface WeightedInput {
-  readonly input: Input;
+  readonly input: Operand;
   readonly weight: number;
 }
 
@@ -44,7 +44,7 @@ interface Combination {
 }
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
-function readInputs(call: Call, at: number, name: string): Input[] {
+function readInputs(call: Call, at: number, name: string): Operand[] {
   const keys = Number(call.bigint(at));
   if (keys < 1) throw noInputKeys(name);
   if (keys > call.argc - at - 1) throw SYNTAX_ERROR;
@@ -328,7 +328,7 @@ export const zintercard = command(
 );
 
 /** The number of members that all inputs share, counted up to `limit`. */
-function countShared(inputs: readonly Input[], limit: number): number {
+function countShared(inputs: readonly Operand[], limit: number): number {
   const [first, ...others] = [...inputs].sort((one, other) => one.size - other.size);
   let count = 0;
   first?.each((bytes, start, end) => {

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/bytes/doubles.js';
 import { type Arena, NONE, type Ref } from '../store/arena.js';
 import { Listpack } from '../store/encodings/listpack.js';
-import type { MemberTest, MemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
+import type { MemberTest, ScoredMemberVisitor, ScoreTest, SortedSet } from './sorted-set.js';
 
 /** The most bytes that a score takes, including what a listpack adds to the score and its member. */
 const MAX_SCORE_BYTES = 64;
@@ -109,7 +109,7 @@ export class PackedSortedSet implements SortedSet {
     return rank;
   }
 
-  walk(rank: number, count: number, backwards: boolean, visit: MemberVisitor): void {
+  walk(rank: number, count: number, backwards: boolean, visit: ScoredMemberVisitor): void {
     const { listpack } = this;
     if (rank >= this.size) return;
     let p = listpack.seek(backwards ? -2 - 2 * rank : 2 * rank);
@@ -122,7 +122,7 @@ export class PackedSortedSet implements SortedSet {
     }
   }
 
-  walkWanted(rank: number, count: number, wants: ScoreTest, visit: MemberVisitor): void {
+  walkWanted(rank: number, count: number, wants: ScoreTest, visit: ScoredMemberVisitor): void {
     this.walk(rank, count, false, (bytes, start, end, score, block) => {
       if (wants(score)) visit(bytes, start, end, score, block);
     });

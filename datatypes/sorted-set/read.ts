@@ -7,7 +7,7 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { LargeSortedSet } from './large.js';
 import { type MemberRange, readLexRange, readScoreRange, spanOf } from './range-bounds.js';
-import type { MemberVisitor, SortedSet } from './sorted-set.js';
+import type { ScoredMemberVisitor, SortedSet } from './sorted-set.js';
 import { readSortedSet } from './value.js';
 
 export const zcard = command(
@@ -192,7 +192,7 @@ export const zscan = command(
     let count = 0;
     // Valkey formats the scores of large and small sets differently.
     const format = set instanceof LargeSortedSet ? formatSeventeen : formatDouble;
-    const visit: MemberVisitor = (bytes, start, end, score) => {
+    const visit: ScoredMemberVisitor = (bytes, start, end, score) => {
       if (!matchesPattern(call, options, bytes, start, end)) return;
       reply.bulk(bytes, start, end);
       if (!options.namesOnly) reply.latin1(format(score));

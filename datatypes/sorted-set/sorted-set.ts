@@ -5,7 +5,7 @@ import type { Ref } from '../store/arena.js';
  * Visits member `bytes[start, end)`, which is valid during the call only. `block` is the block that contains the
  * member, or NONE.
  */
-export type MemberVisitor = (
+export type ScoredMemberVisitor = (
   bytes: Uint8Array,
   start: number,
   end: number,
@@ -30,9 +30,9 @@ export interface SortedSet {
   /** The rank of the member that `find` has just found. */
   rankOfFound(): number;
   /** Visits `count` members from `rank` on. Backwards, ranks count from the end. The visitor must change nothing. */
-  walk(rank: number, count: number, backwards: boolean, visit: MemberVisitor): void;
+  walk(rank: number, count: number, backwards: boolean, visit: ScoredMemberVisitor): void;
   /** As `walk` forwards, but visits only members whose score passes a test. The others' bytes are not even read. */
-  walkWanted(rank: number, count: number, wants: ScoreTest, visit: MemberVisitor): void;
+  walkWanted(rank: number, count: number, wants: ScoreTest, visit: ScoredMemberVisitor): void;
   /** Counts the members from rank `from` on, up to the first that fails `test`. */
   countWhile(from: number, test: MemberTest): number;
   /** As `countWhile`, but backwards: `from` counts from the end. */

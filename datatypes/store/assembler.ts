@@ -10,22 +10,22 @@
  */
 
 /** Encoded instructions: bytes, in lists of any depth. They are put in a row only once, as that takes a while. */
-export type Code = readonly (number | Code)[];
+export type WasmCode = readonly (number | WasmCode)[];
 
 /** The types of local variables. */
-export const Local = { int32: 0x7f, int64: 0x7e, vector: 0x7b } as const;
-export type Local = (typeof Local)[keyof typeof Local];
+export const WasmType = { int32: 0x7f, int64: 0x7e, vector: 0x7b } as const;
+export type WasmType = (typeof WasmType)[keyof typeof WasmType];
 
 export interface WasmFunction {
   readonly name: string;
   /** The number of its parameters, which are 32-bit integers: locals from 0 on. */
   readonly parameters: number;
   /** Its other variables, zero at first. They are numbered from `parameters` on. */
-  readonly locals: readonly Local[];
+  readonly locals: readonly WasmType[];
   /** Whether it returns the 32-bit integer that is on the stack at its end. */
   readonly returns: boolean;
   /** Makes its instructions. That takes a while, so it waits until an instance is needed. */
-  body(): Code;
+  body(): WasmCode;
 }
 
 export const PAGE_BYTES = 64 * 1024;
@@ -66,41 +66,48 @@ function signed(value: number): number[] {
   }
 }
 
-const vector = (operation: number, rest: Code = []): Code => [VECTOR, unsigned(operation), rest];
+const vector = (operation: number, rest: WasmCode = []): WasmCode => [
+  VECTOR,
+  unsigned(operation),
+  rest,
+];
 
 /** The operands of a memory access, `offset` bytes behind the address on the stack, with any alignment. */
-const at = (offset: number): Code => [0, unsigned(offset)];
+const at = (offset: number): WasmCode => [0, unsigned(offset)];
 
-export const get = (local: number): Code => [0x20, unsigned(local)];
-export const set = (local: number): Code => [0x21, unsigned(local)];
-export const tee = (local: number): Code => [0x22, unsigned(local)];
-export const constant = (value: number): Code => [0x41, signed(value)];
-export const constant64 = (value: number): Code => [0x42, signed(value)];
+export const get = (local: number): WasmCode => [0x20, unsigned(local)];
+export const set = (local: number): WasmCode => [0x21, unsigned(local)];
+export const tee = (local: number): WasmCode => [0x22, unsigned(local)];
+export const constant = (value: number): WasmCode => [0x41, signed(value)];
+export const constant64 = (value: number): WasmCode => [0x42, signed(value)];
 
 /** Runs `body` once, and once more each time that `again` is taken. */
-export const loop = (...body: readonly Code[]): Code => [0x03, EMPTY_BLOCK, body, END];
+export const loop = (...body: readonly WasmCode[]): WasmCode => [0x03, EMPTY_BLOCK, body, END];
 /** Continues the innermost loop if the number on the stack is not 0 (`br_if 0`). */
-export const again: Code = [0x0d, 0];
+export const again: WasmCode = [0x0d, 0];
 /** Continues an outer loop, `depth` loops and conditions further out (`br`). */
-export const againFrom = (depth: number): Code => [0x0c, unsigned(depth)];
+export const againFrom = (depth: number): WasmCode => [0x0c, unsigned(depth)];
 /** Runs `body` if the number on the stack is not 0 (`if`). */
-export const when = (...body: readonly Code[]): Code => [0x04, EMPTY_BLOCK, body, END];
+export const when = (...body: readonly WasmCode[]): WasmCode => [0x04, EMPTY_BLOCK, body, END];
 /** Returns from the function (`return`). */
-export const leave: Code = [0x0f];
+export const leave: WasmCode = [0x0f];
 /** An operation and its operands, in the order that the stack needs: operands first. */
-export const apply = (operation: Code, ...operands: readonly Code[]): Code => [operands, operation];
+export const apply = (operation: WasmCode, ...operands: readonly WasmCode[]): WasmCode => [
+  operands,
+  operation,
+];
 
 /** Ends a loop: adds `by` to a local, and runs the loop again while that is below the local `end`. */
-export const step = (local: number, by: number, end: number): Code => [
+export const step = (local: number, by: number, end: number): WasmCode => [
   [get(local), constant(by), int32.add, tee(local)],
   [get(end), int32.isBelow, again],
 ];
 
 export const int32 = {
-  load: (offset: number): Code => [0x28, at(offset)],
-  loadByte: (offset: number): Code => [0x2d, at(offset)],
-  store: (offset: number): Code => [0x36, at(offset)],
-  storeByte: (offset: number): Code => [0x3a, at(offset)],
+  load: (offset: number): WasmCode => [0x28, at(offset)],
+  loadByte: (offset: number): WasmCode => [0x2d, at(offset)],
+  store: (offset: number): WasmCode => [0x36, at(offset)],
+  storeByte: (offset: number): WasmCode => [0x3a, at(offset)],
   isZero: [0x45],
   /** Less than, for numbers with a sign; `isBelow` and `isAbove` are for numbers without. */
   isLess: [0x48],
@@ -118,8 +125,8 @@ export const int32 = {
 } as const;
 
 export const int64 = {
-  load: (offset: number): Code => [0x29, at(offset)],
-  store: (offset: number): Code => [0x37, at(offset)],
+  load: (offset: number): WasmCode => [0x29, at(offset)],
+  store: (offset: number): WasmCode => [0x37, at(offset)],
   ofInt32: [0xac],
   isZero: [0x50],
   differs: [0x52],
@@ -132,10 +139,10 @@ export const int64 = {
 } as const;
 
 export const bits128 = {
-  load: (offset: number): Code => vector(0x00, at(offset)),
-  store: (offset: number): Code => vector(0x0b, at(offset)),
+  load: (offset: number): WasmCode => vector(0x00, at(offset)),
+  store: (offset: number): WasmCode => vector(0x0b, at(offset)),
   /** A vector of chosen bytes of the two on the stack: 0 to 15 are those of the first, 16 to 31 of the second. */
-  shuffle: (bytes: readonly number[]): Code => vector(0x0d, bytes),
+  shuffle: (bytes: readonly number[]): WasmCode => vector(0x0d, bytes),
   /** A vector with the number on the stack in each of its four words. */
   ofInt32: vector(0x11),
   not: vector(0x4d),
@@ -148,20 +155,20 @@ export const bits128 = {
 } as const;
 
 export const float32 = {
-  store: (offset: number): Code => [0x38, at(offset)],
+  store: (offset: number): WasmCode => [0x38, at(offset)],
   add: [0x92],
 } as const;
 
 /** A vector as four floats. */
 export const float32x4 = {
-  lane: (index: number): Code => vector(0x1f, [index]),
+  lane: (index: number): WasmCode => vector(0x1f, [index]),
   add: vector(0xe4),
   subtract: vector(0xe5),
   multiply: vector(0xe6),
 } as const;
 
 /** Appends the bytes of `code` to `bytes`. */
-function bytesOf(code: Code, bytes: number[] = []): number[] {
+function bytesOf(code: WasmCode, bytes: number[] = []): number[] {
   for (const part of code) {
     if (typeof part === 'number') bytes.push(part);
     else bytesOf(part, bytes);
@@ -169,21 +176,21 @@ function bytesOf(code: Code, bytes: number[] = []): number[] {
   return bytes;
 }
 
-function sized(code: Code): Code {
+function sized(code: WasmCode): WasmCode {
   const bytes = bytesOf(code);
   return [unsigned(bytes.length), bytes];
 }
 
 const named = (name: string) => [unsigned(name.length), ...Buffer.from(name)];
-const listed = (items: readonly Code[]): Code => [unsigned(items.length), items];
-const section = (id: number, items: readonly Code[]): Code => [id, sized(listed(items))];
+const listed = (items: readonly WasmCode[]): WasmCode => [unsigned(items.length), items];
+const section = (id: number, items: readonly WasmCode[]): WasmCode => [id, sized(listed(items))];
 
-function typeOf({ parameters, returns }: WasmFunction): Code {
-  const int32s = (count: number) => listed(new Array(count).fill([Local.int32]));
+function typeOf({ parameters, returns }: WasmFunction): WasmCode {
+  const int32s = (count: number) => listed(new Array(count).fill([WasmType.int32]));
   return [FUNCTION_TYPE, int32s(parameters), int32s(returns ? 1 : 0)];
 }
 
-function codeOf({ locals, body }: WasmFunction): Code {
+function codeOf({ locals, body }: WasmFunction): WasmCode {
   const declared = listed(locals.map((local) => [1, local]));
   return sized([declared, body(), END]);
 }

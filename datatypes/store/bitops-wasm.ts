@@ -8,19 +8,19 @@
 import {
   assemble,
   bits128,
-  type Code,
   constant,
   get,
   int32,
   int64,
-  Local,
   leave,
   loop,
   PAGE_BYTES,
   set,
   step,
   tee,
+  type WasmCode,
   type WasmFunction,
+  WasmType,
   when,
 } from './assembler.js';
 
@@ -46,7 +46,7 @@ const FOUR_DENSE_BYTES = 3;
 const [A, B, C, D] = [0, 1, 2, 3];
 
 /** Counts the 1 bits in the 8 bytes of FIRST at `offset` from local B on. */
-const onesAt = (offset: number): Code => [get(B), int64.load(FIRST + offset), int64.ones];
+const onesAt = (offset: number): WasmCode => [get(B), int64.load(FIRST + offset), int64.ones];
 
 /**
  * ones(bytes): counts the 1 bits in the first `bytes` bytes of FIRST, a multiple of GROUP_BYTES. Half of each group is
@@ -55,7 +55,7 @@ const onesAt = (offset: number): Code => [get(B), int64.load(FIRST + offset), in
 const ones: WasmFunction = {
   name: 'ones',
   parameters: 1,
-  locals: [Local.int32, Local.int64],
+  locals: [WasmType.int32, WasmType.int64],
   returns: true,
   body: () => [
     loop(
@@ -76,7 +76,7 @@ const ones: WasmFunction = {
 const firstOther: WasmFunction = {
   name: 'firstOther',
   parameters: 2,
-  locals: [Local.int32],
+  locals: [WasmType.int32],
   returns: true,
   body: () => [
     loop(
@@ -89,10 +89,10 @@ const firstOther: WasmFunction = {
 };
 
 /** name(bytes): combines the first `bytes` bytes of FIRST, a multiple of 16, with those of SECOND, into FIRST. */
-const combining = (name: string, operation: Code): WasmFunction => ({
+const combining = (name: string, operation: WasmCode): WasmFunction => ({
   name,
   parameters: 1,
-  locals: [Local.int32],
+  locals: [WasmType.int32],
   returns: false,
   body: () => [
     loop(
@@ -107,7 +107,7 @@ const combining = (name: string, operation: Code): WasmFunction => ({
 const not: WasmFunction = {
   name: 'not',
   parameters: 1,
-  locals: [Local.int32],
+  locals: [WasmType.int32],
   returns: false,
   body: () => [
     loop([get(B), get(B), bits128.load(FIRST), bits128.not, bits128.store(FIRST)], step(B, 16, A)),
@@ -115,7 +115,7 @@ const not: WasmFunction = {
 };
 
 /** The 32-bit words of the vector in local `from`, shifted by `by` bits, and then only the bits in `mask`. */
-const shifted = (from: number, shift: Code, by: number, mask: number): Code => [
+const shifted = (from: number, shift: WasmCode, by: number, mask: number): WasmCode => [
   get(from),
   constant(by),
   shift,
@@ -134,7 +134,7 @@ const TOGETHER = [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 16, 16, 16, 16];
 const raise: WasmFunction = {
   name: 'raise',
   parameters: 1,
-  locals: [Local.int32, Local.int32, Local.vector],
+  locals: [WasmType.int32, WasmType.int32, WasmType.vector],
   returns: false,
   body: () => [
     loop(
@@ -155,7 +155,7 @@ const raise: WasmFunction = {
 const pack: WasmFunction = {
   name: 'pack',
   parameters: 1,
-  locals: [Local.int32, Local.int32, Local.vector],
+  locals: [WasmType.int32, WasmType.int32, WasmType.vector],
   returns: false,
   body: () => [
     loop(
@@ -172,7 +172,7 @@ const pack: WasmFunction = {
 };
 
 /** Counts register `i` of the four at the address in local B. */
-const countRegister = (i: number): Code => [
+const countRegister = (i: number): WasmCode => [
   [get(B), int32.loadByte(FIRST + i), constant(2), int32.shiftLeft, tee(C)],
   [get(C), int32.load(COUNTS + i * TABLE_BYTES), constant(1), int32.add],
   int32.store(COUNTS + i * TABLE_BYTES),
@@ -185,7 +185,7 @@ const countRegister = (i: number): Code => [
 const count: WasmFunction = {
   name: 'count',
   parameters: 1,
-  locals: [Local.int32, Local.int32],
+  locals: [WasmType.int32, WasmType.int32],
   returns: false,
   body: () => [
     loop(get(B), int32.load(FIRST), when([0, 1, 2, 3].map(countRegister)), step(B, 4, A)),

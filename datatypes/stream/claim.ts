@@ -18,7 +18,7 @@ import { StreamId } from '../store/encodings/stream-id.js';
 import type { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
 import { isNewConsumer, propagateIfIdle, requireConsumer } from './deliver.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 import { propagateClaim, propagateGroupId } from './propagation.js';
 import {
   readId,
@@ -41,7 +41,7 @@ const TOO_LARGE_COUNT = 2 ** 43;
 
 interface Claim {
   readonly stream: Stream;
-  readonly group: Group;
+  readonly group: ConsumerGroup;
   readonly consumer: Consumer;
   readonly minIdleMs: number;
   /** The new delivery time, ms since 1970. */
@@ -219,7 +219,7 @@ function replyClaimed(call: Call, claim: Claim, id: StreamId): void {
 }
 
 /** The stream, and its group named in argument 2. @throws {Refusal} noSuchKeyOrGroup. */
-function requireGroup(call: Call, stream: Stream | null): [Stream, Group] {
+function requireGroup(call: Call, stream: Stream | null): [Stream, ConsumerGroup] {
   const group = stream?.groups.find(call.buffer, call.start(2), call.end(2));
   if (stream === null || group === undefined) throw noSuchKeyOrGroup(call.text(1), call.text(2));
   return [stream, group];
@@ -278,21 +278,26 @@ function readAutoOptions(call: Call): { count: number; justIds: boolean } {
 }
 
 /** Moves the group's last ID forward to `lastId`. Returns false when the group is already that far. */
-function advanceLastId(group: Group, lastId: StreamId | null): boolean {
+function advanceLastId(group: ConsumerGroup, lastId: StreamId | null): boolean {
   if (lastId === null || lastId.compare(group.lastId) <= 0) return false;
   group.lastId = lastId;
   return true;
 }
 
 /** Removes a pending entry that is no longer in the stream. */
-function dropDeleted(call: Call, group: Group, place: RecordPlace, id: StreamId): void {
+function dropDeleted(call: Call, group: ConsumerGroup, place: RecordPlace, id: StreamId): void {
   propagateClaim(call, call.bytes(1), group, place, id);
   call.changedWithoutEvent(1, 1);
   group.drop(place, id);
 }
 
 /** Makes an entry pending that is not, as XCLAIM FORCE does. */
-function forcePending(group: Group, consumer: Consumer, place: RecordPlace, id: StreamId): void {
+function forcePending(
+  group: ConsumerGroup,
+  consumer: Consumer,
+  place: RecordPlace,
+  id: StreamId,
+): void {
   group.add(id, consumer, place);
   group.setDeliveredAtMs(place, 0);
   group.setDeliveries(place, 1);

@@ -6,7 +6,7 @@ import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { readPositive } from '../command/options.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 import { readId, scratchOf, writeStream } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -76,7 +76,7 @@ class Deletion {
   }
 
   /** Returns whether the entry was pending in the group. */
-  acknowledge(group: Group, id: StreamId): boolean {
+  acknowledge(group: ConsumerGroup, id: StreamId): boolean {
     const { pendingPlace } = scratchOf(this.call);
     if (!group.pending.seek(id, pendingPlace)) return false;
     group.drop(pendingPlace, id);

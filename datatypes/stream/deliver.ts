@@ -5,7 +5,7 @@ import { type Call, EventClass } from '../command/call.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 import { noteDelivered } from './lag.js';
 import { propagateClaim, propagateConsumer, propagateGroupId } from './propagation.js';
 import { replyEntry, replyId, scratchOf } from './shared.js';
@@ -20,7 +20,7 @@ import type { Stream } from './value.js';
 export function requireConsumer(
   call: Call,
   keyAt: number,
-  group: Group,
+  group: ConsumerGroup,
   i: number,
   isImplied = true,
 ): Consumer {
@@ -35,19 +35,24 @@ export function requireConsumer(
 }
 
 /** Whether `requireConsumer` would create a consumer that replicas and the AOF have to hear of. */
-export function isNewConsumer(call: Call, group: Group, i: number): boolean {
+export function isNewConsumer(call: Call, group: ConsumerGroup, i: number): boolean {
   if (!call.effects.propagates) return false;
   return group.consumer(call.buffer, call.start(i), call.end(i)) === undefined;
 }
 
 /** Propagates a new consumer that got no entry, so that no XCLAIM implies it. Valkey 9.1 forgets to. */
-export function propagateIfIdle(call: Call, keyAt: number, group: Group, i: number): void {
+export function propagateIfIdle(call: Call, keyAt: number, group: ConsumerGroup, i: number): void {
   if (group.consumer(call.buffer, call.start(i), call.end(i))?.pending.size !== 0) return;
   propagateConsumer(call, call.bytes(keyAt), group, call.bytes(i));
 }
 
 /** Creates the consumer named in argument `i`, which must not exist. */
-export function createConsumer(call: Call, keyAt: number, group: Group, i: number): Consumer {
+export function createConsumer(
+  call: Call,
+  keyAt: number,
+  group: ConsumerGroup,
+  i: number,
+): Consumer {
   const consumer = group.addConsumer(call.buffer, call.start(i), call.end(i), call.clock.now());
   call.changed(keyAt, EventClass.stream, 'xgroup-createconsumer');
   return consumer;
@@ -55,7 +60,7 @@ export function createConsumer(call: Call, keyAt: number, group: Group, i: numbe
 
 export interface Delivery {
   readonly stream: Stream;
-  readonly group: Group;
+  readonly group: ConsumerGroup;
   readonly consumer: Consumer;
   /** The most entries to deliver. */
   readonly count: number;
@@ -87,7 +92,7 @@ export function deliverNew(call: Call, key: Uint8Array, delivery: Delivery): voi
 function makePending(
   call: Call,
   key: Uint8Array,
-  group: Group,
+  group: ConsumerGroup,
   consumer: Consumer,
   id: StreamId,
 ): void {
@@ -112,7 +117,7 @@ export function replyHistory(
   call: Call,
   stream: Stream,
   consumer: Consumer,
-  group: Group,
+  group: ConsumerGroup,
   after: StreamId,
   count: number,
 ): number {

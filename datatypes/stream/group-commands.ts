@@ -15,7 +15,7 @@ import { command, container, FAST_PATH } from '../command/command.js';
 import { replyHelp } from '../command/help.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
 import { createConsumer } from './deliver.js';
-import { type Group, UNKNOWN_READ } from './group.js';
+import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import { createStream, readId, readStreamToChange, scratchOf, writeStream } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -245,7 +245,7 @@ function requireStream(call: Call): Stream {
 }
 
 /** The stream in argument 2 and its group in argument 3. @throws {Refusal} XGROUP_NEEDS_KEY, noSuchGroupOfKey. */
-function requireGroup(call: Call): [Stream, Group] {
+function requireGroup(call: Call): [Stream, ConsumerGroup] {
   const stream = requireStream(call);
   const group = stream.groups.find(call.buffer, call.start(3), call.end(3));
   if (group === undefined) throw noSuchGroupOfKey(call.text(3), call.text(2));

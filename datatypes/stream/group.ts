@@ -37,7 +37,7 @@ const PENDING_WORDS = 5;
 const CHUNKS_PER_SLICE = 64;
 
 /** Shows one group after the other. */
-export class Group extends NamedBlock {
+export class ConsumerGroup extends NamedBlock {
   readonly pending: IdIndex;
   readonly consumers: Consumers;
 
@@ -177,7 +177,7 @@ export class Group extends NamedBlock {
   }
 
   /** Copies all but the name of another group to this one, which must be new. */
-  copyFrom(source: Group): void {
+  copyFrom(source: ConsumerGroup): void {
     this.lastId = source.lastId;
     this.entriesRead = source.entriesRead;
     this.pending.copyFrom(source.pending, false);

@@ -1,7 +1,7 @@
 /** The groups of a stream, in the order of their names. */
 import { type Arena, NONE, type Ref } from '../store/arena.js';
 import { NameIndex } from '../store/records/name-index.js';
-import { GROUP_NAME, Group, UNKNOWN_READ } from './group.js';
+import { ConsumerGroup, GROUP_NAME, UNKNOWN_READ } from './group.js';
 
 /** Groups freed in one slice at most, even if they are small. */
 const GROUPS_PER_SLICE = 20;
@@ -10,12 +10,12 @@ export class Groups {
   private readonly arena: Arena;
   private readonly byName: NameIndex;
   /** The group that `find` and `add` return. */
-  private readonly named: Group;
+  private readonly named: ConsumerGroup;
 
   constructor(arena: Arena) {
     this.arena = arena;
     this.byName = new NameIndex(arena, GROUP_NAME);
-    this.named = new Group(arena);
+    this.named = new ConsumerGroup(arena);
   }
 
   /** Turns to the groups of the stream whose head has them at `words[at]`. */
@@ -28,13 +28,13 @@ export class Groups {
   }
 
   /** The group with this name. The object is valid until the next call of this method or of `add`. */
-  find(bytes: Uint8Array, start: number, end: number): Group | undefined {
+  find(bytes: Uint8Array, start: number, end: number): ConsumerGroup | undefined {
     const block = this.byName.find(bytes, start, end);
     return block === NONE ? undefined : this.named.open(block);
   }
 
   /** Adds a group whose name is new. It has read nothing. */
-  add(bytes: Uint8Array, start: number, end: number): Group {
+  add(bytes: Uint8Array, start: number, end: number): ConsumerGroup {
     const group = this.named.create(bytes, start, end);
     group.entriesRead = UNKNOWN_READ;
     this.byName.add(group.block);
@@ -42,15 +42,15 @@ export class Groups {
   }
 
   /** Removes a group. The caller must free it with the object that is returned. */
-  take({ block }: Group): Group {
+  take({ block }: ConsumerGroup): ConsumerGroup {
     this.byName.remove(block);
-    return new Group(this.arena).open(block);
+    return new ConsumerGroup(this.arena).open(block);
   }
 
   /** Shows all groups with the same object. The groups must not be added or removed meanwhile. */
-  *[Symbol.iterator](): Generator<Group, void> {
+  *[Symbol.iterator](): Generator<ConsumerGroup, void> {
     if (this.size === 0) return;
-    const group = new Group(this.arena);
+    const group = new ConsumerGroup(this.arena);
     for (const block of this.byName) yield group.open(block);
   }
 
@@ -74,7 +74,7 @@ export class Groups {
   relocate(): Generator<void> {
     return this.byName.relocate(
       () => {},
-      (block: Ref) => new Group(this.arena).open(block).relocate(),
+      (block: Ref) => new ConsumerGroup(this.arena).open(block).relocate(),
     );
   }
 

@@ -8,7 +8,7 @@ import { replyHelp } from '../command/help.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import { type Consumer, NEVER_ACTIVE } from './consumers.js';
-import { type Group, UNKNOWN_READ } from './group.js';
+import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import { lagOf } from './lag.js';
 import { radixNodes } from './radix-nodes.js';
 import { readStream, replyEntry, replyId, scratchOf } from './shared.js';
@@ -215,7 +215,7 @@ function replyFull(call: Call, found: Stream, count: number): void {
   for (const group of found.groups) replyFullGroup(call, found, group, count);
 }
 
-function replyFullGroup(call: Call, found: Stream, group: Group, count: number): void {
+function replyFullGroup(call: Call, found: Stream, group: ConsumerGroup, count: number): void {
   const { reply } = call;
   const { pending } = group;
   reply.map(7);
@@ -242,7 +242,12 @@ function replyFullGroup(call: Call, found: Stream, group: Group, count: number):
   for (const consumer of group.consumers) replyFullConsumer(call, group, consumer, count);
 }
 
-function replyFullConsumer(call: Call, group: Group, consumer: Consumer, count: number): void {
+function replyFullConsumer(
+  call: Call,
+  group: ConsumerGroup,
+  consumer: Consumer,
+  count: number,
+): void {
   const { reply } = call;
   const { name, seenAtMs, activeAtMs, pending } = consumer;
   reply.map(5);
@@ -271,7 +276,7 @@ function replyFullConsumer(call: Call, group: Group, consumer: Consumer, count: 
 }
 
 /** Writes the three pairs about how far a group has read. */
-function replyProgress(call: Call, found: Stream, group: Group): void {
+function replyProgress(call: Call, found: Stream, group: ConsumerGroup): void {
   const { reply } = call;
   label(call, 'last-delivered-id');
   replyId(call, group.lastId);

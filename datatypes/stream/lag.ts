@@ -7,7 +7,7 @@
 
 import { type Count, minus, plus } from '../../protocol/bytes/int64.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
-import { type Group, UNKNOWN_READ } from './group.js';
+import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import type { Stream } from './value.js';
 
 /** Whether XDEL may have deleted an entry from `id` on. */
@@ -35,7 +35,7 @@ export function addedUpTo(stream: Stream, id: StreamId): Count {
 }
 
 /** How many entries the group has not read yet; null when that is unknown. */
-export function lagOf(stream: Stream, group: Group): Count | null {
+export function lagOf(stream: Stream, group: ConsumerGroup): Count | null {
   if (stream.entriesAdded === 0) return 0;
   if (group.entriesRead !== UNKNOWN_READ && !hasGapsAfter(stream, group.lastId)) {
     // Entries that were trimmed before the group read them are no lag.
@@ -47,7 +47,7 @@ export function lagOf(stream: Stream, group: Group): Count | null {
 }
 
 /** Records that a group has read entry `id`, which is above its last ID. */
-export function noteDelivered(stream: Stream, group: Group, id: StreamId): void {
+export function noteDelivered(stream: Stream, group: ConsumerGroup, id: StreamId): void {
   const { entriesRead, lastId } = group;
   // Adding one is right only if the group skipped no entries that were trimmed or deleted.
   const follows = lastId.compare(stream.firstId) >= 0 && !hasGapsAfter(stream, lastId);

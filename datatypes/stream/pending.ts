@@ -8,7 +8,7 @@ import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import type { Consumer } from './consumers.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 import { readEnd, readStart, readStream, replyId, scratchOf } from './shared.js';
 
 export const xpending = command(
@@ -80,7 +80,7 @@ function readRange(call: Call): PendingRange {
   return { minIdleMs, start, end, count, consumerAt: at + 3 < call.argc ? at + 3 : 0 };
 }
 
-function replySummary(call: Call, group: Group): void {
+function replySummary(call: Call, group: ConsumerGroup): void {
   const { reply } = call;
   const { pending } = group;
   reply.array(4);
@@ -110,7 +110,7 @@ function replySummary(call: Call, group: Group): void {
 /** Replies with the pending entries in a range, of one consumer or, with null, of all. */
 function replyPending(
   call: Call,
-  group: Group,
+  group: ConsumerGroup,
   range: PendingRange,
   consumer: Consumer | null,
 ): void {

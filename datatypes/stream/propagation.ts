@@ -2,13 +2,13 @@
 import type { Call } from '../command/call.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
 import type { RecordPlace } from '../store/records/record-list.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 
 /** Propagates the state of the pending entry at `place`: its consumer, delivery time and delivery count. */
 export function propagateClaim(
   call: Call,
   key: Uint8Array,
-  group: Group,
+  group: ConsumerGroup,
   place: RecordPlace,
   id: StreamId,
 ): void {
@@ -22,7 +22,7 @@ export function propagateClaim(
 }
 
 /** Propagates how far the group has read. */
-export function propagateGroupId(call: Call, key: Uint8Array, group: Group): void {
+export function propagateGroupId(call: Call, key: Uint8Array, group: ConsumerGroup): void {
   if (!call.effects.propagates) return;
   const { name, lastId, entriesRead } = group;
   call.effects.propagateAs([
@@ -35,7 +35,7 @@ export function propagateGroupId(call: Call, key: Uint8Array, group: Group): voi
 export function propagateConsumer(
   call: Call,
   key: Uint8Array,
-  group: Group,
+  group: ConsumerGroup,
   name: Uint8Array,
 ): void {
   if (!call.effects.propagates) return;

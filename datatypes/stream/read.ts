@@ -26,7 +26,7 @@ import {
   replyHistory,
   requireConsumer,
 } from './deliver.js';
-import type { Group } from './group.js';
+import type { ConsumerGroup } from './group.js';
 import { replyEntry, scratchOf, streamOf } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -52,7 +52,7 @@ interface Source {
   readonly keyAt: number;
   /** Null when the key is missing. */
   readonly stream: Stream | null;
-  readonly group: Group | null;
+  readonly group: ConsumerGroup | null;
   /** Read entries after this ID. */
   readonly after: StreamId;
   /** Whether the ID is `>`: read entries that the group has not read yet. */
@@ -194,7 +194,7 @@ function readSource(call: Call, request: ReadRequest, index: number): Source {
   const keyAt = request.keysAt + index;
   const { groupAt } = request;
   const stream = streamOf(call, groupAt === 0 ? call.read(keyAt) : call.readToChange(keyAt), index);
-  let group: Group | null = null;
+  let group: ConsumerGroup | null = null;
   if (groupAt !== 0) {
     group = stream?.groups.find(call.buffer, call.start(groupAt), call.end(groupAt)) ?? null;
     if (group === null) throw noGroupToRead(call.text(keyAt), call.text(groupAt));
@@ -209,7 +209,7 @@ function readAfter(
   call: Call,
   i: number,
   stream: Stream | null,
-  group: Group | null,
+  group: ConsumerGroup | null,
   after: StreamId,
 ): boolean {
   const { buffer } = call;
@@ -270,7 +270,7 @@ function serveConsumer(
   request: ReadRequest,
   source: Source,
   stream: Stream,
-  group: Group,
+  group: ConsumerGroup,
   consumer: Consumer,
 ): boolean {
   const { after } = source;

@@ -2,17 +2,17 @@
 import {
   apply,
   assemble,
-  type Code,
   constant,
   constant64,
   get,
   int32,
   int64,
-  Local,
   loop,
   set,
   step,
+  type WasmCode,
   type WasmFunction,
+  WasmType,
 } from '../../datatypes/store/assembler.js';
 
 const TABLE_BYTES = 256 * 8;
@@ -28,7 +28,7 @@ const [END, AT, LOW, HIGH, NEXT] = [0, 1, 2, 3, 4];
  * Looks up one byte of `half` in table `k`. `by` is how far the byte must be shifted right to be an offset into a
  * table of eight-byte entries; a negative one shifts left.
  */
-const entry = (k: number, half: number, by: number): Code => {
+const entry = (k: number, half: number, by: number): WasmCode => {
   const shift = by < 0 ? int32.shiftLeft : int32.shiftRight;
   const offset = apply(int32.and, apply(shift, get(half), constant(Math.abs(by))), constant(0x7f8));
   return apply(int64.load(k * TABLE_BYTES), offset);
@@ -38,7 +38,7 @@ const entry = (k: number, half: number, by: number): Code => {
 const update: WasmFunction = {
   name: 'update',
   parameters: 1,
-  locals: [Local.int32, Local.int32, Local.int32, Local.int64],
+  locals: [WasmType.int32, WasmType.int32, WasmType.int32, WasmType.int64],
   returns: false,
   body: () => [
     [constant(PIECE), set(AT), constant(0), int64.load(SUM), set(NEXT)],

@@ -3,7 +3,7 @@
  * its value.
  */
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
-import type { FieldVisitor, Path } from '../../datatypes/path-hash/path.js';
+import type { FieldVisitor, StoredPath } from '../../datatypes/path-hash/path.js';
 import { NO_PREFIX, PathHash } from '../../datatypes/path-hash/value.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { filled } from '../../datatypes/store/collection.js';
@@ -21,7 +21,10 @@ const RDB_PATH_HASH = 23;
 const FIELDS_PER_PART = 256;
 
 /** Visits all fields, and yields after each part. `begin` is called for each path, and returns what takes its fields. */
-function* inParts(value: PathHash, begin: (path: Path) => FieldVisitor): Generator<void, void> {
+function* inParts(
+  value: PathHash,
+  begin: (path: StoredPath) => FieldVisitor,
+): Generator<void, void> {
   let visited = 0;
   for (const path of value.withPrefix(NO_PREFIX)) {
     const visit = begin(path);

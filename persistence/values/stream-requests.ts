@@ -4,7 +4,7 @@ import { StreamId } from '../../datatypes/store/encodings/stream-id.js';
 import { RecordPlace } from '../../datatypes/store/records/record-list.js';
 import type { Consumer } from '../../datatypes/stream/consumers.js';
 import { StreamCursor } from '../../datatypes/stream/cursor.js';
-import type { Group } from '../../datatypes/stream/group.js';
+import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import type { Stream } from '../../datatypes/stream/value.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import type { AofRequests, RequestParts, Word } from './aof-requests.js';
@@ -121,7 +121,7 @@ type IdFilter = (id: StreamId) => boolean;
 function* consumerRequests(
   out: AofRequests,
   key: Uint8Array,
-  group: Group,
+  group: ConsumerGroup,
   wanted: IdFilter,
 ): RequestParts {
   const { name, consumers } = group;
@@ -137,7 +137,7 @@ function* consumerRequests(
 function* pendingRequests(
   out: AofRequests,
   key: Uint8Array,
-  group: Group,
+  group: ConsumerGroup,
   consumer: Consumer,
   wanted: IdFilter,
 ): RequestParts {

@@ -20,7 +20,7 @@ import { Encoding, Type } from '../../datatypes/store/entry.js';
 import { RecordPlace } from '../../datatypes/store/records/record-list.js';
 import type { Consumer } from '../../datatypes/stream/consumers.js';
 import { StreamCursor } from '../../datatypes/stream/cursor.js';
-import type { Group } from '../../datatypes/stream/group.js';
+import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import { addedUpTo } from '../../datatypes/stream/lag.js';
 import { Stream } from '../../datatypes/stream/value.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
@@ -116,7 +116,7 @@ function writeId(writer: RdbWriter, id: StreamId): void {
   writer.length64(id.seqHigh, id.seqLow);
 }
 
-function* groupParts(group: Group, out: RdbWriter): Generator<void, void> {
+function* groupParts(group: ConsumerGroup, out: RdbWriter): Generator<void, void> {
   const { pending, consumers } = group;
   out.string(group.name);
   writeId(out, group.lastId);
@@ -287,7 +287,7 @@ function readPending(reader: RdbReader): Map<string, Delivery> | null {
 
 function readConsumer(
   reader: RdbReader,
-  group: Group,
+  group: ConsumerGroup,
   pending: Map<string, Delivery>,
   type: number,
   nowMs: number,
@@ -314,7 +314,7 @@ function readConsumer(
 
 /** Assigns a pending entry to its consumer. Returns false when it is not pending or belongs to another consumer. */
 function moveToConsumer(
-  group: Group,
+  group: ConsumerGroup,
   consumer: Consumer,
   id: StreamId,
   pending: Map<string, Delivery>,

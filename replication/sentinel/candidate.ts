@@ -1,5 +1,5 @@
 /** Which replica becomes the new primary. */
-import type { Primary, Replica } from './instances.js';
+import type { MonitoredReplica, Primary } from './instances.js';
 import type { SentinelState } from './state.js';
 
 /**
@@ -11,12 +11,16 @@ const VALID_INFOS = 3;
 const MAX_DOWN_AFTERS = 10;
 
 /** The replica to promote. Valkey: `sentinelSelectReplica`. */
-export function bestReplica(state: SentinelState, primary: Primary): Replica | undefined {
+export function bestReplica(state: SentinelState, primary: Primary): MonitoredReplica | undefined {
   const fit = [...primary.replicas.values()].filter((replica) => isFit(state, primary, replica));
   return fit.sort(compare)[0];
 }
 
-function isFit({ nowMs, periods }: SentinelState, primary: Primary, replica: Replica): boolean {
+function isFit(
+  { nowMs, periods }: SentinelState,
+  primary: Primary,
+  replica: MonitoredReplica,
+): boolean {
   const { infoAtMs, isSdown, link, linkDownMs, priority } = replica;
   if (isSdown || !link.isConnected || priority === 0) return false;
   const pingLimitMs = periods['ping-period'] * VALID_PINGS;
@@ -29,7 +33,7 @@ function isFit({ nowMs, periods }: SentinelState, primary: Primary, replica: Rep
 }
 
 /** Lowest priority first, then greatest offset, then smallest run ID; without an ID last. */
-function compare(a: Replica, b: Replica): number {
+function compare(a: MonitoredReplica, b: MonitoredReplica): number {
   return a.priority - b.priority || b.offset - a.offset || compareIds(a.runId, b.runId);
 }
 

@@ -4,7 +4,7 @@
  * Each line is `sentinel`, an option and its values: `sentinel monitor mymaster 127.0.0.1 6379 2`. A restarted Sentinel
  * knows from them all replicas and Sentinels, and in which epochs it has voted.
  */
-import { type Address, isSameAddress } from './host.js';
+import { type InstanceAddress, isSameAddress } from './host.js';
 import type { Primary } from './instances.js';
 import { addPeer, addPrimary, addReplica } from './membership.js';
 import type { SentinelState } from './state.js';
@@ -313,7 +313,7 @@ function hasUnresolvedName({ primaries }: SentinelState): boolean {
 }
 
 /** The host of an address in the file: a name only while `resolve-hostnames` lets the next start read one. */
-function savedName(state: SentinelState, address: Address): string {
+function savedName(state: SentinelState, address: InstanceAddress): string {
   return state.settings.resolveHostnames || address.ip === '' ? state.nameOf(address) : address.ip;
 }
 

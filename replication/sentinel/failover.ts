@@ -13,7 +13,7 @@
  * Up to `wait_promotion` a timeout ends it, and all stays as it was.
  */
 import { bestReplica } from './candidate.js';
-import type { Primary, Replica, Stage } from './instances.js';
+import type { FailoverStage, MonitoredReplica, Primary } from './instances.js';
 import { changeAddress } from './membership.js';
 import { endPause, sendFailoverTo, sendReplicaof } from './server-commands.js';
 import type { SentinelState } from './state.js';
@@ -59,7 +59,7 @@ export function continueFailover(state: SentinelState, primary: Primary): void {
   STEPS[primary.failover.stage](state, primary);
 }
 
-const STEPS: Record<Stage, (state: SentinelState, primary: Primary) => void> = {
+const STEPS: Record<FailoverStage, (state: SentinelState, primary: Primary) => void> = {
   none: () => {},
   wait_start: waitForVotes,
   select_slave: select,
@@ -130,13 +130,17 @@ function sendFailover(state: SentinelState, primary: Primary): void {
   }
 }
 
-function waitForPromotion(state: SentinelState, primary: Primary, promoted: Replica): void {
+function waitForPromotion(
+  state: SentinelState,
+  primary: Primary,
+  promoted: MonitoredReplica,
+): void {
   state.event('notice', '+failover-state-wait-promotion', promoted);
   primary.failover.enter('wait_promotion', state.nowMs);
 }
 
 /** A replica says that it is a primary. @returns Whether that ends `wait_promotion`. */
-export function promotionSeen(state: SentinelState, replica: Replica): boolean {
+export function promotionSeen(state: SentinelState, replica: MonitoredReplica): boolean {
   const { primary } = replica;
   const { failover, settings } = primary;
   if (failover.stage !== 'wait_promotion' || failover.promoted !== replica) return false;
@@ -162,7 +166,7 @@ export function reconfigWords(
   state: SentinelState,
   { address, name, settings }: Primary,
   caller: 'leader' | 'observer',
-  to: Pick<Replica, 'address'>,
+  to: Pick<MonitoredReplica, 'address'>,
 ): string[] {
   const places = [address, to.address].flatMap((each) => [state.nameOf(each), String(each.port)]);
   return [settings.clientReconfigScript, name, caller, 'start', ...places];
@@ -184,14 +188,14 @@ function reconfigureReplicas(state: SentinelState, primary: Primary): void {
   endIfDone(state, primary, promoted, others);
 }
 
-function isReconfiguring({ reconfiguration }: Replica): boolean {
+function isReconfiguring({ reconfiguration }: MonitoredReplica): boolean {
   return reconfiguration === 'sent' || reconfiguration === 'inprog';
 }
 
 function reconfigureReplica(
   state: SentinelState,
-  replica: Replica,
-  promoted: Replica,
+  replica: MonitoredReplica,
+  promoted: MonitoredReplica,
   event: string,
 ): void {
   sendReplicaof(state, replica, promoted.address);
@@ -204,7 +208,7 @@ function reconfigureReplica(
  * A replica that ignores REPLICAOF must not occupy one of `parallel-syncs`. It is reconfigured again after the
  * failover.
  */
-function checkReconfTimeout(state: SentinelState, replica: Replica): void {
+function checkReconfTimeout(state: SentinelState, replica: MonitoredReplica): void {
   const limitMs = state.periods['slave-reconf-timeout'];
   if (replica.reconfiguration !== 'sent' || state.nowMs - replica.reconfiguredAtMs <= limitMs) {
     return;
@@ -216,8 +220,8 @@ function checkReconfTimeout(state: SentinelState, replica: Replica): void {
 function endIfDone(
   state: SentinelState,
   primary: Primary,
-  promoted: Replica,
-  others: readonly Replica[],
+  promoted: MonitoredReplica,
+  others: readonly MonitoredReplica[],
 ): void {
   const isLate = isOverdue(state, primary);
   // It may come back. If not, it is the primary that the next failover replaces.

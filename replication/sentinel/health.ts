@@ -1,7 +1,7 @@
 /** SDOWN and ODOWN, and connections that have gone silent. */
 
 import { type AnyInstance, Peer, Primary, primaryOf } from './instances.js';
-import type { Channel } from './link.js';
+import type { LinkKind } from './link.js';
 import type { SentinelState } from './state.js';
 import { isStale } from './votes.js';
 
@@ -19,11 +19,11 @@ const ROLE_PERIODS = 2;
 export function closeDeadConnections(state: SentinelState, instance: AnyInstance): void {
   const { nowMs, periods } = state;
   const { link } = instance;
-  const isOld = (channel: Channel) => {
+  const isOld = (channel: LinkKind) => {
     const openedAtMs = link.openedAtMs[channel];
     return openedAtMs > 0 && nowMs - openedAtMs > periods['min-link-reconnect-period'];
   };
-  const close = (channel: Channel) => {
+  const close = (channel: LinkKind) => {
     state.host.close(link, channel);
     link.closed(channel);
   };

@@ -5,7 +5,7 @@
  * published on all servers of a primary, and sent to its Sentinels. The newest config epoch wins.
  */
 import { announceSwitch, reconfigWords } from './failover.js';
-import type { Address } from './host.js';
+import type { InstanceAddress } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
 import { addPeer, changeAddress, disconnect, removePeer } from './membership.js';
 import type { SentinelState } from './state.js';
@@ -61,7 +61,7 @@ export function receiveHello(state: SentinelState, hello: string): void {
 function knownPeer(
   state: SentinelState,
   primary: Primary,
-  { host, port }: Address,
+  { host, port }: InstanceAddress,
   id: string,
 ): Peer | undefined {
   const peer = primary.peers.get(id);
@@ -72,7 +72,7 @@ function knownPeer(
 function addOrMovePeer(
   state: SentinelState,
   primary: Primary,
-  address: Address,
+  address: InstanceAddress,
   id: string,
 ): Peer | undefined {
   const place = `ip ${address.host} port ${address.port} for ${id}`;
@@ -91,7 +91,7 @@ function addOrMovePeer(
 function forgetAtSameAddress(
   state: SentinelState,
   primary: Primary,
-  { host, port }: Address,
+  { host, port }: InstanceAddress,
 ): void {
   const other = [...primary.peers.values()].find(({ address }) => state.isAt(address, host, port));
   if (other === undefined) return;
@@ -112,7 +112,7 @@ function moveOthers(state: SentinelState, peer: Peer): void {
 function updatePrimaryAddress(
   state: SentinelState,
   peer: Peer,
-  target: Address,
+  target: InstanceAddress,
   configEpoch: number,
 ): void {
   const { primary } = peer;

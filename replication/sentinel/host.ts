@@ -1,8 +1,8 @@
 /** What a Sentinel asks of its host: connections, names, its file, its log and scripts. */
-import type { Channel, Link } from './link.js';
+import type { InstanceLink, LinkKind } from './link.js';
 
 /** Where an instance can be reached. */
-export interface Address {
+export interface InstanceAddress {
   /** As it was given: an IP address or a name. */
   readonly host: string;
   /** The IP address of `host`; empty while it is unknown. */
@@ -15,12 +15,12 @@ export type EventLevel = 'debug' | 'verbose' | 'notice' | 'warning';
 
 export interface SentinelHost {
   /** Begins to open a connection. What is sent before it is open waits. */
-  open(link: Link, channel: Channel, address: Address): void;
+  open(link: InstanceLink, channel: LinkKind, address: InstanceAddress): void;
   /** Closes a connection. The Sentinel must hear nothing more of it, not even that it is closed. */
-  close(link: Link, channel: Channel): void;
-  send(link: Link, channel: Channel, words: readonly string[]): void;
+  close(link: InstanceLink, channel: LinkKind): void;
+  send(link: InstanceLink, channel: LinkKind, words: readonly string[]): void;
   /** The own IP address, as the other end of this link sees it; empty while there is no connection. */
-  ownIp(link: Link): string;
+  ownIp(link: InstanceLink): string;
   /** The port under which other Sentinels reach this one. */
   readonly port: number;
   /** The password for other Sentinels when `sentinel-pass` is not set; empty for none. */
@@ -44,7 +44,7 @@ export interface SentinelHost {
 }
 
 /** Whether two addresses lead to the same place, as far as it is known. */
-export function isSameAddress(a: Address, b: Address): boolean {
+export function isSameAddress(a: InstanceAddress, b: InstanceAddress): boolean {
   if (a.port !== b.port) return false;
   return (a.ip !== '' && a.ip === b.ip) || a.host.toLowerCase() === b.host.toLowerCase();
 }

@@ -1,7 +1,12 @@
 /** What a Sentinel learns from the INFO of primaries and replicas, and what follows from it. */
 import { promotionSeen } from './failover.js';
 import { forceHellos } from './hellos.js';
-import { type MonitoredServer, Primary, type Replica, type Role } from './instances.js';
+import {
+  type MonitoredReplica,
+  type MonitoredServer,
+  Primary,
+  type ReportedRole,
+} from './instances.js';
 import { addReplica } from './membership.js';
 import { sendReplicaof } from './server-commands.js';
 import type { SentinelState } from './state.js';
@@ -17,7 +22,11 @@ const VALID_INFOS = 2;
 type Fields = ReadonlyMap<string, string>;
 
 /** Takes in the reply to INFO. */
-export function receiveInfo(state: SentinelState, server: Primary | Replica, info: string): void {
+export function receiveInfo(
+  state: SentinelState,
+  server: Primary | MonitoredReplica,
+  info: string,
+): void {
   const lines = info.split('\r\n').filter((line) => line.includes(':'));
   const fields: Fields = new Map(
     lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]),
@@ -38,7 +47,11 @@ export function receiveInfo(state: SentinelState, server: Primary | Replica, inf
   else fixReplicaConfig(state, server);
 }
 
-function updateRunId(state: SentinelState, server: Primary | Replica, runId: string): void {
+function updateRunId(
+  state: SentinelState,
+  server: Primary | MonitoredReplica,
+  runId: string,
+): void {
   if (runId === '' || runId === server.runId) return;
   if (server.runId !== '') {
     state.event('notice', '+reboot', server);
@@ -76,7 +89,11 @@ function discoverReplicas(state: SentinelState, primary: Primary, fields: Fields
   }
 }
 
-function updateReplicaInfo({ nowMs }: SentinelState, replica: Replica, fields: Fields): void {
+function updateReplicaInfo(
+  { nowMs }: SentinelState,
+  replica: MonitoredReplica,
+  fields: Fields,
+): void {
   const host = fields.get('master_host') ?? replica.primaryHost;
   const port = Number(fields.get('master_port') ?? replica.primaryPort);
   if (host !== replica.primaryHost || port !== replica.primaryPort) {
@@ -90,7 +107,11 @@ function updateReplicaInfo({ nowMs }: SentinelState, replica: Replica, fields: F
   replica.isAnnounced = fields.get('replica_announced') !== '0';
 }
 
-function updateRole(state: SentinelState, server: Primary | Replica, role: Role): void {
+function updateRole(
+  state: SentinelState,
+  server: Primary | MonitoredReplica,
+  role: ReportedRole,
+): void {
   if (role === server.role) return;
   server.role = role;
   server.roleSinceMs = state.nowMs;
@@ -109,7 +130,7 @@ function isSane({ nowMs, periods }: SentinelState, primary: Primary): boolean {
 /** Points a replica to the primary once its wrong state has lasted for `graceMs`. */
 function reconfigureAfter(
   state: SentinelState,
-  replica: Replica,
+  replica: MonitoredReplica,
   sinceMs: number,
   graceMs: number,
   event: string,
@@ -124,7 +145,7 @@ function reconfigureAfter(
 }
 
 /** A replica says that it is a primary: it is the promoted one, or one that came back. */
-function handleReplicaAsPrimary(state: SentinelState, replica: Replica): void {
+function handleReplicaAsPrimary(state: SentinelState, replica: MonitoredReplica): void {
   const { primary, roleSinceMs } = replica;
   if (promotionSeen(state, replica)) {
     forceHellos(primary);
@@ -134,7 +155,7 @@ function handleReplicaAsPrimary(state: SentinelState, replica: Replica): void {
   }
 }
 
-function fixReplicaConfig(state: SentinelState, replica: Replica): void {
+function fixReplicaConfig(state: SentinelState, replica: MonitoredReplica): void {
   const { primaryHost, primaryPort, primaryChangedAtMs, failoverState, primary } = replica;
   const graceMs = primary.settings.failoverTimeoutMs;
   if (failoverState === 'running') {
@@ -146,7 +167,7 @@ function fixReplicaConfig(state: SentinelState, replica: Replica): void {
   trackReconfiguration(state, replica);
 }
 
-function trackReconfiguration(state: SentinelState, replica: Replica): void {
+function trackReconfiguration(state: SentinelState, replica: MonitoredReplica): void {
   const { primaryHost, primaryPort, isLinkUp, primary } = replica;
   const { promoted } = primary.failover;
   if (

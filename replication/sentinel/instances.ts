@@ -1,19 +1,19 @@
 /** What a Sentinel knows of primaries, their replicas, and the other Sentinels that monitor them. */
-import type { Address } from './host.js';
-import type { Link } from './link.js';
+import type { InstanceAddress } from './host.js';
+import type { InstanceLink } from './link.js';
 
 /** The names in replies and events. */
-export type Kind = 'master' | 'slave' | 'sentinel';
-export type Role = 'master' | 'slave';
+export type InstanceKind = 'master' | 'slave' | 'sentinel';
+export type ReportedRole = 'master' | 'slave';
 
 const DEFAULT_PRIORITY = 100;
 
 /** Anything that is monitored. */
 export class Instance {
-  readonly kind: Kind;
+  readonly kind: InstanceKind;
   readonly name: string;
-  address: Address;
-  link: Link;
+  address: InstanceAddress;
+  link: InstanceLink;
   /** The `run_id` of a server, the ID of a Sentinel; empty while it is unknown. */
   runId = '';
   /** SDOWN: subjectively down, and since when. The time stays when it is up again. */
@@ -24,7 +24,13 @@ export class Instance {
   /** Whether it is no longer monitored: replies that are still on their way mean nothing. */
   isRemoved = false;
 
-  constructor(kind: Kind, name: string, address: Address, link: Link, nowMs: number) {
+  constructor(
+    kind: InstanceKind,
+    name: string,
+    address: InstanceAddress,
+    link: InstanceLink,
+    nowMs: number,
+  ) {
     this.kind = kind;
     this.name = name;
     this.address = address;
@@ -41,7 +47,7 @@ export class MonitoredServer extends Instance {
   /** The last reply to INFO, and when it came; 0 for never. */
   info: string | null = null;
   infoAtMs = 0;
-  role: Role;
+  role: ReportedRole;
   roleSinceMs: number;
   /** For how long it has had no link to its primary, as it says. */
   linkDownMs = 0;
@@ -51,7 +57,13 @@ export class MonitoredServer extends Instance {
   /** Whether it was sent SCRIPT KILL since it is down. */
   hasKilledScript = false;
 
-  constructor(kind: Role, name: string, address: Address, link: Link, nowMs: number) {
+  constructor(
+    kind: ReportedRole,
+    name: string,
+    address: InstanceAddress,
+    link: InstanceLink,
+    nowMs: number,
+  ) {
     super(kind, name, address, link, nowMs);
     this.role = kind;
     this.roleSinceMs = nowMs;
@@ -62,7 +74,7 @@ export class MonitoredServer extends Instance {
 /** How far a replica is on its way to a new primary. */
 export type Reconfiguration = 'none' | 'sent' | 'inprog' | 'done';
 
-export class Replica extends MonitoredServer {
+export class MonitoredReplica extends MonitoredServer {
   readonly primary: Primary;
   priority = DEFAULT_PRIORITY;
   offset = 0;
@@ -78,7 +90,13 @@ export class Replica extends MonitoredServer {
   /** When it was sent REPLICAOF in a failover. */
   reconfiguredAtMs = 0;
 
-  constructor(primary: Primary, name: string, address: Address, link: Link, nowMs: number) {
+  constructor(
+    primary: Primary,
+    name: string,
+    address: InstanceAddress,
+    link: InstanceLink,
+    nowMs: number,
+  ) {
     super('slave', name, address, link, nowMs);
     this.primary = primary;
     this.primaryChangedAtMs = nowMs;
@@ -96,7 +114,13 @@ export class Peer extends Instance {
   leaderEpoch = 0;
   helloAtMs: number;
 
-  constructor(primary: Primary, id: string, address: Address, link: Link, nowMs: number) {
+  constructor(
+    primary: Primary,
+    id: string,
+    address: InstanceAddress,
+    link: InstanceLink,
+    nowMs: number,
+  ) {
     super('sentinel', id, address, link, nowMs);
     this.primary = primary;
     this.runId = id;
@@ -116,11 +140,11 @@ export const STAGES = [
   'update_config',
 ] as const;
 
-export type Stage = (typeof STAGES)[number];
+export type FailoverStage = (typeof STAGES)[number];
 
 /** The failover of a primary that this Sentinel runs, or tries to. */
-export class Failover {
-  stage: Stage = 'none';
+export class SentinelFailover {
+  stage: FailoverStage = 'none';
   stageSinceMs = 0;
   /** The epoch in which this Sentinel wants to be the leader. */
   epoch = 0;
@@ -129,7 +153,7 @@ export class Failover {
   /** The `startedAtMs` for which the log has told when the next attempt may begin. */
   loggedStartMs = 0;
   /** The replica that is to be the new primary. */
-  promoted: Replica | null = null;
+  promoted: MonitoredReplica | null = null;
   /** Whether SENTINEL FAILOVER asked for it: no vote is needed. */
   isForced = false;
   /** Whether the old primary hands over by the command FAILOVER. */
@@ -144,7 +168,7 @@ export class Failover {
     return this.stage === 'reconf_slaves' || this.stage === 'update_config';
   }
 
-  enter(stage: Stage, nowMs: number): void {
+  enter(stage: FailoverStage, nowMs: number): void {
     this.stage = stage;
     this.stageSinceMs = nowMs;
   }
@@ -176,7 +200,7 @@ export class Primary extends MonitoredServer {
   readonly settings: PrimarySettings;
   /** The names under which its servers know commands, by the usual names in lower case. */
   readonly renamedCommands = new Map<string, string>();
-  readonly replicas = new Map<string, Replica>();
+  readonly replicas = new Map<string, MonitoredReplica>();
   readonly peers = new Map<string, Peer>();
   /** The epoch in which its address was decided. */
   configEpoch = 0;
@@ -188,13 +212,13 @@ export class Primary extends MonitoredServer {
   /** Whom this Sentinel voted for, and in which epoch; empty for nobody. */
   leader = '';
   leaderEpoch = 0;
-  failover = new Failover();
+  failover = new SentinelFailover();
 
   constructor(
     name: string,
-    address: Address,
+    address: InstanceAddress,
     settings: PrimarySettings,
-    link: Link,
+    link: InstanceLink,
     nowMs: number,
   ) {
     super('master', name, address, link, nowMs);
@@ -202,15 +226,15 @@ export class Primary extends MonitoredServer {
   }
 
   /** Where clients find the primary: the promoted replica, once it is one. */
-  get currentAddress(): Address {
+  get currentAddress(): InstanceAddress {
     const { isDecided, promoted } = this.failover;
     return isDecided && promoted !== null ? promoted.address : this.address;
   }
 }
 
 /** The primary that an instance belongs to; a primary belongs to itself. */
-export function primaryOf(instance: Primary | Replica | Peer): Primary {
+export function primaryOf(instance: Primary | MonitoredReplica | Peer): Primary {
   return 'primary' in instance ? instance.primary : instance;
 }
 
-export type AnyInstance = Primary | Replica | Peer;
+export type AnyInstance = Primary | MonitoredReplica | Peer;

@@ -7,17 +7,17 @@
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 
 /** The two connections to a server. Another Sentinel needs no `pubsub` one. */
-export type Channel = 'commands' | 'pubsub';
+export type LinkKind = 'commands' | 'pubsub';
 
-export type Answer = (reply: ReplyValue) => void;
+export type ReplyHandler = (reply: ReplyValue) => void;
 
-export class Link {
+export class InstanceLink {
   /** How many instances use it. */
   refCount = 1;
   /** When each connection was opened; 0 for one that is closed. */
-  readonly openedAtMs: Record<Channel, number> = { commands: 0, pubsub: 0 };
+  readonly openedAtMs: Record<LinkKind, number> = { commands: 0, pubsub: 0 };
   /** The callbacks of the commands that have no reply yet, in order. */
-  readonly pendingCommands: Answer[] = [];
+  readonly pendingCommands: ReplyHandler[] = [];
 
   /** When it last gave a good reply to PING. */
   lastOkReplyAtMs: number;
@@ -59,7 +59,7 @@ export class Link {
     this.pingedAtMs = 0;
   }
 
-  closed(channel: Channel): void {
+  closed(channel: LinkKind): void {
     this.openedAtMs[channel] = 0;
     if (channel === 'commands') this.pendingCommands.length = 0;
   }

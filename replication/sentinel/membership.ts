@@ -1,21 +1,21 @@
 /** Which instances are monitored: adding them, removing them, and giving a primary another address. */
-import { type Address, isSameAddress } from './host.js';
+import { type InstanceAddress, isSameAddress } from './host.js';
 import {
   type AnyInstance,
-  Failover,
+  MonitoredReplica,
   Peer,
   Primary,
   type PrimarySettings,
-  Replica,
+  SentinelFailover,
 } from './instances.js';
-import { Link } from './link.js';
+import { InstanceLink } from './link.js';
 import type { SentinelState } from './state.js';
 
 /** @returns Undefined if there is a primary of that name. */
 export function addPrimary(
   state: SentinelState,
   name: string,
-  address: Address,
+  address: InstanceAddress,
   quorum: number,
 ): Primary | undefined {
   if (state.primaries.has(name)) return undefined;
@@ -31,7 +31,7 @@ export function addPrimary(
     notificationScript: '',
     clientReconfigScript: '',
   };
-  const primary = new Primary(name, address, settings, new Link(true, nowMs), nowMs);
+  const primary = new Primary(name, address, settings, new InstanceLink(true, nowMs), nowMs);
   state.primaries.set(name, primary);
   return primary;
 }
@@ -44,7 +44,7 @@ export function removePrimary(state: SentinelState, primary: Primary): void {
 }
 
 /** The name of a replica: `127.0.0.1:6380`, `[::1]:6380`. */
-export function replicaName(state: SentinelState, address: Address): string {
+export function replicaName(state: SentinelState, address: InstanceAddress): string {
   const host = state.nameOf(address);
   return `${host.includes(':') ? `[${host}]` : host}:${address.port}`;
 }
@@ -53,14 +53,20 @@ export function replicaName(state: SentinelState, address: Address): string {
 export function addReplica(
   state: SentinelState,
   primary: Primary,
-  address: Address,
-): Replica | undefined {
+  address: InstanceAddress,
+): MonitoredReplica | undefined {
   const name = replicaName(state, address);
   // The same address may have stood under a host's name before.
   const isKnown = [...primary.replicas.values()].some((one) => isSameAddress(one.address, address));
   if (isKnown || primary.replicas.has(name)) return undefined;
   const { nowMs } = state;
-  const replica = new Replica(primary, name, address, new Link(true, nowMs), nowMs);
+  const replica = new MonitoredReplica(
+    primary,
+    name,
+    address,
+    new InstanceLink(true, nowMs),
+    nowMs,
+  );
   primary.replicas.set(name, replica);
   return replica;
 }
@@ -69,14 +75,14 @@ export function addReplica(
 export function addPeer(
   state: SentinelState,
   primary: Primary,
-  address: Address,
+  address: InstanceAddress,
   id: string,
 ): Peer | undefined {
   if (primary.peers.has(id)) return undefined;
   const { nowMs } = state;
   const shared = state.peersWithId(id)[0]?.link;
   if (shared !== undefined) shared.refCount++;
-  const peer = new Peer(primary, id, address, shared ?? new Link(false, nowMs), nowMs);
+  const peer = new Peer(primary, id, address, shared ?? new InstanceLink(false, nowMs), nowMs);
   primary.peers.set(id, peer);
   return peer;
 }
@@ -96,7 +102,7 @@ export function resetPrimary(state: SentinelState, primary: Primary, keepsPeers:
   if (!keepsPeers) removeAll(state, primary.peers);
   disconnect(state, primary);
   primary.link.reset(nowMs);
-  primary.failover = new Failover();
+  primary.failover = new SentinelFailover();
   primary.isSdown = false;
   primary.isOdown = false;
   primary.rebootedAtMs = 0;
@@ -109,7 +115,11 @@ export function resetPrimary(state: SentinelState, primary: Primary, keepsPeers:
 }
 
 /** The primary is now at another address. The old one stays as a replica, so that it is told to follow the new one. */
-export function changeAddress(state: SentinelState, primary: Primary, address: Address): void {
+export function changeAddress(
+  state: SentinelState,
+  primary: Primary,
+  address: InstanceAddress,
+): void {
   const replicas = [...primary.replicas.values()].map((replica) => replica.address);
   if (!isSameAddress(primary.address, address)) replicas.push(primary.address);
   resetPrimary(state, primary, true);
@@ -132,7 +142,7 @@ export function disconnect({ host }: SentinelState, { link }: AnyInstance): void
   }
 }
 
-function removeAll(state: SentinelState, instances: Map<string, Replica | Peer>): void {
+function removeAll(state: SentinelState, instances: Map<string, MonitoredReplica | Peer>): void {
   for (const instance of instances.values()) remove(state, instance);
   instances.clear();
 }

@@ -4,7 +4,7 @@ import { ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { HELLO_CHANNEL, sendHello } from './hellos.js';
 import { receiveInfo } from './info.js';
 import { type AnyInstance, Peer, Primary, primaryOf } from './instances.js';
-import type { Channel } from './link.js';
+import type { LinkKind } from './link.js';
 import type { SentinelState } from './state.js';
 
 /** With so many requests without a reply, no more are sent. */
@@ -36,7 +36,7 @@ export function connect(state: SentinelState, instance: AnyInstance): void {
 }
 
 /** Opens a connection, logs in and gives it a name: `sentinel-<8 characters>-cmd`. */
-function open(state: SentinelState, instance: AnyInstance, channel: Channel): void {
+function open(state: SentinelState, instance: AnyInstance, channel: LinkKind): void {
   const { host, id, nowMs } = state;
   const { address, link } = instance;
   link.openedAtMs[channel] = nowMs;

@@ -15,14 +15,14 @@ import { checkOdown, checkSdown, closeDeadConnections } from './health.js';
 import { receiveHello } from './hellos.js';
 import type { SentinelHost } from './host.js';
 import { type AnyInstance, Primary } from './instances.js';
-import type { Channel, Link } from './link.js';
+import type { InstanceLink, LinkKind } from './link.js';
 import { addPrimary, disconnect, removePrimary, resetPrimary } from './membership.js';
 import { connect, sendPeriodicCommands } from './polling.js';
 import { SentinelState } from './state.js';
 import { askPeers, type Vote, vote } from './votes.js';
 
 /** Why SENTINEL FAILOVER is refused. */
-export type FailoverRefusal = 'unsupported' | 'running' | 'no-good-replica';
+export type SentinelFailoverRefusal = 'unsupported' | 'running' | 'no-good-replica';
 
 /** The reply to IS-MASTER-DOWN-BY-ADDR. */
 export interface DownReply extends Vote {
@@ -108,12 +108,12 @@ export class Sentinel {
   }
 
   /** The next reply came on the connection for commands. */
-  receiveReply(link: Link, reply: ReplyValue): void {
+  receiveReply(link: InstanceLink, reply: ReplyValue): void {
     link.pendingCommands.shift()?.(reply);
   }
 
   /** A reply or a message came on the Pub/Sub connection. */
-  receivePubsub(link: Link, value: ReplyValue): void {
+  receivePubsub(link: InstanceLink, value: ReplyValue): void {
     link.pubsubActiveAtMs = this.state.nowMs;
     const [kind, , hello] = Array.isArray(value) ? value : [];
     if (kind === 'message' && typeof hello === 'string') receiveHello(this.state, hello);
@@ -132,7 +132,7 @@ export class Sentinel {
   }
 
   /** A connection could not be opened, or broke. */
-  closed(link: Link, channel: Channel): void {
+  closed(link: InstanceLink, channel: LinkKind): void {
     link.closed(channel);
   }
 
@@ -159,7 +159,7 @@ export class Sentinel {
   }
 
   /** SENTINEL FAILOVER: begins a failover although the primary is up. @returns Why not; undefined if it began. */
-  failOver(primary: Primary, isCoordinated: boolean): FailoverRefusal | undefined {
+  failOver(primary: Primary, isCoordinated: boolean): SentinelFailoverRefusal | undefined {
     const { state } = this;
     const { failover } = primary;
     if (isCoordinated && primary.failoverState === 'unsupported') return 'unsupported';

@@ -4,8 +4,8 @@
  * Their replies are ignored: INFO later shows the result. Other clients are killed, so that they ask a Sentinel for the
  * primary again.
  */
-import type { Address } from './host.js';
-import type { Primary, Replica } from './instances.js';
+import type { InstanceAddress } from './host.js';
+import type { MonitoredReplica, Primary } from './instances.js';
 import type { SentinelState } from './state.js';
 
 const KILL_CLIENTS = [
@@ -17,7 +17,7 @@ type Request = readonly string[];
 
 function transaction(
   state: SentinelState,
-  server: Primary | Replica,
+  server: Primary | MonitoredReplica,
   requests: readonly Request[],
 ): void {
   for (const request of [['MULTI'], ...requests, ['EXEC']]) state.sendCommand(server, request);
@@ -26,8 +26,8 @@ function transaction(
 /** Sends REPLICAOF; without an address, REPLICAOF NO ONE. */
 export function sendReplicaof(
   state: SentinelState,
-  server: Primary | Replica,
-  address: Address | null,
+  server: Primary | MonitoredReplica,
+  address: InstanceAddress | null,
 ): void {
   const target = address === null ? ['NO', 'ONE'] : [state.nameOf(address), String(address.port)];
   transaction(state, server, [
@@ -43,7 +43,7 @@ export function sendReplicaof(
 export function sendFailoverTo(
   state: SentinelState,
   primary: Primary,
-  address: Address,
+  address: InstanceAddress,
   timeoutMs: number,
 ): void {
   const timeout = String(timeoutMs);
@@ -55,6 +55,6 @@ export function sendFailoverTo(
 }
 
 /** After `sendFailoverTo`: persists the new role, and ends the pause. */
-export function endPause(state: SentinelState, server: Primary | Replica): void {
+export function endPause(state: SentinelState, server: Primary | MonitoredReplica): void {
   transaction(state, server, [['CONFIG', 'REWRITE'], ...KILL_CLIENTS, ['CLIENT', 'UNPAUSE']]);
 }

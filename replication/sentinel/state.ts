@@ -1,7 +1,7 @@
 /** What all parts of a Sentinel share: its settings, the primaries it monitors, and how it reports events. */
-import { type Address, type EventLevel, isSameAddress, type SentinelHost } from './host.js';
+import { type EventLevel, type InstanceAddress, isSameAddress, type SentinelHost } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
-import type { Answer, Channel } from './link.js';
+import type { LinkKind, ReplyHandler } from './link.js';
 
 const MAX_PORT = 65_535;
 
@@ -76,19 +76,19 @@ export class SentinelState {
   }
 
   /** Undefined for a port that is none, and a name that may not be looked up. */
-  addressOf(host: string, port: number): Address | undefined {
+  addressOf(host: string, port: number): InstanceAddress | undefined {
     const ip = this.host.resolve(host);
     if (ip === undefined || !(port >= 0 && port <= MAX_PORT)) return undefined;
     return { host, ip, port };
   }
 
   /** The host of an address as others are told of it: its name only if that is wanted, or all that is known. */
-  nameOf({ host, ip }: Address): string {
+  nameOf({ host, ip }: InstanceAddress): string {
     return this.settings.announceHostnames || ip === '' ? host : ip;
   }
 
   /** Whether an address is that of `host`, which an instance or a Sentinel named. */
-  isAt(address: Address, host: string, port: number): boolean {
+  isAt(address: InstanceAddress, host: string, port: number): boolean {
     const other = this.addressOf(host, port);
     return other !== undefined && isSameAddress(address, other);
   }
@@ -107,7 +107,11 @@ export class SentinelState {
   }
 
   /** Sends a request. It is lost when the connection breaks. */
-  sendCommand(instance: AnyInstance, words: readonly string[], answer: Answer = () => {}): void {
+  sendCommand(
+    instance: AnyInstance,
+    words: readonly string[],
+    answer: ReplyHandler = () => {},
+  ): void {
     const { link } = instance;
     if (link.openedAtMs.commands === 0) return;
     link.pendingCommands.push((reply) => {
@@ -117,7 +121,7 @@ export class SentinelState {
   }
 
   /** Sends a request whose reply means nothing, by the name that the command has there. */
-  send(instance: AnyInstance, channel: Channel, [name = '', ...rest]: readonly string[]): void {
+  send(instance: AnyInstance, channel: LinkKind, [name = '', ...rest]: readonly string[]): void {
     const renamed = primaryOf(instance).renamedCommands.get(name.toLowerCase());
     this.host.send(instance.link, channel, [renamed ?? name, ...rest]);
   }

@@ -26,7 +26,7 @@ const SEMICOLON = 0x3b;
 /** The last tokens: something else, `break`, or `break;`. */
 const Break = { none: 0, word: 1, semicolon: 2 } as const;
 
-export class Blocks {
+export class BlockNesting {
   private readonly open: Block[] = [];
   private state: number = Break.none;
 

@@ -16,7 +16,7 @@ import { ParserState } from './surroundings.js';
 import { ScriptSyntaxError } from './syntax-error.js';
 import { TokenList } from './token-list.js';
 import { Tokenizer } from './tokens.js';
-import { Vocabulary } from './vocabulary.js';
+import { TokenTable } from './vocabulary.js';
 
 /** Maximum number of variables of enclosing functions that a function may use. */
 const MAX_UPVALUES = 60;
@@ -32,7 +32,7 @@ export class Compiler {
   /** The parser's operations by number. */
   private readonly names: readonly string[];
 
-  private vocabulary = new Vocabulary();
+  private vocabulary = new TokenTable();
   private readonly known = new KnownFunctions();
 
   /** Loads the parser: about 7 ms. */
@@ -61,7 +61,7 @@ export class Compiler {
 
   /** As `compile`, but shares no instructions with other chunks. Takes longer. */
   compileUnshared(source: string, chunk: string): Code {
-    const tokens = new Tokenizer(source, chunk, new Vocabulary(), new Rules());
+    const tokens = new Tokenizer(source, chunk, new TokenTable(), new Rules());
     const main = this.parse(new TokenList(tokens), chunk);
     return this.checked(decode(main, chunk, this.names));
   }
@@ -71,7 +71,7 @@ export class Compiler {
    * why.
    */
   private compileQuickly(source: string, chunk: string): Code {
-    if (this.vocabulary.size > VOCABULARY_SIZE) this.vocabulary = new Vocabulary();
+    if (this.vocabulary.size > VOCABULARY_SIZE) this.vocabulary = new TokenTable();
     const tokens = new TokenList(new Tokenizer(source, chunk, this.vocabulary, null));
     const functions = tokens.readAll(this.known);
     const main = this.parse(tokens, chunk);

@@ -19,7 +19,7 @@ const [EQUALS, COMMA, OPEN, CLOSE] = [0x3d, 0x2c, 0x28, 0x29];
 const NO_TOKEN = new Token(0, '');
 
 /** The state that lexer and parser share while a chunk is parsed. Fields of the parser have the parser's names. */
-export class Reading {
+export class ParseState {
   /** The current token. */
   t = NO_TOKEN;
   /** The line of the lexer. */
@@ -122,8 +122,8 @@ function reword(message: string, levels: number): string | null {
   return null;
 }
 
-export const LEXER: LexerModule<Reading> = {
-  LexState: Reading,
+export const LEXER: LexerModule<ParseState> = {
+  LexState: ParseState,
   RESERVED: PARSER_NUMBERS,
   luaX_setinput: (L, reading, input, source) => reading.begin(L, input, source),
   luaX_next: (reading) => reading.advance(),

@@ -1,5 +1,5 @@
 /** Finds errors of Lua 5.1 that the parser accepts, from the order of tokens. */
-import { Blocks } from './blocks.js';
+import { BlockNesting } from './blocks.js';
 import { Ending } from './ending.js';
 import { tokenName, Word } from './words.js';
 
@@ -8,7 +8,7 @@ const [OPEN, CLOSE, BRACKET, BRACE, SEMICOLON] = [0x28, 0x29, 0x5d, 0x7d, 0x3b];
 export class Rules {
   /** How the tokens so far end. */
   readonly ending = new Ending();
-  private readonly blocks = new Blocks();
+  private readonly blocks = new BlockNesting();
 
   /**
    * Adds a token.

@@ -12,7 +12,7 @@ import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { parseNumber } from '../machine/numbers.js';
 import { mayBeInvalid, type Rules } from './rules.js';
 import { ScriptSyntaxError } from './syntax-error.js';
-import { NEWLINES, NO_TEXT, Token, type Vocabulary } from './vocabulary.js';
+import { NEWLINES, NO_TEXT, Token, type TokenTable } from './vocabulary.js';
 import { tokenName, Word } from './words.js';
 
 /** Added to characters that are operators only in 5.3, so that the parser accepts them nowhere. */
@@ -74,7 +74,7 @@ export class Tokenizer {
   private readonly source: string;
   private readonly chunk: string;
   private readonly pending: Token[] = [];
-  readonly vocabulary: Vocabulary;
+  readonly vocabulary: TokenTable;
 
   /**
    * @param source - One character per byte.
@@ -82,7 +82,7 @@ export class Tokenizer {
    * @param vocabulary - Tokens of this chunk and of earlier ones.
    * @param rules - Null: an error is thrown if there is or may be one, without a useful message.
    */
-  constructor(source: string, chunk: string, vocabulary: Vocabulary, rules: Rules | null) {
+  constructor(source: string, chunk: string, vocabulary: TokenTable, rules: Rules | null) {
     this.vocabulary = vocabulary;
     this.source = source;
     this.chunk = chunk;

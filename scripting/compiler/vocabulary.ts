@@ -50,7 +50,7 @@ function interned(text: string): string {
   return Object.keys({ __proto__: null, [text]: 0 })[0] ?? text;
 }
 
-export class Vocabulary {
+export class TokenTable {
   /** Total length of the cached texts. */
   size = 0;
   /** Tokens by source text, with the white space before them. */

@@ -3,7 +3,7 @@
  * Those that closures capture stay on the stack, where the closures read and write them.
  */
 import type { Code } from '../machine/code.js';
-import { js, type Source } from './source.js';
+import { type GeneratedSource, js } from './source.js';
 
 export class Registers {
   private readonly captured: ReadonlySet<number>;
@@ -15,31 +15,31 @@ export class Registers {
   }
 
   /** A register, to read or to assign. */
-  at(register: number): Source {
+  at(register: number): GeneratedSource {
     if (this.captured.has(register)) return slot(register);
     this.variables.add(register);
     return js`r${register}`;
   }
 
   /** Copies the registers from `first` until before `end` to the stack. */
-  store(first: number, end: number): Source[] {
+  store(first: number, end: number): GeneratedSource[] {
     return this.variablesAmong(first, end).map((each) => js`${slot(each)} = ${this.at(each)};`);
   }
 
   /** Copies the registers from `first` until before `end` from the stack. */
-  load(first: number, end: number): Source[] {
+  load(first: number, end: number): GeneratedSource[] {
     return this.variablesAmong(first, end).map((each) => js`${this.at(each)} = ${slot(each)};`);
   }
 
   /** Declares all variables that were used. Those below `live` start with the values on the stack. */
-  declare(live: number): Source[] {
+  declare(live: number): GeneratedSource[] {
     return [...this.variables].map((each) =>
       each < live ? js`let r${each} = ${slot(each)};` : js`let r${each};`,
     );
   }
 
   /** Copies all variables that were used to the stack, if they are below the variable `live`. */
-  storeLive(): Source[] {
+  storeLive(): GeneratedSource[] {
     return [...this.variables].map((each) => js`if (${each} < live) ${slot(each)} = r${each};`);
   }
 
@@ -49,6 +49,6 @@ export class Registers {
   }
 }
 
-function slot(register: number): Source {
+function slot(register: number): GeneratedSource {
   return js`stack[base + ${register}]`;
 }

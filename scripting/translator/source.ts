@@ -3,9 +3,9 @@
  * other pieces. So no name, string or comment of a script can become part of a translation.
  */
 
-type Part = number | Source | readonly Source[];
+type Part = number | GeneratedSource | readonly GeneratedSource[];
 
-export class Source {
+export class GeneratedSource {
   readonly text: string;
 
   private constructor(text: string) {
@@ -13,15 +13,15 @@ export class Source {
   }
 
   /** See `js`. */
-  static of(literals: TemplateStringsArray, ...parts: readonly Part[]): Source {
+  static of(literals: TemplateStringsArray, ...parts: readonly Part[]): GeneratedSource {
     let text = literals[0] ?? '';
     for (const [i, part] of parts.entries()) text += textOf(part) + literals[i + 1];
-    return new Source(text);
+    return new GeneratedSource(text);
   }
 }
 
 function textOf(part: Part): string {
-  if (part instanceof Source) return part.text;
+  if (part instanceof GeneratedSource) return part.text;
   if (Array.isArray(part)) return part.reduce((text, each) => `${text}\n${textOf(each)}`, '');
   if (Number.isSafeInteger(part)) return `${part}`;
   throw new TypeError(
@@ -34,4 +34,4 @@ function textOf(part: Part): string {
  *
  * @throws {TypeError} For a part of any other kind.
  */
-export const js = Source.of;
+export const js = GeneratedSource.of;

@@ -8,7 +8,7 @@ import { type Instruction, Op } from '../machine/code.js';
 import { Outcome } from '../machine/region.js';
 import type { LuaValue } from '../machine/values.js';
 import type { Registers } from './registers.js';
-import { js, type Source } from './source.js';
+import { type GeneratedSource, js } from './source.js';
 
 /** An instruction in its place in a translation. */
 export interface Site {
@@ -19,49 +19,49 @@ export interface Site {
   readonly previous: Instruction | undefined;
   readonly registers: Registers;
   /** A name for a value that is known now. */
-  constant(value: LuaValue | Instruction): Source;
+  constant(value: LuaValue | Instruction): GeneratedSource;
   /** Goes on with the instruction at `target`. */
-  jump(target: number): Source;
+  jump(target: number): GeneratedSource;
   /** Ends the translation, so that the interpreter runs this instruction. */
-  stop(): Source;
+  stop(): GeneratedSource;
   /** Ends the translation in a call that has not returned. The call has the registers from `live` on. */
-  leave(live: number): Source;
+  leave(live: number): GeneratedSource;
 }
 
-type Statement = (site: Site) => Source;
+type Statement = (site: Site) => GeneratedSource;
 
-const a = ({ i, registers }: Site): Source => registers.at(i.a);
-const b = (site: Site): Source => operand(site, site.i.b, site.i.kb);
-const c = (site: Site): Source => operand(site, site.i.c, site.i.kc);
-const instruction = (site: Site): Source => site.constant(site.i);
+const a = ({ i, registers }: Site): GeneratedSource => registers.at(i.a);
+const b = (site: Site): GeneratedSource => operand(site, site.i.b, site.i.kb);
+const c = (site: Site): GeneratedSource => operand(site, site.i.c, site.i.kc);
+const instruction = (site: Site): GeneratedSource => site.constant(site.i);
 
-function operand(site: Site, register: number, constant: LuaValue): Source {
+function operand(site: Site, register: number, constant: LuaValue): GeneratedSource {
   return register >= 0 ? site.registers.at(register) : site.constant(constant);
 }
 
-function upvalue(index: number): Source {
+function upvalue(index: number): GeneratedSource {
   return js`closure.upvalues[${index}].slots[closure.upvalues[${index}].index]`;
 }
 
 /** Must come before all that may throw an error or make a call: the line of either is found by `frame.pc`. */
-function savePc({ at }: Site): Source {
+function savePc({ at }: Site): GeneratedSource {
   return js`frame.pc = ${at + 1};`;
 }
 
 /** Assigns the result of a plain case to register a. */
-function plain(site: Site, result: Source): Source {
+function plain(site: Site, result: GeneratedSource): GeneratedSource {
   return js`if ((value = ${result}) === null) ${site.stop()} ${a(site)} = value;`;
 }
 
 /** `object[c]`. */
-function get(site: Site, object: Source): Source {
+function get(site: Site, object: GeneratedSource): GeneratedSource {
   return typeof site.i.kc === 'string'
     ? js`getField(machine, ${object}, ${c(site)}, ${instruction(site)})`
     : js`getIndex(machine, ${object}, ${c(site)})`;
 }
 
 /** `object[b] = c`. */
-function set(site: Site, object: Source): Source {
+function set(site: Site, object: GeneratedSource): GeneratedSource {
   const isPlain =
     typeof site.i.kb === 'string'
       ? js`setField(machine, ${object}, ${c(site)}, ${instruction(site)})`
@@ -69,27 +69,29 @@ function set(site: Site, object: Source): Source {
   return js`${savePc(site)} if (!${isPlain}) ${site.stop()}`;
 }
 
-function numbers(x: Source, y: Source): Source {
+function numbers(x: GeneratedSource, y: GeneratedSource): GeneratedSource {
   return js`(typeof ${x} === 'number' && typeof ${y} === 'number')`;
 }
 
-function arithmetic(result: (x: Source, y: Source) => Source): Statement {
+function arithmetic(
+  result: (x: GeneratedSource, y: GeneratedSource) => GeneratedSource,
+): Statement {
   return (site) => {
     const [x, y] = [b(site), c(site)];
     return js`if (!${numbers(x, y)}) ${site.stop()} ${a(site)} = ${result(x, y)};`;
   };
 }
 
-function isTrue(value: Source): Source {
+function isTrue(value: GeneratedSource): GeneratedSource {
   return js`(${value} !== undefined && ${value} !== false)`;
 }
 
 /** Skips the jump that follows a test, unless the test has the result that `wanted` stands for: 0 for false. */
-function test(site: Site, holds: Source, wanted: number): Source {
+function test(site: Site, holds: GeneratedSource, wanted: number): GeneratedSource {
   return js`if (${wanted === 0 ? holds : js`!${holds}`}) ${site.jump(site.at + 2)}`;
 }
 
-function order(holds: (x: Source, y: Source) => Source): Statement {
+function order(holds: (x: GeneratedSource, y: GeneratedSource) => GeneratedSource): Statement {
   return (site) => {
     const [x, y] = [b(site), c(site)];
     const strings = js`(typeof ${x} === 'string' && typeof ${y} === 'string')`;
@@ -97,7 +99,7 @@ function order(holds: (x: Source, y: Source) => Source): Statement {
   };
 }
 
-function jump(site: Site): Source {
+function jump(site: Site): GeneratedSource {
   const { closes, target } = site.i;
   return js`${closes >= 0 ? js`thread.closeUpvalues(base + ${closes});` : []} ${site.jump(target)}`;
 }
@@ -106,18 +108,22 @@ function jump(site: Site): Source {
  * Puts the registers from `first` until before `end` on the stack. If operand b is 0, the instruction before has left any
  * number of values there, up to `thread.top`, and only the registers before those are put there.
  */
-function storeList({ i, previous, registers }: Site, first: number, end: number): Source[] {
+function storeList(
+  { i, previous, registers }: Site,
+  first: number,
+  end: number,
+): GeneratedSource[] {
   return registers.store(first, i.b === 0 ? (previous?.a ?? 0) : end);
 }
 
 /** Puts the arguments of a call on the stack. */
-function prepareCall(site: Site): Source {
+function prepareCall(site: Site): GeneratedSource {
   const end = site.i.a + site.i.b;
   const top = site.i.b === 0 ? [] : js`thread.top = base + ${end};`;
   return js`${savePc(site)} ${storeList(site, site.i.a + 1, end)} ${top}`;
 }
 
-function call(site: Site): Source {
+function call(site: Site): GeneratedSource {
   const { i, registers } = site;
   const wanted = i.c - 1;
   return js`${prepareCall(site)}
@@ -126,7 +132,7 @@ function call(site: Site): Source {
 }
 
 /** If the function is a native one, the next instruction returns its results. */
-function tailCall(site: Site): Source {
+function tailCall(site: Site): GeneratedSource {
   const { i, registers } = site;
   return js`${prepareCall(site)} ${registers.store(i.a, i.a + 1)}
     if (replacesCall(machine, thread, base + ${i.a})) {
@@ -135,7 +141,7 @@ function tailCall(site: Site): Source {
     if (startCall(machine, thread, base + ${i.a}, -1)) ${site.leave(i.a)}`;
 }
 
-function returnFrom(site: Site): Source {
+function returnFrom(site: Site): GeneratedSource {
   const { i } = site;
   const close = i.c === 0 ? [] : js`thread.closeUpvalues(base);`;
   if (i.b === 2) return js`${close} returnOne(thread, frame, ${a(site)});`;
@@ -144,7 +150,7 @@ function returnFrom(site: Site): Source {
     machine.finishCall(thread, base + ${i.a}, ${count});`;
 }
 
-function concat(site: Site): Source {
+function concat(site: Site): GeneratedSource {
   const { i, registers } = site;
   const joinAll = js`${registers.store(i.b, i.c + 1)}
     if (concatenate(machine, thread, ${i.c})) ${site.leave(i.b)}
@@ -156,7 +162,10 @@ function concat(site: Site): Source {
 }
 
 /** The registers of a `for`: three that scripts cannot see, and its first variable. */
-function loopRegisters({ i, registers }: Site): [Source, Source, Source, Source] {
+function loopRegisters({
+  i,
+  registers,
+}: Site): [GeneratedSource, GeneratedSource, GeneratedSource, GeneratedSource] {
   return [registers.at(i.a), registers.at(i.a + 1), registers.at(i.a + 2), registers.at(i.a + 3)];
 }
 
@@ -252,6 +261,6 @@ const BY_NUMBER: ReadonlyMap<number, Statement> = new Map(
   Object.entries(STATEMENTS).map(([name, statement]) => [Op[name as keyof typeof Op], statement]),
 );
 
-export function statementOf(site: Site): Source {
+export function statementOf(site: Site): GeneratedSource {
   return (BY_NUMBER.get(site.i.op) ?? stop)(site);
 }

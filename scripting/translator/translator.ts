@@ -20,7 +20,7 @@ import { type Code, type Instruction, loopsOf, Op } from '../machine/code.js';
 import { INTERPRETED, Outcome, type Region, type Translation } from '../machine/region.js';
 import { Registers } from './registers.js';
 import { RUNTIME } from './runtime.js';
-import { js, type Source } from './source.js';
+import { type GeneratedSource, js } from './source.js';
 import { statementOf } from './statements.js';
 
 /** Larger regions are interpreted, but for the loops in them: V8 would take too long to compile them. */
@@ -66,7 +66,7 @@ class Translator {
   }
 
   /** The body of a function that returns the translation. */
-  source(): Source {
+  source(): GeneratedSource {
     const { code, region, registers } = this;
     const body = this.sequence(region.start, region.end, { blocks: [], loops: [] });
     // A function starts with its parameters, and perhaps `arg`.
@@ -89,7 +89,7 @@ class Translator {
   }
 
   /** The instructions from `start` until before `end`. What comes before the target of a jump is made a block. */
-  private sequence(start: number, end: number, around: Labels): Source {
+  private sequence(start: number, end: number, around: Labels): GeneratedSource {
     const starts = this.startsOfParts(start, end, around);
     let done = js``;
     starts.forEach((at, n) => {
@@ -120,11 +120,11 @@ class Translator {
     return (this.loopEnds.get(at) ?? Infinity) <= end && !around.loops.includes(at);
   }
 
-  private loop(start: number, end: number, labels: Labels): Source {
+  private loop(start: number, end: number, labels: Labels): GeneratedSource {
     return js`loop${start}: for (;;) { ${this.sequence(start, end, labels)} break; }`;
   }
 
-  private statement(at: number, labels: Labels): Source {
+  private statement(at: number, labels: Labels): GeneratedSource {
     const { instructions } = this.code;
     return statementOf({
       i: instructions[at] as Instruction,
@@ -138,12 +138,12 @@ class Translator {
     });
   }
 
-  private constant(value: unknown): Source {
+  private constant(value: unknown): GeneratedSource {
     const known = this.constants.findIndex((each) => Object.is(each, value));
     return js`k${known >= 0 ? known : this.constants.push(value) - 1}`;
   }
 
-  private jump(target: number, labels: Labels): Source {
+  private jump(target: number, labels: Labels): GeneratedSource {
     if (labels.loops.includes(target)) {
       return js`{ if (--machine.budget >= 0) continue loop${target}; ${this.exitAt(target, Outcome.left)} }`;
     }
@@ -158,7 +158,7 @@ class Translator {
    * A `for` starts with a jump to its test, which is at its end. JavaScript cannot jump into a loop, so a copy of the
    * test stands for that jump. Null when there is no such test at `at`.
    */
-  private firstTest(at: number, labels: Labels): Source | null {
+  private firstTest(at: number, labels: Labels): GeneratedSource | null {
     const op = this.code.instructions[at]?.op;
     if (op !== Op.forLoop && op !== Op.genericForCall) return null;
     const test = op === Op.forLoop ? [at] : [at, at + 1];
@@ -168,11 +168,11 @@ class Translator {
   }
 
   /** Ends the translation with all its registers on the stack, and `at` as the next instruction. */
-  private exitAt(at: number, outcome: number): Source {
+  private exitAt(at: number, outcome: number): GeneratedSource {
     return js`{ frame.pc = ${at}; ${this.exit(this.code.registers, outcome)} }`;
   }
 
-  private exit(live: number, outcome: number): Source {
+  private exit(live: number, outcome: number): GeneratedSource {
     return js`{ live = ${live}; outcome = ${outcome}; break exit; }`;
   }
 }

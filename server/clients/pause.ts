@@ -35,7 +35,7 @@ export interface PauseParts {
   } | null;
 }
 
-export class Pause {
+export class ClientPause {
   /** What is held, over all purposes; null while there is no pause. */
   scope: PauseScope | null = null;
   readonly held: HeldClients;

@@ -11,7 +11,7 @@ import { PacketWriter } from '../../cluster/format/packet-writer.js';
 import type { IdSet } from '../../cluster/node-table.js';
 import type { NodePorts, Packet } from '../../cluster/packet.js';
 import type { ServerContext } from '../context/context.js';
-import type { Address } from '../context/network.js';
+import type { Endpoint } from '../context/network.js';
 import { LinkSocket } from './link.js';
 import { Traffic } from './traffic.js';
 
@@ -78,7 +78,7 @@ export class Bus<Link extends BusLink> {
    * @returns A server that does not listen when the address is in use.
    * @throws {Error} With the `code` of the system's error.
    */
-  listen(address: Address): net.Server {
+  listen(address: Endpoint): net.Server {
     const { network } = this.context;
     const server = network.listen(address, BACKLOG, (socket) => this.accept(socket));
     this.listeners.push(server);

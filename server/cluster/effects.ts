@@ -1,6 +1,6 @@
 /** Carries out what the cluster's logic decides about replication, clients and keys. */
 
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import type { FullSyncReceiver } from '../replication/replica/full-sync.js';
@@ -16,7 +16,7 @@ export interface EffectsParts {
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
   readonly missingData: Pick<MissingData, 'reason'>;
   readonly modules: ModuleTraffic;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly pubsub: Pubsub;
   readonly primaryLink: PrimaryLink;
   readonly replication: Replication;

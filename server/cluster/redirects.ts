@@ -21,7 +21,7 @@ import type { Request } from '../../protocol/request.js';
 import type { BlockedRequest } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
 import type { QueuedRequest } from '../clients/state/command-queue.js';
-import type { ClientOptions } from '../clients/state/options.js';
+import type { ClientModes } from '../clients/state/options.js';
 import type { Transaction } from '../clients/state/transaction.js';
 import { mayHaveKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
@@ -45,7 +45,7 @@ export interface Destination {
   readonly route: Route;
 }
 
-export interface RoutingOptions extends Pick<ClientOptions, 'isAsking' | 'readonlyMode'> {
+export interface RoutingOptions extends Pick<ClientModes, 'isAsking' | 'readonlyMode'> {
   /** Whether the request only joins a transaction. Which keys there are matters when EXEC runs it. */
   readonly isQueued?: boolean;
 }

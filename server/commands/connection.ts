@@ -12,7 +12,7 @@ import {
 import { integer, text } from '../../protocol/spec.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import type { Client } from '../clients/state/client.js';
-import { ClientOptions } from '../clients/state/options.js';
+import { ClientModes } from '../clients/state/options.js';
 import type { Server, ServerCall } from '../server.js';
 import { hello } from './hello.js';
 
@@ -157,7 +157,7 @@ function resetClient(server: Server, client: Client): void {
   if (database !== undefined) client.db = database;
   client.resp = 2;
   client.identity.name = '';
-  client.options = new ClientOptions();
+  client.options = new ClientModes();
 }
 
 export const CONNECTION_COMMANDS = [ping, echo, select, auth, hello, quit, reset];

@@ -7,7 +7,7 @@ import {
   MODULE_NOT_LOADED,
 } from '../../protocol/refusals/server.js';
 import { block, text } from '../../protocol/spec.js';
-import type { Answer } from '../clients/state/blocked-request.js';
+import type { DeferredReply } from '../clients/state/blocked-request.js';
 import { LUA_MODULE } from '../info/parts.js';
 import { builtInAt, type GivenSettings, reasonOf, unusedSetting } from '../modules/modules.js';
 import type { AnyModule } from '../modules/names.js';
@@ -84,11 +84,11 @@ function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = 
   const { context, modules } = call.server;
   const path = call.text(2);
   const args = Array.from({ length: call.argc - argsAt }, (_, i) => call.text(argsAt + i));
-  const failed = (error: unknown): Answer => {
+  const failed = (error: unknown): DeferredReply => {
     context.log.warning(`Module ${path} failed to load: ${reasonOf(error)}`);
     return (reply) => reply.error(MODULE_NOT_LOADED);
   };
-  const install = (module: AnyModule): Answer => {
+  const install = (module: AnyModule): DeferredReply => {
     const unused = unusedSetting(settings, [module]);
     if (unused !== undefined) return failed(`it has no parameter ${unused}`);
     try {
@@ -102,7 +102,7 @@ function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = 
   if (builtIn !== undefined) return install(builtIn)(call.reply);
   if (!call.mayBlock) throw MODULE_FILE_IN_TRANSACTION;
   const finish = call.server.blockedClients.blockUntilAnswered(call);
-  const conclude = (outcome: () => Answer) => {
+  const conclude = (outcome: () => DeferredReply) => {
     if (!call.server.clients.isClosed) context.background.run(() => finish(outcome()));
   };
   modules.import(path).then(

@@ -29,7 +29,7 @@ import {
 export type ChangeListener = () => string | undefined;
 
 /** The state of the server, and the rights of the client, at a CONFIG SET. */
-export interface SetOptions {
+export interface ConfigSetOptions {
   /** Whether a data set is being loaded: some parameters must not change then. */
   readonly loading?: boolean;
   /** Whether `enable-protected-configs` lets this client change protected parameters. */
@@ -186,7 +186,7 @@ export class Config {
    */
   set(
     pairs: readonly (readonly [name: string, value: string])[],
-    options: SetOptions = {},
+    options: ConfigSetOptions = {},
   ): Refusal | undefined {
     const changes: Change[] = [];
     for (const [given, value] of pairs) {
@@ -356,7 +356,7 @@ function reasonToRefuse(
   parameter: Parameter<unknown>,
   { givenName }: Change,
   earlier: readonly Change[],
-  options: SetOptions,
+  options: ConfigSetOptions,
 ): string | undefined {
   if (parameter.immutable) return "can't set immutable config";
   if (parameter.protected && !options.protectedAllowed) return "can't set protected config";

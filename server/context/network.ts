@@ -29,7 +29,7 @@ interface WithBind {
   ): { close(): void } | number;
 }
 
-export interface Address {
+export interface Endpoint {
   /** For listening: an IP address. */
   readonly host: string;
   /** For listening: 0 for any free port. */
@@ -45,7 +45,7 @@ export interface Network {
    * @param accept - Called with each connection. It is paused.
    * @throws {Error} With the `code` of the system's error.
    */
-  listen(address: Address, backlog: number, accept: (accepted: net.Socket) => void): net.Server;
+  listen(address: Endpoint, backlog: number, accept: (accepted: net.Socket) => void): net.Server;
   /** Puts TLS on an accepted connection. */
   secure(accepted: net.Socket, handshake: Handshake): void;
   /**
@@ -53,7 +53,7 @@ export interface Network {
    *
    * @param opened - Called when the connection can be used: with TLS after its handshake.
    */
-  connect(address: Address, isSecure: boolean, opened: () => void): net.Socket;
+  connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket;
 }
 
 /** The network of the operating system. */
@@ -68,7 +68,7 @@ export class SystemNetwork implements Network {
   }
 
   listen(
-    { host, port }: Address,
+    { host, port }: Endpoint,
     backlog: number,
     accept: (accepted: net.Socket) => void,
   ): net.Server {
@@ -95,7 +95,7 @@ export class SystemNetwork implements Network {
     this.tls.accept(accepted, handshake);
   }
 
-  connect({ host, port }: Address, isSecure: boolean, opened: () => void): net.Socket {
+  connect({ host, port }: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     const options = { host, port, ...sourceFor(host, this.settings.bindSourceAddr) };
     const socket = isSecure
       ? loadTls().connect({ ...options, ...nameOf(host), ...this.tls.connectOptions })

@@ -26,9 +26,9 @@ import type { ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
 import {
-  type Answer,
   BlockedQueue,
   type BlockedRequest,
+  type DeferredReply,
   NO_TYPE,
 } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
@@ -46,7 +46,7 @@ export interface AcknowledgementWait {
   readonly timeoutMs: number;
   readonly isAcknowledged: () => boolean;
   /** The reply, whether there are enough acknowledgements or the timeout is over. */
-  readonly reply: Answer;
+  readonly reply: DeferredReply;
 }
 
 export interface BlockedClientsParts {
@@ -71,7 +71,7 @@ export class BlockedClients implements DatabaseListener {
   private ready: BlockedQueue[] = [];
   private isServing = false;
   /** Requests that are over, with the replies that they get at the end of the unit. */
-  private readonly answers: [BlockedRequest, Answer][] = [];
+  private readonly answers: [BlockedRequest, DeferredReply][] = [];
   /** Requests with `unblockOnNoKey`. */
   private unblockOnNoKey = 0;
   private readonly unacknowledged = new Set<BlockedRequest>();
@@ -136,7 +136,7 @@ export class BlockedClients implements DatabaseListener {
    * Blocks the client of `call` for a module. Returns the function that gives it a reply and lets it go on; that does
    * nothing once the client has gone, or was unblocked.
    */
-  blockUntilAnswered(call: ClientCall): (answer: Answer) => void {
+  blockUntilAnswered(call: ClientCall): (answer: DeferredReply) => void {
     const request = this.context.requestCopies.copy(call.request);
     const blocked = this.begin(call, {
       awaits: 'answer',
@@ -388,14 +388,14 @@ export class BlockedClients implements DatabaseListener {
   }
 
   /** Unblocks a client with a reply, which is sent at the end of the unit. Its request is not run again. */
-  private end(blocked: BlockedRequest, answer: Answer): void {
+  private end(blocked: BlockedRequest, answer: DeferredReply): void {
     this.release(blocked);
     if (this.context.effects.isIdle) return this.answer(blocked, answer);
     this.answers.push([blocked, answer]);
     this.context.effects.notifyAtUnitEnd();
   }
 
-  private answer(blocked: BlockedRequest, answer: Answer): void {
+  private answer(blocked: BlockedRequest, answer: DeferredReply): void {
     const { client } = blocked;
     if (client.closed) return;
     this.replies.withCurrentClient(client, () => this.executor.finish(blocked, answer));

@@ -15,9 +15,9 @@ import type { Request } from '../../protocol/request.js';
 import type { Tracking } from '../client-tracking/tracking.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
-import type { Answer, BlockedRequest } from '../clients/state/blocked-request.js';
+import type { BlockedRequest, DeferredReply } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
 import type { CommandQueue } from '../clients/state/command-queue.js';
 import { ReplyMode } from '../clients/state/options.js';
@@ -70,7 +70,7 @@ export interface ExecutorParts {
   readonly replication: Pick<Replication, 'refuseReply'>;
   readonly access: Pick<Access, 'isLimited' | 'allowsAtOnce' | 'refuseQueued'>;
   readonly maxmemory: Pick<Maxmemory, 'hasRoomFor'>;
-  readonly pause: Pick<Pause, 'scope' | 'held' | 'holds'>;
+  readonly pause: Pick<ClientPause, 'scope' | 'held' | 'holds'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies' | 'choose'>;
   readonly watchedKeys: Pick<WatchedKeys, 'endTransaction'>;
   readonly monitors: Pick<Monitors, 'count' | 'feed'>;
@@ -248,7 +248,7 @@ export class Executor implements CommandRunner {
   }
 
   /** Ends a blocked request with a reply, without running it again. */
-  finish(blocked: BlockedRequest, answer: Answer): void {
+  finish(blocked: BlockedRequest, answer: DeferredReply): void {
     const { rerunCall } = this;
     const { client, entry, request } = blocked;
     const reply = this.parts.replies.outputOf(client);

@@ -11,7 +11,7 @@ import type { Request } from '../../protocol/request.js';
 import type { Tracking } from '../client-tracking/tracking.js';
 import type { Clients } from '../clients/clients.js';
 import { isLocal } from '../clients/is-local.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { Redirects } from '../cluster/redirects.js';
@@ -39,7 +39,7 @@ export interface GateParts {
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'refuse' | 'beginTurn'> | null;
-  readonly pause: Pick<Pause, 'scope'>;
+  readonly pause: Pick<ClientPause, 'scope'>;
   readonly maxmemory: Pick<Maxmemory, 'refuse'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies'>;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;

@@ -4,10 +4,10 @@ import type { Socket } from 'node:net';
 import type { WebSocketServer } from 'ws';
 import { MAX_MESSAGE_BYTES } from '../network/web-socket-transport.js';
 import type { Server } from '../server.js';
-import { type Answer, plain } from './answer.js';
 import { loadPackages } from './files.js';
 import { isKnownHost, isLocalUrl, knownOrigin, listedOrigins, readHost } from './origins.js';
 import { Page } from './page.js';
+import { type HttpResponse, plain } from './response.js';
 
 export const UNKNOWN_HOST = plain(
   403,
@@ -42,7 +42,7 @@ export class ConsoleRoutes {
     return host !== null && isKnownHost(host, this.origins) ? host : null;
   }
 
-  answer(request: IncomingMessage): Answer {
+  answer(request: IncomingMessage): HttpResponse {
     const host = this.hostOf(request);
     if (host === null) return UNKNOWN_HOST;
     this.page ??= new Page();
@@ -59,7 +59,11 @@ export class ConsoleRoutes {
   }
 
   /** Makes the connection a client, or returns the refusal. */
-  upgrade({ clients, listener }: Server, request: IncomingMessage, head: Buffer): Answer | null {
+  upgrade(
+    { clients, listener }: Server,
+    request: IncomingMessage,
+    head: Buffer,
+  ): HttpResponse | null {
     const isTab = request.url === '/tab' && this.tabOpened !== undefined;
     if (!isTab && request.url !== '/resp') return plain(404, 'The WebSocket is at /resp');
     if (!isTab && clients.isClosed) return plain(503, 'The server is closed');

@@ -9,8 +9,8 @@ import net from 'node:net';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { Acceptor } from '../tls/acceptor.js';
 import type { AcceptingTls } from '../tls/tls.js';
-import type { Answer } from './answer.js';
 import { loadHttp } from './files.js';
+import type { HttpResponse } from './response.js';
 
 const MAX_HEADER_BYTES = 16 * 1024;
 /** From the accept to the end of the headers. */
@@ -24,9 +24,9 @@ const MAX_CONNECTIONS = 128;
 export interface HttpHandler {
   /** Null for HTTP without TLS. */
   tls(): AcceptingTls | null;
-  answer(request: IncomingMessage): Promise<Answer>;
+  answer(request: IncomingMessage): Promise<HttpResponse>;
   /** Takes over the socket of a request for a WebSocket, or returns the refusal. */
-  upgrade(request: IncomingMessage, head: Buffer): Answer | null;
+  upgrade(request: IncomingMessage, head: Buffer): HttpResponse | null;
 }
 
 export class HttpListener {
@@ -134,7 +134,7 @@ export class HttpListener {
   }
 }
 
-function headersOf({ body, headers }: Answer): Record<string, string> {
+function headersOf({ body, headers }: HttpResponse): Record<string, string> {
   return {
     'Content-Type': 'text/plain; charset=utf-8',
     'Content-Length': `${Buffer.byteLength(body)}`,

@@ -4,12 +4,12 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Server } from '../server.js';
 import type { AcceptingTls } from '../tls/tls.js';
-import { type Answer, plain } from './answer.js';
 import { type ConsoleOptions, ConsoleRoutes } from './console-routes.js';
 import { type HttpHandler, HttpListener } from './http-listener.js';
 import { METRICS_TYPE, Scraper } from './metrics/scrape.js';
+import { refuseScraper } from './metrics-auth.js';
 import { whyNotReady } from './readiness.js';
-import { refuseScraper } from './scrapers.js';
+import { type HttpResponse, plain } from './response.js';
 
 export interface HttpPortOptions {
   /** A restart of an in-process server replaces it. */
@@ -42,7 +42,7 @@ export class HttpPort implements HttpHandler {
     return config.values.tlsPort === 0 || this.options.test ? null : network.tls.accepting;
   }
 
-  async answer(request: IncomingMessage): Promise<Answer> {
+  async answer(request: IncomingMessage): Promise<HttpResponse> {
     const server = this.options.server();
     try {
       return await this.route(server, request);
@@ -52,7 +52,7 @@ export class HttpPort implements HttpHandler {
     }
   }
 
-  private route(server: Server, request: IncomingMessage): Answer | Promise<Answer> {
+  private route(server: Server, request: IncomingMessage): HttpResponse | Promise<HttpResponse> {
     const { headers, method } = request;
     if (server.clients.isClosed) return plain(503, 'The server is closed');
     if (method !== 'GET' && method !== 'HEAD') {
@@ -79,7 +79,7 @@ export class HttpPort implements HttpHandler {
     }
   }
 
-  private async metrics(server: Server, request: IncomingMessage): Promise<Answer> {
+  private async metrics(server: Server, request: IncomingMessage): Promise<HttpResponse> {
     const isKnownHost = request.headers.host === undefined || this.console.hostOf(request) !== null;
     const refusal =
       refuseWithoutCertificate(server, request) ?? refuseScraper(server, request, isKnownHost);
@@ -88,7 +88,7 @@ export class HttpPort implements HttpHandler {
     return { status: 200, body, headers: { 'Content-Type': METRICS_TYPE } };
   }
 
-  upgrade(request: IncomingMessage, head: Buffer): Answer | null {
+  upgrade(request: IncomingMessage, head: Buffer): HttpResponse | null {
     const server = this.options.server();
     const refusal =
       refuseWithoutCertificate(server, request) ?? this.console.upgrade(server, request, head);
@@ -108,7 +108,10 @@ export class HttpPort implements HttpHandler {
 const pathOf = ({ url = '' }: IncomingMessage) => url.split('?', 1)[0];
 
 /** An invalid certificate has been refused in the handshake. */
-function refuseWithoutCertificate({ context }: Server, { socket }: IncomingMessage): Answer | null {
+function refuseWithoutCertificate(
+  { context }: Server,
+  { socket }: IncomingMessage,
+): HttpResponse | null {
   if (!('encrypted' in socket) || context.config.values.tlsAuthClients !== 'yes') return null;
   const hasCertificate = 'raw' in ((socket as TLSSocket).getPeerCertificate() ?? {});
   return hasCertificate ? null : NO_CERTIFICATE;

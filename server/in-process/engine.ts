@@ -18,7 +18,7 @@ import type { AnyModule, BuiltInModuleName } from '../modules/names.js';
 import { Server } from '../server.js';
 import { Tls } from '../tls/tls.js';
 import type { LocalNetwork } from './network/local-network.js';
-import type { Member } from './network/member.js';
+import type { NetworkMember } from './network/member.js';
 import { ServerNetwork } from './network/server-network.js';
 
 export type GivenConfig = Readonly<Record<string, string | number | boolean>>;
@@ -39,7 +39,7 @@ export interface EngineOptions {
 
 /** What the `ValkeyServer` gives each of its engines. */
 interface EngineParts {
-  readonly member: Member;
+  readonly member: NetworkMember;
   readonly log: Warnings;
   readonly seed: number | undefined;
   /** Called for SHUTDOWN. */

@@ -14,7 +14,7 @@ import type { Server } from '../server.js';
 import type { CommandHistory, SentCommand } from './command-history.js';
 import { type ClaimAddress, type FaultAction, Faults } from './faults.js';
 import { LocalConnection } from './local-connection.js';
-import { RequestReader, type SentRequest, textOf } from './match.js';
+import { RequestInspector, type SentRequest, textOf } from './match.js';
 import type { LocalNetwork } from './network/local-network.js';
 import { Recorder } from './report/recorder.js';
 
@@ -46,13 +46,13 @@ export class Interception implements Interceptor {
 
   private readonly network: LocalNetwork;
   private server: Server;
-  private reader: RequestReader;
+  private reader: RequestInspector;
 
   constructor(server: Server, network: LocalNetwork, claimAddress: ClaimAddress) {
     this.network = network;
     this.server = server;
     this.faults = new Faults(server, claimAddress);
-    this.reader = new RequestReader(server);
+    this.reader = new RequestInspector(server);
     this.install();
   }
 
@@ -61,7 +61,7 @@ export class Interception implements Interceptor {
     this.server = server;
     this.faults.attach(server);
     this.recorder?.attach(server);
-    this.reader = new RequestReader(server);
+    this.reader = new RequestInspector(server);
     this.install();
   }
 

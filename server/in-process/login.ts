@@ -4,7 +4,7 @@ import { DEFAULT_USER, type User } from '../acl/user.js';
 import type { Server } from '../server.js';
 
 /** As byte strings. An empty user is the default user; with an empty password, no AUTH is sent. */
-export interface Login {
+export interface AuthArguments {
   readonly user: string;
   readonly password: string;
 }
@@ -22,7 +22,10 @@ const ANY_PASSWORD = 'nopass';
  * The first known login that the server accepts, and whose user may run `commands`; undefined if there is none. The
  * server holds only hashes, so passwords come from `requirepass`, `primaryauth` and the option `users`.
  */
-export function findLogin(server: ServerWithUsers, commands: readonly string[]): Login | undefined {
+export function findLogin(
+  server: ServerWithUsers,
+  commands: readonly string[],
+): AuthArguments | undefined {
   const { acl, commands: table } = server.engine;
   const mayRun = ({ selectors }: User, name: string) => {
     const entry = table.named(name);
@@ -34,7 +37,7 @@ export function findLogin(server: ServerWithUsers, commands: readonly string[]):
   });
 }
 
-function knownLogins({ engine, setup }: ServerWithUsers): Login[] {
+function knownLogins({ engine, setup }: ServerWithUsers): AuthArguments[] {
   const { primaryauth, primaryuser, requirepass } = engine.context.config.values;
   const given = Object.entries(setup.users ?? {}).flatMap(([user, rules]) =>
     rules

@@ -76,7 +76,7 @@ function clientMatches(wanted: CommandMatch['client'], sent: SentRequest): boole
 }
 
 /** Extracts the properties that can be matched from requests. @internal */
-export class RequestReader {
+export class RequestInspector {
   private readonly call: ServerCall;
 
   constructor(server: Server) {

@@ -1,5 +1,5 @@
 /** Replicas in a test's process. They are in sync from the start, and tell when they are again. */
-import type { Address } from '../context/network.js';
+import type { Endpoint } from '../context/network.js';
 import type { Server } from '../server.js';
 import { type GivenConfig, givenValue, type Warnings } from './engine.js';
 import { findLogin, type ServerWithUsers } from './login.js';
@@ -44,7 +44,7 @@ export function followFromStart(replica: ReplicatingServer, primary: Replicating
 }
 
 /** Where `peer`, a replica or a Sentinel, reaches a server: with `tls-replication`, at its TLS port. */
-export function replicationAddress(server: ReplicatingServer, peer: Server): Address {
+export function replicationAddress(server: ReplicatingServer, peer: Server): Endpoint {
   const address = server.network.addressOf(server);
   if (!peer.context.config.values.tlsReplication) return address;
   const port = server.engine.listener.portFor(true);

@@ -33,7 +33,7 @@ import { load } from './load.js';
 import type { LocalClient } from './local-client.js';
 import { connectAs, LocalConnection } from './local-connection.js';
 import type { LocalNetwork } from './network/local-network.js';
-import type { Member } from './network/member.js';
+import type { NetworkMember } from './network/member.js';
 import type { PlainData } from './plain-values.js';
 import { type PortOptions, Ports } from './ports.js';
 import { followFromStart, inSync, resync } from './replica.js';
@@ -93,7 +93,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   readonly setup: ServerSetup<C>;
   /** @internal */
   readonly warnings = new Warnings();
-  private readonly member: Member;
+  private readonly member: NetworkMember;
   private readonly ports = new Ports(this);
   /** @internal */
   readonly web = new WebPorts(this);

@@ -47,7 +47,7 @@ const MAX_HOLD_MS = 1000;
 const TICKET_KEYS_BYTES = 48;
 
 /** What I/O threads need of the server. */
-export interface ServerParts {
+export interface IoThreadsParts {
   readonly context: ServerContext;
   readonly turns: Turns;
   readonly replies: Pick<Replies, 'flushAfter'>;
@@ -73,7 +73,7 @@ export class IoThreads implements AcceptingThreads {
   /** When a thread was last interrupted while it got a socket: on the scale of `Clock.elapsedMs`. */
   private interruptedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ context, turns, replies, listener }: ServerParts) {
+  constructor({ context, turns, replies, listener }: IoThreadsParts) {
     this.context = context;
     this.turns = turns;
     this.replies = replies;

@@ -19,7 +19,7 @@ import {
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import type { ClientCall } from '../clients/call.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
 import type { Executor } from '../execution/executor.js';
@@ -51,7 +51,7 @@ interface Outcome {
 }
 
 export interface MigrationsParts {
-  readonly pause: Pick<Pause, 'begin' | 'end'>;
+  readonly pause: Pick<ClientPause, 'begin' | 'end'>;
   readonly executor: Pick<Executor, 'suspended'>;
   /** Its `runFor` runs `work` in a turn of a client that has sent nothing new. */
   readonly turns: { runFor(client: Client, work: () => void): void };

@@ -8,7 +8,7 @@ import { isAnswer, writeAnswer } from '../../protocol/answer.js';
 import { isPromise, Misuse } from '../../protocol/misuse.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { RespVersion } from '../../protocol/reply-values.js';
-import type { Answer } from '../clients/state/blocked-request.js';
+import type { DeferredReply } from '../clients/state/blocked-request.js';
 import { type AnyCommand, ownRefusal } from './declaration.js';
 import type { Guard } from './guard.js';
 import { Host } from './host.js';
@@ -97,14 +97,14 @@ export class GuardedHost extends Host {
     loan: Loan,
     write: (reply: ReplyWriter) => unknown,
     delays: readonly Delay[] = [],
-  ): Answer {
+  ): DeferredReply {
     const draft = new ReplyWriter(this.keyspace.arena, FIRST_REPLY_BYTES);
     draft.resp = resp;
     const integer = (value: number | bigint) => {
       if (Number.isInteger(Number(value))) return draft.integer(value);
       throw new Misuse(`${name} gave reply.integer no whole number`);
     };
-    const checked = (value: unknown): Answer => {
+    const checked = (value: unknown): DeferredReply => {
       const [delay] = delays;
       if (delays.length + Math.sign(draft.pendingBytes) > 1) {
         throw new Misuse(`${name} wrote more than one reply`);
@@ -130,7 +130,11 @@ export class GuardedHost extends Host {
   }
 
   /** If the promise of a wait is rejected, the steps are woken with its error. */
-  private *guardedSteps(name: string, resp: RespVersion, steps: Steps<unknown>): Steps<Answer> {
+  private *guardedSteps(
+    name: string,
+    resp: RespVersion,
+    steps: Steps<unknown>,
+  ): Steps<DeferredReply> {
     const { guard } = this;
     const errors: unknown[] = [];
     let isOver = false;

@@ -12,8 +12,8 @@ import type {
   TimeLimit,
 } from '../../modules/module.js';
 import type { ClientCall } from '../clients/call.js';
-import type { Pause } from '../clients/pause.js';
-import type { Answer } from '../clients/state/blocked-request.js';
+import type { ClientPause } from '../clients/pause.js';
+import type { DeferredReply } from '../clients/state/blocked-request.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Acknowledgements } from '../execution/acknowledgements.js';
@@ -28,7 +28,7 @@ import { ModuleWriter } from './writer.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly acknowledgements: Acknowledgements;
 }
 
@@ -108,7 +108,7 @@ export class Host implements ModuleHost<unknown> {
   replyInSteps(call: Call, given: Steps<unknown>, limit?: TimeLimit): void {
     const { scheduler } = this;
     // The steps of built-in modules return functions.
-    const steps = given as Steps<Answer>;
+    const steps = given as Steps<DeferredReply>;
     if (!call.mayBlock) return scheduler.runAtOnce(steps, limit)(call.reply);
     const first = scheduler.slice(steps);
     if (first.done) return first.value(call.reply);
@@ -116,11 +116,16 @@ export class Host implements ModuleHost<unknown> {
   }
 
   /** Blocks the client of `call` until the steps have ended. @param wait - What they have yielded last. */
-  protected block(call: Call, steps: Steps<Answer>, wait: StepPause, limit?: TimeLimit): void {
+  protected block(
+    call: Call,
+    steps: Steps<DeferredReply>,
+    wait: StepPause,
+    limit?: TimeLimit,
+  ): void {
     const { client, entry } = call as ClientCall;
     const answer = this.parts.blockedClients.blockUntilAnswered(call as ClientCall);
     const { waiting } = client;
-    const waiter: Waiter<Answer> = {
+    const waiter: Waiter<DeferredReply> = {
       isWaiting: () => client.waiting === waiting,
       succeeded: (result) => {
         if (entry?.isWrite) this.parts.acknowledgements.noteWrite(client);

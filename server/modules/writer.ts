@@ -4,7 +4,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import type { BackgroundWriter, Steps } from '../../modules/work.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import { afterEitherTime } from './scheduler.js';
 
@@ -12,9 +12,9 @@ const PAUSE_CHECK_MS = 10;
 
 export class ModuleWriter implements BackgroundWriter {
   private readonly context: ServerContext;
-  private readonly pause: Pause;
+  private readonly pause: ClientPause;
 
-  constructor(context: ServerContext, pause: Pause) {
+  constructor(context: ServerContext, pause: ClientPause) {
     this.context = context;
     this.pause = pause;
   }

@@ -7,7 +7,7 @@ import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Request } from '../../protocol/request.js';
 import type { Clients } from '../clients/clients.js';
 import type { ClientEviction } from '../clients/eviction.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { CommandTable } from '../command-table/table.js';
@@ -23,7 +23,7 @@ export interface TurnsParts {
   readonly clients: Clients;
   readonly replies: Replies;
   readonly clientEviction: ClientEviction;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly gate: Gate;
   readonly executor: Executor;
   readonly primaryStream: Pick<PrimaryStream, 'beginTurn' | 'endTurn' | 'received'>;

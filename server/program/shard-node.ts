@@ -10,7 +10,7 @@ import type { ServerCluster } from '../cluster/cluster.js';
 import type { Server } from '../server.js';
 
 /** A replication ID and offset. */
-export interface Position {
+export interface ReportedOffset {
   readonly id: string;
   readonly offset: number;
 }
@@ -22,7 +22,7 @@ export interface ReplicaStatus {
   /** Whether its link to the primary has been up since it started. */
   readonly wasLinked: boolean;
   /** Null when its data is no complete copy of anything, as after a full sync that broke off. */
-  readonly position: Position | null;
+  readonly position: ReportedOffset | null;
 }
 
 export interface NodeStatus extends ReplicaStatus {

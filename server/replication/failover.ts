@@ -7,7 +7,7 @@
 
 import type { PrimaryAddress } from '../../replication/handshake.js';
 import type { Replica } from '../../replication/replicas.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { PrimaryLink } from './replica/primary-link.js';
 import type { Replication } from './replication.js';
@@ -25,7 +25,7 @@ export interface FailoverOptions {
 }
 
 export interface FailoverParts {
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly primaryLink: PrimaryLink;
   readonly replication: Replication;
 }

@@ -22,7 +22,7 @@ import { ReplicationBuffer } from '../../replication/replication-buffer.js';
 import { ReplicationIds, type ReplicationPosition } from '../../replication/replication-ids.js';
 import { StreamSink } from '../../replication/stream-sink.js';
 import type { Clients } from '../clients/clients.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ConfigValues } from '../config/parameters/table.js';
@@ -46,7 +46,7 @@ const LINE_FEED = Buffer.from('\n');
 export interface ReplicationParts {
   readonly clients: Clients;
   readonly replies: Replies;
-  readonly pause: Pick<Pause, 'scope'>;
+  readonly pause: Pick<ClientPause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
   /** These two are constructed after this part. */

@@ -3,7 +3,7 @@
  */
 import type { Timer } from '../../datatypes/clock.js';
 import type { Replica } from '../../replication/replicas.js';
-import type { Pause } from '../clients/pause.js';
+import type { ClientPause } from '../clients/pause.js';
 import type { ServerContext } from '../context/context.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
 import type { Replication } from './replication.js';
@@ -11,7 +11,7 @@ import type { Replication } from './replication.js';
 const CHECK_PERIOD_MS = 10;
 
 export interface ShutdownWaitParts {
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly replication: Replication;
 }
 

@@ -2,21 +2,21 @@
 import type net from 'node:net';
 import { Decoder, Push, type ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { encodeWords } from '../../protocol/request-writer.js';
-import type { Address } from '../../replication/sentinel/host.js';
-import type { Channel, Link } from '../../replication/sentinel/link.js';
+import type { InstanceAddress } from '../../replication/sentinel/host.js';
+import type { InstanceLink, LinkKind } from '../../replication/sentinel/link.js';
 import type { ServerContext } from '../context/context.js';
 
 export interface LinkListener {
   /** A reply or a message came. Texts in it are byte strings. */
-  received(link: Link, channel: Channel, value: ReplyValue): void;
+  received(link: InstanceLink, channel: LinkKind, value: ReplyValue): void;
   /** A connection could not be opened, or broke. */
-  closed(link: Link, channel: Channel): void;
+  closed(link: InstanceLink, channel: LinkKind): void;
 }
 
-export class Links {
+export class SentinelLinks {
   private readonly context: ServerContext;
   private readonly listener: LinkListener;
-  private readonly sockets: Record<Channel, Map<Link, net.Socket>> = {
+  private readonly sockets: Record<LinkKind, Map<InstanceLink, net.Socket>> = {
     commands: new Map(),
     pubsub: new Map(),
   };
@@ -26,7 +26,7 @@ export class Links {
     this.listener = listener;
   }
 
-  open(link: Link, channel: Channel, { ip, port }: Address): void {
+  open(link: InstanceLink, channel: LinkKind, { ip, port }: InstanceAddress): void {
     const { config, log, network } = this.context;
     try {
       const isSecure = config.values.tlsReplication;
@@ -40,7 +40,7 @@ export class Links {
     }
   }
 
-  private listen(link: Link, channel: Channel, socket: net.Socket): void {
+  private listen(link: InstanceLink, channel: LinkKind, socket: net.Socket): void {
     const decoder = new Decoder({ buffers: true });
     const isCurrent = () => this.sockets[channel].get(link) === socket;
     const next = () => {
@@ -71,7 +71,7 @@ export class Links {
     });
   }
 
-  close(link: Link, channel: Channel): void {
+  close(link: InstanceLink, channel: LinkKind): void {
     const socket = this.sockets[channel].get(link);
     this.sockets[channel].delete(link);
     socket?.destroy();
@@ -85,13 +85,13 @@ export class Links {
   }
 
   /** @param words - Byte strings. What is sent before the connection is open waits. */
-  send(link: Link, channel: Channel, words: readonly string[]): void {
+  send(link: InstanceLink, channel: LinkKind, words: readonly string[]): void {
     const bytes = encodeWords(words);
     this.sockets[channel].get(link)?.write(bytes);
   }
 
   /** The own IP address on the connection for commands; empty while there is none. */
-  ownIp(link: Link): string {
+  ownIp(link: InstanceLink): string {
     return this.sockets.commands.get(link)?.localAddress?.replace(/^::ffff:/, '') ?? '';
   }
 }

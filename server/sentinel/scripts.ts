@@ -18,7 +18,7 @@ const TRY_AGAIN = 1;
 /** The code of a program that cannot be started. */
 const NOT_STARTED = 2;
 
-export interface Script {
+export interface SentinelScript {
   /** The path and the arguments, as byte strings. */
   readonly words: readonly string[];
   tries: number;
@@ -32,8 +32,8 @@ export interface ScriptEvents {
   event(level: 'debug' | 'warning', type: string, message: string): void;
 }
 
-export class Scripts {
-  readonly queue: Script[] = [];
+export class SentinelScripts {
+  readonly queue: SentinelScript[] = [];
   private readonly context: ServerContext;
   private readonly periods: Periods;
   private readonly events: ScriptEvents;
@@ -44,7 +44,7 @@ export class Scripts {
     this.events = events;
   }
 
-  get running(): readonly Script[] {
+  get running(): readonly SentinelScript[] {
     return this.queue.filter(({ process }) => process !== null);
   }
 
@@ -67,14 +67,14 @@ export class Scripts {
     }
   }
 
-  private endIfLate({ atMs, process, words }: Script, nowMs: number): void {
+  private endIfLate({ atMs, process, words }: SentinelScript, nowMs: number): void {
     if (process === null || process.killed) return;
     if (nowMs - atMs <= this.periods['script-max-runtime']) return;
     this.events.event('warning', '-script-timeout', `${words[0]} ${process.pid}`);
     process.kill('SIGKILL');
   }
 
-  private start(script: Script, nowMs: number): void {
+  private start(script: SentinelScript, nowMs: number): void {
     const { background, config } = this.context;
     const [path = '', ...args] = script.words;
     const process = loadChildProcess().spawn(
@@ -95,7 +95,7 @@ export class Scripts {
     this.events.event('debug', '+script-child', String(process.pid));
   }
 
-  private ended(script: Script, code: number, signalName: NodeJS.Signals | null): void {
+  private ended(script: SentinelScript, code: number, signalName: NodeJS.Signals | null): void {
     const { tries, words } = script;
     const signal = signalName === null ? 0 : constants.signals[signalName];
     this.events.event('debug', '-script-child', `${script.process?.pid} ${code} ${signal}`);

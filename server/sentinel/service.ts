@@ -5,8 +5,8 @@ import type { Timer } from '../../datatypes/clock.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import { configurationLines, readDirective } from '../../replication/sentinel/configuration.js';
-import type { Address, EventLevel, SentinelHost } from '../../replication/sentinel/host.js';
-import type { Channel, Link } from '../../replication/sentinel/link.js';
+import type { EventLevel, InstanceAddress, SentinelHost } from '../../replication/sentinel/host.js';
+import type { InstanceLink, LinkKind } from '../../replication/sentinel/link.js';
 import { Sentinel } from '../../replication/sentinel/sentinel.js';
 import type { Acl } from '../acl/acl.js';
 import type { SentinelDirective } from '../config/file.js';
@@ -14,9 +14,9 @@ import { filePath } from '../config/file-path.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
-import { Links } from './links.js';
+import { SentinelLinks } from './links.js';
 import { Resolver } from './resolver.js';
-import { Scripts } from './scripts.js';
+import { SentinelScripts } from './scripts.js';
 
 /** Each tick has a random frequency from this up to twice as much. */
 const MIN_HZ = 10;
@@ -31,11 +31,11 @@ export interface SentinelParts {
 
 export class SentinelService implements SentinelHost {
   readonly resolver: Resolver;
-  readonly scripts: Scripts;
+  readonly scripts: SentinelScripts;
   private readonly context: ServerContext;
   private readonly parts: SentinelParts;
   private readonly logic: Sentinel;
-  private readonly links: Links;
+  private readonly links: SentinelLinks;
   private timer: Timer | null = null;
 
   constructor(context: ServerContext, parts: SentinelParts) {
@@ -43,11 +43,11 @@ export class SentinelService implements SentinelHost {
     this.parts = parts;
     this.logic = new Sentinel(this);
     this.resolver = new Resolver(context.clock);
-    this.links = new Links(context, {
+    this.links = new SentinelLinks(context, {
       received: (link, channel, value) => this.received(link, channel, value),
       closed: (link, channel) => this.sentinel.closed(link, channel),
     });
-    this.scripts = new Scripts(context, this.logic.state.periods, {
+    this.scripts = new SentinelScripts(context, this.logic.state.periods, {
       event: (level, type, message) => this.publish(level, type, message),
     });
   }
@@ -95,24 +95,24 @@ export class SentinelService implements SentinelHost {
     this.links.closeAll();
   }
 
-  private received(link: Link, channel: Channel, value: ReplyValue): void {
+  private received(link: InstanceLink, channel: LinkKind, value: ReplyValue): void {
     if (channel === 'commands') this.sentinel.receiveReply(link, value);
     else this.sentinel.receivePubsub(link, value);
   }
 
-  open(link: Link, channel: Channel, address: Address): void {
+  open(link: InstanceLink, channel: LinkKind, address: InstanceAddress): void {
     this.links.open(link, channel, address);
   }
 
-  close(link: Link, channel: Channel): void {
+  close(link: InstanceLink, channel: LinkKind): void {
     this.links.close(link, channel);
   }
 
-  send(link: Link, channel: Channel, words: readonly string[]): void {
+  send(link: InstanceLink, channel: LinkKind, words: readonly string[]): void {
     this.links.send(link, channel, words);
   }
 
-  ownIp(link: Link): string {
+  ownIp(link: InstanceLink): string {
     return this.links.ownIp(link);
   }
 

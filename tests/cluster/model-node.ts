@@ -2,7 +2,7 @@
 import { Cluster } from '../../cluster/cluster.js';
 import type { ClusterHost, Durability } from '../../cluster/host.js';
 import type { ClusterNode, Link } from '../../cluster/node.js';
-import { type Gossip, type Packet, PFAIL_OR_FAIL } from '../../cluster/packet.js';
+import { type GossipEntry, type Packet, PFAIL_OR_FAIL } from '../../cluster/packet.js';
 import { restoreState, type SavedState, savedState } from '../../cluster/saved-state.js';
 import type { ClusterSettings } from '../../cluster/state.js';
 import { type Bus, type BusProcess, Connection } from './model-bus.js';
@@ -129,7 +129,7 @@ export class ModelProcess implements BusProcess, ClusterHost {
   private newsIn(packet: Packet): Packet {
     if (!('gossip' in packet)) return packet;
     const { healthyIds } = this.cluster.state.healthIndex;
-    const isNews = ({ flags, id }: Gossip) =>
+    const isNews = ({ flags, id }: GossipEntry) =>
       (flags & PFAIL_OR_FAIL) !== 0 || !healthyIds.has(this.bus.bytesOf(id), 0);
     return { ...packet, gossip: packet.gossip.filter(isNews) };
   }

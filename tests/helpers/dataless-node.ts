@@ -3,7 +3,7 @@ import type { Test } from 'tap';
 import { ServerCluster } from '../../server/cluster/cluster.js';
 import type { ParameterName } from '../../server/config/parameters/table.js';
 import type { ContextParts } from '../../server/context/context.js';
-import type { Address } from '../../server/context/network.js';
+import type { Endpoint } from '../../server/context/network.js';
 import { startContext } from './context.js';
 
 export interface DatalessNode {
@@ -16,7 +16,7 @@ export interface DatalessNode {
 /** @param bus - Where it listens for other nodes. */
 export function startDatalessNode(
   t: Test,
-  bus: Address,
+  bus: Endpoint,
   settings: Partial<Record<ParameterName, string>>,
   parts: Partial<Pick<ContextParts, 'clock' | 'network' | 'seed'>>,
 ): DatalessNode {

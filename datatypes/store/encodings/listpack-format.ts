@@ -97,7 +97,7 @@ export const isText = (first: number) =>
   (first >= STRING6 && first < 0xc0) || (first >= 0xe0 && first <= LONG_STRING);
 
 /** The forms in which an element can be written. */
-export const Form = {
+export const ListpackForm = {
   int7: 0,
   int13: 1,
   int16: 2,
@@ -108,20 +108,20 @@ export const Form = {
   string12: 7,
   string32: 8,
 } as const;
-export type Form = (typeof Form)[keyof typeof Form];
+export type ListpackForm = (typeof ListpackForm)[keyof typeof ListpackForm];
 
 /** The form of a 32-bit integer, by the number of its bits without the sign. */
 const FORMS_BY_BITS = Uint8Array.from({ length: 32 }, (_, bits) => {
-  if (bits < 13) return Form.int13;
-  if (bits < 16) return Form.int16;
-  return bits < 24 ? Form.int24 : Form.int32;
+  if (bits < 13) return ListpackForm.int13;
+  if (bits < 16) return ListpackForm.int16;
+  return bits < 24 ? ListpackForm.int24 : ListpackForm.int32;
 });
 
-export function formOfInteger(value: number): Form {
+export function formOfInteger(value: number): ListpackForm {
   const word = value | 0;
-  if (word !== value) return Form.int64;
-  if (word >>> 7 === 0) return Form.int7;
-  return FORMS_BY_BITS[32 - Math.clz32(word ^ (word >> 31))] as Form;
+  if (word !== value) return ListpackForm.int64;
+  if (word >>> 7 === 0) return ListpackForm.int7;
+  return FORMS_BY_BITS[32 - Math.clz32(word ^ (word >> 31))] as ListpackForm;
 }
 
 /** The size of an integer by form, or of what comes before a string's bytes; without the back length. */

@@ -25,12 +25,12 @@ import {
   EMPTY_BYTES,
   END,
   FORM_BYTES,
-  Form,
   formOfInteger,
   HEADER_BYTES,
   INT16,
   INT64,
   isText,
+  ListpackForm,
   LONG_STRING,
   MAX_INTEGER,
   STRING6,
@@ -72,7 +72,7 @@ export class Listpack extends PackedContents {
   private readonly givenViews = new ByteViews();
   private readonly digits = fewBytes(MAX_INTEGER);
   /** The element to be written: see `chooseForm`. */
-  private form: Form = Form.int7;
+  private form: ListpackForm = ListpackForm.int7;
   private value = NaN;
   private big = 0n;
   /** For `load` only: a file is loaded from one buffer, for which the view is then found at once. */
@@ -231,8 +231,8 @@ export class Listpack extends PackedContents {
   find(p: number, bytes: Uint8Array, start: number, end: number, skip: number): number {
     if (p === 0) return 0;
     this.chooseForm(bytes, start, end);
-    if (this.form <= Form.int64) return this.findInteger(p, skip);
-    if (this.form === Form.string6) return this.findShort(p, bytes, start, end, skip);
+    if (this.form <= ListpackForm.int64) return this.findInteger(p, skip);
+    if (this.form === ListpackForm.string6) return this.findShort(p, bytes, start, end, skip);
     return this.findLong(p, bytes, start, end, skip);
   }
 
@@ -320,12 +320,12 @@ export class Listpack extends PackedContents {
       if (big !== null) {
         this.big = big;
         this.value = Number(big);
-        this.form = Form.int64;
+        this.form = ListpackForm.int64;
         return;
       }
     }
-    if (length < 64) this.form = Form.string6;
-    else this.form = length < 4096 ? Form.string12 : Form.string32;
+    if (length < 64) this.form = ListpackForm.string6;
+    else this.form = length < 4096 ? ListpackForm.string12 : ListpackForm.string32;
   }
 
   /** Makes a block with an empty listpack, and room for `room` bytes more: `trim` frees what was not used. */
@@ -425,7 +425,7 @@ export class Listpack extends PackedContents {
     end: number,
   ): number {
     const size = FORM_BYTES[this.form] + end - start;
-    const isText = this.form >= Form.string6;
+    const isText = this.form >= ListpackForm.string6;
     const whole = isText ? size : FORM_BYTES[this.form];
     this.makeRoom(p, removed, whole + backLengthBytes(whole));
     if (removed === 0) this.addCount(1);
@@ -437,26 +437,26 @@ export class Listpack extends PackedContents {
   private writeAt(at: number, bytes: Uint8Array, start: number, length: number): void {
     const { view, value } = this;
     switch (this.form) {
-      case Form.int7:
+      case ListpackForm.int7:
         view.setUint8(at, value);
         return;
-      case Form.int13:
+      case ListpackForm.int13:
         view.setUint16(at, 0xc000 | (value & 0x1fff));
         return;
-      case Form.int16:
-      case Form.int24:
-      case Form.int32:
-        view.setUint8(at, INT16 + this.form - Form.int16);
+      case ListpackForm.int16:
+      case ListpackForm.int24:
+      case ListpackForm.int32:
+        view.setUint8(at, INT16 + this.form - ListpackForm.int16);
         for (let i = 1; i < FORM_BYTES[this.form]; i++) view.setUint8(at + i, value >> (8 * i - 8));
         return;
-      case Form.int64:
+      case ListpackForm.int64:
         view.setUint8(at, INT64);
         view.setBigInt64(at + 1, Number.isSafeInteger(value) ? BigInt(value) : this.big, true);
         return;
-      case Form.string6:
+      case ListpackForm.string6:
         view.setUint8(at, STRING6 | length);
         break;
-      case Form.string12:
+      case ListpackForm.string12:
         view.setUint16(at, 0xe000 | length);
         break;
       default:

@@ -13,17 +13,17 @@ import {
   apply,
   assemble,
   bits128,
-  type Code,
   constant,
   get,
   int32,
   int64,
-  Local,
   leave,
   loop,
   PAGE_BYTES,
   set,
+  type WasmCode,
   type WasmFunction,
+  WasmType,
   when,
 } from '../assembler.js';
 
@@ -58,13 +58,16 @@ const PAGES = 7;
 
 const [ADD, SUBTRACT, AND, OR] = [int32.add, int32.subtract, int32.and, int32.or];
 /** Runs `body` if `condition` is not 0. */
-const provided = (condition: Code, ...body: readonly Code[]): Code => [
+const provided = (condition: WasmCode, ...body: readonly WasmCode[]): WasmCode => [
   ...condition,
   ...when(...body),
 ];
-const byte = (address: Code, offset = 0) => apply(int32.loadByte(offset), address);
-const increase = (local: number, by: Code): Code => [apply(ADD, get(local), by), set(local)];
-const storeByte = (address: Code, value: Code, offset = 0) =>
+const byte = (address: WasmCode, offset = 0) => apply(int32.loadByte(offset), address);
+const increase = (local: number, by: WasmCode): WasmCode => [
+  apply(ADD, get(local), by),
+  set(local),
+];
+const storeByte = (address: WasmCode, value: WasmCode, offset = 0) =>
   apply(int32.storeByte(offset), address, value);
 
 // The local variables of `find`: its parameters, which are addresses but for SHIFT, and the others.
@@ -74,7 +77,7 @@ const [THREE, THIRD, SLOT, ENTRY, DISTANCE, LENGTH, LONGEST, RUN, DIFFERENCE] = 
 ];
 
 /** Writes the input from local `from` to local `to` as runs of literals, and advances locals `from` and `out`. */
-const writeLiterals = (from: number, to: number, out: number, run: number): Code =>
+const writeLiterals = (from: number, to: number, out: number, run: number): WasmCode =>
   provided(
     apply(int32.isBelow, get(from), get(to)),
     loop(
@@ -96,7 +99,7 @@ const writeLiterals = (from: number, to: number, out: number, run: number): Code
 /**
  * Puts the position at `address` into the table, and the slot's old entry into ENTRY. THIRD is the third byte there.
  */
-const enter = (address: Code): Code => [
+const enter = (address: WasmCode): WasmCode => [
   [apply(OR, apply(int32.shiftLeft, get(THREE), constant(8)), get(THIRD)), set(THREE)],
   // (three >> 8) - three * 5, for words of four bytes.
   apply(
@@ -120,13 +123,13 @@ const enter = (address: Code): Code => [
 /**
  * Sets THREE to the two bytes at `address`, as `enter` needs it. After that `enter` keeps it right for the next one.
  */
-const beginAt = (address: Code): Code => [
+const beginAt = (address: WasmCode): WasmCode => [
   apply(OR, apply(int32.shiftLeft, byte(address), constant(8)), byte(address, 1)),
   set(THREE),
 ];
 
 /** The output size of `count` literals: one more byte for each run. */
-const sizeOfLiterals = (count: Code): Code =>
+const sizeOfLiterals = (count: WasmCode): WasmCode =>
   apply(
     ADD,
     count,
@@ -134,7 +137,7 @@ const sizeOfLiterals = (count: Code): Code =>
   );
 
 /** The distance from the position in ENTRY to AT. */
-const distance = (): Code =>
+const distance = (): WasmCode =>
   apply(
     SUBTRACT,
     apply(ADD, get(AT), get(SHIFT)),
@@ -145,7 +148,7 @@ const distance = (): Code =>
  * Sets LONGEST to the longest match allowed. Near the end of the input the last two bytes must stay literals, except
  * that Valkey takes matches of up to `EAGER_MATCH` bytes whole if so many bytes are left.
  */
-const longest = (): Code => [
+const longest = (): WasmCode => [
   [constant(MATCH_MAX), set(LONGEST)],
   provided(
     apply(int32.isBelow, apply(SUBTRACT, get(END), get(AT)), constant(MATCH_MAX + 2)),
@@ -165,7 +168,7 @@ const longest = (): Code => [
 ];
 
 /** Sets LENGTH to the number of bytes at AT that repeat those DISTANCE before. It is known to be three or more. */
-const measure = (): Code => [
+const measure = (): WasmCode => [
   [constant(MATCH_MIN), set(LENGTH)],
   loop(
     apply(
@@ -195,14 +198,14 @@ const measure = (): Code => [
 ];
 
 /** The first byte of a reference: three bits for the length, `high`, and the upper bits of the distance. */
-const firstByte = (high: Code): Code =>
+const firstByte = (high: WasmCode): WasmCode =>
   apply(
     OR,
     apply(int32.shiftLeft, high, constant(5)),
     apply(int32.shiftRight, apply(SUBTRACT, get(DISTANCE), constant(1)), constant(8)),
   );
 
-const writeReference = (): Code => [
+const writeReference = (): WasmCode => [
   provided(
     apply(int32.isAbove, get(LENGTH), constant(SHORT_MATCH)),
     storeByte(get(OUT), firstByte(constant(7))),
@@ -219,14 +222,14 @@ const writeReference = (): Code => [
 ];
 
 /** Stores the further results of `find`, and returns from it. */
-const finish = (): Code => [
+const finish = (): WasmCode => [
   apply(int32.store(STATE), constant(0), get(AT)),
   apply(int32.store(STATE + 4), constant(0), get(PASSED)),
   [get(OUT), leave],
 ];
 
 /** Writes the literals before the match at AT, then a reference for the match, and advances AT behind it. */
-const takeMatch = (): Code => [
+const takeMatch = (): WasmCode => [
   provided(
     apply(
       int32.isAbove,
@@ -259,7 +262,7 @@ const takeMatch = (): Code => [
 const find: WasmFunction = {
   name: 'find',
   parameters: 8,
-  locals: [...new Array(8).fill(Local.int32), Local.int64],
+  locals: [...new Array(8).fill(WasmType.int32), WasmType.int64],
   returns: true,
   body: () => [
     beginAt(get(AT)),
@@ -291,7 +294,7 @@ const find: WasmFunction = {
 const literals: WasmFunction = {
   name: 'literals',
   parameters: 3,
-  locals: [Local.int32],
+  locals: [WasmType.int32],
   returns: true,
   body: () => [writeLiterals(0, 1, 2, 3), get(2)],
 };

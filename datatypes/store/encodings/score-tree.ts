@@ -22,7 +22,7 @@ import { ScoredElements } from './scored-elements.js';
 /** A tree of 2^32 elements is less deep. */
 const MAX_DEPTH = 24;
 
-export type ElementVisitor = (element: Ref, score: number) => void;
+export type ScoredElementVisitor = (element: Ref, score: number) => void;
 
 /** Whether an element comes before a searched position: true for all elements up to there, false for the others. */
 export type IsBefore = (element: Ref, score: number) => boolean;
@@ -243,7 +243,7 @@ export class ScoreTree extends ScoreTreeNodes {
    * Visits `count` elements in order from `rank` on, or as many as there are. If `backwards`, the order is reversed,
    * and rank 0 is the last element. The visitor must not change the tree.
    */
-  walk(rank: number, count: number, backwards: boolean, visit: ElementVisitor): void {
+  walk(rank: number, count: number, backwards: boolean, visit: ScoredElementVisitor): void {
     if (rank >= this.size || count <= 0) return;
     const first = backwards ? this.size - 1 - rank : rank;
     this.walkNode(this.root, this.height, first, count, backwards ? -1 : 1, visit);
@@ -261,7 +261,7 @@ export class ScoreTree extends ScoreTreeNodes {
     rank: number,
     count: number,
     step: number,
-    visit: ElementVisitor,
+    visit: ScoredElementVisitor,
   ): number {
     if (level === 0) return this.walkLeaf(node, rank, count, step, visit);
     const slots = this.slotCount(node);
@@ -279,7 +279,7 @@ export class ScoreTree extends ScoreTreeNodes {
     first: number,
     count: number,
     step: number,
-    visit: ElementVisitor,
+    visit: ScoredElementVisitor,
   ): number {
     const visited = Math.min(count, step > 0 ? this.slotCount(leaf) - first : first + 1);
     const stop = first + visited * step;

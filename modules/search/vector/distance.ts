@@ -7,18 +7,18 @@
 import {
   apply,
   bits128,
-  type Code,
   constant,
   float32,
   float32x4,
   get,
   int32,
-  Local,
   loop,
   set,
   step,
   tee,
+  type WasmCode,
   type WasmFunction,
+  WasmType,
   when,
 } from '../../../datatypes/store/assembler.js';
 
@@ -44,13 +44,13 @@ export function wasmKernel(metric: Metric): WasmFunction {
   ] as const;
   const sums = [9, 10, 11, 12] as const;
   const [a, b, c, d] = sums;
-  const term = (offset: number): Code => {
+  const term = (offset: number): WasmCode => {
     const pair = [get(from), bits128.load(offset), get(to), bits128.load(offset)];
     if (metric !== 'L2') return apply(float32x4.multiply, pair);
     return apply(float32x4.multiply, pair, float32x4.subtract, tee(difference), get(difference));
   };
-  const lane = (index: number): Code => [get(a), float32x4.lane(index)];
-  const body = (): Code => [
+  const lane = (index: number): WasmCode => [get(a), float32x4.lane(index)];
+  const body = (): WasmCode => [
     [apply(int32.multiply, get(count), constant(4)), set(listEnd)],
     [apply(int32.add, get(origin), get(bytes)), set(originEnd)],
     // WebAssembly cannot prefetch. Reading three words of each vector first lets the processor wait for all at once.
@@ -80,7 +80,7 @@ export function wasmKernel(metric: Metric): WasmFunction {
       step(item, 4, listEnd),
     ),
   ];
-  const locals = [...new Array(5).fill(Local.int32), ...new Array(5).fill(Local.vector)];
+  const locals = [...new Array(5).fill(WasmType.int32), ...new Array(5).fill(WasmType.vector)];
   return { name: 'kernel', parameters: 3, locals, returns: false, body };
 }
 

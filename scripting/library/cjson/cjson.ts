@@ -13,7 +13,7 @@ import type { Thread } from '../../machine/thread.js';
 import { type LuaValue, type NativeBody, Userdata } from '../../machine/values.js';
 import { JsonDecoder } from './decode.js';
 import { JsonEncoder } from './encode.js';
-import { InvalidNumbers, JsonSettings } from './settings.js';
+import { CjsonSettings, InvalidNumbers } from './settings.js';
 
 const MAXIMUM = 2 ** 31 - 1;
 
@@ -44,7 +44,7 @@ const SWITCH = ['off', 'on'];
 const INVALID_NUMBERS = ['off', 'on', 'null'];
 
 /** Makes the functions that change settings. Each returns the current values. */
-function settingFunctions(settings: JsonSettings): Record<string, NativeBody> {
+function settingFunctions(settings: CjsonSettings): Record<string, NativeBody> {
   return {
     encode_sparse_array: (thread) => {
       atMost(thread, 3);
@@ -98,7 +98,7 @@ function exactlyOne(thread: Thread): void {
 /** Makes a module with settings of its own. @param nothing - The value of `cjson.null`. */
 function createModule(nothing: LuaValue): Table {
   const module = new Table();
-  const settings = new JsonSettings();
+  const settings = new CjsonSettings();
   register(module, {
     encode: (thread) => {
       exactlyOne(thread);

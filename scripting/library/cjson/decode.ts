@@ -13,7 +13,7 @@ import { Bytes } from '../../machine/sizes.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import type { LuaValue } from '../../machine/values.js';
-import type { JsonSettings } from './settings.js';
+import type { CjsonSettings } from './settings.js';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -65,7 +65,7 @@ interface Filling {
 
 export class JsonDecoder {
   private readonly thread: Thread;
-  private readonly settings: JsonSettings;
+  private readonly settings: CjsonSettings;
   private readonly null: LuaValue;
   private readonly text: string;
   private at = 0;
@@ -75,7 +75,7 @@ export class JsonDecoder {
   private used = 1;
 
   /** @param nothing - The value for `null`. */
-  constructor(thread: Thread, text: string, settings: JsonSettings, nothing: LuaValue) {
+  constructor(thread: Thread, text: string, settings: CjsonSettings, nothing: LuaValue) {
     this.thread = thread;
     this.text = text;
     this.settings = settings;

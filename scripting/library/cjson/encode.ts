@@ -9,7 +9,7 @@ import { formatGeneral, formatNumber } from '../../machine/numbers.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import { type LuaValue, Userdata } from '../../machine/values.js';
-import { InvalidNumbers, type JsonSettings } from './settings.js';
+import { type CjsonSettings, InvalidNumbers } from './settings.js';
 
 /** The default number of digits, which is that of `tostring`. */
 const USUAL_PRECISION = 14;
@@ -54,11 +54,11 @@ interface Level {
 
 export class JsonEncoder {
   private readonly thread: Thread;
-  private readonly settings: JsonSettings;
+  private readonly settings: CjsonSettings;
   private readonly out: TextBuilder;
   private level: Level | null = null;
 
-  constructor(thread: Thread, settings: JsonSettings) {
+  constructor(thread: Thread, settings: CjsonSettings) {
     this.thread = thread;
     this.settings = settings;
     this.out = new TextBuilder(thread.machine);

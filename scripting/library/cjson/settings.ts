@@ -3,7 +3,7 @@
 /** How NaN and infinities are encoded: not at all (an error), as they are, or as null. */
 export const InvalidNumbers = { refused: 0, written: 1, null: 2 } as const;
 
-export class JsonSettings {
+export class CjsonSettings {
   /** Whether sparse arrays are encoded as objects rather than refused. */
   convertSparse = false;
   /** An array is sparse if it has more than this many slots per element; 0 for no check. */

@@ -29,7 +29,7 @@ export class PatternError {
   }
 }
 
-export class Matcher {
+export class PatternMatcher {
   text = '';
   pattern: Pattern;
   /** Start and end of the match, after `found`. */

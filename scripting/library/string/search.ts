@@ -9,14 +9,14 @@ import { checkString, fail, isNoneOrNil, optionalInteger } from '../../auxiliary
 import type { Thread } from '../../machine/thread.js';
 import { type NativeBody, NativeFunction } from '../../machine/values.js';
 import { PatternCache } from './pattern.js';
-import { Matcher, Outcome, PatternError } from './pattern-matcher.js';
+import { Outcome, PatternError, PatternMatcher } from './pattern-matcher.js';
 import { substitution } from './substitute.js';
 
 /** Matches texts with characters that are special in patterns. */
 const SPECIAL = /^[^\0]*?[$^*+?.([%-]/;
 
 /** Pushes all captures of a match; the whole match when the pattern has none. Returns their number. */
-export function pushCaptures(thread: Thread, matcher: Matcher): number {
+export function pushCaptures(thread: Thread, matcher: PatternMatcher): number {
   const count = Math.max(matcher.level, 1);
   for (let i = 0; i < count; i++) thread.push(matcher.capture(i));
   return count;
@@ -30,10 +30,10 @@ function startAt(thread: Thread, length: number): number {
 }
 
 /** Pushes the results of a function for a match. @returns The number of values. */
-type Answer = (thread: Thread, matcher: Matcher) => number;
+type Answer = (thread: Thread, matcher: PatternMatcher) => number;
 
 /** Searches with as many pauses as necessary, and returns the results for the match, or nil. */
-function search(thread: Thread, matcher: Matcher, answer: Answer): number {
+function search(thread: Thread, matcher: PatternMatcher, answer: Answer): number {
   try {
     const outcome = matcher.search(thread.machine);
     if (outcome === Outcome.found) return answer(thread, matcher);
@@ -68,7 +68,7 @@ function isTrueArgument(thread: Thread, i: number): boolean {
 export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub', NativeBody> {
   const patterns = new PatternCache();
   // `find` and `match` can share a matcher, as no other match begins before they return.
-  const shared = new Matcher('', patterns.get('', true));
+  const shared = new PatternMatcher('', patterns.get('', true));
   const find: NativeBody = (thread) => {
     const text = checkString(thread, 1);
     const wanted = checkString(thread, 2);
@@ -88,13 +88,15 @@ export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub',
   const gmatch: NativeBody = (thread) => {
     const text = checkString(thread, 1);
     const pattern = patterns.get(checkString(thread, 2), false);
-    return thread.answer(new NativeFunction('gmatch', eachMatch(new Matcher(text, pattern))));
+    return thread.answer(
+      new NativeFunction('gmatch', eachMatch(new PatternMatcher(text, pattern))),
+    );
   };
   return { find, match, gmatch, gsub: substitution(patterns) };
 }
 
 /** Makes the iterator that `gmatch` returns, which finds the next match at each call. */
-function eachMatch(matcher: Matcher): NativeBody {
+function eachMatch(matcher: PatternMatcher): NativeBody {
   const answer: Answer = (thread) => {
     const count = pushCaptures(thread, matcher);
     matcher.start = matcher.end > matcher.start ? matcher.end : matcher.end + 1;

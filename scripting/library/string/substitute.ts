@@ -16,14 +16,14 @@ import {
   NativeFunction,
 } from '../../machine/values.js';
 import type { PatternCache } from './pattern.js';
-import { Matcher, Outcome, PatternError } from './pattern-matcher.js';
+import { Outcome, PatternError, PatternMatcher } from './pattern-matcher.js';
 
 /** Longest chain of `__index`. */
 const MAX_CHAIN = 100;
 
 /** The state of a `gsub` in progress. */
 class Substitution {
-  private readonly matcher: Matcher;
+  private readonly matcher: PatternMatcher;
   private readonly replacement: LuaValue;
   /** The replacement, if it is a string without `%`. */
   private readonly constant: string | null;
@@ -40,7 +40,7 @@ class Substitution {
     return this.run(thread);
   };
 
-  constructor(thread: Thread, matcher: Matcher, replacement: LuaValue, most: number) {
+  constructor(thread: Thread, matcher: PatternMatcher, replacement: LuaValue, most: number) {
     this.out = new TextBuilder(thread.machine);
     this.matcher = matcher;
     this.replacement = replacement;
@@ -176,6 +176,8 @@ export function substitution(patterns: PatternCache): NativeBody {
       replacement instanceof NativeFunction;
     if (!fits) throw argumentError(thread, 3, 'string/function/table expected');
     const most = optionalInt(thread, 4, text.length + 1);
-    return new Substitution(thread, new Matcher(text, pattern), replacement, most).run(thread);
+    return new Substitution(thread, new PatternMatcher(text, pattern), replacement, most).run(
+      thread,
+    );
   };
 }

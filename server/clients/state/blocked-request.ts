@@ -12,7 +12,7 @@ import type { Client } from './client.js';
 export const NO_TYPE = -1;
 
 /** Writes a reply. */
-export type Answer = (reply: ReplyWriter) => void;
+export type DeferredReply = (reply: ReplyWriter) => void;
 
 export interface BlockedRequest extends Timeout {
   readonly client: Client;
@@ -34,7 +34,7 @@ export interface BlockedRequest extends Timeout {
   /** False once the client is unblocked: queues drop such requests when they come to them. */
   isLive: boolean;
   /** Writes the reply when the timeout is over. */
-  readonly timedOut: Answer;
+  readonly timedOut: DeferredReply;
   /** For WAIT and WAITAOF: whether there are enough acknowledgements; null for other requests. */
   readonly isAcknowledged: (() => boolean) | null;
 }

@@ -8,7 +8,7 @@ import type { BlockedRequest } from './blocked-request.js';
 import { ClientIdentity } from './identity.js';
 import { ClientInput } from './input.js';
 import { Login } from './login.js';
-import { ClientOptions } from './options.js';
+import { ClientModes } from './options.js';
 import { ClientOutput } from './output.js';
 import { ClientStats } from './stats.js';
 import type { Subscriptions } from './subscriptions.js';
@@ -43,7 +43,7 @@ export class Client {
   readonly login: Login;
   /** How large its requests may be: larger once it has authenticated. */
   readonly limits: ParserLimits;
-  options = new ClientOptions();
+  options = new ClientModes();
 
   db: Database;
   resp: RespVersion = 2;

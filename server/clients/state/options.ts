@@ -4,7 +4,7 @@
 export const ReplyMode = { on: 0, off: 1, skipNext: 2, skip: 3 } as const;
 export type ReplyMode = (typeof ReplyMode)[keyof typeof ReplyMode];
 
-export class ClientOptions {
+export class ClientModes {
   replyMode: ReplyMode = ReplyMode.on;
   /** CLIENT NO-EVICT. */
   noEvict = false;

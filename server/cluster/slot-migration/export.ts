@@ -17,7 +17,7 @@ import { systemErrorText } from '../../../persistence/strerror.js';
 import type { Request } from '../../../protocol/request.js';
 import { traceOf } from '../../../protocol/thrown.js';
 import type { Clients } from '../../clients/clients.js';
-import type { Pause } from '../../clients/pause.js';
+import type { ClientPause } from '../../clients/pause.js';
 import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import type { ServerContext } from '../../context/context.js';
@@ -40,7 +40,7 @@ export interface ExportParts {
   readonly clients: Pick<Clients, 'connect' | 'forget'>;
   readonly cluster: ServerCluster;
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly rdbSave: Pick<RdbSave, 'facts'>;
   /** See `Move`. */
   readonly login: readonly string[] | null;

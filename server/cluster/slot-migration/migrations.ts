@@ -10,7 +10,7 @@ import type { ImportedSlots } from '../../../persistence/rdb-encoder.js';
 import type { Snapshot } from '../../../persistence/snapshot.js';
 import type { Request } from '../../../protocol/request.js';
 import type { Clients } from '../../clients/clients.js';
-import type { Pause } from '../../clients/pause.js';
+import type { ClientPause } from '../../clients/pause.js';
 import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry, CommandTable } from '../../command-table/table.js';
 import type { ServerContext } from '../../context/context.js';
@@ -31,7 +31,7 @@ export interface SlotMigrationsParts {
   readonly clients: Clients;
   readonly commands: CommandTable;
   readonly expiryPolicy: ExpiryPolicy;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly rdbSave: RdbSave;
 }
 

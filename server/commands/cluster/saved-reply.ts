@@ -1,6 +1,6 @@
 /** Replies to commands that change the cluster: nobody may rely on a change that is not in `nodes.conf` yet. */
 import type { ReplyWriter } from '../../../protocol/reply.js';
-import type { Answer } from '../../clients/state/blocked-request.js';
+import type { DeferredReply } from '../../clients/state/blocked-request.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { ServerCall } from '../../server.js';
 
@@ -10,7 +10,7 @@ export const replyOk = (reply: ReplyWriter): void => reply.ok();
 export function replyWhenSaved(
   call: ServerCall,
   cluster: ServerCluster,
-  reply: Answer = replyOk,
+  reply: DeferredReply = replyOk,
 ): void {
   const { blockedClients } = call.server;
   let isSaved = false;

@@ -26,7 +26,7 @@ import {
   SLOTS_ARE_IMPORTED,
 } from '../../../protocol/refusals/slot-migration.js';
 import type { Replica } from '../../../replication/replicas.js';
-import type { Answer } from '../../clients/state/blocked-request.js';
+import type { DeferredReply } from '../../clients/state/blocked-request.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { Server, ServerCall } from '../../server.js';
 import type { NodeCommand } from './in-cluster.js';
@@ -132,7 +132,7 @@ function replicateSetslot(
   const inBackground = (work: () => void) => queueMicrotask(() => context.background.run(work));
   const count = replicasOf(server).length;
   const offset = replication.offset + 1;
-  let answer: Answer = (reply) => reply.error(NO_REPLICAS);
+  let answer: DeferredReply = (reply) => reply.error(NO_REPLICAS);
   let hasBegun = false;
   let isSaved = false;
   const begin = () => {
@@ -159,7 +159,7 @@ function replicateSetslot(
 }
 
 /** Applies a change, which may have become invalid during the wait. */
-function resultOf(change: () => void): Answer {
+function resultOf(change: () => void): DeferredReply {
   try {
     change();
     return replyOk;

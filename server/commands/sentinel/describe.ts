@@ -2,9 +2,9 @@
 import type { ReplyWriter } from '../../../protocol/reply.js';
 import {
   type AnyInstance,
+  MonitoredReplica,
   Peer,
   Primary,
-  Replica,
 } from '../../../replication/sentinel/instances.js';
 import type { SentinelState } from '../../../replication/sentinel/state.js';
 import { replyText } from './shared.js';
@@ -31,7 +31,7 @@ export function replyInstances(
   instances: Iterable<AnyInstance>,
 ): void {
   const shown = [...instances].filter(
-    (instance) => !(instance instanceof Replica) || instance.isAnnounced,
+    (instance) => !(instance instanceof MonitoredReplica) || instance.isAnnounced,
   );
   reply.array(shown.length);
   for (const instance of shown) replyInstance(reply, state, instance);
@@ -76,7 +76,7 @@ function flagsOf(instance: AnyInstance): readonly string[] {
     flags.force_failover = failover.isForced;
     flags.coordinated_failover = failover.isCoordinated;
   }
-  if (instance instanceof Replica) {
+  if (instance instanceof MonitoredReplica) {
     flags.promoted = instance.primary.failover.promoted === instance;
     flags[`reconf_${instance.reconfiguration}`] = instance.reconfiguration !== 'none';
   }
@@ -125,7 +125,7 @@ function ofPrimary({ configEpoch, peers, replicas, settings }: Primary): Fields 
   ];
 }
 
-function ofReplica(replica: Replica): Fields {
+function ofReplica(replica: MonitoredReplica): Fields {
   return [
     ['master-link-down-time', replica.linkDownMs],
     ['master-link-status', replica.isLinkUp ? 'ok' : 'err'],

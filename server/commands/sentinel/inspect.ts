@@ -7,9 +7,9 @@ import {
 } from '../../../protocol/refusals/sentinel.js';
 import type { ReplyWriter } from '../../../protocol/reply.js';
 import { block, oneOf, text, word } from '../../../protocol/spec.js';
-import type { Primary, Replica } from '../../../replication/sentinel/instances.js';
+import type { MonitoredReplica, Primary } from '../../../replication/sentinel/instances.js';
 import type { Periods } from '../../../replication/sentinel/state.js';
-import type { Script } from '../../sentinel/scripts.js';
+import type { SentinelScript } from '../../sentinel/scripts.js';
 import type { ServerCall } from '../../server.js';
 import { ADMIN, replyText, serviceOf } from './shared.js';
 
@@ -109,7 +109,7 @@ export const pendingScripts = command(
   },
 );
 
-function replyScript(reply: ReplyWriter, script: Script, nowMs: number): void {
+function replyScript(reply: ReplyWriter, script: SentinelScript, nowMs: number): void {
   const { atMs, process, tries, words } = script;
   reply.map(5);
   reply.text('argv');
@@ -153,7 +153,7 @@ export const infoCache = command(
   },
 );
 
-function replyInfo(call: ServerCall, { info, infoAtMs }: Primary | Replica): void {
+function replyInfo(call: ServerCall, { info, infoAtMs }: Primary | MonitoredReplica): void {
   const { nowMs } = serviceOf(call).sentinel.state;
   call.reply.array(2);
   call.reply.integer(infoAtMs === 0 ? 0 : nowMs - infoAtMs);

@@ -15,7 +15,7 @@ import {
   UNKNOWN_HOST,
 } from '../../../protocol/refusals/sentinel.js';
 import { integer, pattern, text, word } from '../../../protocol/spec.js';
-import type { FailoverRefusal } from '../../../replication/sentinel/sentinel.js';
+import type { SentinelFailoverRefusal } from '../../../replication/sentinel/sentinel.js';
 import type { ServerCall } from '../../server.js';
 import {
   ADMIN,
@@ -108,7 +108,7 @@ export const reset = command(
   },
 );
 
-const REFUSALS: Readonly<Record<FailoverRefusal, Refusal>> = {
+const REFUSALS: Readonly<Record<SentinelFailoverRefusal, Refusal>> = {
   unsupported: FAILOVER_UNSUPPORTED,
   running: FAILOVER_RUNNING,
   'no-good-replica': NO_GOOD_REPLICA,

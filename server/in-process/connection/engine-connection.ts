@@ -12,7 +12,7 @@ import { ReplyMode } from '../../clients/state/options.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import type { Server } from '../../server.js';
 
-export interface ReplyReader {
+export interface ReplyConsumer {
   /** Called when there are replies to read, or when the connection has ended. The engine is still at work then. */
   replied(): void;
   /** Called when the server closed the connection at once; unread replies are lost. */
@@ -39,7 +39,7 @@ export class EngineConnection extends ProcessTransport {
   override readonly isSecure: boolean;
 
   private readonly server: Server;
-  private readonly reader: ReplyReader;
+  private readonly reader: ReplyConsumer;
   /** Null when the connection was refused because of `maxclients`. */
   private readonly client: Client | null = null;
   private replies: Buffer[] = [];
@@ -55,7 +55,7 @@ export class EngineConnection extends ProcessTransport {
   private reply: ReplyValue | undefined;
 
   /** @param isSecure - Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
-  constructor(server: Server, reader: ReplyReader, isSecure = false) {
+  constructor(server: Server, reader: ReplyConsumer, isSecure = false) {
     super();
     this.isSecure = isSecure;
     this.server = server;

@@ -8,10 +8,10 @@ import { EventEmitter } from 'node:events';
 import { nextIteration, queueMicrotask } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
-import { EngineConnection, noEffect, type ReplyReader } from './engine-connection.js';
+import { EngineConnection, noEffect, type ReplyConsumer } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
 
-export class EngineSocket extends EventEmitter implements ReplyReader {
+export class EngineSocket extends EventEmitter implements ReplyConsumer {
   readonly remoteAddress = LOOPBACK_ADDRESS;
   readonly remoteFamily = 'IPv4';
   readonly remotePort = 0;

@@ -17,9 +17,9 @@ import {
 import type { Server } from '../../server.js';
 import type { Address } from '../connection/address.js';
 import { connectError } from '../connection/connect-error.js';
-import { isOwnHost, Member } from './member.js';
+import { isOwnHost, NetworkMember } from './member.js';
 import { MemorySocket } from './memory-socket.js';
-import { Pipe, type Route } from './route.js';
+import { type NetworkRoute, Pipe } from './route.js';
 
 /** A server, as `createServer` returns it. */
 export interface ServerInNetwork {
@@ -44,7 +44,7 @@ const NOT_A_MEMBER =
 
 export class LocalNetwork {
   private readonly clock: Clock;
-  private readonly members: Member[] = [];
+  private readonly members: NetworkMember[] = [];
   /** Connections that servers have opened through the system. */
   private readonly systemLinks = new Set<net.Socket>();
   private connections = 0;
@@ -106,7 +106,7 @@ export class LocalNetwork {
     return this.routesOf(one, other).some(({ delayMs, isCut }) => isCut || delayMs > 0);
   }
 
-  private routesOf(...engines: readonly Server[]): readonly Route[] {
+  private routesOf(...engines: readonly Server[]): readonly NetworkRoute[] {
     const [one, other] = engines.map((wanted) =>
       this.members.find(({ engine }) => engine === wanted),
     );
@@ -114,8 +114,8 @@ export class LocalNetwork {
   }
 
   /** Adds a server. @internal */
-  join(): Member {
-    const member = new Member(this.members.length);
+  join(): NetworkMember {
+    const member = new NetworkMember(this.members.length);
     this.members.push(member);
     if (this.members.length > 1 && this.clock.isMovedByHand) this.clock.isShared = true;
     return member;
@@ -157,7 +157,7 @@ export class LocalNetwork {
   }
 
   /** Opens a connection. When nobody accepts it, it emits an error, as a socket does. @internal */
-  connect(from: Member, address: Address): MemorySocket {
+  connect(from: NetworkMember, address: Address): MemorySocket {
     // Where nobody listens, the own system refuses.
     const to = this.memberAt(address) ?? from;
     const there = new Pipe(this.clock, from.routeTo(to));
@@ -194,7 +194,7 @@ export class LocalNetwork {
     return false;
   }
 
-  private memberAt(address: Address): Member | undefined {
+  private memberAt(address: Address): NetworkMember | undefined {
     return this.members.findLast((member) => member.doorAt(address) !== undefined);
   }
 
@@ -202,13 +202,13 @@ export class LocalNetwork {
     from: ServerInNetwork,
     to: ServerInNetwork,
     { oneWay = false }: RouteOptions,
-  ): readonly Route[] {
+  ): readonly NetworkRoute[] {
     const one = this.memberOf(from);
     const other = this.memberOf(to);
     return oneWay ? [one.routeTo(other)] : [one.routeTo(other), other.routeTo(one)];
   }
 
-  private memberOf(server: ServerInNetwork): Member {
+  private memberOf(server: ServerInNetwork): NetworkMember {
     const member = this.members.find((one) => one.server !== null && one.server === server);
     if (member === undefined) throw new TypeError(NOT_A_MEMBER);
     return member;

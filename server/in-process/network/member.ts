@@ -1,9 +1,9 @@
 /** A server in the network of a test's process: where it listens, and how its messages get to the others. */
 import type net from 'node:net';
-import type { Address } from '../../context/network.js';
+import type { Endpoint } from '../../context/network.js';
 import type { Server } from '../../server.js';
 import { addressKey, DEFAULT_PORT } from '../connection/address.js';
-import { Route } from './route.js';
+import { NetworkRoute } from './route.js';
 
 /** Where a server accepts connections. */
 export interface Door {
@@ -22,20 +22,20 @@ export function isOwnHost(host: string): boolean {
   return host.startsWith(OWN_HOSTS);
 }
 
-export class Member {
+export class NetworkMember {
   /** From 0 on, in the order in which the servers joined. */
   readonly index: number;
   /** The server's own IP address in this network. The system does not know it. */
   readonly ownHost: string;
   /** Where the others find the server: at its port, or at an address that only this network knows. */
-  address: Address;
+  address: Endpoint;
   /** Null before the server is made, and after it is closed. */
   engine: Server | null = null;
   /** The `ValkeyServer`, which outlives its engines; null if it could not start. */
   server: object | null = null;
   private readonly doors = new Set<Door>();
   /** By the receiving server. */
-  private readonly routes = new Map<Member, Route>();
+  private readonly routes = new Map<NetworkMember, NetworkRoute>();
 
   constructor(index: number) {
     this.index = index;
@@ -55,7 +55,7 @@ export class Member {
     door.server.once('close', () => this.doors.delete(door));
   }
 
-  doorAt(wanted: Address): Door | undefined {
+  doorAt(wanted: Endpoint): Door | undefined {
     const key = addressKey(wanted);
     return [...this.doors].find((door) => {
       const address = addressOf(door);
@@ -63,8 +63,8 @@ export class Member {
     });
   }
 
-  routeTo(other: Member): Route {
-    const route = this.routes.get(other) ?? new Route();
+  routeTo(other: NetworkMember): NetworkRoute {
+    const route = this.routes.get(other) ?? new NetworkRoute();
     this.routes.set(other, route);
     return route;
   }
@@ -75,7 +75,7 @@ export class Member {
 }
 
 /** Null when the server does not listen any more. */
-function addressOf({ host, server }: Door): Address | null {
+function addressOf({ host, server }: Door): Endpoint | null {
   const bound = server.address();
   return typeof bound === 'object' && bound ? { host, port: bound.port } : null;
 }

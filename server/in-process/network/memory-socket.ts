@@ -7,15 +7,15 @@
  */
 import { EventEmitter } from 'node:events';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
-import type { Address } from '../../context/network.js';
+import type { Endpoint } from '../../context/network.js';
 import { noEffect } from '../connection/engine-connection.js';
-import type { Pipe, Receiver } from './route.js';
+import type { Pipe, PipeEnd } from './route.js';
 
 type Callback = () => void;
 
 export interface Ends {
-  readonly local: Address;
-  readonly remote: Address;
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
 }
 
 interface Write {
@@ -23,7 +23,7 @@ interface Write {
   readonly done: Callback;
 }
 
-export class MemorySocket extends EventEmitter implements Receiver {
+export class MemorySocket extends EventEmitter implements PipeEnd {
   readonly localAddress: string;
   readonly localPort: number;
   readonly remoteAddress: string;

@@ -2,7 +2,7 @@
 import { type Clock, runSoon, type Timer } from '../../../datatypes/clock.js';
 
 /** The receiving end of a pipe. */
-export interface Receiver {
+export interface PipeEnd {
   /** Whether it takes data now. When that changes, it calls `Pipe.schedule`. */
   readonly isFlowing: boolean;
   receive(bytes: Uint8Array): void;
@@ -24,7 +24,7 @@ const MAX_READ_BYTES = 64 * 1024;
 /** With more bytes than this under way, the sender has to wait, as when the buffers of the system are full. */
 const WINDOW_BYTES = 256 * 1024;
 
-export class Route {
+export class NetworkRoute {
   private readonly pipes = new Set<Pipe>();
   /** How long everything takes to arrive. */
   private ownDelayMs = 0;
@@ -79,9 +79,9 @@ export class Route {
 /** One direction of one connection: what is sent arrives in order, as soon as the route lets it. */
 export class Pipe {
   /** Null until the other end accepts the connection. */
-  receiver: Receiver | null = null;
+  receiver: PipeEnd | null = null;
   private readonly clock: Clock;
-  private readonly route: Route;
+  private readonly route: NetworkRoute;
   private packets: Packet[] = [];
   private bytesUnderWay = 0;
   /** Called when the sender may go on. */
@@ -92,7 +92,7 @@ export class Pipe {
   /** Whether a delivery comes with the next round of the event loop. */
   private isDue = false;
 
-  constructor(clock: Clock, route: Route) {
+  constructor(clock: Clock, route: NetworkRoute) {
     this.clock = clock;
     this.route = route;
     route.add(this);

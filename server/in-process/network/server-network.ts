@@ -5,25 +5,25 @@
 import { EventEmitter } from 'node:events';
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Address, Network } from '../../context/network.js';
+import type { Endpoint, Network } from '../../context/network.js';
 import type { Handshake } from '../../tls/acceptor.js';
 import type { Tls } from '../../tls/tls.js';
 import { noEffect } from '../connection/engine-connection.js';
 import type { LocalNetwork } from './local-network.js';
-import type { Member } from './member.js';
+import type { NetworkMember } from './member.js';
 import { MemorySocket } from './memory-socket.js';
 
 /** An address at which only the servers of the local network reach each other: the bus of a cluster. */
-export interface MemoryAddress extends Address {
+export interface MemoryAddress extends Endpoint {
   readonly isInMemory: true;
 }
 
 export class ServerNetwork implements Network {
-  private readonly member: Member;
+  private readonly member: NetworkMember;
   private readonly local: LocalNetwork;
   private readonly system: Network;
 
-  constructor(local: LocalNetwork, member: Member, system: Network) {
+  constructor(local: LocalNetwork, member: NetworkMember, system: Network) {
     this.local = local;
     this.system = system;
     this.member = member;
@@ -35,7 +35,7 @@ export class ServerNetwork implements Network {
 
   /** On its own host in the local network, a server listens in memory only. */
   listen(
-    address: Address | MemoryAddress,
+    address: Endpoint | MemoryAddress,
     backlog: number,
     accept: (accepted: net.Socket) => void,
   ): net.Server {
@@ -54,7 +54,7 @@ export class ServerNetwork implements Network {
     else this.system.secure(accepted, handshake);
   }
 
-  connect(address: Address, isSecure: boolean, opened: () => void): net.Socket {
+  connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     if (!this.local.carries(address, isSecure)) {
       return this.local.noteSystemLink(this.system.connect(address, isSecure, opened));
     }
@@ -68,9 +68,9 @@ class MemoryListener extends EventEmitter {
   readonly ref = noEffect;
   readonly unref = noEffect;
   listening = true;
-  private readonly bound: Address;
+  private readonly bound: Endpoint;
 
-  constructor(bound: Address) {
+  constructor(bound: Endpoint) {
     super();
     this.bound = bound;
   }

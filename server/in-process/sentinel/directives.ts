@@ -1,7 +1,7 @@
 /** The lines of `sentinel.conf` that the options of `createSentinel` stand for. */
 import { byteString } from '../../../protocol/bytes/bytes.js';
 import type { Directive } from '../../../replication/sentinel/configuration.js';
-import { findLogin, type Login } from '../login.js';
+import { type AuthArguments, findLogin } from '../login.js';
 import type { PlainData } from '../plain-values.js';
 import { replicationAddress, setLogin } from '../replica.js';
 import type { ValkeyServer } from '../valkey-server.js';
@@ -44,7 +44,7 @@ export function directivesFor(sentinel: ValkeyServer, options: WatchOptions): Di
     .map((words) => words.map(String));
 }
 
-function loginTo(primary: ValkeyServer, { authPass, authUser = '' }: WatchOptions): Login {
+function loginTo(primary: ValkeyServer, { authPass, authUser = '' }: WatchOptions): AuthArguments {
   if (authPass !== undefined) return { user: byteString(authUser), password: byteString(authPass) };
   const login = findLogin(primary, TO_SERVERS);
   if (login !== undefined) return login;

@@ -14,7 +14,7 @@ import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { readTextFile } from '../../../persistence/text-file.js';
 import type { Config } from '../../config/config.js';
-import type { Position } from '../shard-node.js';
+import type { ReportedOffset } from '../shard-node.js';
 import { type ShardOptions, ShardsRefused } from './options.js';
 import { folderOf, type PlannedNode } from './plan.js';
 
@@ -25,7 +25,7 @@ const RDB_HEAD_BYTES = 4096;
 export interface DumpHead {
   readonly isEmpty: boolean;
   readonly savedAtSeconds: number;
-  readonly position: Position | null;
+  readonly position: ReportedOffset | null;
 }
 
 /** Null when the folder has no RDB file that can be read. */

@@ -8,7 +8,7 @@ import type { PlannedNode } from './plan.js';
 const ANSWER_MS = 2000;
 
 /** An exit code, or the name of a signal or of the error that kept the process from starting. */
-export type Ending = number | string;
+export type ExitStatus = number | string;
 
 export class NodeProcess {
   readonly plan: PlannedNode;
@@ -41,7 +41,7 @@ export class NodeProcess {
    *
    * @param command - The script, and the arguments that all nodes have.
    */
-  run(command: readonly string[]): Promise<Ending> {
+  run(command: readonly string[]): Promise<ExitStatus> {
     const child = spawn(process.execPath, [...process.execArgv, ...command, ...this.plan.args], {
       // Ctrl+C in a terminal reaches the supervisor, which passes it on. Nodes notice the end of the channel.
       detached: true,
@@ -56,7 +56,7 @@ export class NodeProcess {
       this.waiting.get(number)?.(status);
     });
     return new Promise((resolve) => {
-      const ended = (ending: Ending) => {
+      const ended = (ending: ExitStatus) => {
         this.child = null;
         this.phase = 'down';
         for (const answer of this.waiting.values()) answer(null);

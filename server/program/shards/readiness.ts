@@ -20,7 +20,7 @@ export interface JoinTarget {
 }
 
 /** One of our nodes that belongs to the cluster, and what it says. */
-export interface Member {
+export interface NodeReport {
   readonly node: NodeProcess;
   readonly status: NodeStatus;
 }
@@ -43,7 +43,7 @@ export class Readiness {
    *
    * @throws {ShardsRefused} When it will not be.
    */
-  async wait(): Promise<readonly Member[] | null> {
+  async wait(): Promise<readonly NodeReport[] | null> {
     const { supervisor } = this;
     const { clock, config, nodes } = supervisor;
     let progressAtMs = clock.elapsedMs();
@@ -82,7 +82,7 @@ export class Readiness {
     return knownIds.some((id) => !this.ownIds.has(id));
   }
 
-  private async meet(members: readonly Member[]): Promise<void> {
+  private async meet(members: readonly NodeReport[]): Promise<void> {
     const { target } = this;
     const nowMs = this.supervisor.clock.elapsedMs();
     if (target === null || nowMs - this.metAtMs < MEET_AGAIN_MS) return;
@@ -92,7 +92,7 @@ export class Readiness {
   }
 
   /** Null if there is none. @throws {ShardsRefused} When waiting cannot help. */
-  private obstacle(members: readonly Member[]): string | null {
+  private obstacle(members: readonly NodeReport[]): string | null {
     const { target } = this;
     if (members.length === 0) {
       throw new ShardsRefused('All nodes have left their cluster: use --join, or another dir');

@@ -23,7 +23,7 @@ import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from 
 import { NodeProcess } from './node-process.js';
 import { type JoinAddress, readShardOptions, type ShardOptions, ShardsRefused } from './options.js';
 import { announcedIp, boundIp, type PlannedNode, planNodes } from './plan.js';
-import { type JoinTarget, type Member, Readiness } from './readiness.js';
+import { type JoinTarget, type NodeReport, Readiness } from './readiness.js';
 import { Supervisor } from './supervisor.js';
 
 const CONNECT_MS = 5000;
@@ -199,7 +199,7 @@ function keepPidFile(values: ConfigValues, { warning }: Output): void {
 
 function reportReady(
   { options, output, plans }: Start,
-  members: readonly Member[],
+  members: readonly NodeReport[],
   ip: string,
 ): void {
   const { join, replicas, shards } = options;

@@ -1,7 +1,7 @@
 /** Starts the nodes' processes, starts again those that crash, and stops them all on a signal. */
 import { type Clock, sleep } from '../../../datatypes/clock.js';
 import type { Config } from '../../config/config.js';
-import type { Ending, NodeProcess } from './node-process.js';
+import type { ExitStatus, NodeProcess } from './node-process.js';
 import { ShardsRefused } from './options.js';
 import { Takeover, type TakeoverParts } from './takeover.js';
 
@@ -82,7 +82,7 @@ export class Supervisor implements TakeoverParts {
   }
 
   /** Whether the node is to be started again. If not, and it did not end well, the exit code is 1. */
-  private isCrash(node: NodeProcess, ending: Ending): boolean {
+  private isCrash(node: NodeProcess, ending: ExitStatus): boolean {
     // A node that gets the signal before it can handle it has no data yet.
     const isClean = ending === 0 || (this.isStopping && /^SIG(TERM|INT)$/.test(`${ending}`));
     if (this.isStopping) {

@@ -8,7 +8,7 @@
  */
 import { type Clock, sleep } from '../../../datatypes/clock.js';
 import type { Config } from '../../config/config.js';
-import type { Position, ReplicaStatus } from '../shard-node.js';
+import type { ReplicaStatus, ReportedOffset } from '../shard-node.js';
 import { type DumpHead, dumpIn, hasAof, savedStateOf, selfIn } from './folders.js';
 import { NodeProcess } from './node-process.js';
 import { RemoteReplica } from './remote-replica.js';
@@ -32,7 +32,7 @@ export interface TakeoverParts {
 type Replica = NodeProcess | RemoteReplica;
 
 /** Whether a copy of the data is newer than the primary's RDB file. Without a common replication ID, `orElse` says. */
-function isAhead(position: Position | null, dump: DumpHead | null, orElse: boolean): boolean {
+function isAhead(position: ReportedOffset | null, dump: DumpHead | null, orElse: boolean): boolean {
   if (position === null) return false;
   if (dump === null) return true;
   return position.id === dump.position?.id ? position.offset > dump.position.offset : orElse;

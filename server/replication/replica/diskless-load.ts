@@ -7,14 +7,14 @@ import { RdbFailure, type RdbLoader } from '../../../persistence/rdb-load.js';
 import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import type { ServerContext } from '../../context/context.js';
 import { type LoadedData, LoadFailure, type Loading } from '../../persistence/loading.js';
-import type { RdbReceiver, SyncOptions } from './rdb-receiver.js';
+import type { RdbReceiver, RdbReceiverOptions } from './rdb-receiver.js';
 
 export class DisklessLoad implements RdbReceiver {
   readonly path = null;
   private readonly context: ServerContext;
   private readonly loading: Loading;
   private readonly header: BulkHeader;
-  private readonly options: SyncOptions;
+  private readonly options: RdbReceiverOptions;
   private readonly loader: RdbLoader;
   /** With `swapdb`, the temporary databases and function libraries. */
   private readonly tempData: LoadedData | undefined;
@@ -27,7 +27,12 @@ export class DisklessLoad implements RdbReceiver {
   /** The bytes after the RDB. */
   private rest: Buffer = Buffer.alloc(0);
 
-  constructor(context: ServerContext, loading: Loading, header: BulkHeader, options: SyncOptions) {
+  constructor(
+    context: ServerContext,
+    loading: Loading,
+    header: BulkHeader,
+    options: RdbReceiverOptions,
+  ) {
     this.context = context;
     this.loading = loading;
     this.header = header;

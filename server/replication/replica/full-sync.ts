@@ -13,14 +13,14 @@ import { LoadFailure, type Loading } from '../../persistence/loading.js';
 import { DiskLoad } from './disk-load.js';
 import { DisklessLoad } from './diskless-load.js';
 import type { MissingData } from './missing-data.js';
-import type { RdbReceiver, SyncOptions } from './rdb-receiver.js';
+import type { RdbReceiver, RdbReceiverOptions } from './rdb-receiver.js';
 
 const KEEP_ALIVE_MS = 1000;
 /** How often to ask the gate again whether the dataset may be replaced. */
 const GATE_CHECK_MS = 100;
 
 /** What a sync needs from the link to the primary, and reports to it. */
-export interface SyncOwner extends SyncOptions {
+export interface SyncOwner extends RdbReceiverOptions {
   /** Stops reading from the primary. */
   pause(): void;
   /** Lets the primary know that this server is still there. */

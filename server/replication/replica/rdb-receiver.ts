@@ -1,6 +1,6 @@
 /** What a disk-based and a diskless load of the primary's RDB have in common. */
 
-export interface SyncOptions {
+export interface RdbReceiverOptions {
   /** Whether the primary has this server's replication ID, so that the old dataset is an earlier state of the new. */
   readonly isSameHistory: boolean;
   /** Stops reading from the primary for `ms`. */

@@ -6,8 +6,8 @@ import {
   readDirective,
   readingOrder,
 } from '../../../replication/sentinel/configuration.js';
-import type { Address, SentinelHost } from '../../../replication/sentinel/host.js';
-import type { Channel, Link } from '../../../replication/sentinel/link.js';
+import type { InstanceAddress, SentinelHost } from '../../../replication/sentinel/host.js';
+import type { InstanceLink, LinkKind } from '../../../replication/sentinel/link.js';
 import { Sentinel } from '../../../replication/sentinel/sentinel.js';
 import type { Connection, Network, Place } from './model-network.js';
 
@@ -29,7 +29,7 @@ export class ModelSentinel implements Place, SentinelHost {
   /** Called with each hello that it sends: the address of the primary, and its epoch. */
   onHello: (ip: string, configEpoch: number) => void = () => {};
   private readonly network: Network;
-  private readonly connections = new Map<Link, Partial<Record<Channel, Connection>>>();
+  private readonly connections = new Map<InstanceLink, Partial<Record<LinkKind, Connection>>>();
   /** Counts starts: what was planned before the last one does not happen. */
   private starts = 0;
 
@@ -94,7 +94,7 @@ export class ModelSentinel implements Place, SentinelHost {
 
   left(): void {}
 
-  open(link: Link, channel: Channel, { ip }: Address): void {
+  open(link: InstanceLink, channel: LinkKind, { ip }: InstanceAddress): void {
     const connection = this.network.connect(this, ip, {
       received: (value) => {
         if (channel === 'commands') this.now.receiveReply(link, value);
@@ -105,11 +105,11 @@ export class ModelSentinel implements Place, SentinelHost {
     this.connections.set(link, { ...this.connections.get(link), [channel]: connection });
   }
 
-  close(link: Link, channel: Channel): void {
+  close(link: InstanceLink, channel: LinkKind): void {
     this.connections.get(link)?.[channel]?.close();
   }
 
-  send(link: Link, channel: Channel, words: readonly string[]): void {
+  send(link: InstanceLink, channel: LinkKind, words: readonly string[]): void {
     const [name, , message = ''] = words;
     if (name === 'PUBLISH') {
       const [, , , , , ip = '', , configEpoch] = message.split(',');

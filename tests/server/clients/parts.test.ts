@@ -8,7 +8,7 @@ import { Authentication } from '../../../server/clients/authentication.js';
 import { Denials } from '../../../server/clients/denials.js';
 import { ClientEviction } from '../../../server/clients/eviction.js';
 import { HeldClients } from '../../../server/clients/held-clients.js';
-import { Pause } from '../../../server/clients/pause.js';
+import { ClientPause } from '../../../server/clients/pause.js';
 import { memoryOf } from '../../../server/clients/state/memory.js';
 import { CommandTable } from '../../../server/command-table/table.js';
 import { COMMANDS } from '../../../server/commands/index.js';
@@ -67,7 +67,7 @@ t.test('HeldClients resumes clients in the order in which they were held', async
 t.test('Pause ends after the longest requested time', async (t) => {
   const changes: boolean[] = [];
   const { context, clock } = startContext(t, {}, {}, { pauseChanged: (is) => changes.push(is) });
-  const pause = new Pause(context, { clients: makeClients(context), slotMigrations: null });
+  const pause = new ClientPause(context, { clients: makeClients(context), slotMigrations: null });
   pause.begin('client', 'all', 100);
   pause.begin('client', 'write', 50);
   t.equal(pause.scope, 'all', 'the wider scope stays');

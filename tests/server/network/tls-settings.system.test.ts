@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type net from 'node:net';
 import type { ConnectionOptions, PeerCertificate } from 'node:tls';
 import t from 'tap';
-import type { Address } from '../../../server/context/network.js';
+import type { Endpoint } from '../../../server/context/network.js';
 import { userNamesIn } from '../../../server/tls/user-names.js';
 import { Authority, identityOf, noOpenssl, openssl } from '../../helpers/certificates.js';
 import {
@@ -284,7 +284,7 @@ t.test('network.connect shows the client certificate and checks the peer', { ski
   const settings = { 'tls-client-cert-file': cert, 'tls-client-key-file': key };
   const { server, port, plain, tlsPort } = await startTlsServer(t, settings, authority);
   const { network } = server.context;
-  const open = (address: Address, isSecure: boolean) =>
+  const open = (address: Endpoint, isSecure: boolean) =>
     new Promise<net.Socket>((resolve, reject) => {
       const socket = network.connect(address, isSecure, () => resolve(socket)).on('error', reject);
     });

@@ -6,7 +6,7 @@ import type { ManualClock } from '../../../../datatypes/clock.js';
 import { loopIterations } from '../../../../datatypes/event-loop.js';
 import { NONE } from '../../../../datatypes/store/arena.js';
 import { traceOf } from '../../../../protocol/thrown.js';
-import type { Address } from '../../../../server/context/network.js';
+import type { Endpoint } from '../../../../server/context/network.js';
 import { createServer, type LocalConnection, type ValkeyServer } from '../../../../server/index.js';
 import { closeWithoutLeaks } from '../../../helpers/server.js';
 import type { Step } from './steps.js';
@@ -268,7 +268,7 @@ export class Fleet {
     const { engine, network } = upper.server;
     for (let next: typeof engine | null = lower.server.engine; next !== null; ) {
       if (next === engine) return true;
-      const address: Address | null = next.primaryLink.handshake.address;
+      const address: Endpoint | null = next.primaryLink.handshake.address;
       next = address && network.serverAt(address);
     }
     return false;

@@ -10,8 +10,8 @@ import type { DenialReason } from '../metrics/stats.js';
 import { addressText } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 import { userNamesIn } from '../tls/user-names.js';
-import { type Answer, plain } from './answer.js';
 import { UNKNOWN_HOST } from './console-routes.js';
+import { type HttpResponse, plain } from './response.js';
 
 const LOG_IN = plain(401, 'A user and password are needed', {
   'WWW-Authenticate': 'Basic realm="valkey-ts", charset="UTF-8"',
@@ -26,7 +26,7 @@ export function refuseScraper(
   server: Server,
   { headers, socket }: IncomingMessage,
   isKnownHost: boolean,
-): Answer | null {
+): HttpResponse | null {
   const { acl, authentication, commands, context } = server;
   const isProtected = context.config.values.protectedMode && authentication.needsNoPassword;
   if (isProtected && !isLoopback(socket.remoteAddress ?? '')) {
