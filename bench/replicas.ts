@@ -16,7 +16,7 @@ const SETTINGS = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', '
 /**
  * Starts a primary and `count` servers of each kind, runs `work` with them, and stops them, also after an error.
  *
- * @param kinds - Our server, then the real one.
+ * @param kinds - Our server, then Valkey.
  */
 export async function withReplicas(
   count: number,

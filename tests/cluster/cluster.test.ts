@@ -168,7 +168,7 @@ t.test('a new replica gets to know the slots on the move', async (t) => {
   });
   const text = openSlotsText(source.state);
   const { id } = target.state.myself;
-  t.equal(text, `9000<${id},7>${id},`, 'as the real server writes it');
+  t.equal(text, `9000<${id},7>${id},`, 'as Valkey writes it');
   change(replica, (state) => readOpenSlots(state, `${text}16384>${id},1>unknown,nonsense`));
   t.same([...replica.state.slots.migrating], [[7, known(replica, target)]]);
   t.same([...replica.state.slots.importing], [[9000, known(replica, target)]]);

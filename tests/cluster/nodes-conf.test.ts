@@ -16,7 +16,7 @@ const [ID, OTHER, SHARD] = ['a', 'b', 'c'].map((letter) => letter.repeat(40)) as
   string,
 ];
 
-t.test('The files of real nodes are read, and written the same', async (t) => {
+t.test('The files of Valkey nodes are read, and written the same', async (t) => {
   t.equal(NAMES.length, 6);
   for (const name of NAMES) {
     const text = fileOf(name);

@@ -39,7 +39,7 @@ t.test('Every recorded packet is read, and tells the truth about its sender', as
   }
 });
 
-t.test('What is written is what the real server has written', async (t) => {
+t.test('What is written is what Valkey has written', async (t) => {
   for (const recorded of RECORDED_PACKETS) {
     const { type, bytes } = recorded;
     const packet = readRecorded(recorded);

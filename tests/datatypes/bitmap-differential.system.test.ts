@@ -318,7 +318,7 @@ function randomCommand(random: Random): Words {
 const DUMPS: readonly Words[] = KEYS.map((key) => ['DUMP', key]);
 
 for (const resp of [2, 3] as const) {
-  t.test(`Bitmap commands reply at each edge as the real server in RESP${resp}`, async (t) => {
+  t.test(`Bitmap commands reply at each edge as Valkey in RESP${resp}`, async (t) => {
     const both = await runOnBoth(t, FIXED, resp);
     if (both === null) return;
     const { ours, real } = both;
@@ -330,7 +330,7 @@ for (const resp of [2, 3] as const) {
   });
 }
 
-t.test('Bitmap commands in random order reply as the real server', async (t) => {
+t.test('Bitmap commands in random order reply as Valkey', async (t) => {
   const random = seeded(t);
   const script = Array.from({ length: 4000 }, () => randomCommand(random)).concat(DUMPS);
   const both = await runOnBoth(t, script);

@@ -194,7 +194,7 @@ const EVERYTHING = requestLines(`
 `);
 
 for (const resp of [2, 3] as const) {
-  t.test(`geo commands reply, notify and propagate as the real server does in RESP${resp}`, (t) =>
+  t.test(`geo commands reply, notify and propagate as Valkey does in RESP${resp}`, (t) =>
     compare(t, EVERYTHING, resp),
   );
 }

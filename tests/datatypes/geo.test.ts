@@ -26,7 +26,7 @@ const anywhere = (random: Random, latitudeMax = LATITUDE_MAX) => ({
   latitude: between(random, -latitudeMax, latitudeMax),
 });
 
-t.test('geohashAt and firstScore give the scores that the real server gives', async (t) => {
+t.test('geohashAt and firstScore give the scores that Valkey gives', async (t) => {
   t.equal(firstScore(geohashAt(13.361389, 38.115556)), 3479099956230698);
   t.equal(firstScore(geohashAt(15.087269, 37.502669)), 3479447370796909);
   t.equal(firstScore(geohashAt(-180, -LATITUDE_MAX)), 0);

@@ -158,7 +158,7 @@ const FIXED: readonly Words[] = [
 ];
 
 for (const resp of [2, 3] as const) {
-  t.test(`HyperLogLogs reply at each edge as on the real server in RESP${resp}`, async (t) => {
+  t.test(`HyperLogLogs reply at each edge as on Valkey in RESP${resp}`, async (t) => {
     const both = await runOnBoth(t, FIXED, resp);
     if (both === null) return;
     const { ours, real } = both;
@@ -202,7 +202,7 @@ function randomCommands(random: Random): Words[] {
   return [request, ['DUMP', request[1] as string]];
 }
 
-t.test('HyperLogLogs have the bytes of the real server after each random command', async (t) => {
+t.test('HyperLogLogs have the bytes of Valkey after each random command', async (t) => {
   const random = seeded(t);
   const script = Array.from({ length: 800 }, () => randomCommands(random)).flat();
   const both = await runOnBoth(t, script);
@@ -226,7 +226,7 @@ function endsWithin(reply: string): boolean {
   return at > end;
 }
 
-t.test('Corrupt HyperLogLogs are accepted or refused as on the real server', async (t) => {
+t.test('Corrupt HyperLogLogs are accepted or refused as on Valkey', async (t) => {
   const random = seeded(t);
   const script: Words[] = [];
   for (let i = 0; i < 300; i++) {

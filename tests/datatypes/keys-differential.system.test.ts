@@ -370,7 +370,7 @@ function randomCommand(random: Random): Words {
   return pick(makers)();
 }
 
-t.test('Key commands reply like the real server in a list of edge cases', async (t) => {
+t.test('Key commands reply like Valkey in a list of edge cases', async (t) => {
   const both = await runOnBoth(t, FIXED);
   if (both === null) return;
   const { ours, real } = both;
@@ -380,13 +380,13 @@ t.test('Key commands reply like the real server in a list of edge cases', async 
   t.same(ours.stored, real.stored);
 });
 
-t.test('Key commands reply like the real server in RESP3', async (t) => {
+t.test('Key commands reply like Valkey in RESP3', async (t) => {
   const both = await runOnBoth(t, FIXED, 3);
   if (both === null) return;
   t.same(comparable(FIXED, both.ours.replies), comparable(FIXED, both.real.replies));
 });
 
-t.test('Key commands reply like the real server in random sequences', async (t) => {
+t.test('Key commands reply like Valkey in random sequences', async (t) => {
   const random = seeded(t);
   const script = Array.from({ length: 4000 }, () => randomCommand(random));
   script.push(...KEYS.map((key) => ['DUMP', key]));

@@ -125,52 +125,47 @@ async function ask(wire: WireConnection, requests: readonly Words[]): Promise<st
 
 const cut = (text: string) => JSON.stringify(text.length > 400 ? `${text.slice(0, 400)}…` : text);
 
-t.test(
-  `${COUNT} random list commands do what they do on the real server, SEED=${SEED}`,
-  async (t) => {
-    const reference = await needReference(t, ['--enable-debug-command', 'yes']);
-    if (reference === null) return;
-    const server = await createServer({
-      seed: 1,
-      config: { 'enable-debug-command': 'yes', save: '' },
+t.test(`${COUNT} random list commands do what they do on Valkey, SEED=${SEED}`, async (t) => {
+  const reference = await needReference(t, ['--enable-debug-command', 'yes']);
+  if (reference === null) return;
+  const server = await createServer({
+    seed: 1,
+    config: { 'enable-debug-command': 'yes', save: '' },
+  });
+  t.teardown(() => server.close());
+  const ours = await connect(server.port);
+  t.teardown(() => ours.close());
+  const random = new Random(SEED);
+  let differences: string[] = [];
+  for (let i = 0; i < COUNT && differences.length === 0; i += BATCH) {
+    const requests = Array.from({ length: BATCH }, () => next(random, KEYS)).flatMap((words) => [
+      words,
+      ...KEYS.map((key) => ['DUMP', key]),
+      ...KEYS.map((key) => ['OBJECT', 'ENCODING', key]),
+    ]);
+    const [mine, real] = await Promise.all([ask(ours, requests), ask(reference.wire, requests)]);
+    differences = requests.flatMap((words, at) => {
+      if (mine[at] === real[at]) return [];
+      const before = requests.slice(0, at).filter(([name]) => name !== 'DUMP' && name !== 'OBJECT');
+      const last = cut(
+        before
+          .slice(-2)
+          .map((one) => one.map((word) => word.slice(0, 40)).join(' '))
+          .join(' ; '),
+      );
+      return [
+        `${i} after ${last}: ${cut(words.join(' '))}\n ours ${cut(mine[at] ?? '')}\n real ${cut(real[at] ?? '')}`,
+      ];
     });
-    t.teardown(() => server.close());
-    const ours = await connect(server.port);
-    t.teardown(() => ours.close());
-    const random = new Random(SEED);
-    let differences: string[] = [];
-    for (let i = 0; i < COUNT && differences.length === 0; i += BATCH) {
-      const requests = Array.from({ length: BATCH }, () => next(random, KEYS)).flatMap((words) => [
-        words,
-        ...KEYS.map((key) => ['DUMP', key]),
-        ...KEYS.map((key) => ['OBJECT', 'ENCODING', key]),
-      ]);
-      const [mine, real] = await Promise.all([ask(ours, requests), ask(reference.wire, requests)]);
-      differences = requests.flatMap((words, at) => {
-        if (mine[at] === real[at]) return [];
-        const before = requests
-          .slice(0, at)
-          .filter(([name]) => name !== 'DUMP' && name !== 'OBJECT');
-        const last = cut(
-          before
-            .slice(-2)
-            .map((one) => one.map((word) => word.slice(0, 40)).join(' '))
-            .join(' ; '),
-        );
-        return [
-          `${i} after ${last}: ${cut(words.join(' '))}\n ours ${cut(mine[at] ?? '')}\n real ${cut(real[at] ?? '')}`,
-        ];
-      });
-    }
-    t.same(differences.slice(0, 2), []);
-    const [digest, other] = [
-      await ask(ours, [['DEBUG', 'DIGEST']]),
-      await ask(reference.wire, [['DEBUG', 'DIGEST']]),
-    ];
-    t.same(digest, other);
-    await server.close();
-    for (const database of server.engine.context.keyspace.databases) database.clear();
-    server.engine.context.keyspace.lazyFree.drain();
-    t.equal(server.engine.context.arena.liveBlocks, 0, 'no blocks are leaked');
-  },
-);
+  }
+  t.same(differences.slice(0, 2), []);
+  const [digest, other] = [
+    await ask(ours, [['DEBUG', 'DIGEST']]),
+    await ask(reference.wire, [['DEBUG', 'DIGEST']]),
+  ];
+  t.same(digest, other);
+  await server.close();
+  for (const database of server.engine.context.keyspace.databases) database.clear();
+  server.engine.context.keyspace.lazyFree.drain();
+  t.equal(server.engine.context.arena.liveBlocks, 0, 'no blocks are leaked');
+});

@@ -188,7 +188,7 @@ const SCRIPT: Words[] = requestLines(`
 `);
 
 for (const resp of [2, 3] as const) {
-  t.test(`lists reply, notify and propagate as on the real server in RESP${resp}`, async (t) => {
+  t.test(`lists reply, notify and propagate as on Valkey in RESP${resp}`, async (t) => {
     const both = await runOnBoth(t, SCRIPT, resp);
     if (both === null) return;
     const shown = (replies: readonly string[]) =>

@@ -73,7 +73,7 @@ const SCRIPT: readonly Words[] = [
 ];
 
 for (const resp of [2, 3] as const) {
-  t.test(`sets reply, notify and propagate as on the real server in RESP${resp}`, async (t) => {
+  t.test(`sets reply, notify and propagate as on Valkey in RESP${resp}`, async (t) => {
     const both = await runOnBoth(t, SCRIPT, resp);
     if (both === null) return;
     const { ours, real } = both;

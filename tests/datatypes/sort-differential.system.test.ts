@@ -25,7 +25,7 @@ const SCRIPT: readonly Words[] = [
   `),
 ];
 
-t.test('SORT replies, notifies and propagates as the real server does', async (t) => {
+t.test('SORT replies, notifies and propagates as Valkey does', async (t) => {
   const both = await runOnBoth(t, SCRIPT);
   if (both === null) return;
   const { ours, real } = both;

@@ -78,15 +78,12 @@ for (const entries of ['128', '0']) {
   const first: Words = ['CONFIG', 'SET', 'zset-max-listpack-entries', entries];
   const form = entries === '0' ? 'large' : 'packed';
 
-  t.test(
-    `commands on ${form} sorted sets notify and propagate as the real server does`,
-    async (t) => {
-      const both = await runOnBoth(t, [first, ...SCRIPT]);
-      if (both !== null) t.strictSame(both.ours, both.real);
-    },
-  );
+  t.test(`commands on ${form} sorted sets notify and propagate as Valkey does`, async (t) => {
+    const both = await runOnBoth(t, [first, ...SCRIPT]);
+    if (both !== null) t.strictSame(both.ours, both.real);
+  });
 
-  t.test(`ranges by member of ${form} sorted sets are the real server's`, async (t) => {
+  t.test(`ranges by member of ${form} sorted sets are Valkey's`, async (t) => {
     const both = await runOnBoth(t, [first, ...lexical(5)]);
     if (both !== null) t.strictSame(both.ours, both.real);
   });
@@ -108,7 +105,7 @@ const VALUES = [
   '\x0c\x14\x14\0\0\0\x10\0\0\0\x03\0\0\x01a\x03\x011\x03\x01b\xff',
 ];
 
-t.test('sorted sets of every RDB type are restored or refused as by the real server', async (t) => {
+t.test('sorted sets of every RDB type are restored or refused as by Valkey', async (t) => {
   const script = VALUES.flatMap((value): Words[] => {
     const bytes = Buffer.from(value, 'latin1');
     const payload = dumpPayload(bytes[0] ?? 0, bytes.subarray(1));

@@ -92,20 +92,17 @@ const FIXED = requestLines(`
 `);
 
 for (const resp of [2, 3] as const) {
-  t.test(
-    `streams reply, notify and propagate as the real server does in RESP${resp}`,
-    async (t) => {
-      const both = await runOnBoth(t, FIXED, resp);
-      if (both === null) return;
-      const { ours, real } = both;
-      for (const [i, words] of FIXED.entries())
-        t.equal(ours.replies[i], real.replies[i], words.join(' '));
-      t.same(ours.events, real.events);
-      t.same(
-        ours.propagated,
-        real.propagated.map((line) => withoutTrimLimit(line.split(' ')).join(' ')),
-      );
-      t.same(ours.stored, real.stored);
-    },
-  );
+  t.test(`streams reply, notify and propagate as Valkey does in RESP${resp}`, async (t) => {
+    const both = await runOnBoth(t, FIXED, resp);
+    if (both === null) return;
+    const { ours, real } = both;
+    for (const [i, words] of FIXED.entries())
+      t.equal(ours.replies[i], real.replies[i], words.join(' '));
+    t.same(ours.events, real.events);
+    t.same(
+      ours.propagated,
+      real.propagated.map((line) => withoutTrimLimit(line.split(' ')).join(' ')),
+    );
+    t.same(ours.stored, real.stored);
+  });
 }

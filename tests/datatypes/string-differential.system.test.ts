@@ -406,7 +406,7 @@ function randomCommand(random: Random): Words {
   return pick(makers)();
 }
 
-t.test('String commands reply as the real server in edge cases', async (t) => {
+t.test('String commands reply as Valkey in edge cases', async (t) => {
   const both = await runOnBoth(t, FIXED);
   if (both === null) return;
   const { ours, real } = both;
@@ -417,13 +417,13 @@ t.test('String commands reply as the real server in edge cases', async (t) => {
   t.same(ours.stored, real.stored);
 });
 
-t.test('String commands reply as the real server in RESP3', async (t) => {
+t.test('String commands reply as Valkey in RESP3', async (t) => {
   const both = await runOnBoth(t, FIXED, 3);
   if (both === null) return;
   t.same(both.ours.replies, both.real.replies);
 });
 
-t.test('String commands in random order reply as the real server', async (t) => {
+t.test('String commands in random order reply as Valkey', async (t) => {
   const random = seeded(t);
   const script = Array.from({ length: 3000 }, () => randomCommand(random));
   const both = await runOnBoth(t, script);
@@ -440,19 +440,16 @@ t.test('String commands in random order reply as the real server', async (t) => 
   t.same(ours.stored, real.stored);
 });
 
-t.test(
-  'LCS finds the same subsequence as the real server, of several of the same length',
-  async (t) => {
-    const random = seeded(t);
-    const word = () => Array.from({ length: random.int(100) }, () => 'abc'[random.int(3)]).join('');
-    const script: Words[] = [];
-    for (let i = 0; i < 150; i++) {
-      script.push(['MSET', 'a', word(), 'b', word()]);
-      script.push(['LCS', 'a', 'b'], ['LCS', 'a', 'b', 'LEN']);
-      script.push(['LCS', 'a', 'b', 'IDX', 'MINMATCHLEN', `${i % 4}`]);
-    }
-    const both = await runOnBoth(t, script);
-    if (both === null) return;
-    t.same(both.ours.replies, both.real.replies);
-  },
-);
+t.test('LCS finds the same subsequence as Valkey, of several of the same length', async (t) => {
+  const random = seeded(t);
+  const word = () => Array.from({ length: random.int(100) }, () => 'abc'[random.int(3)]).join('');
+  const script: Words[] = [];
+  for (let i = 0; i < 150; i++) {
+    script.push(['MSET', 'a', word(), 'b', word()]);
+    script.push(['LCS', 'a', 'b'], ['LCS', 'a', 'b', 'LEN']);
+    script.push(['LCS', 'a', 'b', 'IDX', 'MINMATCHLEN', `${i % 4}`]);
+  }
+  const both = await runOnBoth(t, script);
+  if (both === null) return;
+  t.same(both.ours.replies, both.real.replies);
+});

@@ -133,7 +133,7 @@ function denials(reply: Buffer): string {
     .join(' ');
 }
 
-t.test(`${COUNT} users have the same rights as on the real server, SEED=${SEED}`, async (t) => {
+t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, async (t) => {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
   if (reference === null) return;
   const server = await createServer({ seed: 1, config: { databases: DATABASES } });

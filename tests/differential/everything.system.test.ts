@@ -562,7 +562,7 @@ function eventDifference(ours: readonly string[], real: readonly string[]): stri
 /** Settings with which `needReference` always starts Valkey. */
 const OURS = { bind: '127.0.0.1', save: '' };
 
-t.test(`${COUNT} random requests get the replies of the real server, SEED=${SEED}`, async (t) => {
+t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async (t) => {
   const settings = Object.entries(SETTINGS).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await needReference(t, settings);
   if (reference === null) return;

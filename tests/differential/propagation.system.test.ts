@@ -189,7 +189,7 @@ function sameWord(ours: string | undefined, real: string | undefined): boolean {
 }
 
 /**
- * Whether ours is a change of hash fields that names fewer fields than the real one. Ours leaves out those that it did
+ * Whether ours is a change of hash fields that names fewer fields than Valkey. Ours leaves out those that it did
  * not find, since they may have expired here but not on a replica.
  */
 function namesFewerFields(ours: Words, real: Words): boolean {
@@ -220,80 +220,74 @@ const shown = (requests: readonly Words[]) =>
 const ask = async (wire: WireConnection, words: Words) =>
   (await wire.send(words.map((word) => Buffer.from(word, 'latin1')))).toString('latin1');
 
-t.test(
-  'the append-only file and replicas get the same commands as on the real server',
-  async (t) => {
-    const settings = ['--appendonly', 'yes', '--appendfsync', 'no'];
-    const reference = await needReference(t, settings);
-    if (reference === null) return;
-    const directory = mkdtempSync(join(tmpdir(), 'appended-'));
-    const config = { appendonly: 'yes', appendfsync: 'no', dir: directory };
-    const server = await createServer({
-      seed: SEED,
-      config: { ...config, 'enable-debug-command': 'yes' },
-    });
-    const wire = await connect(server.port);
-    t.teardown(async () => {
-      wire.close();
-      await server.close();
-      rmSync(directory, { recursive: true, force: true });
-    });
-    for (const one of [wire, reference.wire]) await ask(one, ['DEBUG', 'SET-ACTIVE-EXPIRE', '0']);
-    const random = new Random(SEED);
-    const names = [...FACTS].filter(([, { info }]) => isWrite(info[1])).map(([name]) => name);
-    const here = new Set(server.engine.commands.all.map(({ fullName }) => fullName));
-    const generator = new RequestGenerator({
-      random,
-      facts: FACTS,
-      pools: POOLS,
-      weights: new Map(
-        names
-          .filter((name) => here.has(name.split('|')[0] ?? ''))
-          .map((name) => [name, WEIGHTS[name] ?? 6]),
-      ),
-      templates: TEMPLATES,
-      oddities,
-      mutateOneIn: 12,
-    });
-    const [ours, real] = [new Tail(directory), new Tail(reference.directory)];
-    const replicas = [
-      await RawReplica.follow(server.port),
-      await RawReplica.follow(reference.port),
-    ];
-    const differences: string[] = [];
-    for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
-      const words = keepInBounds(generator.next(), random);
-      if (meetsKnownFault(words) || usesNewerSyntax(words)) continue;
-      const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
-      const [mine, other] = [ours.read(), real.read()];
-      if (same(mine, other)) continue;
-      // The SELECT before a consumer moves, and is compared in the replication stream below.
-      const plain = (requests: Words[]) =>
-        withoutConsumers(requests.filter(([name]) => name !== 'SELECT'));
-      if (same(plain(mine), plain(other))) continue;
-      differences.push(
-        `${words.join(' ').slice(0, 200)} -> ${replies[0].slice(0, 60)} / ${replies[1].slice(0, 60)}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
-      );
-    }
-    t.same(differences, []);
-    const streams: (readonly Words[])[] = [];
-    for (const [i, one] of [wire, reference.wire].entries()) {
-      await ask(one, ['PUBLISH', 'channel', 'last message']);
-      const [text = ''] = (await replicas[i]?.until(/^.*last message\r\n/s)) ?? [];
-      streams.push(withoutConsumers(requestsIn(text).filter(([name]) => name !== 'ping')));
-      replicas[i]?.close();
-    }
-    const [mine = [], other = []] = streams;
-    t.ok(mine.length > COUNT / 10, `${mine.length} requests are in the stream`);
-    const at = mine.findIndex((words, i) => !same([words], [other[i] ?? []]));
-    t.equal(
-      at,
-      -1,
-      `ours ${shown(mine.slice(at, at + 4))}\n  real ${shown(other.slice(at, at + 4))}`,
+t.test('the append-only file and replicas get the same commands as on Valkey', async (t) => {
+  const settings = ['--appendonly', 'yes', '--appendfsync', 'no'];
+  const reference = await needReference(t, settings);
+  if (reference === null) return;
+  const directory = mkdtempSync(join(tmpdir(), 'appended-'));
+  const config = { appendonly: 'yes', appendfsync: 'no', dir: directory };
+  const server = await createServer({
+    seed: SEED,
+    config: { ...config, 'enable-debug-command': 'yes' },
+  });
+  const wire = await connect(server.port);
+  t.teardown(async () => {
+    wire.close();
+    await server.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  for (const one of [wire, reference.wire]) await ask(one, ['DEBUG', 'SET-ACTIVE-EXPIRE', '0']);
+  const random = new Random(SEED);
+  const names = [...FACTS].filter(([, { info }]) => isWrite(info[1])).map(([name]) => name);
+  const here = new Set(server.engine.commands.all.map(({ fullName }) => fullName));
+  const generator = new RequestGenerator({
+    random,
+    facts: FACTS,
+    pools: POOLS,
+    weights: new Map(
+      names
+        .filter((name) => here.has(name.split('|')[0] ?? ''))
+        .map((name) => [name, WEIGHTS[name] ?? 6]),
+    ),
+    templates: TEMPLATES,
+    oddities,
+    mutateOneIn: 12,
+  });
+  const [ours, real] = [new Tail(directory), new Tail(reference.directory)];
+  const replicas = [await RawReplica.follow(server.port), await RawReplica.follow(reference.port)];
+  const differences: string[] = [];
+  for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
+    const words = keepInBounds(generator.next(), random);
+    if (meetsKnownFault(words) || usesNewerSyntax(words)) continue;
+    const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
+    const [mine, other] = [ours.read(), real.read()];
+    if (same(mine, other)) continue;
+    // The SELECT before a consumer moves, and is compared in the replication stream below.
+    const plain = (requests: Words[]) =>
+      withoutConsumers(requests.filter(([name]) => name !== 'SELECT'));
+    if (same(plain(mine), plain(other))) continue;
+    differences.push(
+      `${words.join(' ').slice(0, 200)} -> ${replies[0].slice(0, 60)} / ${replies[1].slice(0, 60)}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
     );
-    t.equal(mine.length, other.length);
-  },
-);
+  }
+  t.same(differences, []);
+  const streams: (readonly Words[])[] = [];
+  for (const [i, one] of [wire, reference.wire].entries()) {
+    await ask(one, ['PUBLISH', 'channel', 'last message']);
+    const [text = ''] = (await replicas[i]?.until(/^.*last message\r\n/s)) ?? [];
+    streams.push(withoutConsumers(requestsIn(text).filter(([name]) => name !== 'ping')));
+    replicas[i]?.close();
+  }
+  const [mine = [], other = []] = streams;
+  t.ok(mine.length > COUNT / 10, `${mine.length} requests are in the stream`);
+  const at = mine.findIndex((words, i) => !same([words], [other[i] ?? []]));
+  t.equal(
+    at,
+    -1,
+    `ours ${shown(mine.slice(at, at + 4))}\n  real ${shown(other.slice(at, at + 4))}`,
+  );
+  t.equal(mine.length, other.length);
+});
 
 /** Whether a command has the flag `write`. */
 function isWrite(flags: unknown): boolean {

@@ -187,51 +187,48 @@ function record({ engine }: ValkeyServer) {
 
 const isOdd = (client: number) => client % 2 === 1;
 
-t.test(
-  `${COUNT} random steps have the same results as on the real server, SEED=${SEED}`,
-  async (t) => {
-    const reference = await needReference(t, [
-      ...['--appendonly', 'yes', '--appendfsync', 'no', '--notify-keyspace-events', EVENTS],
-      ...['--enable-debug-command', 'yes', '--databases', '2'],
-    ]);
-    if (reference === null) return;
-    const server = await createServer({
-      seed: 1,
-      config: {
-        'notify-keyspace-events': EVENTS,
-        'enable-debug-command': 'yes',
-        databases: '2',
-      },
-    });
-    t.teardown(() => server.close());
-    const { events, requests } = record(server);
-    const steps = randomSteps(new Random(SEED));
-    const listener = await reference.connect();
-    await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
-    const seldom = new Random(SEED);
-    const goesAhead = () => seldom.int(8) === 0;
-    const played = await playSteps(reference.port, CLIENTS, steps, isOdd, goesAhead);
-    const real = played.heard.map(comparable);
-    await reference.wire.send(['PUBLISH', 'end', '']);
-    const { heard } = await playSteps(server.port, CLIENTS, played.steps, isOdd);
-    const ours = heard.map(comparable);
-    const differences = ours.flatMap((line, i) =>
-      line === real[i]
-        ? []
-        : [`${i} ours ${JSON.stringify(line)}`, `${i} real ${JSON.stringify(real[i])}`],
+t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`, async (t) => {
+  const reference = await needReference(t, [
+    ...['--appendonly', 'yes', '--appendfsync', 'no', '--notify-keyspace-events', EVENTS],
+    ...['--enable-debug-command', 'yes', '--databases', '2'],
+  ]);
+  if (reference === null) return;
+  const server = await createServer({
+    seed: 1,
+    config: {
+      'notify-keyspace-events': EVENTS,
+      'enable-debug-command': 'yes',
+      databases: '2',
+    },
+  });
+  t.teardown(() => server.close());
+  const { events, requests } = record(server);
+  const steps = randomSteps(new Random(SEED));
+  const listener = await reference.connect();
+  await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
+  const seldom = new Random(SEED);
+  const goesAhead = () => seldom.int(8) === 0;
+  const played = await playSteps(reference.port, CLIENTS, steps, isOdd, goesAhead);
+  const real = played.heard.map(comparable);
+  await reference.wire.send(['PUBLISH', 'end', '']);
+  const { heard } = await playSteps(server.port, CLIENTS, played.steps, isOdd);
+  const ours = heard.map(comparable);
+  const differences = ours.flatMap((line, i) =>
+    line === real[i]
+      ? []
+      : [`${i} ours ${JSON.stringify(line)}`, `${i} real ${JSON.stringify(real[i])}`],
+  );
+  t.same(differences.slice(0, MAX_REPORTED), []);
+  t.same(events, await eventsOf(listener), 'keyspace events');
+  const writesOf = (lines: readonly string[]) =>
+    withoutConsumers(['SELECT 0', ...lines].map((line) => line.split(' '))).map((words) =>
+      words.join(' '),
     );
-    t.same(differences.slice(0, MAX_REPORTED), []);
-    t.same(events, await eventsOf(listener), 'keyspace events');
-    const writesOf = (lines: readonly string[]) =>
-      withoutConsumers(['SELECT 0', ...lines].map((line) => line.split(' '))).map((words) =>
-        words.join(' '),
-      );
-    t.same(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
-    const wire = await connect(server.port);
-    t.teardown(() => wire.close());
-    const digest = ['DEBUG', 'DIGEST'];
-    t.same(await wire.send(digest), await reference.wire.send(digest));
-    const { blockedClients, watchedKeys } = server.engine;
-    t.same([blockedClients.count, blockedClients.keyCount, watchedKeys.keyCount], [0, 0, 0]);
-  },
-);
+  t.same(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
+  const wire = await connect(server.port);
+  t.teardown(() => wire.close());
+  const digest = ['DEBUG', 'DIGEST'];
+  t.same(await wire.send(digest), await reference.wire.send(digest));
+  const { blockedClients, watchedKeys } = server.engine;
+  t.same([blockedClients.count, blockedClients.keyCount, watchedKeys.keyCount], [0, 0, 0]);
+});

@@ -1,5 +1,5 @@
 /**
- * Records what real nodes of several versions tell each other over the cluster bus, and their nodes.conf.
+ * Records what Valkey nodes of several versions tell each other over the cluster bus, and their nodes.conf.
  *
  * Usage: `node <this file> <folder> <Valkey 9.1's valkey-server> <Valkey 8.1's> <Redis 7.0's redis-server>`. Each node
  * announces the bus port of a proxy, which forwards and records. Of packets that are alike only the first are kept.

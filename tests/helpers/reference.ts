@@ -94,7 +94,7 @@ function untilReady(child: ChildProcess): Promise<void> {
       if (log.includes('Ready to accept connections')) resolve();
     });
     child.once('error', reject);
-    child.once('exit', (code) => reject(new Error(`The real server ended with ${code}:\n${log}`)));
+    child.once('exit', (code) => reject(new Error(`Valkey ended with ${code}:\n${log}`)));
   });
 }
 
@@ -119,7 +119,7 @@ export async function startReference(
   program = findReference()?.server,
 ): Promise<RunningReference> {
   if (program === undefined)
-    throw new Error('Cannot start the real server: its programs are not on this machine');
+    throw new Error('Cannot start Valkey: its programs are not on this machine');
   const directory = mkdtempSync(join(tmpdir(), 'reference-'));
   const port = await freePort();
   const base = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory];
@@ -149,6 +149,6 @@ export async function needReference(
   args: readonly string[] = [],
 ): Promise<RunningReference | null> {
   if (findReference()) return startReference(t, args);
-  t.plan(0, 'SKIPPED: the real server is not on this machine: set VALKEY_REFERENCE to its folder');
+  t.plan(0, 'SKIPPED: Valkey is not on this machine: set VALKEY_REFERENCE to its folder');
   return null;
 }

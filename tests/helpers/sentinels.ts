@@ -1,4 +1,4 @@
-/** Starts Sentinels, ours and real ones, as processes with a configuration file. */
+/** Starts Sentinels, ours and Valkey's, as processes with a configuration file. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

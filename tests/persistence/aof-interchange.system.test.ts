@@ -35,9 +35,9 @@ async function untilRewritten(ask: () => Promise<unknown>): Promise<void> {
 }
 
 for (const preamble of ['yes', 'no']) {
-  t.test(`The real server loads what we append and rewrite, preamble ${preamble}`, async (t) => {
+  t.test(`Valkey loads what we append and rewrite, preamble ${preamble}`, async (t) => {
     const found = findReference();
-    if (found === null) return t.plan(0, 'SKIPPED: the real server is not on this machine');
+    if (found === null) return t.plan(0, 'SKIPPED: Valkey is not on this machine');
     const dir = temporaryFolder(t);
     const ours = await startOurs(t, dir, preamble);
     const random = seeded(t);
@@ -59,7 +59,7 @@ for (const preamble of ['yes', 'no']) {
     t.equal(await realDigest(reference), digestOf(ours));
   });
 
-  t.test(`We load what the real server appends and rewrites, preamble ${preamble}`, async (t) => {
+  t.test(`We load what Valkey appends and rewrites, preamble ${preamble}`, async (t) => {
     const settings = ['--appendonly', 'yes', '--aof-use-rdb-preamble', preamble];
     const reference = await needReference(t, settings);
     if (reference === null) return;
@@ -81,7 +81,7 @@ for (const preamble of ['yes', 'no']) {
 for (const preamble of ['yes', 'no']) {
   t.test(`Function libraries are rewritten and appended, preamble ${preamble}`, async (t) => {
     if (findReference() === null) {
-      return t.plan(0, 'SKIPPED: the real server is not on this machine');
+      return t.plan(0, 'SKIPPED: Valkey is not on this machine');
     }
     const dir = temporaryFolder(t);
     const ours = await startOurs(t, dir, preamble);

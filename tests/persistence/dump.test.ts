@@ -225,7 +225,7 @@ t.test(
   },
 );
 
-t.test('payloads of strings are identical to those of the real server', async (t) => {
+t.test('payloads of strings are identical to those of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -253,7 +253,7 @@ t.test('payloads of strings are identical to those of the real server', async (t
   t.equal(replies.length, 2 * values.length);
 });
 
-t.test('checkDumpPayload accepts the same versions as RESTORE of the real server', async (t) => {
+t.test('checkDumpPayload accepts the same versions as RESTORE of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -273,35 +273,32 @@ t.test('checkDumpPayload accepts the same versions as RESTORE of the real server
   }
 });
 
-t.test(
-  'A count marked as an encoded string is its low six bits, as on the real server',
-  async (t) => {
-    const reference = await needReference(t);
-    if (!reference) return;
-    const { port } = await startServer(t, { listen: true });
-    const ours = await connect(port);
-    t.teardown(() => ours.close());
-    const bodies: readonly (readonly [type: number, body: string])[] = [
-      [1, '\xc2\x01a\x01b'],
-      [2, '\xc2\x01a\x01b'],
-      [2, '\xf4\x01a\x01b'],
-      [4, '\xc1\x01a\x01b'],
-      [5, '\xc1\x01a\x00\x00\x00\x00\x00\x00\xf0\x3f'],
-      [18, '\xc1\x01\x01a'],
-      [18, '\x01\xc1\x01a'],
-    ];
-    for (const [type, body] of bodies) {
-      const payload = dumpPayload(type, latin1(body));
-      const about = `${type} ${JSON.stringify(body)}`;
-      const replies: string[] = [];
-      for (const wire of [ours, reference.wire]) {
-        const restored = await wire.send(['RESTORE', 'k', '0', payload, 'REPLACE']);
-        replies.push(`${restored}${(await wire.send(['DUMP', 'k'])).toString('latin1')}`);
-      }
-      t.equal(replies[0], replies[1], about);
+t.test('A count marked as an encoded string is its low six bits, as on Valkey', async (t) => {
+  const reference = await needReference(t);
+  if (!reference) return;
+  const { port } = await startServer(t, { listen: true });
+  const ours = await connect(port);
+  t.teardown(() => ours.close());
+  const bodies: readonly (readonly [type: number, body: string])[] = [
+    [1, '\xc2\x01a\x01b'],
+    [2, '\xc2\x01a\x01b'],
+    [2, '\xf4\x01a\x01b'],
+    [4, '\xc1\x01a\x01b'],
+    [5, '\xc1\x01a\x00\x00\x00\x00\x00\x00\xf0\x3f'],
+    [18, '\xc1\x01\x01a'],
+    [18, '\x01\xc1\x01a'],
+  ];
+  for (const [type, body] of bodies) {
+    const payload = dumpPayload(type, latin1(body));
+    const about = `${type} ${JSON.stringify(body)}`;
+    const replies: string[] = [];
+    for (const wire of [ours, reference.wire]) {
+      const restored = await wire.send(['RESTORE', 'k', '0', payload, 'REPLACE']);
+      replies.push(`${restored}${(await wire.send(['DUMP', 'k'])).toString('latin1')}`);
     }
-  },
-);
+    t.equal(replies[0], replies[1], about);
+  }
+});
 
 t.test('The log explains what is wrong with a payload, as for a file', async (t) => {
   const { call, server } = await startServer(t);

@@ -51,7 +51,7 @@ t.test('RESTORE reads every encoding that lists have had', async (t) => {
   t.same(await call('LRANGE', 'ziplists', '0', '-1'), [...TEXTS, ...TEXTS]);
   t.same(await call('LRANGE', 'nodes', '0', '-1'), [...packed, 'hi', ...packed]);
   t.same(await call('LRANGE', 'one node', '0', '-1'), packed);
-  t.equal(await call('OBJECT', 'ENCODING', 'ziplist'), 'quicklist', 'as on the real server');
+  t.equal(await call('OBJECT', 'ENCODING', 'ziplist'), 'quicklist', 'as on Valkey');
   t.equal(await call('OBJECT', 'ENCODING', 'nodes'), 'quicklist');
 });
 
@@ -102,7 +102,7 @@ function content(reply: string): Buffer {
   return latin1(reply.slice(reply.indexOf('\r\n') + 2, -2));
 }
 
-t.test('payloads of lists are unchanged after RESTORE and DUMP on the real server', async (t) => {
+t.test('payloads of lists are unchanged after RESTORE and DUMP on Valkey', async (t) => {
   const reference = await needReference(t, ['--list-compress-depth', '1']);
   if (reference === null) return;
   const { port } = await startServer(t, { listen: true, config: { 'list-compress-depth': '1' } });

@@ -29,7 +29,7 @@ async function digestOf({ wire }: RunningReference): Promise<string> {
   return (await wire.send(['DEBUG', 'DIGEST'])).toString().slice(1, -2);
 }
 
-t.test('The real server loads our files, and valkey-check-rdb accepts them', async (t) => {
+t.test('Valkey loads our files, and valkey-check-rdb accepts them', async (t) => {
   const reference = await needReference(t);
   const found = findReference();
   if (reference === null || found === null) return;
@@ -47,7 +47,7 @@ t.test('The real server loads our files, and valkey-check-rdb accepts them', asy
   t.equal(await digestOf(reference), dataDigest(ours.engine.context.keyspace).hex);
 });
 
-t.test('We load files of the real server, compressed or not', async (t) => {
+t.test('We load files of Valkey, compressed or not', async (t) => {
   for (const compression of ['yes', 'no']) {
     const reference = await needReference(t, ['--rdbcompression', compression]);
     if (reference === null) return;
@@ -82,10 +82,10 @@ t.test('Function libraries are saved and loaded, in both directions', async (t) 
   t.equal(await next.call('FCALL', 'answer', '0'), 43);
 });
 
-t.test('Files of all versions load as on the real server', async (t) => {
+t.test('Files of all versions load as on Valkey', async (t) => {
   const assets = join(process.env.VALKEY_REFERENCE ?? '', 'source/tests/assets');
   if (findReference() === null || !existsSync(assets)) {
-    return t.plan(0, 'SKIPPED: the files of the real server are not on this machine');
+    return t.plan(0, 'SKIPPED: the files of Valkey are not on this machine');
   }
   const files = readdirSync(assets).filter((name) => name.endsWith('.rdb'));
   for (const name of files) {
@@ -150,48 +150,45 @@ async function valuesOfAllForms({ wire }: RunningReference): Promise<Buffer[]> {
   return values;
 }
 
-t.test(
-  'Values in all RDB encodings get the same encoding in memory as on the real server',
-  async (t) => {
-    const reference = await needReference(t);
-    if (reference === null) return;
-    const { wire, directory } = reference;
-    const values = await valuesOfAllForms(reference);
-    const keys = values.map((value, i) => ({ key: `${i}`, value }));
-    let config: Readonly<Record<string, string>> = {};
-    for (const changes of ENCODING_SETTINGS) {
-      config = { ...config, ...changes };
-      const { call, port } = await startServer(t, {
-        listen: true,
-        config: { ...config, dir: directory, 'enable-debug-command': 'yes' },
-      });
-      const ours = await connect(port);
-      t.teardown(() => ours.close());
-      for (const setting of Object.entries(config)) await wire.send(['CONFIG', 'SET', ...setting]);
-      const compare = async (way: string) => {
-        for (const { key, value } of keys) {
-          const real = String(await wire.send(['OBJECT', 'ENCODING', key])).split('\r\n')[1];
-          const what = `${way}: type ${value[0]}, ${value.length} bytes, ${JSON.stringify(config)}`;
-          if ((await call('OBJECT', 'ENCODING', key)) !== real) t.fail(`${what}: not ${real}`);
-          // Hash tables differ in their order.
-          if (real === 'hashtable') continue;
-          const payload = await wire.send(['DUMP', key]);
-          if (!payload.equals(await ours.send(['DUMP', key]))) t.fail(`${what}: DUMP`);
-        }
-      };
-      await wire.send(['FLUSHALL']);
-      await call('FLUSHALL');
+t.test('Values in all RDB encodings get the same encoding in memory as on Valkey', async (t) => {
+  const reference = await needReference(t);
+  if (reference === null) return;
+  const { wire, directory } = reference;
+  const values = await valuesOfAllForms(reference);
+  const keys = values.map((value, i) => ({ key: `${i}`, value }));
+  let config: Readonly<Record<string, string>> = {};
+  for (const changes of ENCODING_SETTINGS) {
+    config = { ...config, ...changes };
+    const { call, port } = await startServer(t, {
+      listen: true,
+      config: { ...config, dir: directory, 'enable-debug-command': 'yes' },
+    });
+    const ours = await connect(port);
+    t.teardown(() => ours.close());
+    for (const setting of Object.entries(config)) await wire.send(['CONFIG', 'SET', ...setting]);
+    const compare = async (way: string) => {
       for (const { key, value } of keys) {
-        const payload = dumpPayload(value[0] as number, value.subarray(1));
-        const real = String(await wire.send(['RESTORE', key, '0', payload]));
-        t.equal(real, '+OK\r\n');
-        await call('RESTORE', key, '0', payload);
+        const real = String(await wire.send(['OBJECT', 'ENCODING', key])).split('\r\n')[1];
+        const what = `${way}: type ${value[0]}, ${value.length} bytes, ${JSON.stringify(config)}`;
+        if ((await call('OBJECT', 'ENCODING', key)) !== real) t.fail(`${what}: not ${real}`);
+        // Hash tables differ in their order.
+        if (real === 'hashtable') continue;
+        const payload = await wire.send(['DUMP', key]);
+        if (!payload.equals(await ours.send(['DUMP', key]))) t.fail(`${what}: DUMP`);
       }
-      await compare('RESTORE');
-      writeFileSync(join(directory, 'dump.rdb'), fileOf('REDIS0011', [keys]));
-      await wire.send(['DEBUG', 'RELOAD', 'NOSAVE']);
-      await call('DEBUG', 'RELOAD', 'NOSAVE');
-      await compare('file');
+    };
+    await wire.send(['FLUSHALL']);
+    await call('FLUSHALL');
+    for (const { key, value } of keys) {
+      const payload = dumpPayload(value[0] as number, value.subarray(1));
+      const real = String(await wire.send(['RESTORE', key, '0', payload]));
+      t.equal(real, '+OK\r\n');
+      await call('RESTORE', key, '0', payload);
     }
-  },
-);
+    await compare('RESTORE');
+    writeFileSync(join(directory, 'dump.rdb'), fileOf('REDIS0011', [keys]));
+    await wire.send(['DEBUG', 'RELOAD', 'NOSAVE']);
+    await call('DEBUG', 'RELOAD', 'NOSAVE');
+    await compare('file');
+  }
+});

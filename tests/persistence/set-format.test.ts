@@ -48,7 +48,7 @@ async function sameDigests(ours: WireConnection, real: WireConnection): Promise<
 const latin1Of = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 
 t.test(
-  'DUMP of a set gives the same payload as on the real server, and each restores the other',
+  'DUMP of a set gives the same payload as on Valkey, and each restores the other',
   async (t) => {
     const servers = await both(t);
     if (servers === null) return;
@@ -91,7 +91,7 @@ function spoilt(random: Random, payload: Buffer): Buffer {
   return Buffer.from(dumpPayload(value[0] as number, value.subarray(1, kept)));
 }
 
-t.test('RESTORE accepts and refuses the same damaged payloads as the real server', async (t) => {
+t.test('RESTORE accepts and refuses the same damaged payloads as Valkey', async (t) => {
   const random = seeded(t);
   const servers = await both(t);
   if (servers === null) return;

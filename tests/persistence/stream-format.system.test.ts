@@ -48,7 +48,7 @@ async function ask(wire: WireConnection, words: readonly (string | Buffer)[]): P
   return Buffer.from(await wire.send([...words]));
 }
 
-t.test('payloads of streams are unchanged after RESTORE and DUMP on the real server', async (t) => {
+t.test('payloads of streams are unchanged after RESTORE and DUMP on Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
   const server = await createServer({ seed: 1 });

@@ -73,7 +73,7 @@ t.test('globMatch ends in reasonable time when many stars match in many ways', a
   t.notOk(matches(`${'a*'.repeat(500)}b`, 'a'.repeat(5000)));
 });
 
-t.test('globMatch agrees with the real server on random patterns', async (t) => {
+t.test('globMatch agrees with Valkey on random patterns', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -94,7 +94,7 @@ t.test('globMatch agrees with the real server on random patterns', async (t) => 
   t.equal(replies.length, patterns.length);
 });
 
-t.test('globMatch without case agrees with the real server on its option names', async (t) => {
+t.test('globMatch without case agrees with Valkey on its option names', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;

@@ -142,7 +142,7 @@ t.test('every double that formatDouble prints can be parsed again', async (t) =>
   );
 });
 
-t.test('formatDouble prints numbers in the layout of the real server', async (t) => {
+t.test('formatDouble prints numbers in the layout of Valkey', async (t) => {
   t.equal(formatDouble(-0), '-0');
   t.equal(formatDouble(Infinity), 'inf');
   t.equal(formatDouble(-Infinity), '-inf');
@@ -208,7 +208,7 @@ t.test('decimals of up to 20 digits are rounded as JavaScript rounds them', asyn
   }
 });
 
-t.test('scores agree with ZADD and ZSCORE of the real server', async (t) => {
+t.test('scores agree with ZADD and ZSCORE of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -263,7 +263,7 @@ t.test(
   },
 );
 
-t.test('sums agree with INCRBYFLOAT and HINCRBYFLOAT of the real server', async (t) => {
+t.test('sums agree with INCRBYFLOAT and HINCRBYFLOAT of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -298,7 +298,7 @@ t.test('memory sizes are parsed and printed', async (t) => {
   t.equal(formatBytesHuman(943_600), '921.48K');
 });
 
-t.test('memory sizes are parsed as in the real server', async (t) => {
+t.test('memory sizes are parsed as in Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;

@@ -100,7 +100,7 @@ t.test('parseLenientUint64 reads as strtoull does', async (t) => {
   }
 });
 
-t.test('strict and lenient integers agree with INCR and SCAN of the real server', async (t) => {
+t.test('strict and lenient integers agree with INCR and SCAN of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;

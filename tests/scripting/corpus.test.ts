@@ -16,7 +16,7 @@ const FILES = [
 ];
 
 for (const file of [...FILES, 'insecure-api']) {
-  t.test(`Snippets of ${file} get the reply of the real server`, async (t) => {
+  t.test(`Snippets of ${file} get the reply of Valkey`, async (t) => {
     const engine = protectedEngine({ insecure: file === 'insecure-api' });
     for (const { script, reply } of readCorpus(`${FOLDER}${file}.jsonl`)) {
       t.equal(withoutAddresses(evaluate(engine, script)), withoutAddresses(reply), script);

@@ -18,7 +18,7 @@ const FOLDER = fileURLToPath(new URL('../../../tests/scripting/corpus/library-',
 const FILES = ['string', 'pattern', 'table', 'math', 'bit', 'cjson', 'cmsgpack', 'struct'];
 
 for (const file of FILES) {
-  t.test(`Snippets of ${file} get the reply of the real server`, async (t) => {
+  t.test(`Snippets of ${file} get the reply of Valkey`, async (t) => {
     const engine = protectedEngine();
     for (const { script, reply } of readCorpus(`${FOLDER}${file}.jsonl`)) {
       t.equal(evaluate(engine, script), reply, script);

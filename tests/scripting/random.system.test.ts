@@ -38,22 +38,19 @@ async function compare(t: Test, count: number, next: (random: () => number) => s
   t.pass(`${count} programs`);
 }
 
-t.test('Random scripts return the same as on the real server', async (t) => {
+t.test('Random scripts return the same as on Valkey', async (t) => {
   await compare(t, PROGRAMS, (random) => randomProgram(random));
 });
 
-t.test('Random loops and calls do the same as on the real server', async (t) => {
+t.test('Random loops and calls do the same as on Valkey', async (t) => {
   await compare(t, PROGRAMS, flowProgram);
 });
 
-t.test(
-  'Tables have the same layout as on the real server, whatever was set and removed',
-  async (t) => {
-    await compare(t, PROGRAMS, (random) => tableProgram(random));
-  },
-);
+t.test('Tables have the same layout as on Valkey, whatever was set and removed', async (t) => {
+  await compare(t, PROGRAMS, (random) => tableProgram(random));
+});
 
-t.test('Invalid scripts get the same error messages as on the real server', async (t) => {
+t.test('Invalid scripts get the same error messages as on Valkey', async (t) => {
   const programs = readCorpus(LEXER).map(({ script }) => script);
   await compare(t, 10 * PROGRAMS, (random) => compileOnly(brokenProgram(random, programs)));
 });

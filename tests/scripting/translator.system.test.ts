@@ -21,7 +21,7 @@ const CORPUS = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.
 
 const engineWith = (wishes: EngineWishes) => protectedEngine({ ticks: Infinity, ...wishes });
 
-t.test('translated snippets get the reply of the real server', async (t) => {
+t.test('translated snippets get the reply of Valkey', async (t) => {
   for (const file of readdirSync(CORPUS)) {
     const engine = engineWith({ hotEntries: 0, insecure: file.startsWith('insecure-api') });
     const wrong = readCorpus(CORPUS + file).filter(

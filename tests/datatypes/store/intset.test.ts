@@ -42,7 +42,7 @@ t.test('Intset.parse accepts an int64 in canonical form, and nothing else', asyn
   arena.release(intset.block);
 });
 
-t.test('Intset has the same layout as in the real server', async (t) => {
+t.test('Intset has the same layout as in Valkey', async (t) => {
   const arena = new Arena();
   const intset = new Intset(arena).create();
   const hex = () => Buffer.from(intset.contents).toString('hex');

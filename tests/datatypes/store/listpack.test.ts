@@ -57,7 +57,7 @@ t.test('Listpack returns the elements that were written, from both ends', async 
   t.equal(arena.usedBytes, 0);
 });
 
-t.test('Listpack has the same layout as in the real server', async (t) => {
+t.test('Listpack has the same layout as in Valkey', async (t) => {
   const arena = new Arena();
   const listpack = new Listpack(arena).create();
   for (const text of ['1', '-1', '4096', '70000', 'ab'])

@@ -104,7 +104,7 @@ t.test('an intset in an entry is widened in place when there is room', async (t)
   t.same(found, ['-5000000000', '-3', '1', '5', '70000']);
 });
 
-t.test('a small collection takes no more memory than in the real server', async (t) => {
+t.test('a small collection takes no more memory than in Valkey', async (t) => {
   const { call } = await startServer(t);
   const bytesOf = async (...request: string[]) => {
     await call(...request);

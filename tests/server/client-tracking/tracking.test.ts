@@ -87,19 +87,16 @@ const CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
 };
 
 for (const [name, conversation] of Object.entries(CONVERSATIONS)) {
-  t.test(
-    `a client gets the same invalidation messages as from the real server for ${name}`,
-    async (t) => {
-      const reference = await needReference(t);
-      if (reference === null) return;
-      const server = await start(t);
-      const withoutIds = (heard: readonly string[]) =>
-        heard.map((line) => line.replaceAll(/(\$2\r\nid\r\n):\d+/g, '$1'));
-      const ours = await playSteps(server.port, CLIENTS, conversation);
-      const real = await playSteps(reference.port, CLIENTS, conversation);
-      t.same(withoutIds(ours.heard), withoutIds(real.heard));
-    },
-  );
+  t.test(`a client gets the same invalidation messages as from Valkey for ${name}`, async (t) => {
+    const reference = await needReference(t);
+    if (reference === null) return;
+    const server = await start(t);
+    const withoutIds = (heard: readonly string[]) =>
+      heard.map((line) => line.replaceAll(/(\$2\r\nid\r\n):\d+/g, '$1'));
+    const ours = await playSteps(server.port, CLIENTS, conversation);
+    const real = await playSteps(reference.port, CLIENTS, conversation);
+    t.same(withoutIds(ours.heard), withoutIds(real.heard));
+  });
 }
 
 /** Options for CLIENT TRACKING. SELF and OTHER are replaced by the IDs of two clients. */
@@ -122,7 +119,7 @@ const randomChoice = (random: Random): string[] => {
   return ['CLIENT', 'CACHING', ['YES', 'NO', 'yes', 'MAYBE'][random.int(4)] ?? ''];
 };
 
-t.test('CLIENT TRACKING accepts and refuses random options like the real server', async (t) => {
+t.test('CLIENT TRACKING accepts and refuses random options like Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
   const server = await start(t);

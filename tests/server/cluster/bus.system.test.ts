@@ -118,7 +118,7 @@ class SimpleNode implements BusUser<BusLink> {
   }
 }
 
-t.test('A real node meets ours, and both get messages from the other', async (t) => {
+t.test('A Valkey node meets ours, and both get messages from the other', async (t) => {
   const [realPort, ownPort] = [await freePort(), await freePort()];
   const real = await needReference(t, [
     '--cluster-enabled',
@@ -142,10 +142,10 @@ t.test('A real node meets ours, and both get messages from the other', async (t)
   const line = `127.0.0.1:7000@${ownPort},ours.example.com master`;
   await untilSeen(async () => `${await real.wire.send(['CLUSTER', 'NODES'])}`, line);
 
-  await real.wire.send(['PUBLISH', 'news', 'from the real one']);
+  await real.wire.send(['PUBLISH', 'news', 'from Valkey']);
   const { sender, message } = await node.hears('publish');
   t.equal(sender, null, 'it has the light header');
-  t.equal(Buffer.from(message).toString(), 'from the real one');
+  t.equal(Buffer.from(message).toString(), 'from Valkey');
 
   const subscriber = await real.connect();
   await subscriber.send(['SUBSCRIBE', 'news']);

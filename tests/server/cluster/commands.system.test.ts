@@ -131,9 +131,9 @@ async function repliesOf(wire: WireConnection, port: number): Promise<string[]> 
   return replies;
 }
 
-t.test('A node alone replies as the real server', async (t) => {
+t.test('A node alone replies as Valkey', async (t) => {
   if (!findReference()) {
-    t.plan(0, 'SKIPPED: the real server is not on this machine');
+    t.plan(0, 'SKIPPED: Valkey is not on this machine');
     return;
   }
   const settings = ['--cluster-enabled', 'yes', '--cluster-announce-ip', '127.0.0.1'];

@@ -100,7 +100,7 @@ async function crash(
   t.same(await stopWriters(writers, living, victim === 'source' ? 'safe' : 'acknowledged'), []);
 }
 
-if (findReference() === null) t.plan(0, 'SKIPPED: the real server is not on this machine');
+if (findReference() === null) t.plan(0, 'SKIPPED: Valkey is not on this machine');
 else {
   // Nodes spend most of the time waiting for each other.
   t.jobs = 3;

@@ -1,4 +1,4 @@
-/** Our node in a cluster of real ones: the logic and the bus together, without data. */
+/** Our node in a cluster of Valkey nodes: the logic and the bus together, without data. */
 
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,9 +25,9 @@ async function startReal(
   return { ...(await startReference(t, [...options, ...timeout, ...more])), bus };
 }
 
-t.test('Our vote elects a real replica, and real nodes read our nodes.conf', async (t) => {
+t.test('Our vote elects a Valkey replica, and Valkey nodes read our nodes.conf', async (t) => {
   if (!findReference()) {
-    t.plan(0, 'SKIPPED: the real server is not on this machine');
+    t.plan(0, 'SKIPPED: Valkey is not on this machine');
     return;
   }
   const [one, two, replica] = [await startReal(t), await startReal(t), await startReal(t)];
@@ -55,7 +55,7 @@ t.test('Our vote elects a real replica, and real nodes read our nodes.conf', asy
   for (const real of [one, two, replica]) {
     await until(
       async () => /state:ok[\s\S]*nodes:4/.test(await ask(real, 'CLUSTER INFO')),
-      'a real node sees all',
+      'a Valkey node sees all',
     );
   }
   await until(() => state.isOk && [...state.nodes].length === 4, 'ours sees all');

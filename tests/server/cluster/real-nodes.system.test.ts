@@ -121,7 +121,7 @@ async function administer(t: Test, real: RealVersion): Promise<void> {
   t.match(await run('info', addressOf(first)), `${moving.length + 30} keys in 3 `);
 }
 
-if (findReference() === null) t.plan(0, 'SKIPPED: the real server is not on this machine');
+if (findReference() === null) t.plan(0, 'SKIPPED: Valkey is not on this machine');
 else {
   // Nodes spend most of the time waiting for each other.
   t.jobs = 3;

@@ -72,9 +72,9 @@ async function repliesOf(wire: WireConnection): Promise<string[]> {
   return replies;
 }
 
-t.test('CLUSTERSCAN replies as the real server', async (t) => {
+t.test('CLUSTERSCAN replies as Valkey', async (t) => {
   if (!findReference()) {
-    t.plan(0, 'SKIPPED: the real server is not on this machine');
+    t.plan(0, 'SKIPPED: Valkey is not on this machine');
     return;
   }
   const [own, real] = [

@@ -65,7 +65,7 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
 
 t.test('ours to ours', (t) => moveUnderLoad(t, 'ours', 'ours'));
 
-const real = findReference() ? {} : { skip: 'the real server is not on this machine' };
+const real = findReference() ? {} : { skip: 'Valkey is not on this machine' };
 t.test('ours to real', real, (t) => moveUnderLoad(t, 'ours', 'real'));
 t.test('real to ours', real, (t) => moveUnderLoad(t, 'real', 'ours'));
 
@@ -113,7 +113,7 @@ const REFUSED = [
   'DEBUG SLOTMIGRATION unknown 0',
 ];
 
-t.test('errors are those of the real server', real, async (t) => {
+t.test('errors are those of Valkey', real, async (t) => {
   const [ours, theirs] = [await startClusterNode(t, 'ours'), await startClusterNode(t, 'real')];
   for (const node of [ours, theirs]) await node.ask('CLUSTER ADDSLOTSRANGE 0 9999');
   for (const request of REFUSED) {

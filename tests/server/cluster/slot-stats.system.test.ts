@@ -54,9 +54,9 @@ async function replay(wire: WireConnection): Promise<string[]> {
   return seen;
 }
 
-t.test('The time and traffic of slots are counted as in the real server', async (t) => {
+t.test('The time and traffic of slots are counted as in Valkey', async (t) => {
   if (!findReference()) {
-    t.plan(0, 'SKIPPED: the real server is not on this machine');
+    t.plan(0, 'SKIPPED: Valkey is not on this machine');
     return;
   }
   const [own, real] = [

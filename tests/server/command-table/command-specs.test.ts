@@ -26,7 +26,7 @@ function withoutNewerArguments({ arguments: all = [], ...rest }) {
   return kept.length === 0 ? rest : { ...rest, arguments: kept };
 }
 
-t.test('COMMAND and COMMAND DOCS describe every command like the real server', async (t) => {
+t.test('COMMAND and COMMAND DOCS describe every command like Valkey', async (t) => {
   const { call } = await startServer(t);
   const ours = commandFacts(await call('COMMAND'), await call('COMMAND', 'DOCS'));
   const expected = storedFacts();
@@ -37,7 +37,7 @@ t.test('COMMAND and COMMAND DOCS describe every command like the real server', a
   }
 });
 
-t.test('tests/fixtures/command-facts.jsonl has the descriptions of the real server', async (t) => {
+t.test('tests/fixtures/command-facts.jsonl has the descriptions of Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const ask = async (...request: string[]): Promise<ReplyValue> => {

@@ -36,7 +36,7 @@ t.test('DEBUG refuses unknown subcommands and those that this server lacks', asy
   );
 });
 
-t.test('DEBUG DIGEST and DIGEST-VALUE return the digests of the real server', async (t) => {
+t.test('DEBUG DIGEST and DIGEST-VALUE return the digests of Valkey', async (t) => {
   const { call } = await startServer(t, ALLOWED);
   const nothing = '0000000000000000000000000000000000000000';
   t.equal(await call('DEBUG', 'DIGEST'), nothing);

@@ -232,7 +232,7 @@ t.test('with tls-cluster, MIGRATE connects by TLS', { skip: noOpenssl }, async (
   t.equal(`${await target.plain.send(['GET', 'a'])}`, '$1\r\n1\r\n');
 });
 
-t.test('keys go to a real server and back', async (t) => {
+t.test('keys go to Valkey and back', async (t) => {
   const real = await needReference(t);
   if (real === null) return;
   const ours = await startServer(t, { listen: true });
@@ -273,7 +273,7 @@ const REQUESTS = [
   ['b', '0', '-1'],
 ] as const;
 
-t.test('replies are those of a real server', async (t) => {
+t.test('replies are those of Valkey', async (t) => {
   const real = await needReference(t);
   if (real === null) return;
   const theirTarget = await needReference(t);

@@ -42,7 +42,7 @@ function ourGet(config: Config, patterns: readonly string[]): string[] {
     .flat();
 }
 
-/** Creates a Config with the settings of the running real server. */
+/** Creates a Config with the settings of the running Valkey. */
 function twin(reference: RunningReference): Config {
   const config = new Config(reference.directory);
   const args = reference.process.spawnargs.slice(1);
@@ -120,18 +120,15 @@ const ANY_VALUES = [
  */
 const KNOWN_DIFFERENCES = ['repl-backlog-size 007', 'repl-backlog-size 99', 'activedefrag yes'];
 
-t.test(
-  'CONFIG SET of every parameter replies to all kinds of values like the real server',
-  async (t) => {
-    const reference = await needReference(t, ['--enable-protected-configs', 'yes']);
-    if (!reference) return;
-    const sets = SHARED_PARAMETERS.filter((name) => !LEFT_OUT.includes(name)).flatMap((name) =>
-      ANY_VALUES.map((value) => [name, value]),
-    );
-    const compared = sets.filter((words) => !KNOWN_DIFFERENCES.includes(words.join(' ')));
-    await compareSets(t, reference, compared);
-  },
-);
+t.test('CONFIG SET of every parameter replies to all kinds of values like Valkey', async (t) => {
+  const reference = await needReference(t, ['--enable-protected-configs', 'yes']);
+  if (!reference) return;
+  const sets = SHARED_PARAMETERS.filter((name) => !LEFT_OUT.includes(name)).flatMap((name) =>
+    ANY_VALUES.map((value) => [name, value]),
+  );
+  const compared = sets.filter((words) => !KNOWN_DIFFERENCES.includes(words.join(' ')));
+  await compareSets(t, reference, compared);
+});
 
 /** Values for single parameters with special rules. */
 const SPECIAL_SETS: readonly (readonly string[])[] = [
@@ -240,13 +237,13 @@ const SPECIAL_SETS: readonly (readonly string[])[] = [
   ['save', 'a b', 'timeout', '-1'],
 ];
 
-t.test('CONFIG SET of parameters with special values replies like the real server', async (t) => {
+t.test('CONFIG SET of parameters with special values replies like Valkey', async (t) => {
   const reference = await needReference(t, ['--enable-protected-configs', 'yes']);
   if (!reference) return;
   await compareSets(t, reference, SPECIAL_SETS);
 });
 
-t.test('CONFIG GET returns the same parameters in the same order as the real server', async (t) => {
+t.test('CONFIG GET returns the same parameters in the same order as Valkey', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const config = twin(reference);

@@ -71,7 +71,7 @@ function openParts(reasons: Partial<GateParts> = {}): GateParts {
   };
 }
 
-t.test('Gate checks the reasons to refuse a request in the order of the real server', async (t) => {
+t.test('Gate checks the reasons to refuse a request in the order of Valkey', async (t) => {
   const { context } = startContext(t);
   const { client } = connectClient(makeClients(context));
   client.limits.authenticated = false;

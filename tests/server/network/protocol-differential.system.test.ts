@@ -45,7 +45,7 @@ async function closes(port: number, bytes: string): Promise<boolean> {
   return closed;
 }
 
-t.test('invalid frames have the same effect as on the real server', async (t) => {
+t.test('invalid frames have the same effect as on Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
   const server = await createServer();

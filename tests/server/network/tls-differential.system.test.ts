@@ -106,7 +106,7 @@ function withTimesOf(other: string, info: string): string {
   });
 }
 
-t.test('CONFIG SET, the log and INFO agree with the real server', { skip }, async (t) => {
+t.test('CONFIG SET, the log and INFO agree with Valkey', { skip }, async (t) => {
   const authority = new Authority(t);
   const ours = await startTlsServer(t, {}, authority);
   const reference = await needReference(t, [

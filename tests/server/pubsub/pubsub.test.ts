@@ -71,7 +71,7 @@ for (const [name, steps] of [
   ['RESP2', COMMON],
   ['RESP3', IN_RESP3],
 ] as const) {
-  t.test(`subscribers with ${name} get the same messages as from the real server`, async (t) => {
+  t.test(`subscribers with ${name} get the same messages as from Valkey`, async (t) => {
     const reference = await needReference(t);
     if (reference === null) return;
     const server = await createServer();

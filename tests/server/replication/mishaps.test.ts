@@ -178,7 +178,7 @@ t.test('the log shows the end of the stream when a request of the primary fails'
   t.match(logged(), /Latest backlog is: '"x{200,256}\\r\\n.*INCR\\r\\n\$1\\r\\na\\r\\n"'$/m);
 });
 
-t.test('the log tells the story of a replica in the words of the real server', async (t) => {
+t.test('the log tells the story of a replica in the words of Valkey', async (t) => {
   const primary = await startPrimary(t, { 'repl-backlog-ttl': 1 });
   const replica = await startBeside(t, primary, { 'replica-announce-port': 7000 });
   await replica.call('MSET', 'a', 1, 'b', 2);

@@ -1,4 +1,4 @@
-/** Real servers follow this one. */
+/** Valkey servers follow this one. */
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -63,7 +63,7 @@ t.test('an empty stream begins with a PING, so that no replica stays at offset 0
 });
 
 for (const way of ['yes', 'no']) {
-  t.test(`a real replica has the same data, repl-diskless-sync ${way}`, async (t) => {
+  t.test(`a Valkey replica has the same data, repl-diskless-sync ${way}`, async (t) => {
     const dir = t.testdir();
     const server = await createServer({ config: { ...CONFIG, dir, 'repl-diskless-sync': way } });
     t.teardown(() => server.close());

@@ -1,4 +1,4 @@
-/** This server follows others: a real one, or its own kind. */
+/** This server follows others: Valkey, or its own kind. */
 
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -53,7 +53,7 @@ async function sameData(real: RunningReference, replica: ValkeyServer): Promise<
 
 for (const way of ['disabled', 'flush-before-load', 'on-empty-db', 'swapdb']) {
   for (const diskless of ['yes', 'no']) {
-    const title = `a real primary has the same data: ${way}, repl-diskless-sync ${diskless}`;
+    const title = `a Valkey primary has the same data: ${way}, repl-diskless-sync ${diskless}`;
     t.test(title, async (t) => {
       const real = await needReference(t, [
         ...['--enable-debug-command', 'yes', '--dir', folder(t), '--repl-diskless-sync'],

@@ -200,7 +200,7 @@ t.test('SHUTDOWN NOW sends replicas what is left of the stream', async (t) => {
   await t.resolves(replica.until(/last/), 'the replica gets the last write');
 });
 
-t.test('REPLCONF, PSYNC and WAIT check their arguments as the real server does', async (t) => {
+t.test('REPLCONF, PSYNC and WAIT check their arguments as Valkey does', async (t) => {
   const { call } = await startPrimary(t);
   const notZeroOrOne = 'ERR value is out of range, value must between 0 and 1';
   t.equal(await call('REPLCONF', 'listening-port', 70_000), 'OK');

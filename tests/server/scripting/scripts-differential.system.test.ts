@@ -191,11 +191,11 @@ async function agree(t: Test, script: readonly Words[], resp: 2 | 3 = 2): Promis
   t.same(both.ours.stored, both.real.stored, 'stored data');
 }
 
-t.test('redis.call has the same results and errors as in the real server', async (t) => {
+t.test('redis.call has the same results and errors as in Valkey', async (t) => {
   await agree(t, [...DATA, ...evals(CALLS), ...COUNTS]);
 });
 
-t.test('errors in replies are counted as in the real server', async (t) => {
+t.test('errors in replies are counted as in Valkey', async (t) => {
   const counted = FAILURES.flatMap((script): Words[] => [
     ['CONFIG', 'RESETSTAT'],
     ['EVAL', script, '0'],
@@ -207,12 +207,12 @@ t.test('errors in replies are counted as in the real server', async (t) => {
   t.same(lines(both.ours.replies), lines(both.real.replies));
 });
 
-t.test('errors and library functions are the same as in the real server', async (t) => {
+t.test('errors and library functions are the same as in Valkey', async (t) => {
   await agree(t, [...evals(ERRORS), ...COUNTS]);
 });
 
 for (const resp of [2, 3] as const) {
-  t.test(`values are converted as in the real server, for a RESP${resp} client`, async (t) => {
+  t.test(`values are converted as in Valkey, for a RESP${resp} client`, async (t) => {
     const conversions = [2, 3].flatMap((version) =>
       COMMANDS.flatMap((command) => [
         `redis.setresp(${version}) return redis.call(${command})`,
@@ -225,7 +225,7 @@ for (const resp of [2, 3] as const) {
   });
 }
 
-t.test('flags in the shebang line have the same effect as in the real server', async (t) => {
+t.test('flags in the shebang line have the same effect as in Valkey', async (t) => {
   const set = "return redis.call('set', 'a', 'b')";
   const firstLines = [
     ...['#!lua', '#!lua flags=', '#!lua flags=no-writes', '#!lua flags=bad', '#!js', '#!'],
@@ -245,7 +245,7 @@ t.test('flags in the shebang line have the same effect as in the real server', a
   await agree(t, [...requests, short, ...requests, ['CONFIG', 'SET', 'maxmemory', '0']]);
 });
 
-t.test('EVALSHA, SCRIPT and the number of keys work like on the real server', async (t) => {
+t.test('EVALSHA, SCRIPT and the number of keys work like on Valkey', async (t) => {
   const sha = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
   await agree(t, [
     ['EVALSHA', sha, '0'],
@@ -275,26 +275,23 @@ t.test('EVALSHA, SCRIPT and the number of keys work like on the real server', as
   ]);
 });
 
-t.test(
-  'keyspace events and propagation of scripts are the same as in the real server',
-  async (t) => {
-    await agree(t, [
-      ...evals([
-        "redis.call('set', 'a', 1) redis.call('SET', 'b', 2, 'ex', 100) return redis.call('incr', 'a')",
-        "redis.call('select', 3) redis.call('set', 'c', 1)",
-        "redis.call('get', 'a')",
-        "redis.call('set', 'a', 1) error('x')",
-        "redis.set_repl(redis.REPL_NONE) redis.call('set', 'd', 1) redis.set_repl(redis.REPL_ALL) redis.call('set', 'e', 1)",
-        "redis.set_repl(redis.REPL_REPLICA) redis.call('incrbyfloat', 'f', '1.5')",
-        "redis.call('incrbyfloat', 'f', '1.5') redis.call('getex', 'f', 'ex', 100)",
-        "redis.call('sadd', 's', 1) redis.call('spop', 's') redis.call('lpush', 'l', 1) return redis.call('blpop', 'l', 0)",
-      ]),
-      ['MULTI'],
-      ['EVAL', "return redis.call('set', 'g', 1)", '0'],
-      ['EXEC'],
-    ]);
-  },
-);
+t.test('keyspace events and propagation of scripts are the same as in Valkey', async (t) => {
+  await agree(t, [
+    ...evals([
+      "redis.call('set', 'a', 1) redis.call('SET', 'b', 2, 'ex', 100) return redis.call('incr', 'a')",
+      "redis.call('select', 3) redis.call('set', 'c', 1)",
+      "redis.call('get', 'a')",
+      "redis.call('set', 'a', 1) error('x')",
+      "redis.set_repl(redis.REPL_NONE) redis.call('set', 'd', 1) redis.set_repl(redis.REPL_ALL) redis.call('set', 'e', 1)",
+      "redis.set_repl(redis.REPL_REPLICA) redis.call('incrbyfloat', 'f', '1.5')",
+      "redis.call('incrbyfloat', 'f', '1.5') redis.call('getex', 'f', 'ex', 100)",
+      "redis.call('sadd', 's', 1) redis.call('spop', 's') redis.call('lpush', 'l', 1) return redis.call('blpop', 'l', 0)",
+    ]),
+    ['MULTI'],
+    ['EVAL', "return redis.call('set', 'g', 1)", '0'],
+    ['EXEC'],
+  ]);
+});
 
 const LIBRARY = '#!lua name=lib\n';
 
@@ -333,7 +330,7 @@ const LOADS: readonly string[] = [
   ...['local x = redis.foo', 'pcall(redis.register_function)', 'while true do end', ''],
 ];
 
-t.test('FUNCTION LOAD accepts and refuses the same libraries as the real server', async (t) => {
+t.test('FUNCTION LOAD accepts and refuses the same libraries as Valkey', async (t) => {
   const flush: Words = ['FUNCTION', 'FLUSH'];
   const loads = [
     ...REGISTRATIONS.map((one) => `${LIBRARY}redis.register_function(${one})`),
@@ -351,7 +348,7 @@ t.test('FUNCTION LOAD accepts and refuses the same libraries as the real server'
   await agree(t, [...requests, ...COUNTS]);
 });
 
-t.test('FCALL and FUNCTION have the same results as in the real server', async (t) => {
+t.test('FCALL and FUNCTION have the same results as in Valkey', async (t) => {
   const one = (name: string, body: string, flags = '') =>
     `redis.register_function{function_name="${name}", callback=function(keys, args) ${body} end, flags={${flags}}}\n`;
   const load = (name: string, ...functions: string[]): Words => [

@@ -1,4 +1,4 @@
-/** Our Sentinel and the real one get the same requests, in both versions of the protocol, and reply the same. */
+/** Our Sentinel and Valkey's get the same requests, in both versions of the protocol, and reply the same. */
 
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -118,7 +118,7 @@ async function replyOf({ wire }: { wire: WireConnection }, words: string[]): Pro
   return withoutAges(reply);
 }
 
-t.test('requests get the replies of the real Sentinel', async (t) => {
+t.test("requests get the replies of Valkey's Sentinel", async (t) => {
   if (findReference() === null) return t.plan(0, 'SKIPPED: set VALKEY_REFERENCE');
   const port = String(await freePort());
   const lines = [

@@ -1,4 +1,4 @@
-/** Our Sentinel and two real ones watch real servers together. Each way, one failover happens, and all agree. */
+/** Our Sentinel and two of Valkey watch Valkey servers together. Each way, one failover happens, and all agree. */
 
 import t, { type Test } from 'tap';
 import { freePort } from '../../helpers/ports.js';
@@ -19,9 +19,9 @@ async function startOurs(t: Test, follow: readonly string[]): Promise<{ readonly
 }
 
 /**
- * A real primary with two replicas, a real one and ours; and our Sentinel with two real ones. All know each other.
+ * A Valkey primary with two replicas, Valkey and ours; and our Sentinel with two of Valkey. All know each other.
  *
- * @param priorities - The `replica-priority` of the real replica, and of ours.
+ * @param priorities - The `replica-priority` of the Valkey replica, and of ours.
  */
 async function start(
   t: Test,
@@ -73,7 +73,7 @@ const promotions = (sentinels: readonly SentinelProcess[]) =>
   sentinels.flatMap(({ log }) => log().match(/\+promoted-slave/g) ?? []).length;
 
 for (const [name, priorities, isOurs] of [
-  ['a real replica', [1, 100], false],
+  ['a Valkey replica', [1, 100], false],
   ['a replica of ours', [100, 1], true],
 ] as const) {
   t.test(`a primary that dies is replaced once, by ${name}`, async (t) => {

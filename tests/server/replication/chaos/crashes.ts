@@ -1,5 +1,5 @@
 /**
- * Three servers as processes, one of them a real one if there is any. They are killed while clients write, and their
+ * Three servers as processes, one of them Valkey if there is any. They are killed while clients write, and their
  * connections are closed. A replica takes over, or the primary comes back.
  *
  * What must hold: a write stays once WAIT has reported a replica that has it. That is true as long as the replica that

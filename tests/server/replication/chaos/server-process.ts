@@ -28,7 +28,7 @@ export class ServerProcess {
     this.command = command;
   }
 
-  /** @param program - The path of a real server; null for ours. */
+  /** @param program - The path of Valkey; null for ours. */
   static async make(folder: string, program: string | null): Promise<ServerProcess> {
     mkdirSync(folder);
     return new ServerProcess(

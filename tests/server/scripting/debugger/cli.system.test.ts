@@ -49,7 +49,7 @@ async function debugWith(
   return printed;
 }
 
-t.test('valkey-cli --ldb prints the same output as with the real server', async (t) => {
+t.test('valkey-cli --ldb prints the same output as with Valkey', async (t) => {
   const real = await needReference(t);
   const found = findReference();
   if (real === null || found === null) return;

@@ -16,7 +16,7 @@ function recorded(): Record<string, string[]> {
   return JSON.parse(readFileSync(fileURLToPath(RECORDING), 'utf8'));
 }
 
-t.test('The debugger has the same output as recorded from the real server', async (t) => {
+t.test('The debugger has the same output as recorded from Valkey', async (t) => {
   const { port } = await startServer(t, {
     listen: true,
     config: { 'enable-debug-command': 'yes' },
@@ -27,7 +27,7 @@ t.test('The debugger has the same output as recorded from the real server', asyn
   }
 });
 
-t.test('The debugger has the same output as the real server', async (t) => {
+t.test('The debugger has the same output as Valkey', async (t) => {
   const real = await needReference(t);
   if (real === null) return;
   const { port } = await startServer(t, {
