@@ -3,8 +3,8 @@ import { type Call, command, type ModuleCommand, type ModuleCommandSpec } from '
 import { checkAccess } from './index/rights.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { SearchHost, SearchState } from './state.js';
+import { failure } from './syntax/arguments.js';
 import type { SearchSettings } from './syntax/settings.js';
-import { failure } from './syntax/words.js';
 
 export type SearchCommand = ModuleCommand<SearchSettings, SearchState>;
 

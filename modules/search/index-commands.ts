@@ -13,9 +13,9 @@ import { indexExists } from './index/registry.js';
 import { checkAccess } from './index/rights.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { SearchHost, SearchState } from './state.js';
-import { finish } from './store/pace.js';
-import { type Answer, OK, writeInfo } from './syntax/replies.js';
-import { failure, unexpected, Words } from './syntax/words.js';
+import { finish } from './store/work-budget.js';
+import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
+import { OK, type PendingReply, writeInfo } from './syntax/replies.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
 
@@ -99,7 +99,7 @@ function* dropInSteps(
   host: SearchHost,
   { registry }: SearchState,
   index: SearchIndex,
-): Steps<Answer> {
+): Steps<PendingReply> {
   yield* deleteDocuments(host, index);
   registry.drop(index);
   host.writer.propagate(index.database, ['FT.DROPINDEX', index.schema.name]);
@@ -125,7 +125,7 @@ const info = searchCommand(
     const index = indexAt(call, 1, host, state);
     let mode: 'LOCAL' | 'PRIMARY' | 'CLUSTER' = 'LOCAL';
     let allowsSomeShards = false;
-    for (const words = new Words(wordsFrom(call, 2)); words.remaining > 0; ) {
+    for (const words = new ArgumentReader(wordsFrom(call, 2)); words.remaining > 0; ) {
       const { keyword } = words;
       const word = words.next();
       if (keyword === 'LOCAL' || keyword === 'PRIMARY' || keyword === 'CLUSTER') mode = keyword;

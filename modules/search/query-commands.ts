@@ -4,18 +4,18 @@ import type { Arena, Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { type AggregatePlan, parseAggregate } from './aggregate/parser.js';
 import { rowsReply } from './aggregate/rows.js';
-import { type Row, runStages } from './aggregate/stages.js';
-import { type Gather, splitAggregate, splitSearch } from './cluster/parts.js';
+import { type AggregateRow, runStages } from './aggregate/stages.js';
+import { type Gather, splitAggregate, splitSearch } from './cluster/split-query.js';
 import { explain } from './query/explain.js';
-import type { Scope } from './query/matches.js';
+import type { QueryScope } from './query/matches.js';
 import type { Query } from './query/query.js';
 import { parseSearch, type SearchPlan, type SearchResult, searchReply } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
-import type { Answer } from './syntax/replies.js';
-import { failure, Words } from './syntax/words.js';
+import { ArgumentReader, failure } from './syntax/arguments.js';
+import type { PendingReply } from './syntax/replies.js';
 
 interface Outcome {
-  readonly answer: Answer;
+  readonly answer: PendingReply;
   /** The documents that matched, and the hits or rows of the reply. */
   readonly matchCount: number;
   readonly resultCount: number;
@@ -27,7 +27,7 @@ interface Job {
   run(gather: Gather): Steps<Outcome>;
 }
 
-function searchJob(scope: Scope, words: readonly string[]): Job {
+function searchJob(scope: QueryScope, words: readonly string[]): Job {
   const plan = parseSearch(scope, words);
   const { arena } = scope.index.keyspace;
   return {
@@ -46,7 +46,7 @@ function* searchOutcome(
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
-function aggregateJob(scope: Scope, words: readonly string[]): Job {
+function aggregateJob(scope: QueryScope, words: readonly string[]): Job {
   const plan = parseAggregate(scope, words);
   const { arena } = scope.index.keyspace;
   return {
@@ -58,7 +58,7 @@ function aggregateJob(scope: Scope, words: readonly string[]): Job {
 function* aggregateOutcome(
   arena: Arena,
   plan: AggregatePlan,
-  gathering: Steps<readonly Row[]>,
+  gathering: Steps<readonly AggregateRow[]>,
 ): Steps<Outcome> {
   const loaded = yield* gathering;
   const rows = yield* runStages(plan.stages, loaded);
@@ -73,7 +73,7 @@ const NOT_READY = failure(
   'Index is still being built, and a transaction or script cannot wait for it',
 );
 
-function scopeOf(call: Call, host: SearchHost, state: SearchState): Scope {
+function scopeOf(call: Call, host: SearchHost, state: SearchState): QueryScope {
   return { index: indexAt(call, 1, host, state), settings: host.settings };
 }
 
@@ -82,7 +82,7 @@ function answerQuery(
   call: Call,
   host: SearchHost,
   state: SearchState,
-  parse: (scope: Scope) => Job,
+  parse: (scope: QueryScope) => Job,
   answerOf = (outcome: Outcome) => outcome.answer,
 ): void {
   const { requests } = state;
@@ -108,8 +108,8 @@ function answerQuery(
 function* counted(
   requests: SearchState['requests'],
   steps: Steps<Outcome>,
-  answerOf: (outcome: Outcome) => Answer,
-): Steps<Answer> {
+  answerOf: (outcome: Outcome) => PendingReply,
+): Steps<PendingReply> {
   requests.running++;
   try {
     const outcome = yield* steps;
@@ -137,8 +137,8 @@ const profile = queryCommand('FT.PROFILE', (call, host, state) => {
   const { clock } = call;
   const startMs = clock.elapsedMs();
   let parsedMs = startMs;
-  const parse = (scope: Scope) => {
-    const words = new Words(wordsFrom(call, 2));
+  const parse = (scope: QueryScope) => {
+    const words = new ArgumentReader(wordsFrom(call, 2));
     const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
     words.accept('LIMITED');
     words.choice(['QUERY']);

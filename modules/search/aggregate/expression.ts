@@ -1,10 +1,11 @@
 /** Compiles an expression of APPLY, FILTER, SORTBY or REDUCE into a function of a row's values. */
-import { parseNumber } from '../syntax/numbers.js';
-import { explained, failure, isBlank } from '../syntax/words.js';
-import { FUNCTIONS, OPERATORS, type Operator } from './functions.js';
-import { isTrue, type Value } from './values.js';
 
-export type Expression = (values: readonly Value[]) => Value;
+import { explained, failure, isBlank } from '../syntax/arguments.js';
+import { parseNumber } from '../syntax/numbers.js';
+import { type BinaryOperator, FUNCTIONS, OPERATORS } from './functions.js';
+import { isTrue, type RowValue } from './values.js';
+
+export type Expression = (values: readonly RowValue[]) => RowValue;
 
 export interface ExpressionContext {
   /** The position of `@name` among a row's values. @throws {Refusal} When there is no such name. */
@@ -74,7 +75,7 @@ class ExpressionParser {
     const operators = OPERATORS[level];
     if (operators === undefined) return this.operand();
     const first = this.chain(level + 1);
-    const links: [Operator, Expression][] = [];
+    const links: [BinaryOperator, Expression][] = [];
     for (;;) {
       const operator = Object.entries(operators).find(([symbol]) => this.accept(symbol))?.[1];
       if (operator === undefined) break;
@@ -118,7 +119,7 @@ class ExpressionParser {
     return (values) => values[column];
   }
 
-  private constant(): Value {
+  private constant(): RowValue {
     if (this.accept('$')) {
       const name = this.take(NAME);
       const value = this.context.parameters.get(name);

@@ -1,23 +1,23 @@
 /** The operators and functions of expressions. An argument of the wrong type makes the result nil. */
-import { failure, lowerAscii, upperAscii } from '../syntax/words.js';
+import { failure, lowerAscii, upperAscii } from '../syntax/arguments.js';
 import { dayOfYear, formatTime, ISO_FORMAT, parseTime } from './time.js';
-import { asNumber, asText, compare, isTrue, type Value } from './values.js';
+import { asNumber, asText, compare, isTrue, type RowValue } from './values.js';
 
-export type Operator = (a: Value, b: Value) => Value;
+export type BinaryOperator = (a: RowValue, b: RowValue) => RowValue;
 
-function arithmetic(operation: (a: number, b: number) => number): Operator {
+function arithmetic(operation: (a: number, b: number) => number): BinaryOperator {
   return (a, b) => {
     const [x, y] = [asNumber(a), asNumber(b)];
     return x === undefined || y === undefined ? undefined : operation(x, y);
   };
 }
 
-function comparison(holds: (order: number) => boolean): Operator {
+function comparison(holds: (order: number) => boolean): BinaryOperator {
   return (a, b) => Number(holds(compare(a, b)));
 }
 
 /** By precedence, the weakest first. All associate to the left. A longer symbol stands before its beginning. */
-export const OPERATORS: readonly Readonly<Record<string, Operator>>[] = [
+export const OPERATORS: readonly Readonly<Record<string, BinaryOperator>>[] = [
   {
     '||': (a, b) => Number(isTrue(a) || isTrue(b)),
     '&&': (a, b) => Number(isTrue(a) && isTrue(b)),
@@ -41,7 +41,7 @@ export const OPERATORS: readonly Readonly<Record<string, Operator>>[] = [
 export interface ExpressionFunction {
   readonly minArguments: number;
   readonly maxArguments: number;
-  run(values: readonly Value[]): Value;
+  run(values: readonly RowValue[]): RowValue;
 }
 
 /** Each APPLY could otherwise multiply the length of a string. */
@@ -53,7 +53,7 @@ function checkLength(length: number): void {
   throw failure(`Expression makes a string of more than ${MAX_STRING_BYTES} bytes`);
 }
 
-function ofNumber(run: (number: number) => Value): ExpressionFunction {
+function ofNumber(run: (number: number) => RowValue): ExpressionFunction {
   return {
     minArguments: 1,
     maxArguments: 1,
@@ -64,7 +64,11 @@ function ofNumber(run: (number: number) => Value): ExpressionFunction {
   };
 }
 
-function ofTexts(min: number, max: number, run: (...texts: string[]) => Value): ExpressionFunction {
+function ofTexts(
+  min: number,
+  max: number,
+  run: (...texts: string[]) => RowValue,
+): ExpressionFunction {
   return {
     minArguments: min,
     maxArguments: max,
@@ -73,7 +77,7 @@ function ofTexts(min: number, max: number, run: (...texts: string[]) => Value): 
   };
 }
 
-function dateOf(seconds: Value): Date | undefined {
+function dateOf(seconds: RowValue): Date | undefined {
   const date = new Date(Math.trunc(asNumber(seconds) ?? NaN) * 1000);
   return Number.isNaN(date.getTime()) ? undefined : date;
 }
@@ -90,7 +94,7 @@ function roundedDown(unitSeconds: number): ExpressionFunction {
 }
 
 /** A negative offset counts from the end; a negative length leaves out so many at the end. */
-function substring([value, offsetValue, lengthValue]: readonly Value[]): Value {
+function substring([value, offsetValue, lengthValue]: readonly RowValue[]): RowValue {
   const [offset, length] = [asNumber(offsetValue), asNumber(lengthValue)];
   if (value === undefined || offset === undefined || length === undefined) return undefined;
   const rest = asText(value).slice(offset);
@@ -106,7 +110,7 @@ function concatenated(...texts: string[]): string {
   return texts.join('');
 }
 
-function timeText(values: readonly Value[]): Value {
+function timeText(values: readonly RowValue[]): RowValue {
   const [date, format] = [dateOf(values[0]), values.length > 1 ? values[1] : ISO_FORMAT];
   if (date === undefined || format === undefined) return undefined;
   const text = formatTime(date, asText(format));

@@ -1,15 +1,22 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
 import { type Field, fieldNamed, type Schema } from '../index/schema.js';
-import type { Scope } from '../query/matches.js';
+import type { QueryScope } from '../query/matches.js';
 import { type Query, QueryOptions } from '../query/query.js';
 import { readLimit } from '../query/search.js';
-import { Cost } from '../store/pace.js';
-import { explained, failure, MAX_UINT32, optionValue, upperAscii, Words } from '../syntax/words.js';
+import { Cost } from '../store/work-budget.js';
+import {
+  ArgumentReader,
+  explained,
+  failure,
+  MAX_UINT32,
+  optionValue,
+  upperAscii,
+} from '../syntax/arguments.js';
 import { compile, type Expression, type ExpressionContext } from './expression.js';
 import { REDUCERS } from './reducers.js';
-import type { Reduction, SortKey, Stage } from './stages.js';
+import type { AggregateStage, Reduction, SortKey } from './stages.js';
 
-export interface Column {
+export interface RowColumn {
   readonly name: string;
   /** Where its values come from; null if a stage makes them. */
   readonly source: Field | 'key' | 'score' | null;
@@ -21,8 +28,8 @@ export interface AggregatePlan {
   readonly query: Query;
   /** `LOAD *`. */
   readonly loadsAll: boolean;
-  readonly columns: readonly Column[];
-  readonly stages: readonly Stage[];
+  readonly columns: readonly RowColumn[];
+  readonly stages: readonly AggregateStage[];
 }
 
 const KEY_NAME = '__key';
@@ -31,7 +38,7 @@ const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;
 
 /** @param given - The words after the name of the index. */
-export function parseAggregate(scope: Scope, given: readonly string[]): AggregatePlan {
+export function parseAggregate(scope: QueryScope, given: readonly string[]): AggregatePlan {
   return new AggregateParser(scope, given).parse();
 }
 
@@ -39,11 +46,11 @@ class AggregateParser implements ExpressionContext {
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   private readonly schema: Schema;
-  private readonly words: Words;
+  private readonly words: ArgumentReader;
   private readonly text: string;
   private readonly options: QueryOptions;
   private readonly scoreName: string | undefined;
-  private readonly columns = new Map<string, { position: number; source: Column['source'] }>();
+  private readonly columns = new Map<string, { position: number; source: RowColumn['source'] }>();
   /** The columns that LOAD names, or a stage makes. */
   private readonly named = new Set<string>();
   private readonly loaded: string[] = [];
@@ -51,9 +58,9 @@ class AggregateParser implements ExpressionContext {
   /** Of the stage that is being read. */
   private cost = 0;
 
-  constructor({ index, settings }: Scope, given: readonly string[]) {
+  constructor({ index, settings }: QueryScope, given: readonly string[]) {
     this.schema = index.schema;
-    this.words = new Words(given);
+    this.words = new ArgumentReader(given);
     this.text = this.words.next();
     this.options = new QueryOptions(index, settings);
     this.parameters = this.options.parameters;
@@ -62,9 +69,9 @@ class AggregateParser implements ExpressionContext {
   }
 
   /** Reads all that follows the query string. */
-  private readStages(): Stage[] {
+  private readStages(): AggregateStage[] {
     const { options, words } = this;
-    const stages: Stage[] = [];
+    const stages: AggregateStage[] = [];
     while (words.remaining > 0) {
       if (words.accept('LOAD')) optionValue('LOAD', () => this.readLoad());
       // It adds nothing, as nothing is ranked.
@@ -81,7 +88,7 @@ class AggregateParser implements ExpressionContext {
 
   parse(): AggregatePlan {
     const { loaded, named, options } = this;
-    let stages: Stage[];
+    let stages: AggregateStage[];
     try {
       stages = this.readStages();
     } catch (error) {
@@ -122,7 +129,7 @@ class AggregateParser implements ExpressionContext {
     return this.add(name, source);
   }
 
-  private add(name: string, source: Column['source']): number {
+  private add(name: string, source: RowColumn['source']): number {
     const position = this.columns.size;
     this.columns.set(name, { position, source });
     return position;
@@ -152,7 +159,7 @@ class AggregateParser implements ExpressionContext {
   }
 
   /** Null if the next word begins no stage. */
-  private readStage(): Stage | null {
+  private readStage(): AggregateStage | null {
     const { words } = this;
     this.cost = Cost.lookup;
     if (words.accept('LIMIT')) {
@@ -167,14 +174,14 @@ class AggregateParser implements ExpressionContext {
     return { kind: 'filter', expression, cost: this.cost };
   }
 
-  private readApply(): Stage {
+  private readApply(): AggregateStage {
     const { words } = this;
     const expression = this.expression(words.next());
     if (!words.accept('AS')) throw failure('`AS` argument to APPLY clause is missing/invalid');
     return { kind: 'apply', expression, column: this.define(words.next()), cost: this.cost };
   }
 
-  private readSort(): Stage {
+  private readSort(): AggregateStage {
     const { words } = this;
     const keys: SortKey[] = [];
     for (let left = words.count(MAX_UINT32); left > 0; left--) {
@@ -187,7 +194,7 @@ class AggregateParser implements ExpressionContext {
     return { kind: 'sort', keys, max, cost: this.cost };
   }
 
-  private readGroup(): Stage {
+  private readGroup(): AggregateStage {
     const { words } = this;
     const count = words.count(MAX_UINT32);
     if (count === 0) throw failure('Groupby requires arguments');

@@ -1,10 +1,10 @@
 /** The functions of REDUCE. */
-import { asNumber, compare, type Value } from './values.js';
+import { asNumber, compare, type RowValue } from './values.js';
 
 /** The state of one reducer for one group. */
 export interface Accumulator {
-  add(value: Value): void;
-  result(): Value;
+  add(value: RowValue): void;
+  result(): RowValue;
 }
 
 export interface Reducer {
@@ -19,36 +19,36 @@ class Count implements Accumulator {
     this.count++;
   }
 
-  result(): Value {
+  result(): RowValue {
     return this.count;
   }
 }
 
 class Distinct implements Accumulator {
-  private readonly values = new Set<Value>();
+  private readonly values = new Set<RowValue>();
 
-  add(value: Value): void {
+  add(value: RowValue): void {
     if (value !== undefined) this.values.add(value);
   }
 
-  result(): Value {
+  result(): RowValue {
     return this.values.size;
   }
 }
 
 class Extreme implements Accumulator {
   private readonly sign: 1 | -1;
-  private value: Value;
+  private value: RowValue;
 
   constructor(sign: 1 | -1) {
     this.sign = sign;
   }
 
-  add(value: Value): void {
+  add(value: RowValue): void {
     if (this.value === undefined || compare(value, this.value) * this.sign > 0) this.value = value;
   }
 
-  result(): Value {
+  result(): RowValue {
     return this.value;
   }
 }
@@ -65,7 +65,7 @@ class Statistic implements Accumulator {
     this.kind = kind;
   }
 
-  add(value: Value): void {
+  add(value: RowValue): void {
     const number = asNumber(value);
     if (number === undefined) return;
     const difference = number - this.mean;
@@ -74,7 +74,7 @@ class Statistic implements Accumulator {
     this.squares += difference * (number - this.mean);
   }
 
-  result(): Value {
+  result(): RowValue {
     const { count, kind, sum } = this;
     if (kind === 'deviation') return count < 2 ? 0 : Math.sqrt(this.squares / (count - 1));
     return kind === 'mean' && count > 0 ? sum / count : sum;

@@ -4,17 +4,17 @@ import type { Arena, ReplyWriter } from '../../module.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { listReply } from '../query/list-reply.js';
-import { type Matches, type Scope, withMatches } from '../query/matches.js';
-import type { Steps } from '../store/pace.js';
-import { type Answer, writeName } from '../syntax/replies.js';
-import type { AggregatePlan, Column } from './parser.js';
-import type { Row } from './stages.js';
-import { asText, type Value } from './values.js';
+import { type Matches, type QueryScope, withMatches } from '../query/matches.js';
+import type { CpuSteps } from '../store/work-budget.js';
+import { type PendingReply, writeName } from '../syntax/replies.js';
+import type { AggregatePlan, RowColumn } from './parser.js';
+import type { AggregateRow } from './stages.js';
+import { asText, type RowValue } from './values.js';
 
-type Reader = (document: number, distance: number | undefined) => Value;
+type Reader = (document: number, distance: number | undefined) => RowValue;
 
 /** Numbers come from the index; other fields from the key, which must be open. */
-function readerOf(index: SearchIndex, { source }: Column): Reader {
+function readerOf(index: SearchIndex, { source }: RowColumn): Reader {
   if (source === null) return () => undefined;
   if (source === 'key') return (document) => index.documents.keyOf(document);
   if (source === 'score') return (_, distance) => distance;
@@ -24,7 +24,7 @@ function readerOf(index: SearchIndex, { source }: Column): Reader {
 }
 
 /** One row for each match: by distance, or in the order of the documents' numbers. */
-export function loadRows(scope: Scope, plan: AggregatePlan): Steps<Row[]> {
+export function loadRows(scope: QueryScope, plan: AggregatePlan): CpuSteps<AggregateRow[]> {
   return withMatches(scope, plan.query, (matches) => rowsOf(scope.index, plan, matches));
 }
 
@@ -32,19 +32,19 @@ function* rowsOf(
   index: SearchIndex,
   { columns, loadsAll }: AggregatePlan,
   matches: Matches,
-): Steps<Row[]> {
+): CpuSteps<AggregateRow[]> {
   const readers = columns.map((column) => readerOf(index, column));
   const readsKeys =
     loadsAll ||
     columns.some(({ source }) => typeof source === 'object' && source && source.type !== 'NUMERIC');
-  const rows: Row[] = [];
+  const rows: AggregateRow[] = [];
   yield* matches.visit((document, distance) => {
     if (readsKeys && !index.open(document)) return true;
     const key = distance === undefined ? '' : index.documents.keyOf(document);
     const values = readers.map((read) => read(document, distance));
     const fields = loadsAll ? index.source.everything() : undefined;
     rows.push({ key, distance, values, fields });
-    matches.pace.copied(fields ?? values);
+    matches.budget.copied(fields ?? values);
     return true;
   });
   return rows;
@@ -53,8 +53,8 @@ function* rowsOf(
 export function* rowsReply(
   arena: Arena,
   { columns }: AggregatePlan,
-  rows: readonly Row[],
-): Steps<Answer> {
+  rows: readonly AggregateRow[],
+): CpuSteps<PendingReply> {
   const writeRows = yield* listReply(arena, rows, (reply, row) => writeRow(reply, columns, row));
   return (reply) => {
     reply.array(1 + rows.length);
@@ -65,8 +65,8 @@ export function* rowsReply(
 
 function writeRow(
   reply: ReplyWriter,
-  columns: readonly Column[],
-  { fields = [], values }: Row,
+  columns: readonly RowColumn[],
+  { fields = [], values }: AggregateRow,
 ): void {
   const pairs = new Map<string, string>();
   for (let i = 0; i < fields.length; i += 2) {

@@ -1,17 +1,17 @@
 /** The stages of FT.AGGREGATE. They work on rows alone, wherever those were loaded. */
-import { Best } from '../store/best.js';
-import { Cost, Pace, type Steps } from '../store/pace.js';
+import { TopK } from '../store/top-k.js';
+import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import type { Expression } from './expression.js';
 import type { Accumulator, Reducer } from './reducers.js';
-import { compare, isTrue, type Value } from './values.js';
+import { compare, isTrue, type RowValue } from './values.js';
 
 /** Plain data. */
-export interface Row {
+export interface AggregateRow {
   /** With KNN: the document's key and distance, by which the rows of shards are merged. */
   readonly key: string;
   readonly distance: number | undefined;
   /** By column. */
-  readonly values: Value[];
+  readonly values: RowValue[];
   /** With `LOAD *`: names and values of the document's fields, in turns. */
   readonly fields: readonly string[] | undefined;
 }
@@ -27,7 +27,7 @@ export interface SortKey {
   readonly isDescending: boolean;
 }
 
-export type Stage = (
+export type AggregateStage = (
   | { readonly kind: 'apply'; readonly expression: Expression; readonly column: number }
   | { readonly kind: 'filter'; readonly expression: Expression }
   | { readonly kind: 'limit'; readonly first: number; readonly count: number }
@@ -38,57 +38,57 @@ export type Stage = (
       readonly reductions: readonly Reduction[];
     }
 ) & {
-  /** The work for one row, in the units of `Pace`. */
+  /** The work for one row, in the units of `WorkBudget`. */
   readonly cost: number;
 };
 
-type StageOf<Kind> = Stage & { kind: Kind };
+type StageOf<Kind> = AggregateStage & { kind: Kind };
 
 /** It may change the rows. */
 export function* runStages(
-  stages: readonly Stage[],
-  loaded: readonly Row[],
-): Steps<readonly Row[]> {
-  const pace = new Pace();
+  stages: readonly AggregateStage[],
+  loaded: readonly AggregateRow[],
+): CpuSteps<readonly AggregateRow[]> {
+  const budget = new WorkBudget();
   let rows = loaded;
   for (const stage of stages) {
     if (stage.kind === 'limit') rows = rows.slice(stage.first, stage.first + stage.count);
-    else if (stage.kind === 'sort') rows = yield* sorted(stage, rows, pace);
-    else if (stage.kind === 'group') rows = yield* grouped(stage, rows, pace);
-    else rows = yield* evaluated(stage, rows, pace);
-    if (pace.isDue(rows.length)) yield;
+    else if (stage.kind === 'sort') rows = yield* sorted(stage, rows, budget);
+    else if (stage.kind === 'group') rows = yield* grouped(stage, rows, budget);
+    else rows = yield* evaluated(stage, rows, budget);
+    if (budget.shouldYield(rows.length)) yield;
   }
   return rows;
 }
 
 function* evaluated(
   stage: StageOf<'apply' | 'filter'>,
-  rows: readonly Row[],
-  pace: Pace,
-): Steps<Row[]> {
-  const kept: Row[] = [];
+  rows: readonly AggregateRow[],
+  budget: WorkBudget,
+): CpuSteps<AggregateRow[]> {
+  const kept: AggregateRow[] = [];
   for (const row of rows) {
     const value = stage.expression(row.values);
     if (stage.kind === 'apply') row.values[stage.column] = value;
     if (stage.kind === 'apply' || isTrue(value)) kept.push(row);
-    if (pace.isDue(stage.cost)) yield;
+    if (budget.shouldYield(stage.cost)) yield;
   }
   return kept;
 }
 
 interface SortedRow {
-  readonly row: Row;
+  readonly row: AggregateRow;
   readonly position: number;
-  readonly values: readonly Value[];
+  readonly values: readonly RowValue[];
 }
 
 /** Rows without a value come last in both directions. Equal rows keep their order. */
 function* sorted(
   { cost, keys, max }: StageOf<'sort'>,
-  rows: readonly Row[],
-  pace: Pace,
-): Steps<Row[]> {
-  const best = new Best<SortedRow>(max, (a, b) => {
+  rows: readonly AggregateRow[],
+  budget: WorkBudget,
+): CpuSteps<AggregateRow[]> {
+  const top = new TopK<SortedRow>(max, (a, b) => {
     for (let i = 0; i < keys.length; i++) {
       const [x, y] = [a.values[i], b.values[i]];
       const order =
@@ -99,25 +99,29 @@ function* sorted(
     return a.position - b.position;
   });
   for (const [position, row] of rows.entries()) {
-    best.offer({ row, position, values: keys.map(({ expression }) => expression(row.values)) });
-    if (pace.isDue(cost + Cost.lookup)) yield;
+    top.offer({ row, position, values: keys.map(({ expression }) => expression(row.values)) });
+    if (budget.shouldYield(cost + Cost.lookup)) yield;
   }
-  return (yield* best.sorted(pace)).map(({ row }) => row);
+  return (yield* top.sorted(budget)).map(({ row }) => row);
 }
 
-function isMissing(value: Value): boolean {
+function isMissing(value: RowValue): boolean {
   return value === undefined || Number.isNaN(value);
 }
 
 interface Group {
-  readonly values: Value[];
+  readonly values: RowValue[];
   readonly accumulators: readonly Accumulator[];
 }
 
 /** Rows that lack a value form a group of their own. */
-function* grouped(stage: StageOf<'group'>, rows: readonly Row[], pace: Pace): Steps<Row[]> {
+function* grouped(
+  stage: StageOf<'group'>,
+  rows: readonly AggregateRow[],
+  budget: WorkBudget,
+): CpuSteps<AggregateRow[]> {
   const { columns, cost, reductions } = stage;
-  const groups = new Map<Value, Group>();
+  const groups = new Map<RowValue, Group>();
   for (const { values } of rows) {
     const name = groupName(columns, values);
     let group = groups.get(name);
@@ -129,18 +133,18 @@ function* grouped(stage: StageOf<'group'>, rows: readonly Row[], pace: Pace): St
     for (let i = 0; i < reductions.length; i++) {
       group.accumulators[i]?.add(reductions[i]?.argument?.(values));
     }
-    if (pace.isDue(cost)) yield;
+    if (budget.shouldYield(cost)) yield;
   }
-  const results: Row[] = [];
+  const results: AggregateRow[] = [];
   for (const { accumulators, values } of groups.values()) {
     for (const [i, { column }] of reductions.entries()) values[column] = accumulators[i]?.result();
     results.push({ key: '', distance: undefined, values, fields: undefined });
-    if (pace.isDue(cost)) yield;
+    if (budget.shouldYield(cost)) yield;
   }
   return results;
 }
 
-function groupName(columns: readonly number[], values: readonly Value[]): Value {
+function groupName(columns: readonly number[], values: readonly RowValue[]): RowValue {
   if (columns.length === 1) return values[columns[0] as number];
   const parts = columns.map((column) => values[column]);
   return parts.map((one) => (typeof one === 'string' ? `${one.length}:${one}` : one)).join();

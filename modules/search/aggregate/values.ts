@@ -2,11 +2,11 @@
 import { formatNumber, parseNumber } from '../syntax/numbers.js';
 
 /** Undefined is nil. Conditions are 1 and 0. */
-export type Value = number | string | undefined;
+export type RowValue = number | string | undefined;
 
 const DIGITS = 11;
 
-export function asNumber(value: Value): number | undefined {
+export function asNumber(value: RowValue): number | undefined {
   if (typeof value !== 'string') return value;
   const number = parseNumber(value);
   return Number.isNaN(number) ? undefined : number;
@@ -17,12 +17,12 @@ export function asText(value: number | string): string {
 }
 
 /** Only what is a number other than 0. */
-export function isTrue(value: Value): boolean {
+export function isTrue(value: RowValue): boolean {
   return (asNumber(value) ?? 0) !== 0;
 }
 
 /** Two strings compare as strings, and so does a number with a string that is none. Nil and NaN equal everything. */
-export function compare(a: Value, b: Value): number {
+export function compare(a: RowValue, b: RowValue): number {
   if (a === undefined || b === undefined) return 0;
   if (typeof a === typeof b) return Number(a > b) - Number(a < b);
   const [x, y] = [asNumber(a), asNumber(b)];

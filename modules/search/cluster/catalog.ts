@@ -6,62 +6,68 @@
  */
 
 /** What a name stands for: the words after FT.CREATE, or the index of an alias. Null if it was dropped. */
-export type Meaning = readonly string[] | string | null;
+export type IndexDefinition = readonly string[] | string | null;
 
-export interface Entry {
+export interface CatalogEntry {
   readonly database: number;
   readonly name: string;
   /** The time of the change in ms since 1970, and above that of the one before. 0 for what was only found in a file. */
   readonly version: number;
-  readonly meaning: Meaning;
+  readonly meaning: IndexDefinition;
 }
 
 /** Beyond this many dropped names, the oldest are forgotten. */
 const MAX_DROPPED = 1000;
 
-export function isSameMeaning(one: Meaning | undefined, other: Meaning | undefined): boolean {
+export function isSameDefinition(
+  one: IndexDefinition | undefined,
+  other: IndexDefinition | undefined,
+): boolean {
   if (!Array.isArray(one) || !Array.isArray(other)) return (one ?? null) === (other ?? null);
   return one.length === other.length && one.every((word, i) => word === other[i]);
 }
 
 /** Of two changes at the same time, all nodes choose the same. */
-function isLater(one: Entry, other: Entry): boolean {
+function isLater(one: CatalogEntry, other: CatalogEntry): boolean {
   if (one.version !== other.version) return one.version > other.version;
-  if (isSameMeaning(one.meaning, other.meaning)) return false;
+  if (isSameDefinition(one.meaning, other.meaning)) return false;
   return JSON.stringify(one.meaning) > JSON.stringify(other.meaning);
 }
 
-export function isEntry(value: unknown): value is Entry {
-  const { database, meaning, name, version } = (value ?? {}) as Entry;
+export function isEntry(value: unknown): value is CatalogEntry {
+  const { database, meaning, name, version } = (value ?? {}) as CatalogEntry;
   const isText = (word: unknown) => typeof word === 'string';
-  const isMeaning = Array.isArray(meaning)
+  const isDefinition = Array.isArray(meaning)
     ? meaning.every(isText)
     : meaning === null || isText(meaning);
-  return isMeaning && isText(name) && [database, version].every(Number.isSafeInteger);
+  return isDefinition && isText(name) && [database, version].every(Number.isSafeInteger);
 }
 
 export class Catalog {
   /** Counts the changes at this node. */
   revision = 0;
   /** By database and name, each with the revision that brought it. */
-  private readonly known = new Map<string, { readonly entry: Entry; readonly revision: number }>();
+  private readonly known = new Map<
+    string,
+    { readonly entry: CatalogEntry; readonly revision: number }
+  >();
 
-  get entries(): Entry[] {
+  get entries(): CatalogEntry[] {
     return this.since(0);
   }
 
-  since(revision: number): Entry[] {
+  since(revision: number): CatalogEntry[] {
     return [...this.known.values()]
       .filter((one) => one.revision > revision)
       .map(({ entry }) => entry);
   }
 
-  get(database: number, name: string): Entry | undefined {
+  get(database: number, name: string): CatalogEntry | undefined {
     return this.known.get(`${database} ${name}`)?.entry;
   }
 
   /** A change that was made at this node. */
-  change(database: number, name: string, meaning: Meaning, nowMs: number): Entry {
+  change(database: number, name: string, meaning: IndexDefinition, nowMs: number): CatalogEntry {
     const version = Math.max(nowMs, (this.get(database, name)?.version ?? 0) + 1);
     const entry = { database, name, version, meaning };
     this.merge([entry]);
@@ -69,7 +75,7 @@ export class Catalog {
   }
 
   /** Takes the entries that are later than those it has. */
-  merge(entries: readonly Entry[]): void {
+  merge(entries: readonly CatalogEntry[]): void {
     const before = this.revision;
     for (const entry of entries) {
       const own = this.get(entry.database, entry.name);

@@ -9,31 +9,31 @@ import type { Steps } from '../../work.js';
 import { countsOf, type IndexCounts } from '../index/info.js';
 import type { Registry } from '../index/registry.js';
 import type { SearchIndex } from '../index/search-index.js';
-import type { Scope } from '../query/matches.js';
-import { type Answer, OK, writeInfo } from '../syntax/replies.js';
+import type { QueryScope } from '../query/matches.js';
+import { failure } from '../syntax/arguments.js';
+import { OK, type PendingReply, writeInfo } from '../syntax/replies.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
-import { failure } from '../syntax/words.js';
 import { askAll } from './asking.js';
-import { type Entry, isSameMeaning } from './catalog.js';
+import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { CANNOT_WAIT, FanOut, slotsOf } from './fan-out.js';
-import { Gossip, type GossipMessage } from './gossip.js';
+import { CatalogGossip, type CatalogMessage } from './gossip.js';
 import { clusterInfo, primaryInfo } from './info.js';
 import { type IndexMessage, noAnswer, partsOf } from './messages.js';
-import type { Gather } from './parts.js';
 import { answerAboutIndex, deleteOwnDocuments, type ShardParts } from './shard.js';
 import { KeyFilter, type Share, sharesOf } from './shares.js';
+import type { Gather } from './split-query.js';
 
 export class SearchCluster implements ModulePeer {
-  readonly gossip: Gossip;
+  readonly gossip: CatalogGossip;
   private readonly parts: ShardParts;
 
   constructor(host: ModuleHost<SearchSettings>, cluster: ModuleCluster, registry: Registry) {
-    this.gossip = new Gossip(host, cluster, registry);
+    this.gossip = new CatalogGossip(host, cluster, registry);
     this.parts = { host, cluster, registry, gossip: this.gossip };
   }
 
   answer(body: string, callerFor: CallerFor): Steps<readonly string[]> {
-    const message = JSON.parse(body) as GossipMessage | IndexMessage;
+    const message = JSON.parse(body) as CatalogMessage | IndexMessage;
     if (message.type === 'entries') return this.gossip.answer(message);
     return answerAboutIndex(this.parts, message, callerFor);
   }
@@ -64,7 +64,7 @@ export class SearchCluster implements ModulePeer {
     }
     const entries = gossip.record(call.db, command);
     if (!call.mayBlock) return OK(call.reply);
-    function* steps(): Steps<Answer> {
+    function* steps(): Steps<PendingReply> {
       const stands = yield* gossip.announce(entries);
       return stands || superseded === undefined ? OK : (reply) => reply.error(superseded);
     }
@@ -72,7 +72,7 @@ export class SearchCluster implements ModulePeer {
   }
 
   /** Returns what runs the query of a call on all shards. */
-  gatherer(call: Call, scope: Scope): Gather {
+  gatherer(call: Call, scope: QueryScope): Gather {
     const { cluster, host } = this.parts;
     const [caller, mayWait, isProfiled] = [
       host.callerOf(call),
@@ -82,7 +82,7 @@ export class SearchCluster implements ModulePeer {
     return (split, words) => {
       const { kind, query } = split;
       if (query.isLocalOnly) return split.runWhole(this.localScope(scope));
-      let index: Entry | undefined;
+      let index: CatalogEntry | undefined;
       const requestFor = (share: Share) => {
         index ??= this.entryOf(scope.index);
         const message: IndexMessage = { type: 'query', index, kind, isProfiled, words, share };
@@ -93,7 +93,7 @@ export class SearchCluster implements ModulePeer {
   }
 
   /** For LOCALONLY: leaves out keys that are on their way here, or about to be deleted. */
-  private localScope(scope: Scope): Scope {
+  private localScope(scope: QueryScope): QueryScope {
     const { myself, slots } = this.parts.cluster.state;
     const importing = [...slots.importing.keys()].map((slot): SlotRange => [slot, slot]);
     const served = [...slotRanges((myself.primary ?? myself).slots), ...importing];
@@ -119,7 +119,7 @@ export class SearchCluster implements ModulePeer {
       host.settings['ft-info-timeout-ms'],
     );
     const counts = nodes.some((node) => node.isMyself) ? [countsOf(index)] : [];
-    function* steps(): Steps<Answer> {
+    function* steps(): Steps<PendingReply> {
       for (const [node, parts] of yield* asked()) {
         if (typeof parts !== 'string')
           counts.push(...parts.map((part): IndexCounts => JSON.parse(part)));
@@ -144,7 +144,7 @@ export class SearchCluster implements ModulePeer {
     const rounds = [true, false].map((isTrial) =>
       this.ask(call, nodes, { type: 'delete', index: entry, isTrial }, MAX_TIMEOUT_MS),
     );
-    function* steps(): Steps<Answer> {
+    function* steps(): Steps<PendingReply> {
       for (const asked of rounds) {
         for (const [node, answer] of yield* asked()) {
           if (typeof answer === 'string') throw noAnswer(node, answer, '');
@@ -182,12 +182,12 @@ export class SearchCluster implements ModulePeer {
   }
 
   /** A replica can have an index before the catalog has. Version 0 replaces nothing at other nodes. */
-  private entryOf({ database, schema }: SearchIndex): Entry {
+  private entryOf({ database, schema }: SearchIndex): CatalogEntry {
     const [meaning, known] = [
       this.gossip.definitions.wordsOf(schema),
       this.gossip.catalog.get(database.id, schema.name),
     ];
-    if (known !== undefined && isSameMeaning(known.meaning, meaning)) return known;
+    if (known !== undefined && isSameDefinition(known.meaning, meaning)) return known;
     return { database: database.id, name: schema.name, version: 0, meaning };
   }
 }

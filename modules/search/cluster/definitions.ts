@@ -3,14 +3,19 @@ import type { Database, ModuleHost } from '../../module.js';
 import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
 import type { Registry } from '../index/registry.js';
 import { type Schema, schemaWords } from '../index/schema.js';
-import { type Catalog, type Entry, isSameMeaning, type Meaning } from './catalog.js';
+import {
+  type Catalog,
+  type CatalogEntry,
+  type IndexDefinition,
+  isSameDefinition,
+} from './catalog.js';
 
 export class Definitions {
   private readonly host: ModuleHost<unknown>;
   private readonly registry: Registry;
   private readonly catalog: Catalog;
   /** What this node cannot carry out: an index on JSON without that module, or one in a database that it lacks. */
-  private readonly refused = new WeakSet<Entry>();
+  private readonly refused = new WeakSet<CatalogEntry>();
   /** Each query compares them. */
   private readonly words = new WeakMap<Schema, readonly string[]>();
 
@@ -21,7 +26,7 @@ export class Definitions {
   }
 
   /** What a name stands for at this node. */
-  meaningOf(database: number, name: string): Meaning {
+  definitionOf(database: number, name: string): IndexDefinition {
     const own = this.host.keyspace.databases[database];
     const schema = own && this.registry.find(own, name)?.schema;
     if (schema === undefined) return null;
@@ -35,9 +40,9 @@ export class Definitions {
   }
 
   /** Whether the node has carried out an entry, or never will. */
-  has(entry: Entry): boolean {
-    const meaning = this.meaningOf(entry.database, entry.name);
-    return this.refused.has(entry) || isSameMeaning(meaning, this.wanted(entry));
+  has(entry: CatalogEntry): boolean {
+    const meaning = this.definitionOf(entry.database, entry.name);
+    return this.refused.has(entry) || isSameDefinition(meaning, this.wanted(entry));
   }
 
   /** The aliases first, as they go with their index. */
@@ -56,11 +61,11 @@ export class Definitions {
       for (const name of this.namesIn(database)) {
         const [entry, meaning] = [
           catalog.get(database.id, name),
-          this.meaningOf(database.id, name),
+          this.definitionOf(database.id, name),
         ];
         if (entry === undefined)
           catalog.merge([{ database: database.id, name, version: 0, meaning }]);
-        else if (!isSameMeaning(meaning, entry.meaning)) this.remove(database, name, meaning);
+        else if (!isSameDefinition(meaning, entry.meaning)) this.remove(database, name, meaning);
       }
     }
     const missing = catalog.entries.filter((entry) => entry.meaning !== null && !this.has(entry));
@@ -69,19 +74,19 @@ export class Definitions {
   }
 
   /** An alias counts only while its index does: that may have been dropped at another node at the same time. */
-  private wanted({ database, meaning }: Entry): Meaning {
+  private wanted({ database, meaning }: CatalogEntry): IndexDefinition {
     if (typeof meaning !== 'string') return meaning;
     return Array.isArray(this.catalog.get(database, meaning)?.meaning) ? meaning : null;
   }
 
-  private remove(database: Database, name: string, meaning: Meaning): void {
+  private remove(database: Database, name: string, meaning: IndexDefinition): void {
     const isAlias = typeof meaning === 'string';
     if (isAlias) this.registry.deleteAlias(database, name);
     else this.registry.drop(this.registry.get(database, name));
     this.host.writer.propagate(database, [isAlias ? 'FT.ALIASDEL' : 'FT.DROPINDEX', name]);
   }
 
-  private add(entry: Entry): void {
+  private add(entry: CatalogEntry): void {
     const { host, registry } = this;
     const { meaning, name } = entry;
     const database = host.keyspace.use(entry.database);

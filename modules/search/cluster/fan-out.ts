@@ -6,13 +6,13 @@ import type { ModuleCluster, PeerRequest } from '../../peers.js';
 import type { Steps } from '../../work.js';
 import { hashTagOf } from '../index/create.js';
 import type { Schema } from '../index/schema.js';
-import type { Scope } from '../query/matches.js';
-import { finish } from '../store/pace.js';
-import { failure } from '../syntax/words.js';
+import type { QueryScope } from '../query/matches.js';
+import { finish } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
 import { askAll } from './asking.js';
 import { noAnswer, PARTIAL_HINT, partsOf } from './messages.js';
-import { type Part, packItems, type SplitQuery, unpackItems } from './parts.js';
 import { KeyFilter, planFor, type Share, sharesOf, slotOf } from './shares.js';
+import { packItems, type ShardResult, type SplitQuery, unpackItems } from './split-query.js';
 
 /** Nodes that disagree about a slot pass it back and forth. After the first rounds, each waits for them to agree. */
 const QUICK_ROUNDS = 3;
@@ -22,7 +22,7 @@ const MAX_ROUNDS = 100;
 export const CANNOT_WAIT = 'ERR A transaction or script cannot wait for other nodes';
 const NO_OWNER = failure(`CLUSTERDOWN Not every hash slot has an agreed owner${PARTIAL_HINT}`);
 
-export interface ShardAnswer<Item> extends Part<Item> {
+export interface ShardAnswer<Item> extends ShardResult<Item> {
   readonly passed: readonly Share[];
 }
 
@@ -38,7 +38,7 @@ export function slotsOf({ prefixes }: Schema): SlotRange[] {
 /** Runs a query on this node's keys of a share. */
 export function* answerShare<Item>(
   state: ClusterState,
-  scope: Scope,
+  scope: QueryScope,
   split: SplitQuery<Item, unknown>,
   share: Share,
 ): Steps<ShardAnswer<Item>> {
@@ -70,7 +70,7 @@ export function* packAnswer<Item>(
 
 export interface FanOutParts<Item, Result> {
   readonly cluster: ModuleCluster;
-  readonly scope: Scope;
+  readonly scope: QueryScope;
   readonly split: SplitQuery<Item, Result>;
   readonly mayWait: boolean;
   requestFor(share: Share): PeerRequest;

@@ -7,9 +7,9 @@ import type { Database, ModuleHost } from '../../module.js';
 import type { ModuleCluster } from '../../peers.js';
 import type { Steps } from '../../work.js';
 import type { Registry } from '../index/registry.js';
-import { failure } from '../syntax/words.js';
+import { failure } from '../syntax/arguments.js';
 import { askAll, Countdown } from './asking.js';
-import { Catalog, type Entry, isEntry, isSameMeaning } from './catalog.js';
+import { Catalog, type CatalogEntry, isEntry, isSameDefinition } from './catalog.js';
 import { Definitions } from './definitions.js';
 
 /** How long a change waits for a node. One that has not answered by then gets it later. */
@@ -17,14 +17,14 @@ const TIMEOUT_MS = 2500;
 /** How long a node waits until it has carried out a change before it answers: a replica may lag, a primary be paused. */
 const APPLY_MS = 500;
 
-export interface GossipMessage {
+export interface CatalogMessage {
   readonly type: 'entries';
-  readonly entries: readonly Entry[];
+  readonly entries: readonly CatalogEntry[];
   /** A client waits. The answer is the receiver's entries for the same names, once it has carried them out. */
   readonly isAwaited: boolean;
 }
 
-export class Gossip {
+export class CatalogGossip {
   readonly catalog = new Catalog();
   readonly definitions: Definitions;
 
@@ -74,14 +74,14 @@ export class Gossip {
   }
 
   /** Runs a command that changes indexes or aliases, and enters what it has changed. Returns the new entries. */
-  record(database: Database, command: () => void): Entry[] {
+  record(database: Database, command: () => void): CatalogEntry[] {
     const { catalog, definitions } = this;
     this.apply(true);
     const before = definitions.namesIn(database);
     command();
     const entries = [...new Set([...before, ...definitions.namesIn(database)])].flatMap((name) => {
-      const meaning = definitions.meaningOf(database.id, name);
-      if (isSameMeaning(meaning, catalog.get(database.id, name)?.meaning)) return [];
+      const meaning = definitions.definitionOf(database.id, name);
+      if (isSameDefinition(meaning, catalog.get(database.id, name)?.meaning)) return [];
       return catalog.change(database.id, name, meaning, this.host.keyspace.clock.now());
     });
     this.cluster.soon(() => this.update());
@@ -89,9 +89,9 @@ export class Gossip {
   }
 
   /** Waits until entries are saved, and carried out by all nodes that answer. Returns whether they still stand. */
-  *announce(entries: readonly Entry[]): Steps<boolean> {
+  *announce(entries: readonly CatalogEntry[]): Steps<boolean> {
     const { catalog, cluster } = this;
-    const message: GossipMessage = { type: 'entries', entries, isAwaited: true };
+    const message: CatalogMessage = { type: 'entries', entries, isAwaited: true };
     const request = { body: JSON.stringify(message), timeoutMs: TIMEOUT_MS };
     const others = cluster.state.nodes.list.filter((node) => !node.isMyself && !node.isInHandshake);
     const answers = askAll(
@@ -106,11 +106,11 @@ export class Gossip {
     }
     this.update();
     return entries.every(({ database, meaning, name }) =>
-      isSameMeaning(meaning, catalog.get(database, name)?.meaning),
+      isSameDefinition(meaning, catalog.get(database, name)?.meaning),
     );
   }
 
-  *answer({ entries, isAwaited }: GossipMessage): Steps<string[]> {
+  *answer({ entries, isAwaited }: CatalogMessage): Steps<string[]> {
     this.learn(entries);
     if (!isAwaited) return [];
     const own = () =>
@@ -120,7 +120,7 @@ export class Gossip {
   }
 
   /** Takes entries from another node. */
-  learn(entries: readonly Entry[]): void {
+  learn(entries: readonly CatalogEntry[]): void {
     const { revision } = this.catalog;
     this.merge(entries);
     if (this.catalog.revision === revision) this.apply();
@@ -180,7 +180,7 @@ export class Gossip {
     const from = (session && sent.get(session)) ?? 0;
     if (session === null || from >= catalog.revision || node.isPfailOrFail) return;
     sent.set(session, catalog.revision);
-    const message: GossipMessage = {
+    const message: CatalogMessage = {
       type: 'entries',
       entries: catalog.since(from),
       isAwaited: false,

@@ -1,10 +1,10 @@
 /** The replies of FT.INFO PRIMARY and FT.INFO CLUSTER, from the counts of each node. */
 import type { IndexCounts } from '../index/info.js';
-import type { Info } from '../syntax/replies.js';
+import type { InfoValue } from '../syntax/replies.js';
 
-const bulk = (value: number | string): Info => ({ bulk: String(value) });
+const bulk = (value: number | string): InfoValue => ({ bulk: String(value) });
 
-export function primaryInfo(name: string, counts: readonly IndexCounts[]): Info[] {
+export function primaryInfo(name: string, counts: readonly IndexCounts[]): InfoValue[] {
   const sum = (of: (one: IndexCounts) => number) => counts.reduce((all, one) => all + of(one), 0);
   return Object.entries({
     mode: 'PRIMARY',
@@ -15,7 +15,7 @@ export function primaryInfo(name: string, counts: readonly IndexCounts[]): Info[
   }).flat();
 }
 
-export function clusterInfo(name: string, counts: readonly IndexCounts[]): Info[] {
+export function clusterInfo(name: string, counts: readonly IndexCounts[]): InfoValue[] {
   const isBuilding = counts.some(({ backfills }) => backfills > 0);
   const shares = counts.map(({ keys, unscannedKeys }) =>
     Math.max(1 - unscannedKeys / (keys || 1), 0),

@@ -2,12 +2,12 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { PeerOutcome } from '../../peers.js';
-import { failure } from '../syntax/words.js';
-import type { Entry } from './catalog.js';
+import { failure } from '../syntax/arguments.js';
+import type { CatalogEntry } from './catalog.js';
 import type { Share } from './shares.js';
 
 /** The index comes whole: a node that has not heard of it learns of it, and one that has another refuses. */
-export type IndexMessage = { readonly index: Entry } & (
+export type IndexMessage = { readonly index: CatalogEntry } & (
   | {
       readonly type: 'query';
       readonly kind: 'SEARCH' | 'AGGREGATE';

@@ -12,12 +12,12 @@ import { checkAccess } from '../index/rights.js';
 import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
 import { parseSearch } from '../query/search.js';
 import type { SearchSettings } from '../syntax/settings.js';
-import { type Entry, isSameMeaning } from './catalog.js';
+import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { answerShare, packAnswer } from './fan-out.js';
-import type { Gossip } from './gossip.js';
+import type { CatalogGossip } from './gossip.js';
 import { absent, type IndexMessage } from './messages.js';
-import { type SplitQuery, splitAggregate, splitSearch } from './parts.js';
 import { slotOf } from './shares.js';
+import { type SplitQuery, splitAggregate, splitSearch } from './split-query.js';
 
 const INVALID_SHARE = absent('it was asked for slots that do not exist');
 const NOT_WRITABLE = absent('it is a replica, or its writes are paused');
@@ -26,7 +26,7 @@ export interface ShardParts {
   readonly host: ModuleHost<SearchSettings>;
   readonly cluster: ModuleCluster;
   readonly registry: Registry;
-  readonly gossip: Gossip;
+  readonly gossip: CatalogGossip;
 }
 
 export function* answerAboutIndex(
@@ -61,14 +61,17 @@ export function* answerAboutIndex(
   return yield* packAnswer(split, yield* answerShare(cluster.state, scope, split, share));
 }
 
-function indexOf({ cluster, gossip, host, registry }: ShardParts, entry: Entry): SearchIndex {
+function indexOf(
+  { cluster, gossip, host, registry }: ShardParts,
+  entry: CatalogEntry,
+): SearchIndex {
   if (!cluster.isServing) throw absent('it is loading its data, or shutting down');
   gossip.learn([entry]);
   const database = host.keyspace.databases[entry.database];
   if (database === undefined) throw absent('it lacks the database');
   if (gossip.catalog.get(database.id, entry.name)?.meaning === null)
     throw noSuchIndex(entry.name, database);
-  if (!isSameMeaning(gossip.definitions.meaningOf(database.id, entry.name), entry.meaning)) {
+  if (!isSameDefinition(gossip.definitions.definitionOf(database.id, entry.name), entry.meaning)) {
     throw absent('it lacks the index, or has another of that name');
   }
   return registry.get(database, entry.name);

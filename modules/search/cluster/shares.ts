@@ -33,7 +33,7 @@ export interface Share {
 }
 
 /** What a node does with a share. */
-export interface Plan {
+export interface SharePlan {
   readonly served: readonly SlotRange[];
   /** Without their `counted`. */
   readonly passed: readonly Share[];
@@ -65,7 +65,7 @@ export function sharesOf(state: ClusterState, slots: readonly SlotRange[], from 
   }));
 }
 
-export function planFor(state: ClusterState, share: Share): Plan {
+export function planFor(state: ClusterState, share: Share): SharePlan {
   const { importing, migrating } = state.slots;
   const { id } = state.myself;
   const served: SlotRange[] = [];
@@ -99,10 +99,10 @@ export function planFor(state: ClusterState, share: Share): Plan {
 export class KeyFilter {
   /** Undefined if all keys count. */
   readonly accepts: ((key: Uint8Array) => boolean) | undefined;
-  private readonly plan: Plan;
+  private readonly plan: SharePlan;
   private readonly counted: Set<string>;
 
-  constructor(database: Database, plan: Plan, counted: readonly string[]) {
+  constructor(database: Database, plan: SharePlan, counted: readonly string[]) {
     this.plan = plan;
     this.counted = new Set(counted);
     const open = plan.passed.filter(({ isMigrated }) => isMigrated).flatMap(({ slots }) => slots);

@@ -1,7 +1,7 @@
 /** Parses FT.CREATE. */
-import { parseNumber } from '../syntax/numbers.js';
-import { PARAMETERS, type SearchSettings } from '../syntax/settings.js';
+
 import {
+  ArgumentReader,
   checkPositive,
   checkRange,
   explained,
@@ -9,8 +9,9 @@ import {
   MAX_UINT32,
   optionValue,
   unexpected,
-  Words,
-} from '../syntax/words.js';
+} from '../syntax/arguments.js';
+import { parseNumber } from '../syntax/numbers.js';
+import { PARAMETERS, type SearchSettings } from '../syntax/settings.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
 import { type Field, METRICS, type Schema, VECTOR_DEFAULTS, type VectorField } from './schema.js';
 
@@ -27,7 +28,7 @@ type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
 
 /** @param given - The words after FT.CREATE. */
 export function parseCreate(given: readonly string[], limits: SearchSettings): Schema {
-  const words = new Words(given);
+  const words = new ArgumentReader(given);
   const schema: Draft<Schema> = {
     ...DEFAULT_TEXT_OPTIONS,
     name: words.next(),
@@ -43,7 +44,7 @@ export function parseCreate(given: readonly string[], limits: SearchSettings): S
   return schema;
 }
 
-function readOption(words: Words, schema: Draft<Schema>, limits: SearchSettings): void {
+function readOption(words: ArgumentReader, schema: Draft<Schema>, limits: SearchSettings): void {
   const { keyword } = words;
   const word = words.next();
   const argument = <T>(read: () => T) => explained(`Bad arguments for ${keyword}: `, read);
@@ -118,7 +119,7 @@ function checkHashTags({ name, prefixes }: Schema): void {
   throw failure('All PREFIX arguments must contain the same hash tag as the index');
 }
 
-function readFields(words: Words, limits: SearchSettings): Field[] {
+function readFields(words: ArgumentReader, limits: SearchSettings): Field[] {
   const fields = new Map<string, Field>();
   const identifiers = new Set<string>();
   let textCount = 0;
@@ -142,7 +143,7 @@ function checkCount(what: string, count: number, max: number): void {
   checkRange(count, 0, max, `The maximum number of ${what} cannot exceed ${max}.`);
 }
 
-function readField(identifier: string, words: Words, limits: SearchSettings): Field {
+function readField(identifier: string, words: ArgumentReader, limits: SearchSettings): Field {
   const alias = words.accept('AS') ? words.next() : identifier;
   const mark = [...alias].find((one) => NOT_IN_ALIAS.includes(one));
   // Files of older versions of valkey-search have such aliases.
@@ -166,7 +167,7 @@ function readField(identifier: string, words: Words, limits: SearchSettings): Fi
   return field;
 }
 
-function readTag(words: Words) {
+function readTag(words: ArgumentReader) {
   const tag = { separator: ',', isCaseSensitive: false };
   for (;;) {
     if (words.accept('SEPARATOR')) tag.separator = optionValue('SEPARATOR', () => words.next());
@@ -177,7 +178,7 @@ function readTag(words: Words) {
   throw failure(`The separator must be a single character, but got \`${tag.separator}\``);
 }
 
-function readText(words: Words) {
+function readText(words: ArgumentReader) {
   const text = { isStemmed: true, hasSuffixes: false };
   for (;;) {
     if (words.accept('NOSTEM')) text.isStemmed = false;
@@ -196,7 +197,7 @@ const VECTOR_NUMBERS = {
   HNSW: { ...COMMON_NUMBERS, M: 'm', EF_CONSTRUCTION: 'efConstruction', EF_RUNTIME: 'efRuntime' },
 } as const;
 
-function readVector(outer: Words, limits: SearchSettings) {
+function readVector(outer: ArgumentReader, limits: SearchSettings) {
   const algorithm = outer.choice(['FLAT', 'HNSW']);
   const count = outer.count(MAX_UINT32);
   if (count === 0) throw failure('distance must be positive');
@@ -205,7 +206,7 @@ function readVector(outer: Words, limits: SearchSettings) {
       `Expected ${count} parameters for ${algorithm}, but got ${outer.remaining} parameters.`,
     );
   }
-  const words = new Words(outer.take(count));
+  const words = new ArgumentReader(outer.take(count));
   const numbers = { ...VECTOR_DEFAULTS, dimensions: NaN };
   let metric: VectorField['metric'] | undefined;
   let hasType = false;

@@ -1,8 +1,8 @@
 /** Deletes the documents of an index in steps: the DD of FT.DROPINDEX. */
 import type { ModuleHost } from '../../module.js';
 import type { Steps } from '../../work.js';
-import { Cost, Pace } from '../store/pace.js';
-import { failure } from '../syntax/words.js';
+import { Cost, WorkBudget } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
 import type { SearchIndex } from './search-index.js';
 
 const NOT_PRIMARY = failure('READONLY The server has become a replica');
@@ -19,11 +19,11 @@ export function deleteDocuments(
   isOwn = (_key: string) => true,
 ): Steps<void> {
   const { documents } = index;
-  const pace = new Pace();
+  const budget = new WorkBudget();
   function* steps(): Steps<void> {
     yield* index.catchUp();
     for (let document = 0, { end } = documents; document < end; document++) {
-      if (pace.isDue(documents.has(document) ? DELETION_COST : Cost.lookup)) yield;
+      if (budget.shouldYield(documents.has(document) ? DELETION_COST : Cost.lookup)) yield;
       yield* writer.whilePaused();
       if (!writer.isPrimary) throw NOT_PRIMARY;
       if (!documents.has(document)) continue;

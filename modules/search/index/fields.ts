@@ -1,15 +1,15 @@
 /** The index of each type of field, behind one interface for writing. Queries use the structures themselves. */
 import type { Keyspace } from '../../module.js';
+import { InvertedIndex } from '../store/inverted-index.js';
 import { NumberIndex } from '../store/number-index.js';
-import type { Steps } from '../store/pace.js';
-import { Terms } from '../store/terms.js';
+import type { CpuSteps } from '../store/work-budget.js';
+import { lowerAscii, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { lowerAscii, trimBlanks } from '../syntax/words.js';
 import { isValidText } from '../text/analyzer.js';
 import { VectorIndex } from '../vector/index.js';
+import type { DocumentReader } from './document-readers.js';
 import type { NumericField, TagField, TextField, VectorField } from './schema.js';
-import type { Source } from './sources.js';
-import type { Vocabulary } from './vocabulary.js';
+import type { TextIndex } from './text-index.js';
 
 export interface FieldIndex {
   /** The documents that have the field, and the bytes that they take in its index. */
@@ -18,8 +18,8 @@ export interface FieldIndex {
    * Indexes the field of the document that `source` shows; null removes the document. Returns false if the value does
    * not fit the type: the field is then left out.
    */
-  update(document: number, source: Source | null): boolean;
-  free(): Steps;
+  update(document: number, source: DocumentReader | null): boolean;
+  free(): CpuSteps;
 }
 
 /** A double in the column, and a word in the sorted list. */
@@ -38,14 +38,14 @@ export class NumericFieldIndex implements FieldIndex {
     return { documents: this.numbers.size, bytes: this.numbers.size * BYTES_PER_NUMBER };
   }
 
-  update(document: number, source: Source | null): boolean {
+  update(document: number, source: DocumentReader | null): boolean {
     const text = source?.value(this.field.identifier);
     const value = text === undefined ? NaN : parseNumber(text);
     this.numbers.set(document, value);
     return text === undefined || !Number.isNaN(value);
   }
 
-  free(): Steps {
+  free(): CpuSteps {
     return this.numbers.free();
   }
 }
@@ -55,11 +55,11 @@ export function foldTag(field: TagField, tag: string): string {
 }
 
 export class TagFieldIndex implements FieldIndex {
-  readonly terms: Terms;
+  readonly terms: InvertedIndex;
   private readonly field: TagField;
 
   constructor(keyspace: Keyspace, field: TagField) {
-    this.terms = new Terms(keyspace, 1);
+    this.terms = new InvertedIndex(keyspace, 1);
     this.field = field;
   }
 
@@ -67,7 +67,7 @@ export class TagFieldIndex implements FieldIndex {
     return this.terms.usage[0] as FieldIndex['usage'];
   }
 
-  update(document: number, source: Source | null): boolean {
+  update(document: number, source: DocumentReader | null): boolean {
     const { field } = this;
     const tags: string[] = [];
     for (const value of source?.values(field.identifier) ?? []) {
@@ -80,29 +80,29 @@ export class TagFieldIndex implements FieldIndex {
     return true;
   }
 
-  free(): Steps {
+  free(): CpuSteps {
     return this.terms.free();
   }
 }
 
 /** One of the fields of the index's vocabulary. */
 export class TextFieldIndex implements FieldIndex {
-  private readonly vocabulary: Vocabulary;
+  private readonly textIndex: TextIndex;
   private readonly field: TextField;
   private readonly number: number;
 
-  constructor(vocabulary: Vocabulary, field: TextField) {
-    this.vocabulary = vocabulary;
+  constructor(textIndex: TextIndex, field: TextField) {
+    this.textIndex = textIndex;
     this.field = field;
-    this.number = vocabulary.fields.indexOf(field);
+    this.number = textIndex.fields.indexOf(field);
   }
 
   get usage() {
-    return this.vocabulary.terms.usage[this.number] as FieldIndex['usage'];
+    return this.textIndex.terms.usage[this.number] as FieldIndex['usage'];
   }
 
-  update(document: number, source: Source | null): boolean {
-    const { analyzer, terms } = this.vocabulary;
+  update(document: number, source: DocumentReader | null): boolean {
+    const { analyzer, terms } = this.textIndex;
     const values = source?.values(this.field.identifier) ?? [];
     const text = values.join('  ');
     const isValid = isValidText(text);
@@ -111,8 +111,8 @@ export class TextFieldIndex implements FieldIndex {
   }
 
   /** The fields share all their structures, so the first one frees them. */
-  *free(): Steps {
-    if (this.number === 0) yield* this.vocabulary.free();
+  *free(): CpuSteps {
+    if (this.number === 0) yield* this.textIndex.free();
   }
 }
 
@@ -129,7 +129,7 @@ export class VectorFieldIndex implements FieldIndex {
     return { documents: this.vectors.size, bytes: this.vectors.bytes };
   }
 
-  update(document: number, source: Source | null): boolean {
+  update(document: number, source: DocumentReader | null): boolean {
     const { field, vectors } = this;
     const vector = source?.vector(field.identifier);
     if (vector?.length !== 4 * field.dimensions) {
@@ -140,7 +140,7 @@ export class VectorFieldIndex implements FieldIndex {
     return true;
   }
 
-  *free(): Steps {
+  *free(): CpuSteps {
     this.vectors.close();
     yield;
   }

@@ -1,5 +1,5 @@
 /** The reply of FT.INFO as data. */
-import type { Info } from '../syntax/replies.js';
+import type { InfoValue } from '../syntax/replies.js';
 import type { Field, VectorField } from './schema.js';
 import type { SearchIndex } from './search-index.js';
 
@@ -18,7 +18,7 @@ export interface IndexCounts {
 }
 
 export function countsOf(index: SearchIndex): IndexCounts {
-  const { terms } = index.vocabulary;
+  const { terms } = index.textIndex;
   return {
     fields: index.schema.fields.map(({ alias }) => ({ ...index.field(alias).usage })),
     documents: index.documents.size,
@@ -31,12 +31,12 @@ export function countsOf(index: SearchIndex): IndexCounts {
   };
 }
 
-const bulk = (value: string | number): Info => ({ bulk: String(value) });
+const bulk = (value: string | number): InfoValue => ({ bulk: String(value) });
 const flag = (isSet: boolean) => (isSet ? '1' : '0');
-const pairs = (record: Record<string, Info>): Info[] => Object.entries(record).flat();
+const pairs = (record: Record<string, InfoValue>): InfoValue[] => Object.entries(record).flat();
 
 /** Names and values, in turns. */
-export function infoOf(index: SearchIndex): Info[] {
+export function infoOf(index: SearchIndex): InfoValue[] {
   return pairs(infoRecord(index));
 }
 
@@ -71,7 +71,7 @@ function infoRecord(index: SearchIndex) {
     mutation_queue_size: bulk(0),
     recent_mutations_queue_delay: bulk('0 sec'),
     state: backfills > 0 ? 'backfill_in_progress' : 'ready',
-    ...(index.vocabulary.fields.length > 0 && {
+    ...(index.textIndex.fields.length > 0 && {
       punctuation: schema.punctuation,
       stop_words: schema.stopWords,
       with_offsets: flag(schema.hasOffsets),
@@ -85,7 +85,7 @@ function infoRecord(index: SearchIndex) {
  * node-redis 4 reads the reply by position, and throws at that of valkey-search. So it gets the same fields in the
  * places where it looks, with 0 for figures that this module does not keep. Reading by name gives what it always does.
  */
-export function infoForNodeRedis4(index: SearchIndex): Info[] {
+export function infoForNodeRedis4(index: SearchIndex): InfoValue[] {
   const {
     attributes,
     hash_indexing_failures,
@@ -120,7 +120,7 @@ export function infoForNodeRedis4(index: SearchIndex): Info[] {
   });
 }
 
-function fieldInfo(field: Field, size: number): Record<string, Info> {
+function fieldInfo(field: Field, size: number): Record<string, InfoValue> {
   switch (field.type) {
     case 'NUMERIC':
       return { size: bulk(size) };
@@ -141,7 +141,7 @@ function fieldInfo(field: Field, size: number): Record<string, Info> {
   }
 }
 
-function vectorInfo(field: VectorField, size: number): Info {
+function vectorInfo(field: VectorField, size: number): InfoValue {
   const { algorithm, blockSize, efConstruction, efRuntime, m } = field;
   return pairs({
     capacity: Math.max(field.initialCapacity, size),

@@ -1,10 +1,10 @@
 /** The indexes and aliases of one server. Names belong to a database. */
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, ModuleHost } from '../../module.js';
-import { failure } from '../syntax/words.js';
+import { failure } from '../syntax/arguments.js';
+import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
 import type { Schema } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
-import { HashSource, JsonSource } from './sources.js';
 
 export function indexExists(name: string, database: Database) {
   return failure(`Index ${name} in database ${database.id} already exists.`);
@@ -66,14 +66,14 @@ export class Registry {
   /** @param isLoaded - Whether it is from a file, which does not say which keys SKIPINITIALSCAN left out. */
   create(database: Database, schema: Schema, isLoaded = false): SearchIndex {
     if (this.find(database, schema.name) !== undefined) throw indexExists(schema.name, database);
-    if (schema.keyType === 'JSON' && !JsonSource.isAvailable(database.keyspace)) {
+    if (schema.keyType === 'JSON' && !JsonDocumentReader.isAvailable(database.keyspace)) {
       throw failure('JSON module is not loaded.');
     }
     const { keyspace } = database;
     const source =
       schema.keyType === 'HASH'
-        ? new HashSource(keyspace, this.host.newHashReader())
-        : new JsonSource(keyspace);
+        ? new HashDocumentReader(keyspace, this.host.newHashReader())
+        : new JsonDocumentReader(keyspace);
     const { flushed, indexes } = this.catalog(database);
     // All keys that have come since a flush are younger than the index.
     const needsBackfill = flushed.delete(schema.name) || isLoaded || !schema.skipsInitialScan;

@@ -1,6 +1,6 @@
 /** Who may use an index. */
 import type { Caller } from '../../module.js';
-import { failure } from '../syntax/words.js';
+import { failure } from '../syntax/arguments.js';
 import type { Schema } from './schema.js';
 
 const NO_ACCESS = failure('The user does not have permission to access the key prefix');

@@ -1,5 +1,5 @@
 /** The definition of an index: what FT.CREATE says. Plain data. */
-import { failure } from '../syntax/words.js';
+import { failure } from '../syntax/arguments.js';
 import type { TextOptions } from '../text/analyzer.js';
 
 interface Named {

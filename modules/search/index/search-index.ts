@@ -11,10 +11,11 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
 import { Documents } from '../store/documents.js';
-import { Scratch } from '../store/names.js';
+import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
-import type { Steps } from '../store/pace.js';
-import { failure } from '../syntax/words.js';
+import type { CpuSteps } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
+import type { DocumentReader } from './document-readers.js';
 import {
   type FieldIndex,
   NumericFieldIndex,
@@ -23,8 +24,7 @@ import {
   VectorFieldIndex,
 } from './fields.js';
 import type { Field, Schema } from './schema.js';
-import type { Source } from './sources.js';
-import { Vocabulary } from './vocabulary.js';
+import { TextIndex } from './text-index.js';
 
 const KEYS_PER_SCAN = 64;
 
@@ -53,15 +53,15 @@ export class SearchIndex {
   /** Changes with SWAPDB. */
   database: Database;
   readonly documents: Documents;
-  readonly vocabulary: Vocabulary;
+  readonly textIndex: TextIndex;
   /** Shows the key that `open` was called for. */
-  readonly source: Source;
+  readonly source: DocumentReader;
   /** Each running query has a set here, which gets the documents that change. */
   readonly watchers = new Set<Set<number>>();
   /** How often a value did not fit its field. */
   failures = 0;
   private isClosed = false;
-  private readonly scratch = new Scratch();
+  private readonly scratch = new NameBuffer();
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
@@ -71,13 +71,13 @@ export class SearchIndex {
   private lapsedAtMs = -Infinity;
   private backfill: Backfill | null;
 
-  constructor(schema: Schema, database: Database, source: Source, needsBackfill: boolean) {
+  constructor(schema: Schema, database: Database, source: DocumentReader, needsBackfill: boolean) {
     const { keyspace } = database;
     this.schema = schema;
     this.database = database;
     this.keyspace = keyspace;
     this.documents = new Documents(keyspace);
-    this.vocabulary = new Vocabulary(keyspace, schema);
+    this.textIndex = new TextIndex(keyspace, schema);
     this.source = source;
     this.fields = new Map(schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]));
     this.deadlines = new NumberIndex(keyspace.arena);
@@ -87,7 +87,7 @@ export class SearchIndex {
   private newFieldIndex(field: Field): FieldIndex {
     if (field.type === 'NUMERIC') return new NumericFieldIndex(this.keyspace, field);
     if (field.type === 'TAG') return new TagFieldIndex(this.keyspace, field);
-    if (field.type === 'TEXT') return new TextFieldIndex(this.vocabulary, field);
+    if (field.type === 'TEXT') return new TextFieldIndex(this.textIndex, field);
     return new VectorFieldIndex(this.keyspace, field);
   }
 
@@ -194,7 +194,7 @@ export class SearchIndex {
   }
 
   /** Finishes the backfill, indexes the stale keys, and takes out what has expired. */
-  *catchUp(): Steps {
+  *catchUp(): CpuSteps {
     if (expiredBefore(this.keyspace.clock) <= this.lapsedAtMs) {
       this.lapsedAtMs = -Infinity;
       this.backfill = newBackfill();
@@ -236,7 +236,7 @@ export class SearchIndex {
     this.keyspace.free(this.documents.end, () => steps.next().done === true, reason);
   }
 
-  private *free(): Steps {
+  private *free(): CpuSteps {
     for (const field of this.fields.values()) yield* field.free();
     yield* this.deadlines.free();
     yield* this.documents.free();

@@ -5,52 +5,51 @@
 import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { DocumentSet } from '../store/document-set.js';
-import { Cost, type Pace, type Steps } from '../store/pace.js';
-import type { Terms } from '../store/terms.js';
-import { failure } from '../syntax/words.js';
+import type { InvertedIndex } from '../store/inverted-index.js';
+import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
 import { stemOf } from '../text/analyzer.js';
-import {
-  type AndFilter,
-  type Filter,
-  operandsOf,
-  type TagFilter,
-  type WordFilter,
-} from './filter.js';
-import { type Matcher, searchedFields } from './matcher.js';
+import { type AndNode, operandsOf, type QueryNode, type TagNode, type TermNode } from './filter.js';
+import { type DocumentMatcher, searchedFields } from './matcher.js';
 
 const THE_ONLY_FIELD = [true];
 
 /** A term whose postings belong to a filter. */
 interface Lookup {
-  readonly terms: Terms;
+  readonly terms: InvertedIndex;
   readonly name: string;
   readonly fields: readonly boolean[];
 }
 
-export class Evaluation {
+export class QueryEvaluator {
   private readonly index: SearchIndex;
-  private readonly matcher: Matcher;
-  private readonly pace: Pace;
+  private readonly matcher: DocumentMatcher;
+  private readonly budget: WorkBudget;
   private readonly maxExpansions: number;
-  private readonly lookups = new Map<Filter, Lookup[]>();
+  private readonly lookups = new Map<QueryNode, Lookup[]>();
   /** About how many entries of the index must be read for a filter. */
-  private readonly costs = new Map<Filter, number>();
+  private readonly costs = new Map<QueryNode, number>();
 
-  constructor(index: SearchIndex, matcher: Matcher, pace: Pace, maxExpansions: number) {
+  constructor(
+    index: SearchIndex,
+    matcher: DocumentMatcher,
+    budget: WorkBudget,
+    maxExpansions: number,
+  ) {
     this.index = index;
     this.matcher = matcher;
-    this.pace = pace;
+    this.budget = budget;
     this.maxExpansions = maxExpansions;
   }
 
-  *run(filter: Filter): Steps<DocumentSet> {
+  *run(filter: QueryNode): CpuSteps<DocumentSet> {
     yield* this.plan(filter);
     return yield* this.setOf(filter);
   }
 
   /** Expands all words first, so that a query over the limit is refused whatever the order of its operands. */
-  private *plan(filter: Filter): Steps {
-    const { index, pace } = this;
+  private *plan(filter: QueryNode): CpuSteps {
+    const { index, budget } = this;
     let cost = filter.kind === 'all' || filter.kind === 'not' ? index.documents.size : 0;
     if (filter.kind === 'range') {
       cost = index.field<NumericFieldIndex>(filter.field).numbers.estimate(filter.range);
@@ -59,7 +58,7 @@ export class Evaluation {
       this.lookups.set(filter, lookups);
       for (const { name, terms } of lookups) {
         cost += terms.frequency(name);
-        if (pace.isDue(Cost.lookup)) yield;
+        if (budget.shouldYield(Cost.lookup)) yield;
       }
     }
     for (const operand of operandsOf(filter)) {
@@ -69,11 +68,11 @@ export class Evaluation {
     this.costs.set(filter, cost);
   }
 
-  private costOf(filter: Filter): number {
+  private costOf(filter: QueryNode): number {
     return this.costs.get(filter) ?? 0;
   }
 
-  private *tags({ field, prefixes, tags }: TagFilter): Steps<Lookup[]> {
+  private *tags({ field, prefixes, tags }: TagNode): CpuSteps<Lookup[]> {
     const { terms } = this.index.field<TagFieldIndex>(field);
     const names = new Set(tags);
     for (const prefix of new Set(prefixes)) {
@@ -83,18 +82,18 @@ export class Evaluation {
     return [...names].map((name) => ({ terms, name, fields: THE_ONLY_FIELD }));
   }
 
-  private *words(filter: WordFilter): Steps<Lookup[]> {
-    const { maxExpansions, pace } = this;
-    const { vocabulary } = this.index;
-    const { terms } = vocabulary;
+  private *words(filter: TermNode): CpuSteps<Lookup[]> {
+    const { maxExpansions, budget } = this;
+    const { textIndex } = this.index;
+    const { terms } = textIndex;
     const { form, text } = filter;
-    const fields = searchedFields(vocabulary, filter);
+    const fields = searchedFields(textIndex, filter);
     if (form === 'exact') return [{ terms, name: text, fields }];
     if (form === 'stemmed' || form === 'root') {
-      const stemmed = vocabulary.fields.map((one, i) => one.isStemmed && fields[i] === true);
+      const stemmed = textIndex.fields.map((one, i) => one.isStemmed && fields[i] === true);
       const stem = stemOf(text);
       const variants =
-        form === 'root' ? [stem] : yield* this.take(vocabulary.withStem(stem), Infinity);
+        form === 'root' ? [stem] : yield* this.take(textIndex.withStem(stem), Infinity);
       const others = variants.filter((name) => name !== text);
       return [
         { terms, name: text, fields },
@@ -103,68 +102,70 @@ export class Evaluation {
     }
     const limit = maxExpansions + 1;
     let names: string[];
-    if (form === 'fuzzy') names = yield* vocabulary.near(text, filter.distance, limit, pace);
+    if (form === 'fuzzy') names = yield* textIndex.near(text, filter.distance, limit, budget);
     else if (form === 'prefix') names = yield* this.take(terms.sorted.withPrefix(text), limit);
-    else names = yield* this.take(vocabulary.withSuffix(text), limit);
+    else names = yield* this.take(textIndex.withSuffix(text), limit);
     if (names.length < limit) return names.map((name) => ({ terms, name, fields }));
     throw failure(
       `Query term \`${text}\` matches more than ${maxExpansions} words, the limit of search.max-term-expansions`,
     );
   }
 
-  private *take(names: Iterable<string>, limit: number): Steps<string[]> {
+  private *take(names: Iterable<string>, limit: number): CpuSteps<string[]> {
     const taken: string[] = [];
     for (const name of names) {
       if (taken.push(name) === limit) break;
-      if (this.pace.isDue(Cost.document)) yield;
+      if (this.budget.shouldYield(Cost.document)) yield;
     }
     return taken;
   }
 
-  private *setOf(filter: Filter): Steps<DocumentSet> {
+  private *setOf(filter: QueryNode): CpuSteps<DocumentSet> {
     if (filter.kind === 'and') return yield* this.intersection(filter);
     const { documents } = this.index;
     const isComplement = filter.kind === 'all' || filter.kind === 'not';
-    const set = isComplement ? yield* documents.all(this.pace) : documents.newSet();
-    if (this.pace.isDue(set.cost)) yield;
+    const set = isComplement ? yield* documents.all(this.budget) : documents.newSet();
+    if (this.budget.shouldYield(set.cost)) yield;
     if (filter.kind === 'not') set.subtract(yield* this.setOf(filter.operand));
     else if (!isComplement) yield* this.addTo(set, filter);
     return set;
   }
 
-  private *addTo(set: DocumentSet, filter: Filter): Steps {
-    const { index, pace } = this;
+  private *addTo(set: DocumentSet, filter: QueryNode): CpuSteps {
+    const { index, budget } = this;
     if (filter.kind === 'or') {
       for (const operand of filter.operands) yield* this.addTo(set, operand);
     } else if (filter.kind === 'range') {
-      yield* index.field<NumericFieldIndex>(filter.field).numbers.collect(filter.range, set, pace);
+      yield* index
+        .field<NumericFieldIndex>(filter.field)
+        .numbers.collect(filter.range, set, budget);
     } else if (filter.kind === 'word' || filter.kind === 'tags') {
       for (const { fields, name, terms } of this.lookups.get(filter) ?? []) {
-        yield* terms.collect(name, fields, set, pace);
+        yield* terms.collect(name, fields, set, budget);
       }
     } else set.unite(yield* this.setOf(filter));
   }
 
   /** Begins with the cheapest operand. When few documents are left, it asks each of them instead of the postings. */
-  private *intersection(filter: AndFilter): Steps<DocumentSet> {
+  private *intersection(filter: AndNode): CpuSteps<DocumentSet> {
     const [first, ...others] = filter.operands.toSorted((a, b) => this.costOf(a) - this.costOf(b));
-    const set = yield* this.setOf(first as Filter);
+    const set = yield* this.setOf(first as QueryNode);
     for (const operand of others) {
       const wanted = operand.kind === 'not' ? operand.operand : operand;
       if (set.size * Cost.document < this.costOf(wanted)) yield* this.keepMatching(set, operand);
       else if (wanted === operand) set.intersect(yield* this.setOf(wanted));
       else set.subtract(yield* this.setOf(wanted));
-      if (this.pace.isDue(set.cost)) yield;
+      if (this.budget.shouldYield(set.cost)) yield;
     }
     if (filter.proximity !== null) yield* this.keepMatching(set, filter);
     return set;
   }
 
-  private *keepMatching(set: DocumentSet, filter: Filter): Steps {
-    const { matcher, pace } = this;
+  private *keepMatching(set: DocumentSet, filter: QueryNode): CpuSteps {
+    const { matcher, budget } = this;
     for (let document = set.next(0); document >= 0; document = set.next(document + 1)) {
       if (!matcher.matches(filter, document)) set.delete(document);
-      if (pace.isDue(matcher.work)) yield;
+      if (budget.shouldYield(matcher.work)) yield;
     }
   }
 }

@@ -1,7 +1,7 @@
 /** A parsed query as lines of text, for FT.EXPLAIN and FT.EXPLAINCLI. */
 import { formatDouble } from '../../../protocol/bytes/doubles.js';
 import { stemOf } from '../text/analyzer.js';
-import { type AndFilter, type Filter, operandsOf, type WordFilter } from './filter.js';
+import { type AndNode, operandsOf, type QueryNode, type TermNode } from './filter.js';
 import type { Query } from './query.js';
 
 export function explain({ filter, knn }: Query): string[] {
@@ -15,7 +15,7 @@ export function explain({ filter, knn }: Query): string[] {
   return lines;
 }
 
-function describe(filter: Filter, indent: string, lines: string[]): void {
+function describe(filter: QueryNode, indent: string, lines: string[]): void {
   if (filter.kind === 'all' || filter.kind === 'word') {
     lines.push(indent + (filter.kind === 'all' ? '*' : wordText(filter)));
     return;
@@ -27,7 +27,7 @@ function describe(filter: Filter, indent: string, lines: string[]): void {
   lines.push(`${indent}}`);
 }
 
-function headOf(filter: Filter): string[] {
+function headOf(filter: QueryNode): string[] {
   if (filter.kind === 'tags') {
     return ['TAG', filter.field, ...filter.tags, ...filter.prefixes.map((prefix) => `${prefix}*`)];
   }
@@ -39,12 +39,12 @@ function headOf(filter: Filter): string[] {
   return [filter.kind === 'and' ? andText(filter) : filter.kind.toUpperCase()];
 }
 
-function andText({ proximity }: AndFilter): string {
+function andText({ proximity }: AndNode): string {
   const slop = proximity === null || proximity.slop === Infinity ? '' : ` SLOP ${proximity.slop}`;
   return `AND${slop}${proximity?.isInOrder ? ' INORDER' : ''}`;
 }
 
-function wordText({ distance, field, form, text }: WordFilter): string {
+function wordText({ distance, field, form, text }: TermNode): string {
   const marks = '%'.repeat(distance);
   const forms = {
     exact: `"${text}"`,

@@ -7,11 +7,11 @@
  */
 import { foldTag } from '../index/fields.js';
 import { findField, type Schema, textFields } from '../index/schema.js';
+import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
-import { failure, isBlank, trimBlanks } from '../syntax/words.js';
 import { type Analyzer, foldCase } from '../text/analyzer.js';
-import { ALL, type Filter, hasPositions, type Proximity, type WordFilter } from './filter.js';
+import { ALL, hasPositions, type Proximity, type QueryNode, type TermNode } from './filter.js';
 
 export interface FilterContext {
   readonly schema: Schema;
@@ -40,7 +40,7 @@ const NO_TEXT_FIELD = failure('Index does not have any text field');
 const TOO_COMPLEX = 'Query string is too complex';
 
 /** @throws {Refusal} */
-export function parseFilter(text: string, context: FilterContext): Filter {
+export function parseFilter(text: string, context: FilterContext): QueryNode {
   return new FilterParser(text, context).parse();
 }
 
@@ -85,7 +85,7 @@ class FilterParser {
     );
   }
 
-  parse(): Filter {
+  parse(): QueryNode {
     const filter = this.isAll() ? ALL : this.or();
     this.skipBlanks();
     if (this.char !== '') throw this.unexpected();
@@ -109,7 +109,7 @@ class FilterParser {
   }
 
   /** Null if there is nothing but stop words. */
-  private or(): Filter | null {
+  private or(): QueryNode | null {
     const first = this.and();
     if (this.char !== '|') return first;
     const operands = [first];
@@ -118,8 +118,8 @@ class FilterParser {
     return { kind: 'or', operands };
   }
 
-  private and(): Filter | null {
-    const operands: Filter[] = [];
+  private and(): QueryNode | null {
+    const operands: QueryNode[] = [];
     for (this.skipBlanks(); !['', ')', '|'].includes(this.char); this.skipBlanks()) {
       const isNegated = this.accept('-');
       const found = this.operand();
@@ -130,14 +130,14 @@ class FilterParser {
     return operands.length === 0 ? null : this.all(operands);
   }
 
-  private all(operands: Filter[], proximity = this.context.proximity): Filter {
-    if (operands.length === 1) return operands[0] as Filter;
+  private all(operands: QueryNode[], proximity = this.context.proximity): QueryNode {
+    if (operands.length === 1) return operands[0] as QueryNode;
     const isPositional = proximity !== null && operands.filter(hasPositions).length > 1;
     return { kind: 'and', operands, proximity: isPositional ? proximity : null };
   }
 
   /** Null for a stop word. */
-  private operand(): Filter | null {
+  private operand(): QueryNode | null {
     if (this.accept('(')) return this.group(this.scope);
     if (!this.accept('@')) return this.value(this.scope);
     const field = this.match(/[^:\s]*/y) ?? '';
@@ -149,13 +149,13 @@ class FilterParser {
     return isOurs && this.accept('(') ? this.group(field) : this.value(field);
   }
 
-  private value(field: string | null): Filter | null {
+  private value(field: string | null): QueryNode | null {
     if (field !== null && this.accept('[')) return this.counted(this.range(field));
     if (field !== null && this.accept('{')) return this.counted(this.tags(field));
     return this.textOperand(field);
   }
 
-  private counted<T extends Filter>(term: T): T {
+  private counted<T extends QueryNode>(term: T): T {
     const max = this.context.settings['query-string-terms-count'];
     if (++this.terms > max)
       throw failure(`${TOO_COMPLEX}: max number of terms can't exceed ${max}`);
@@ -163,7 +163,7 @@ class FilterParser {
   }
 
   /** After the opening parenthesis. */
-  private group(scope: string | null): Filter {
+  private group(scope: string | null): QueryNode {
     if (++this.depth >= this.context.settings['query-string-depth']) throw failure(TOO_COMPLEX);
     const outer = this.scope;
     this.scope = scope;
@@ -177,7 +177,7 @@ class FilterParser {
     return filter;
   }
 
-  private range(field: string): Filter {
+  private range(field: string): QueryNode {
     if (findField(this.context.schema, field)?.type !== 'NUMERIC') {
       throw failure(`\`${field}\` is not indexed as a numeric field`);
     }
@@ -209,7 +209,7 @@ class FilterParser {
     return number;
   }
 
-  private tags(alias: string): Filter {
+  private tags(alias: string): QueryNode {
     const field = findField(this.context.schema, alias);
     if (field?.type !== 'TAG') throw failure(`\`${alias}\` is not indexed as a tag field`);
     const [tags, prefixes]: [string[], string[]] = [[], []];
@@ -233,7 +233,7 @@ class FilterParser {
   }
 
   /** The first word or phrase before the next operator; stop words and punctuation are passed over. */
-  private textOperand(field: string | null): Filter | null {
+  private textOperand(field: string | null): QueryNode | null {
     const { schema } = this.context;
     if (textFields(schema).length === 0) throw NO_TEXT_FIELD;
     while (this.char !== '' && !OPERATORS.includes(this.char) && this.char !== '-') {
@@ -249,8 +249,8 @@ class FilterParser {
   }
 
   /** The closing quote may be missing. Stop words count here, so a phrase with one matches nothing. */
-  private phrase(field: string | null): WordFilter[] {
-    const words: WordFilter[] = [];
+  private phrase(field: string | null): TermNode[] {
+    const words: TermNode[] = [];
     for (this.at++; this.char !== '' && this.char !== '"'; ) {
       const start = this.at;
       const text = this.letters('"');
@@ -262,7 +262,7 @@ class FilterParser {
     return words;
   }
 
-  private word(field: string | null): WordFilter[] {
+  private word(field: string | null): TermNode[] {
     const { analyzer, isVerbatim, settings } = this.context;
     const distance = this.marks('%');
     const isSuffix = this.marks('*', 1) > 0;
@@ -275,7 +275,7 @@ class FilterParser {
     if (text === '' && (isPrefix || isSuffix)) throw INVALID_WILDCARD;
     if (isSuffix) this.checkSuffixes(field);
     if (isSuffix && isPrefix) throw failure('Unsupported query operation');
-    let form: WordFilter['form'] = isVerbatim ? 'exact' : 'stemmed';
+    let form: TermNode['form'] = isVerbatim ? 'exact' : 'stemmed';
     if (distance > 0) form = 'fuzzy';
     else if (isPrefix || isSuffix) form = isPrefix ? 'prefix' : 'suffix';
     else if (text === '' || analyzer.isStopWord(text)) return [];

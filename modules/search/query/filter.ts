@@ -1,7 +1,7 @@
 /** The tree of a query's filter. Plain data. */
 import type { NumberRange } from '../store/number-index.js';
 
-export interface WordFilter {
+export interface TermNode {
   readonly kind: 'word';
   /** In fields that are stemmed, `root` also finds the word's stem, and `stemmed` all words with that stem. */
   readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'fuzzy';
@@ -13,7 +13,7 @@ export interface WordFilter {
   readonly field: string | null;
 }
 
-export interface TagFilter {
+export interface TagNode {
   readonly kind: 'tags';
   readonly field: string;
   readonly tags: readonly string[];
@@ -27,29 +27,29 @@ export interface Proximity {
   readonly isInOrder: boolean;
 }
 
-export interface AndFilter {
+export interface AndNode {
   readonly kind: 'and';
-  readonly operands: readonly Filter[];
+  readonly operands: readonly QueryNode[];
   readonly proximity: Proximity | null;
 }
 
-export type Filter =
+export type QueryNode =
   | { readonly kind: 'all' }
   | { readonly kind: 'range'; readonly field: string; readonly range: NumberRange }
-  | TagFilter
-  | WordFilter
-  | AndFilter
-  | { readonly kind: 'or'; readonly operands: readonly Filter[] }
-  | { readonly kind: 'not'; readonly operand: Filter };
+  | TagNode
+  | TermNode
+  | AndNode
+  | { readonly kind: 'or'; readonly operands: readonly QueryNode[] }
+  | { readonly kind: 'not'; readonly operand: QueryNode };
 
-export const ALL: Filter = { kind: 'all' };
+export const ALL: QueryNode = { kind: 'all' };
 
-export function operandsOf(filter: Filter): readonly Filter[] {
+export function operandsOf(filter: QueryNode): readonly QueryNode[] {
   if (filter.kind === 'not') return [filter.operand];
   return filter.kind === 'and' || filter.kind === 'or' ? filter.operands : [];
 }
 
 /** Whether a filter can match at positions in a text. */
-export function hasPositions(filter: Filter): boolean {
+export function hasPositions(filter: QueryNode): boolean {
   return filter.kind === 'word' || (filter.kind !== 'not' && operandsOf(filter).some(hasPositions));
 }

@@ -1,8 +1,8 @@
 /** Encodes the hits or rows of a large reply in steps, so that sending it only hands over bytes. */
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { Arena } from '../../module.js';
-import { Cost, Pace, type Steps } from '../store/pace.js';
-import type { Answer } from '../syntax/replies.js';
+import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
+import type { PendingReply } from '../syntax/replies.js';
 
 /** So many items are written straight into the client's reply. */
 const MAX_DIRECT_ITEMS = 64;
@@ -13,18 +13,18 @@ export function* listReply<Item>(
   arena: Arena,
   items: readonly Item[],
   write: (reply: ReplyWriter, item: Item) => void,
-): Steps<Answer> {
+): CpuSteps<PendingReply> {
   if (items.length <= MAX_DIRECT_ITEMS) {
     return (reply) => {
       for (const item of items) write(reply, item);
     };
   }
   const encoded = new ReplyWriter(arena, FIRST_BUFFER_BYTES);
-  const pace = new Pace();
+  const budget = new WorkBudget();
   for (const item of items) {
     const before = encoded.pendingBytes;
     write(encoded, item);
-    if (pace.isDue(Cost.document + (encoded.pendingBytes - before) * Cost.byte)) yield;
+    if (budget.shouldYield(Cost.document + (encoded.pendingBytes - before) * Cost.byte)) yield;
   }
   return (reply) =>
     encoded.flush({

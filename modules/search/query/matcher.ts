@@ -2,25 +2,25 @@
 import type { Ref } from '../../module.js';
 import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
-import type { Vocabulary } from '../index/vocabulary.js';
+import type { TextIndex } from '../index/text-index.js';
 import { isInRange } from '../store/number-index.js';
-import { Cost } from '../store/pace.js';
+import { Cost } from '../store/work-budget.js';
 import { stemOf } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
-import type { AndFilter, Filter, TagFilter, WordFilter } from './filter.js';
-import { FIELD_STRIDE, nearSpans, type Span } from './proximity.js';
+import type { AndNode, QueryNode, TagNode, TermNode } from './filter.js';
+import { FIELD_STRIDE, nearSpans, type PositionRange } from './proximity.js';
 
 const MAX_CACHED_TERMS = 8192;
 
 /** By the number of a text field: whether a word is looked for in it. */
-export function searchedFields({ fields }: Vocabulary, { field, form }: WordFilter): boolean[] {
+export function searchedFields({ fields }: TextIndex, { field, form }: TermNode): boolean[] {
   return fields.map(
     (one) => (field ?? one.alias) === one.alias && (form !== 'suffix' || one.hasSuffixes),
   );
 }
 
 /** Whether a word of a document fits a filter's. */
-function wordTest({ analyzer }: Vocabulary, filter: WordFilter): (word: string) => boolean {
+function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: string) => boolean {
   const { form, text } = filter;
   if (form === 'prefix') return (word) => word.startsWith(text);
   if (form === 'suffix') return (word) => word.endsWith(text);
@@ -34,35 +34,35 @@ function wordTest({ analyzer }: Vocabulary, filter: WordFilter): (word: string) 
 }
 
 /** The bytes that a fitting word can begin with; null for any. A stem keeps the first, unless that is an apostrophe. */
-function initialsOf({ form, text }: WordFilter): number[] | null {
+function initialsOf({ form, text }: TermNode): number[] | null {
   if (form === 'suffix' || form === 'fuzzy') return null;
   return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
 }
 
 class WordMatcher {
-  private readonly vocabulary: Vocabulary;
-  private readonly filter: WordFilter;
+  private readonly textIndex: TextIndex;
+  private readonly filter: TermNode;
   private readonly fields: readonly boolean[];
   private readonly test: (word: string) => boolean;
   private readonly initials: readonly number[] | null;
   private readonly cache = new Map<Ref, boolean>();
   private removals = 0;
 
-  constructor(vocabulary: Vocabulary, filter: WordFilter) {
-    this.vocabulary = vocabulary;
+  constructor(textIndex: TextIndex, filter: TermNode) {
+    this.textIndex = textIndex;
     this.filter = filter;
-    this.fields = searchedFields(vocabulary, filter);
+    this.fields = searchedFields(textIndex, filter);
     this.initials = initialsOf(filter);
-    this.test = wordTest(vocabulary, filter);
+    this.test = wordTest(textIndex, filter);
   }
 
-  spans(document: number, matcher: { work: number }): Span[] {
-    const { fields, terms } = this.vocabulary;
+  spans(document: number, matcher: { work: number }): PositionRange[] {
+    const { fields, terms } = this.textIndex;
     const { form, text } = this.filter;
     if (this.removals !== terms.removals || this.cache.size > MAX_CACHED_TERMS) this.cache.clear();
     this.removals = terms.removals;
     const itself = terms.find(text);
-    const spans: Span[] = [];
+    const spans: PositionRange[] = [];
     for (const [number, field] of fields.entries()) {
       if (!this.fields[number]) continue;
       const isExact =
@@ -78,7 +78,7 @@ class WordMatcher {
   }
 
   private fits(term: Ref): boolean {
-    const { terms } = this.vocabulary;
+    const { terms } = this.textIndex;
     if (this.initials?.includes(terms.firstByteOf(term)) === false) return false;
     const known = this.cache.get(term);
     if (known !== undefined) return known;
@@ -89,26 +89,26 @@ class WordMatcher {
 }
 
 /** Where a filter matches in the text; true if it matches without positions. */
-type Outcome = Span[] | boolean;
+type Outcome = PositionRange[] | boolean;
 
-export class Matcher {
-  /** The work of the last `matches`, in the units of `Pace`. */
+export class DocumentMatcher {
+  /** The work of the last `matches`, in the units of `WorkBudget`. */
   work = 0;
   private readonly index: SearchIndex;
-  private readonly words = new Map<WordFilter, WordMatcher>();
+  private readonly words = new Map<TermNode, WordMatcher>();
   private document = 0;
 
   constructor(index: SearchIndex) {
     this.index = index;
   }
 
-  matches(filter: Filter, document: number): boolean {
+  matches(filter: QueryNode, document: number): boolean {
     this.document = document;
     this.work = Cost.lookup;
     return this.index.documents.has(document) && this.outcome(filter) !== false;
   }
 
-  private outcome(filter: Filter): Outcome {
+  private outcome(filter: QueryNode): Outcome {
     switch (filter.kind) {
       case 'all':
         return true;
@@ -129,7 +129,7 @@ export class Matcher {
     }
   }
 
-  private hasTag({ field, prefixes, tags }: TagFilter): boolean {
+  private hasTag({ field, prefixes, tags }: TagNode): boolean {
     const { terms } = this.index.field<TagFieldIndex>(field);
     return terms.termsOf(this.document, 0).some((term) => {
       const tag = terms.nameOf(term);
@@ -138,15 +138,15 @@ export class Matcher {
     });
   }
 
-  private word(filter: WordFilter): Outcome {
-    const matcher = this.words.get(filter) ?? new WordMatcher(this.index.vocabulary, filter);
+  private word(filter: TermNode): Outcome {
+    const matcher = this.words.get(filter) ?? new WordMatcher(this.index.textIndex, filter);
     this.words.set(filter, matcher);
     const spans = matcher.spans(this.document, this);
     return spans.length > 0 && spans;
   }
 
-  private and({ operands, proximity }: AndFilter): Outcome {
-    const placed: Span[][] = [];
+  private and({ operands, proximity }: AndNode): Outcome {
+    const placed: PositionRange[][] = [];
     for (const operand of operands) {
       const outcome = this.outcome(operand);
       if (outcome === false) return false;
@@ -158,8 +158,8 @@ export class Matcher {
     return spans.length > 0 && spans;
   }
 
-  private or(operands: readonly Filter[]): Outcome {
-    const placed: Span[][] = [];
+  private or(operands: readonly QueryNode[]): Outcome {
+    const placed: PositionRange[][] = [];
     for (const operand of operands) {
       const outcome = this.outcome(operand);
       if (outcome === true) return true;

@@ -8,16 +8,16 @@ import { latin1 } from '../../../protocol/bytes/bytes.js';
 import type { VectorFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { DocumentSet } from '../store/document-set.js';
-import { Cost, Pace, type Steps } from '../store/pace.js';
+import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
-import { Evaluation } from './evaluation.js';
-import type { Filter } from './filter.js';
-import { Matcher } from './matcher.js';
+import { QueryEvaluator } from './evaluation.js';
+import type { QueryNode } from './filter.js';
+import { DocumentMatcher } from './matcher.js';
 import type { Knn, Query } from './query.js';
 
 /** Where a query runs. */
-export interface Scope {
+export interface QueryScope {
   readonly index: SearchIndex;
   readonly settings: SearchSettings;
   /** Whether a key counts, e.g. by its slot. It is asked before counting, KNN, sorting and LIMIT. */
@@ -32,18 +32,18 @@ export interface Match {
 
 /** Finds the matches of a query, and hands them to `use`. */
 export function withMatches<Result>(
-  scope: Scope,
+  scope: QueryScope,
   query: Query,
-  use: (matches: Matches) => Steps<Result>,
-): Steps<Result> {
+  use: (matches: Matches) => CpuSteps<Result>,
+): CpuSteps<Result> {
   return scope.index.whileOpen(watched(scope, query, use));
 }
 
 function* watched<Result>(
-  scope: Scope,
+  scope: QueryScope,
   query: Query,
-  use: (matches: Matches) => Steps<Result>,
-): Steps<Result> {
+  use: (matches: Matches) => CpuSteps<Result>,
+): CpuSteps<Result> {
   const { index } = scope;
   yield* index.catchUp();
   const matches = new Matches(scope, query);
@@ -57,50 +57,50 @@ function* watched<Result>(
 }
 
 export class Matches {
-  readonly pace = new Pace();
+  readonly budget = new WorkBudget();
   /** The documents that have changed since they were judged. */
   readonly changed = new Set<number>();
-  private readonly scope: Scope;
-  private readonly filter: Filter;
+  private readonly scope: QueryScope;
+  private readonly filter: QueryNode;
   private readonly knn: Knn | null;
-  private readonly matcher: Matcher;
+  private readonly matcher: DocumentMatcher;
   private found: DocumentSet | Match[] = [];
 
-  constructor(scope: Scope, { filter, knn }: Query) {
+  constructor(scope: QueryScope, { filter, knn }: Query) {
     this.scope = scope;
     this.filter = filter;
     this.knn = knn;
-    this.matcher = new Matcher(scope.index);
+    this.matcher = new DocumentMatcher(scope.index);
   }
 
   get count(): number {
     return Array.isArray(this.found) ? this.found.length : this.found.size;
   }
 
-  *find(): Steps {
+  *find(): CpuSteps {
     const { knn } = this;
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
   }
 
-  private *filtered(): Steps<DocumentSet> {
-    const { changed, matcher, pace } = this;
+  private *filtered(): CpuSteps<DocumentSet> {
+    const { changed, matcher, budget } = this;
     const { accepts, index, settings } = this.scope;
-    const evaluation = new Evaluation(index, matcher, pace, settings['max-term-expansions']);
+    const evaluation = new QueryEvaluator(index, matcher, budget, settings['max-term-expansions']);
     const set = yield* evaluation.run(this.filter);
     for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
       if (!changed.has(at) && !this.isAccepted(at)) set.delete(at);
-      if (pace.isDue(Cost.lookup)) yield;
+      if (budget.shouldYield(Cost.lookup)) yield;
     }
     for (const document of changed) {
       changed.delete(document);
       if (this.judge(document)) set.add(document);
       else set.delete(document);
-      if (pace.isDue(matcher.work)) yield;
+      if (budget.shouldYield(matcher.work)) yield;
     }
     return set;
   }
 
-  private *nearest({ efRuntime, field, k, vector }: Knn): Steps<Match[]> {
+  private *nearest({ efRuntime, field, k, vector }: Knn): CpuSteps<Match[]> {
     const { accepts, index, settings } = this.scope;
     const isFiltered = this.filter.kind !== 'all' || accepts !== undefined;
     const neighbors = yield* index.field<VectorFieldIndex>(field).vectors.nearest({
@@ -133,18 +133,18 @@ export class Matches {
   }
 
   /** Visits the matches that are still there, by distance or by number, until `visit` returns false. */
-  *visit(visit: (document: number, distance: number | undefined) => boolean): Steps {
-    const { found, pace } = this;
+  *visit(visit: (document: number, distance: number | undefined) => boolean): CpuSteps {
+    const { found, budget } = this;
     if (Array.isArray(found)) {
       for (const { distance, document } of found) {
         if (this.stillMatches(document, distance) && !visit(document, distance)) return;
-        if (pace.isDue(Cost.document)) yield;
+        if (budget.shouldYield(Cost.document)) yield;
       }
       return;
     }
     for (let document = found.next(0); document >= 0; document = found.next(document + 1)) {
       if (this.stillMatches(document) && !visit(document, undefined)) return;
-      if (pace.isDue(Cost.document)) yield;
+      if (budget.shouldYield(Cost.document)) yield;
     }
   }
 }

@@ -2,14 +2,14 @@
 import type { Proximity } from './filter.js';
 
 /** The first and last position of a match. A position is that of a word in its field, plus `FIELD_STRIDE` per field. */
-export type Span = readonly [start: number, end: number];
+export type PositionRange = readonly [start: number, end: number];
 
 export const FIELD_STRIDE = 2 ** 32;
 /** No two fields are this near. */
 const MAX_SLOP = FIELD_STRIDE / 2;
 
 interface Cursor {
-  readonly spans: readonly Span[];
+  readonly spans: readonly PositionRange[];
   at: number;
 }
 
@@ -23,10 +23,13 @@ const nextStartOf = ({ at, spans }: Cursor) => spans[at + 1]?.[0] ?? Number.MAX_
  *
  * @param operands - The spans of each, in order.
  */
-export function nearSpans(operands: readonly (readonly Span[])[], proximity: Proximity): Span[] {
+export function nearSpans(
+  operands: readonly (readonly PositionRange[])[],
+  proximity: Proximity,
+): PositionRange[] {
   const cursors = operands.map((spans) => ({ spans, at: 0 }));
   const maxDistance = Math.min(proximity.slop, MAX_SLOP) + cursors.length - 1;
-  const found: Span[] = [];
+  const found: PositionRange[] = [];
   for (;;) {
     // Of two at one position, the one that comes again sooner moves on.
     if (!proximity.isInOrder) {

@@ -1,8 +1,8 @@
 /** What FT.SEARCH and FT.AGGREGATE share: the query string with its KNN clause, and the options that bear on it. */
 import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
-import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
 import {
+  ArgumentReader,
   checkPositive,
   explained,
   failure,
@@ -11,9 +11,9 @@ import {
   parseCount,
   trimBlanks,
   unexpected,
-  Words,
-} from '../syntax/words.js';
-import { ALL, type Filter } from './filter.js';
+} from '../syntax/arguments.js';
+import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
+import { ALL, type QueryNode } from './filter.js';
 import { NO_OFFSETS, parseFilter } from './filter-parser.js';
 import { withValkeyStemming } from './stemming.js';
 
@@ -28,7 +28,7 @@ export interface Knn {
 }
 
 export interface Query {
-  readonly filter: Filter;
+  readonly filter: QueryNode;
   readonly knn: Knn | null;
   readonly timeoutMs: number;
   /** For clusters: SOMESHARDS and LOCALONLY. */
@@ -61,7 +61,7 @@ export class QueryOptions {
   }
 
   /** Reads the next option. @throws {Refusal} When it is unknown. */
-  read(words: Words): void {
+  read(words: ArgumentReader): void {
     const { flags } = this;
     const { keyword } = words;
     const word = words.next();
@@ -78,7 +78,7 @@ export class QueryOptions {
     else if (!/^(IN)?CONSISTENT$/.test(keyword)) throw unexpected(word);
   }
 
-  private readParameters(words: Words): void {
+  private readParameters(words: ArgumentReader): void {
     const count = words.count(MAX_UINT32);
     if (count % 2 !== 0) throw failure('Parameter count must be an even number.');
     for (let i = 0; i < count; i += 2) {
@@ -130,14 +130,14 @@ export class QueryOptions {
     return knnText ? readKnnClause(knnText).scoreName : undefined;
   }
 
-  private parseFilter(text: string, hasKnn: boolean): Filter {
+  private parseFilter(text: string, hasKnn: boolean): QueryNode {
     const { settings, slop } = this;
     const { isInOrder, isVerbatim } = this.flags;
-    const { schema, vocabulary } = this.index;
+    const { schema, textIndex } = this.index;
     const proximity = slop === null && !isInOrder ? null : { slop: slop ?? Infinity, isInOrder };
     if (proximity !== null && !schema.hasOffsets) throw NO_OFFSETS;
     if (text === '') return ALL;
-    const context = { schema, analyzer: vocabulary.analyzer, settings, isVerbatim, proximity };
+    const context = { schema, analyzer: textIndex.analyzer, settings, isVerbatim, proximity };
     const filter = explained(`Invalid filter expression: \`${text}\`. `, () =>
       parseFilter(text, context),
     );
@@ -199,7 +199,7 @@ function split(text: string): [string, string | undefined] {
 function readKnn(text: string) {
   if (!text.endsWith(']')) throw failure(`Expecting ']' got '${text.slice(-1)}'`);
   if (!text.startsWith('[')) throw failure(`Expecting '[' got '${text.charAt(0)}'`);
-  const words = new Words(text.slice(1, -1).match(/[^ \t-\r]+/g) ?? []);
+  const words = new ArgumentReader(text.slice(1, -1).match(/[^ \t-\r]+/g) ?? []);
   const next = (what: string) => {
     if (words.remaining === 0) throw failure(`${what} argument is missing`);
     return words.next();

@@ -3,13 +3,19 @@ import type { Arena } from '../../module.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
-import { Best } from '../store/best.js';
-import { Cost, type Steps } from '../store/pace.js';
+import { TopK } from '../store/top-k.js';
+import { Cost, type CpuSteps } from '../store/work-budget.js';
+import {
+  ArgumentReader,
+  explained,
+  failure,
+  MAX_UINT32,
+  optionValue,
+} from '../syntax/arguments.js';
 import { formatNumber } from '../syntax/numbers.js';
-import type { Answer } from '../syntax/replies.js';
-import { explained, failure, MAX_UINT32, optionValue, Words } from '../syntax/words.js';
+import type { PendingReply } from '../syntax/replies.js';
 import { listReply } from './list-reply.js';
-import { type Matches, type Scope, withMatches } from './matches.js';
+import { type Matches, type QueryScope, withMatches } from './matches.js';
 import { type Query, QueryOptions } from './query.js';
 
 const SCORE_DIGITS = 12;
@@ -40,7 +46,7 @@ export interface Ranked {
   readonly sortValue: number | string | undefined;
 }
 
-export interface Hit extends Ranked {
+export interface SearchHit extends Ranked {
   /** The sort value as it is stored. */
   readonly sortKey: string;
   /** Names and values, in turns. */
@@ -50,12 +56,12 @@ export interface Hit extends Ranked {
 export interface SearchResult {
   /** Before LIMIT. */
   readonly total: number;
-  readonly hits: readonly Hit[];
+  readonly hits: readonly SearchHit[];
 }
 
 /** @param given - The words after the name of the index. */
-export function parseSearch({ index, settings }: Scope, given: readonly string[]): SearchPlan {
-  const words = new Words(given);
+export function parseSearch({ index, settings }: QueryScope, given: readonly string[]): SearchPlan {
+  const words = new ArgumentReader(given);
   const text = words.next();
   const options = new QueryOptions(index, settings);
   let [first, count] = [0, 10];
@@ -86,12 +92,12 @@ export function parseSearch({ index, settings }: Scope, given: readonly string[]
   };
 }
 
-export function readLimit(words: Words): [first: number, count: number] {
+export function readLimit(words: ArgumentReader): [first: number, count: number] {
   return optionValue('LIMIT', () => [words.count(), words.count()]);
 }
 
-function readReturned(outer: Words): Returned[] {
-  const words = new Words(outer.take(outer.count(MAX_UINT32)));
+function readReturned(outer: ArgumentReader): Returned[] {
+  const words = new ArgumentReader(outer.take(outer.count(MAX_UINT32)));
   const returned: Returned[] = [];
   while (words.remaining > 0) {
     const source = words.next();
@@ -131,13 +137,13 @@ interface Candidate extends Ranked {
 }
 
 /** Without SORTBY and KNN, hits are in the order of their documents' numbers. */
-export function runSearch(scope: Scope, plan: SearchPlan): Steps<SearchResult> {
+export function runSearch(scope: QueryScope, plan: SearchPlan): CpuSteps<SearchResult> {
   return withMatches(scope, plan.query, (matches) => loadHits(scope.index, plan, matches));
 }
 
-function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): Steps<SearchResult> {
+function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps<SearchResult> {
   const total = matches.count;
-  const hits: Hit[] = [];
+  const hits: SearchHit[] = [];
   const load = hitLoader(index, plan);
   for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
     const { distance, document, key } = candidate;
@@ -146,15 +152,15 @@ function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): Step
     if (isThere && index.open(document)) {
       const hit = load(candidate);
       hits.push(hit);
-      matches.pace.copied(hit.fields);
+      matches.budget.copied(hit.fields);
     }
-    if (matches.pace.isDue(Cost.document)) yield;
+    if (matches.budget.shouldYield(Cost.document)) yield;
   }
   return { total, hits };
 }
 
 /** The matches within LIMIT. */
-function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): Steps<Candidate[]> {
+function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps<Candidate[]> {
   const { count, first, query, sortBy } = plan;
   const sortValueOf = sortValueReader(index, plan);
   const candidate = (document: number, distance: number | undefined) => {
@@ -169,12 +175,12 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): Steps<Ca
     );
     return candidates;
   }
-  const best = new Best<Candidate>(first + count, hitOrder(plan));
+  const top = new TopK<Candidate>(first + count, hitOrder(plan));
   yield* matches.visit((document, distance) => {
-    best.offer(candidate(document, distance));
+    top.offer(candidate(document, distance));
     return true;
   });
-  return (yield* best.sorted(matches.pace)).slice(first);
+  return (yield* top.sorted(matches.budget)).slice(first);
 }
 
 function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
@@ -195,7 +201,10 @@ function sortValueReader(
 }
 
 /** Returns what makes a hit of the document that the index's source shows. */
-function hitLoader({ schema, source }: SearchIndex, plan: SearchPlan): (one: Candidate) => Hit {
+function hitLoader(
+  { schema, source }: SearchIndex,
+  plan: SearchPlan,
+): (one: Candidate) => SearchHit {
   const scoreName = plan.query.knn?.scoreName;
   const showsScore = plan.returned?.length !== 0 || plan.hasSortKeys;
   const sorted = sortField(schema, plan);
@@ -228,7 +237,7 @@ export function* searchReply(
   arena: Arena,
   { hasSortKeys, returned }: SearchPlan,
   { hits, total }: SearchResult,
-): Steps<Answer> {
+): CpuSteps<PendingReply> {
   const hasContent = returned?.length !== 0;
   const writeHits = yield* listReply(arena, hits, (reply, { fields, key, sortKey }) => {
     reply.latin1(key);

@@ -3,14 +3,18 @@
  * the other words with that stem: `running` finds `run`, and misses `runs`. Programs that are tested here must get what
  * they get there, so this is the default; `search.stem-all-queries` turns it off.
  */
-import { type Filter, operandsOf } from './filter.js';
+import { operandsOf, type QueryNode } from './filter.js';
 
-function has(filter: Filter, ...kinds: Filter['kind'][]): boolean {
+function has(filter: QueryNode, ...kinds: QueryNode['kind'][]): boolean {
   return kinds.includes(filter.kind) || operandsOf(filter).some((one) => has(one, ...kinds));
 }
 
 /** @param hasProximity - Whether the request has SLOP or INORDER. */
-export function withValkeyStemming(filter: Filter, hasKnn: boolean, hasProximity: boolean): Filter {
+export function withValkeyStemming(
+  filter: QueryNode,
+  hasKnn: boolean,
+  hasProximity: boolean,
+): QueryNode {
   const hasNegation = has(filter, 'not');
   const isMixed = has(filter, 'and') && has(filter, 'tags', 'range');
   if (!hasKnn && !hasNegation && !isMixed) return filter;
@@ -20,7 +24,7 @@ export function withValkeyStemming(filter: Filter, hasKnn: boolean, hasProximity
    *
    * @param isRequired - Whether only conjunctions are above, in a filter without negation.
    */
-  const narrowed = (one: Filter, needsPositions: boolean, isRequired: boolean): Filter => {
+  const narrowed = (one: QueryNode, needsPositions: boolean, isRequired: boolean): QueryNode => {
     if (one.kind === 'word') {
       const keepsForms = needsPositions || (isRequired && one !== filter);
       return one.form === 'stemmed' && !keepsForms ? { ...one, form: 'root' } : one;

@@ -27,7 +27,7 @@ export function doubleField(number: number, value: number): string {
 }
 
 /** A parsed message. A field that is missing, or has another type, reads as 0 or empty. */
-export class Message {
+export class ProtobufMessage {
   private readonly integers = new Map<number, number>();
   private readonly texts = new Map<number, string[]>();
   private readonly text: string;
@@ -77,7 +77,7 @@ export class Message {
   }
 
   /** Null if the field is missing. */
-  message(number: number): Message | null {
-    return this.texts.has(number) ? new Message(this.string(number)) : null;
+  message(number: number): ProtobufMessage | null {
+    return this.texts.has(number) ? new ProtobufMessage(this.string(number)) : null;
   }
 }

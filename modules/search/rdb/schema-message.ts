@@ -9,7 +9,7 @@ import {
   type VectorField,
 } from '../index/schema.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
-import { bytesField, doubleField, integerField, Message } from './protobuf.js';
+import { bytesField, doubleField, integerField, ProtobufMessage } from './protobuf.js';
 
 /** The numbers of the fields of each message. */
 const SCHEMA = {
@@ -116,7 +116,7 @@ function algorithmMessage(field: VectorField): string {
 }
 
 /** @throws {RangeError | Refusal} When it is no schema that FT.CREATE could make. */
-export function readSchema(message: Message): SavedIndex {
+export function readSchema(message: ProtobufMessage): SavedIndex {
   const keyType = KEY_TYPES[message.integer(SCHEMA.keyType) - 1];
   if (keyType === undefined) throw new RangeError('an index is on an unknown type of key');
   // Versions without text fields do not write their options.
@@ -126,7 +126,7 @@ export function readSchema(message: Message): SavedIndex {
     keyType,
     prefixes: message.strings(SCHEMA.prefixes),
     skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
-    fields: message.strings(SCHEMA.attributes).map((text) => readField(new Message(text))),
+    fields: message.strings(SCHEMA.attributes).map((text) => readField(new ProtobufMessage(text))),
     ...DEFAULT_TEXT_OPTIONS,
     ...(hasTextOptions && {
       punctuation: message.string(SCHEMA.punctuation),
@@ -142,7 +142,7 @@ export function readSchema(message: Message): SavedIndex {
   };
 }
 
-function readField(attribute: Message): Field {
+function readField(attribute: ProtobufMessage): Field {
   const names = {
     alias: attribute.string(ATTRIBUTE.alias),
     identifier: attribute.string(ATTRIBUTE.identifier),

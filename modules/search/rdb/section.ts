@@ -10,7 +10,7 @@ import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { AuxiliaryData, Keyspace, ModuleReader, ModuleWriter } from '../../module.js';
 import type { Registry } from '../index/registry.js';
 import { type Field, schemaWords, textFields, type VectorField } from '../index/schema.js';
-import { bytesField, doubleField, integerField, Message } from './protobuf.js';
+import { bytesField, doubleField, integerField, ProtobufMessage } from './protobuf.js';
 import { attributeMessage, readSchema, type SavedIndex, schemaMessage } from './schema-message.js';
 
 const ENCODING_VERSION = 1;
@@ -132,10 +132,10 @@ function readSection(reader: ModuleReader, encodingVersion: number): SavedIndex[
   const indexes: SavedIndex[] = [];
   for (let left = Number(reader.unsigned()); left > 0; left--) {
     const bytes = reader.string();
-    const section = new Message(toLatin1(bytes, 0, bytes.length));
+    const section = new ProtobufMessage(toLatin1(bytes, 0, bytes.length));
     // The other type is the metadata of valkey-search's cluster coordinator, which repeats the schemas.
     if (section.integer(SECTION.type) === SCHEMA_SECTION) {
-      indexes.push(readSchema(new Message(section.string(SECTION.schema))));
+      indexes.push(readSchema(new ProtobufMessage(section.string(SECTION.schema))));
     }
     for (let i = section.integer(SECTION.supplements); i > 0; i--) {
       reader.string();

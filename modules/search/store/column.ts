@@ -6,7 +6,7 @@ const CHUNK_LENGTH = 1 << CHUNK_BITS;
 /** The arena's reference count, and padding that aligns doubles. */
 const HEADER_BYTES = 8;
 
-export class Column {
+export class DocumentColumn {
   private readonly arena: Arena;
   private readonly kind: 'references' | 'doubles';
   private readonly blocks: Ref[] = [];

@@ -8,7 +8,7 @@ export class DocumentSet {
     this.words = new Int32Array((end + 31) >>> 5);
   }
 
-  /** The work of an operation on the whole set, in the units of `Pace`. */
+  /** The work of an operation on the whole set, in the units of `WorkBudget`. */
   get cost(): number {
     return 1 + (this.words.length >>> 3);
   }

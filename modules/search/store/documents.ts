@@ -4,25 +4,25 @@
  */
 import type { Arena, Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
-import { Column } from './column.js';
+import { DocumentColumn } from './column.js';
 import { DocumentSet } from './document-set.js';
 import { dataAt, entryNamed, NameTable, nameBytes, nameOf, wordsOf } from './names.js';
-import type { Pace, Steps } from './pace.js';
+import type { CpuSteps, WorkBudget } from './work-budget.js';
 
 export class Documents {
   /** All numbers are below this. */
   end = 0;
   private readonly arena: Arena;
   private readonly byKey: NameTable;
-  private readonly keys: Column;
+  private readonly keys: DocumentColumn;
   /** A stack of the numbers below `end` that no key has. */
-  private readonly unused: Column;
+  private readonly unused: DocumentColumn;
 
   constructor(keyspace: Keyspace) {
     this.arena = keyspace.arena;
     this.byKey = new NameTable(keyspace);
-    this.keys = new Column(keyspace.arena, 'references');
-    this.unused = new Column(keyspace.arena, 'doubles');
+    this.keys = new DocumentColumn(keyspace.arena, 'references');
+    this.unused = new DocumentColumn(keyspace.arena, 'doubles');
   }
 
   get size(): number {
@@ -74,18 +74,18 @@ export class Documents {
     return new DocumentSet(this.end);
   }
 
-  *all(pace: Pace): Steps<DocumentSet> {
+  *all(budget: WorkBudget): CpuSteps<DocumentSet> {
     const all = this.newSet();
     all.fill(this.end);
     // From the bottom of the stack, which only changes at its top.
     for (let i = 0; i < this.end - this.size; i++) {
       all.delete(this.unused.get(i));
-      if (pace.isDue(1)) yield;
+      if (budget.shouldYield(1)) yield;
     }
     return all;
   }
 
-  *free(): Steps {
+  *free(): CpuSteps {
     yield* this.byKey.free();
     yield* this.keys.free();
     yield* this.unused.free();

@@ -6,7 +6,7 @@ import { fewBytes, scratchBytes } from '../../../protocol/bytes/byte-views.js';
 import { toLatin1, writeLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Arena, Database, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
-import type { Steps } from './pace.js';
+import type { CpuSteps } from './work-budget.js';
 
 const DATA_WORD = 1;
 const LENGTH_WORD = 2;
@@ -67,7 +67,7 @@ export function newName(arena: Arena, name: string): Ref {
 }
 
 /** Gives names as bytes with a view. Other arrays would cost a view each, and slow the tables' code for all callers. */
-export class Scratch {
+export class NameBuffer {
   private readonly bytes = scratchBytes(SCRATCH_BYTES);
 
   /** Bytes that begin with the name, valid until the next call. */
@@ -82,7 +82,7 @@ export class Scratch {
 export class NameTable {
   private readonly arena: Arena;
   private readonly dict: Dict;
-  private readonly scratch = new Scratch();
+  private readonly scratch = new NameBuffer();
 
   constructor({ arena, hash }: Keyspace) {
     this.arena = arena;
@@ -115,13 +115,13 @@ export class NameTable {
   }
 
   /** Frees the table but not its blocks. */
-  *free(): Steps {
+  *free(): CpuSteps {
     while (!this.dict.takeSegment(() => {})) yield;
   }
 }
 
 /** Named blocks in the order of their names. */
-export class SortedNames extends RecordList {
+export class TermList extends RecordList {
   private readonly place = new RecordPlace();
   private sought = '';
 
@@ -181,7 +181,7 @@ export class SortedNames extends RecordList {
   }
 
   /** Frees the list and its blocks. @param freeData - Frees what a block refers to. */
-  *free(freeData?: (block: Ref) => Steps): Steps {
+  *free(freeData?: (block: Ref) => CpuSteps): CpuSteps {
     while (this.toLast(this.place)) {
       const { block } = this;
       if (freeData !== undefined) yield* freeData(block);

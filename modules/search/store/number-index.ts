@@ -1,10 +1,10 @@
 /** One number for each document, and the documents in the order of their numbers. */
 import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
 import type { Arena } from '../../module.js';
-import { Column } from './column.js';
+import { DocumentColumn } from './column.js';
 import type { DocumentSet } from './document-set.js';
 import { wordsOf } from './names.js';
-import type { Pace, Steps } from './pace.js';
+import type { CpuSteps, WorkBudget } from './work-budget.js';
 
 /** Bounds are inclusive unless marked as open. */
 export interface NumberRange {
@@ -20,7 +20,7 @@ export function isInRange(value: number, { isMaxOpen, isMinOpen, max, min }: Num
 
 /** A record is a document; equal values are in the order of their documents. */
 export class NumberIndex extends RecordList {
-  private readonly values: Column;
+  private readonly values: DocumentColumn;
   private readonly place = new RecordPlace();
   private soughtValue = 0;
   private soughtDocument = 0;
@@ -28,7 +28,7 @@ export class NumberIndex extends RecordList {
   constructor(arena: Arena) {
     super(arena, 1);
     this.open(new Int32Array(1), 0);
-    this.values = new Column(arena, 'doubles');
+    this.values = new DocumentColumn(arena, 'doubles');
   }
 
   protected compareAt(words: Int32Array, at: number): number {
@@ -84,7 +84,7 @@ export class NumberIndex extends RecordList {
   }
 
   /** Adds the documents of a range to a set, a chunk at a time. */
-  *collect(range: NumberRange, into: DocumentSet, pace: Pace): Steps {
+  *collect(range: NumberRange, into: DocumentSet, budget: WorkBudget): CpuSteps {
     const [place, end] = [new RecordPlace(), new RecordPlace()];
     const seekEnd = () => this.seek(range.max, range.isMaxOpen ? -1 : Infinity, end);
     this.seek(range.min, range.isMinOpen ? Infinity : -1, place);
@@ -96,7 +96,7 @@ export class NumberIndex extends RecordList {
       const start = this.wordAt(place);
       for (let at = start; at < start + count; at++) into.add(words[at] as number);
       place.slot += count - 1;
-      if (!this.next(place) || !pace.isDue(count)) continue;
+      if (!this.next(place) || !budget.shouldYield(count)) continue;
       const document = this.documentAt(place);
       const value = this.get(document);
       yield;
@@ -105,7 +105,7 @@ export class NumberIndex extends RecordList {
     }
   }
 
-  *free(): Steps {
+  *free(): CpuSteps {
     while (!this.dropLastChunk()) yield;
     yield* this.values.free();
   }

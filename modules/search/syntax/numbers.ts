@@ -1,6 +1,6 @@
 /** Numbers as text, in documents, queries and replies. */
 import { parseHexadecimal } from '../../../protocol/bytes/doubles.js';
-import { trimBlanks } from './words.js';
+import { trimBlanks } from './arguments.js';
 
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const INFINITY = /^[+-]?inf(inity)?$/i;

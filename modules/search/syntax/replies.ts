@@ -2,12 +2,12 @@
 import type { ReplyWriter } from '../../module.js';
 
 /** Writes a reply that is ready. */
-export type Answer = (reply: ReplyWriter) => void;
+export type PendingReply = (reply: ReplyWriter) => void;
 
-export const OK: Answer = (reply) => reply.ok();
+export const OK: PendingReply = (reply) => reply.ok();
 
 /** A string is sent as a simple string, a number as an integer. */
-export type Info = string | number | { readonly bulk: string } | readonly Info[];
+export type InfoValue = string | number | { readonly bulk: string } | readonly InfoValue[];
 
 /** As a simple string, unless it has a line end. */
 export function writeName(reply: ReplyWriter, name: string): void {
@@ -15,7 +15,7 @@ export function writeName(reply: ReplyWriter, name: string): void {
   else reply.simple(name);
 }
 
-export function writeInfo(reply: ReplyWriter, info: Info): void {
+export function writeInfo(reply: ReplyWriter, info: InfoValue): void {
   if (typeof info === 'string') writeName(reply, info);
   else if (typeof info === 'number') reply.integer(info);
   else if ('bulk' in info) reply.latin1(info.bulk);

@@ -1,7 +1,7 @@
 /** The parameters `search.*`, with the names and defaults of valkey-search. */
 import type { ModuleParameter } from '../../module.js';
+import { MAX_UINT32 } from './arguments.js';
 import { parseNumber } from './numbers.js';
-import { MAX_UINT32 } from './words.js';
 
 function integer(value: number, min = 0, max = MAX_UINT32): ModuleParameter<number> {
   return { type: 'integer', default: value, min, max };

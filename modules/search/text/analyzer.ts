@@ -1,7 +1,7 @@
 /** Turns text into the words of an index: cuts it at punctuation, folds case, and drops stop words. */
 import { isUtf8 } from 'node:buffer';
 import { byteString } from '../../../protocol/bytes/bytes.js';
-import { isAscii, lowerAscii } from '../syntax/words.js';
+import { isAscii, lowerAscii } from '../syntax/arguments.js';
 import { stem } from './stemmer.js';
 
 export interface TextOptions {

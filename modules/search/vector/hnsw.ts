@@ -11,8 +11,8 @@
  */
 import type { RandomSource } from '../../../datatypes/random.js';
 import type { Arena, Ref } from '../../../datatypes/store/arena.js';
-import { Heap } from './heap.js';
-import { Links } from './links.js';
+import { GraphLinks } from './links.js';
+import { NeighborHeap } from './neighbor-heap.js';
 import { NO_NODE, type Nodes } from './nodes.js';
 import type { Rows } from './rows.js';
 import { Walk } from './walk.js';
@@ -37,7 +37,7 @@ export interface GraphQuery {
 }
 
 export class Graph {
-  readonly links: Links;
+  readonly links: GraphLinks;
 
   private readonly nodes: Nodes;
   private readonly rows: Rows;
@@ -48,7 +48,7 @@ export class Graph {
   private readonly walk: Walk;
   /** For the next query. One that pauses keeps its own. */
   private spareWalk: Walk | null = null;
-  private readonly candidates = new Heap();
+  private readonly candidates = new NeighborHeap();
   private readonly list: Int32Array;
   private readonly listRows: Int32Array;
   private readonly distances: Float32Array;
@@ -58,7 +58,7 @@ export class Graph {
     this.rows = rows;
     this.m = Math.max(2, Math.min(m, MAX_M));
     this.efConstruction = Math.max(efConstruction, this.m);
-    this.links = new Links(arena, nodes, this.m);
+    this.links = new GraphLinks(arena, nodes, this.m);
     this.walk = new Walk({ nodes, rows, links: this.links });
     this.list = new Int32Array(2 * this.m + 1);
     this.listRows = new Int32Array(this.list.length);
@@ -175,7 +175,7 @@ export class Graph {
    * Chooses up to `limit` neighbors, the nearest first, but none that is nearer to a chosen one than to the node
    * itself. Leaves them in `list`, and returns their number.
    */
-  private select(candidates: Heap, limit: number): number {
+  private select(candidates: NeighborHeap, limit: number): number {
     const { distances, items } = candidates.drain();
     const takesAll = items.length <= limit;
     let count = 0;

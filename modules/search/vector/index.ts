@@ -1,10 +1,10 @@
 /** The vectors of one field, by document number, and the search for the nearest of them. */
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import { NONE } from '../../../datatypes/store/arena.js';
-import { finish } from '../store/pace.js';
+import { finish } from '../store/work-budget.js';
 import { BATCH, decodeVector, type Metric, reportedDistance } from './distance.js';
-import { Heap } from './heap.js';
 import { Graph } from './hnsw.js';
+import { NeighborHeap } from './neighbor-heap.js';
 import { NO_NODE, Nodes } from './nodes.js';
 import { Rows } from './rows.js';
 
@@ -179,7 +179,7 @@ export class VectorIndex {
     documents: ArrayLike<number> | undefined,
   ): Generator<void, number[]> {
     const { nodes, rows } = this;
-    const nearest = new Heap();
+    const nearest = new NeighborHeap();
     const taken = new Set<number>();
     let left = documents?.length ?? rows.count;
     const batch = new Int32Array(Math.min(left, this.rowsPerStep));
@@ -227,7 +227,7 @@ export class VectorIndex {
 
 /** The index of the next distance, from `from` on, that may be among the `k` nearest; `end` if there is none. */
 function nextWithin(
-  nearest: Heap,
+  nearest: NeighborHeap,
   k: number,
   distances: Float32Array,
   from: number,

@@ -16,7 +16,7 @@ const NEXT_COPY = 2;
 const PREVIOUS_COPY = 3;
 const LISTS = 4;
 
-export class Links {
+export class GraphLinks {
   bytes = 0;
 
   private readonly arena: Arena;

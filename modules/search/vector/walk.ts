@@ -2,24 +2,25 @@
  * A best-first search on one layer of an HNSW graph, for the nodes nearest to the origin of the rows. It can pause, and
  * the graph may change meanwhile.
  */
-import { Heap } from './heap.js';
-import type { Links } from './links.js';
+
+import type { GraphLinks } from './links.js';
+import { NeighborHeap } from './neighbor-heap.js';
 import type { Nodes } from './nodes.js';
 import type { Rows } from './rows.js';
 
 export interface GraphParts {
   readonly nodes: Nodes;
   readonly rows: Rows;
-  readonly links: Links;
+  readonly links: GraphLinks;
 }
 
 export class Walk {
   /** The nearest nodes so far. */
-  readonly found = new Heap();
+  readonly found = new NeighborHeap();
 
   private readonly parts: GraphParts;
   /** Nodes whose neighbors are still to be measured, by negated distance. */
-  private readonly open = new Heap();
+  private readonly open = new NeighborHeap();
   /** A bit for each node that was measured, and the words in which one is set. */
   private visited = new Int32Array(0);
   private readonly usedWords: number[] = [];

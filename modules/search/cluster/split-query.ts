@@ -3,21 +3,21 @@
 import type { Pause } from '../../work.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
 import { loadRows } from '../aggregate/rows.js';
-import type { Row } from '../aggregate/stages.js';
-import type { Value } from '../aggregate/values.js';
-import type { Scope } from '../query/matches.js';
+import type { AggregateRow } from '../aggregate/stages.js';
+import type { RowValue } from '../aggregate/values.js';
+import type { QueryScope } from '../query/matches.js';
 import type { Query } from '../query/query.js';
 import {
-  type Hit,
   hitOrder,
   runSearch,
+  type SearchHit,
   type SearchPlan,
   type SearchResult,
 } from '../query/search.js';
-import { Best } from '../store/best.js';
-import { Cost, Pace, type Steps } from '../store/pace.js';
+import { TopK } from '../store/top-k.js';
+import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 
-export interface Part<Item> {
+export interface ShardResult<Item> {
   /** The number of matches. */
   readonly total: number;
   readonly items: readonly Item[];
@@ -28,12 +28,12 @@ export interface SplitQuery<Item, Result> {
   readonly kind: 'SEARCH' | 'AGGREGATE';
   readonly query: Query;
   /** For a server that has all keys. */
-  runWhole(scope: Scope): Steps<Result>;
-  run(scope: Scope): Steps<Part<Item>>;
+  runWhole(scope: QueryScope): CpuSteps<Result>;
+  run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
   /** To and from what JSON can hold. */
   pack(item: Item): unknown;
   unpack(packed: unknown): Item;
-  merge(parts: readonly Part<Item>[]): Steps<Result>;
+  merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
 }
 
 /** Runs a query wherever its keys are. @param words - Those after the name of the index. */
@@ -47,18 +47,18 @@ type PackedValue = string | number | null | [string];
 type PackedHit = [string, PackedValue, PackedValue, string, readonly string[]];
 type PackedRow = [string, PackedValue, PackedValue[], readonly string[] | null];
 
-function packValue(value: Value): PackedValue {
+function packValue(value: RowValue): PackedValue {
   return typeof value === 'number' && !Number.isFinite(value) ? [String(value)] : (value ?? null);
 }
 
-function unpackValue(packed: PackedValue): Value {
+function unpackValue(packed: PackedValue): RowValue {
   return Array.isArray(packed) ? Number(packed[0]) : (packed ?? undefined);
 }
 
 const unpackDistance = (packed: PackedValue) => unpackValue(packed) as number | undefined;
 
 /** A shard sends its hits up to the end of LIMIT. For SORTBY after KNN it sends all: the nearest are not yet known. */
-export function splitSearch(plan: SearchPlan): SplitQuery<Hit, SearchResult> {
+export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResult> {
   const { count, first, query, sortBy } = plan;
   const { knn } = query;
   const end = count === 0 ? 0 : first + count;
@@ -99,7 +99,9 @@ export function splitSearch(plan: SearchPlan): SplitQuery<Hit, SearchResult> {
 }
 
 /** A shard sends all its rows, and the stages run on the node that the client has asked. */
-export function splitAggregate(plan: AggregatePlan): SplitQuery<Row, readonly Row[]> {
+export function splitAggregate(
+  plan: AggregatePlan,
+): SplitQuery<AggregateRow, readonly AggregateRow[]> {
   const { query } = plan;
   return {
     kind: 'AGGREGATE',
@@ -131,12 +133,12 @@ export function splitAggregate(plan: AggregatePlan): SplitQuery<Row, readonly Ro
   };
 }
 
-function joined<Item>(parts: readonly Part<Item>[]): Item[] {
+function joined<Item>(parts: readonly ShardResult<Item>[]): Item[] {
   return ([] as Item[]).concat(...parts.map(({ items }) => items));
 }
 
 /** Equally near ones by key, as `hitOrder` has them. */
-function byDistance(a: Hit | Row, b: Hit | Row): number {
+function byDistance(a: SearchHit | AggregateRow, b: SearchHit | AggregateRow): number {
   const order = (a.distance ?? 0) - (b.distance ?? 0) || a.key.length - b.key.length;
   return order || Number(a.key > b.key) - Number(a.key < b.key);
 }
@@ -145,13 +147,13 @@ function* firstOf<Item>(
   items: readonly Item[],
   count: number,
   order: (a: Item, b: Item) => number,
-): Steps<Item[]> {
-  const [best, pace] = [new Best(count, order), new Pace()];
+): CpuSteps<Item[]> {
+  const [top, budget] = [new TopK(count, order), new WorkBudget()];
   for (const item of items) {
-    best.offer(item);
-    if (pace.isDue(Cost.lookup)) yield;
+    top.offer(item);
+    if (budget.shouldYield(Cost.lookup)) yield;
   }
-  return yield* best.sorted(pace);
+  return yield* top.sorted(budget);
 }
 
 /** A message holds items until it is about this long. */
@@ -160,7 +162,7 @@ const MESSAGE_LENGTH = 16 * 1024;
 export function* packItems<Item>(
   split: SplitQuery<Item, unknown>,
   items: readonly Item[],
-): Steps<string[]> {
+): CpuSteps<string[]> {
   const messages: string[] = [];
   for (let i = 0; i < items.length; yield) {
     let text = '';
@@ -175,7 +177,7 @@ export function* packItems<Item>(
 export function* unpackItems<Item>(
   split: SplitQuery<Item, unknown>,
   messages: readonly string[],
-): Steps<Item[]> {
+): CpuSteps<Item[]> {
   const items: Item[] = [];
   for (const message of messages) {
     for (const packed of JSON.parse(message) as unknown[]) items.push(split.unpack(packed));

@@ -1,5 +1,5 @@
 /** A binary heap of numbers by distance, with the farthest on top; of equally far ones, the greatest. */
-export class Heap {
+export class NeighborHeap {
   size = 0;
   private distances = new Float32Array(16);
   private items = new Int32Array(16);

@@ -1,9 +1,9 @@
 /** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
 import type { Arena, Keyspace } from '../../module.js';
 import { NONE } from '../../values.js';
-import { newName, SortedNames } from '../store/names.js';
-import { Cost, type Pace, type Steps } from '../store/pace.js';
-import { type TermListener, Terms } from '../store/terms.js';
+import { InvertedIndex, type TermListener } from '../store/inverted-index.js';
+import { newName, TermList } from '../store/names.js';
+import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
 import { Analyzer } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
 import { type Schema, type TextField, textFields } from './schema.js';
@@ -13,28 +13,28 @@ const LAST_BYTE = '\xff';
 
 const reversed = (word: string) => [...word].reverse().join('');
 
-export class Vocabulary implements TermListener {
+export class TextIndex implements TermListener {
   readonly analyzer: Analyzer;
   /** The position of a field here is its number in `terms`. */
   readonly fields: readonly TextField[];
-  readonly terms: Terms;
+  readonly terms: InvertedIndex;
   private readonly arena: Arena;
   /** For each word that differs from its stem: the stem, `LAST_BYTE` and the word. Null if no field is stemmed. */
-  private readonly stems: SortedNames | null;
+  private readonly stems: TermList | null;
   /** Each word backwards. Null if no field has WITHSUFFIXTRIE. */
-  private readonly endings: SortedNames | null;
+  private readonly endings: TermList | null;
 
   constructor(keyspace: Keyspace, schema: Schema) {
     const { arena } = keyspace;
     this.arena = arena;
     this.analyzer = new Analyzer(schema);
     this.fields = textFields(schema);
-    this.terms = new Terms(keyspace, this.fields.length, this);
-    this.stems = this.fields.some((one) => one.isStemmed) ? new SortedNames(arena) : null;
-    this.endings = this.fields.some((one) => one.hasSuffixes) ? new SortedNames(arena) : null;
+    this.terms = new InvertedIndex(keyspace, this.fields.length, this);
+    this.stems = this.fields.some((one) => one.isStemmed) ? new TermList(arena) : null;
+    this.endings = this.fields.some((one) => one.hasSuffixes) ? new TermList(arena) : null;
   }
 
-  private *entriesOf(word: string): Generator<[SortedNames, string], void> {
+  private *entriesOf(word: string): Generator<[TermList, string], void> {
     if (this.endings !== null) yield [this.endings, reversed(word)];
     if (this.stems === null) return;
     const stem = this.analyzer.indexedStem(word);
@@ -73,7 +73,7 @@ export class Vocabulary implements TermListener {
   }
 
   /** Words within an edit distance, at most `limit`. It skips all words with a beginning that is too far already. */
-  *near(pattern: string, distance: number, limit: number, pace: Pace): Steps<string[]> {
+  *near(pattern: string, distance: number, limit: number, budget: WorkBudget): CpuSteps<string[]> {
     const { sorted } = this.terms;
     const edits = new EditDistance(pattern, distance);
     const found: string[] = [];
@@ -81,13 +81,13 @@ export class Vocabulary implements TermListener {
       if (edits.isNear(word)) found.push(word);
       const { hopelessLength } = edits;
       const next = hopelessLength > 0 ? word.slice(0, hopelessLength) + LAST_BYTE : `${word}\0`;
-      if (pace.isDue(Cost.document)) yield;
+      if (budget.shouldYield(Cost.document)) yield;
       word = sorted.from(next);
     }
     return found;
   }
 
-  *free(): Steps {
+  *free(): CpuSteps {
     yield* this.terms.free();
     for (const list of [this.stems, this.endings]) if (list !== null) yield* list.free();
   }

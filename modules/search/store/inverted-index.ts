@@ -8,10 +8,10 @@
 import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
 import type { Arena, Keyspace, Ref } from '../../module.js';
 import { NONE } from '../../values.js';
-import { Column } from './column.js';
+import { DocumentColumn } from './column.js';
 import type { DocumentSet } from './document-set.js';
-import { dataAt, firstByteOf, NameTable, nameOf, SortedNames, wordsOf } from './names.js';
-import { Cost, type Pace, type Steps } from './pace.js';
+import { dataAt, firstByteOf, NameTable, nameOf, TermList, wordsOf } from './names.js';
+import { Cost, type CpuSteps, type WorkBudget } from './work-budget.js';
 
 const POSTING_WORDS = 2;
 const NO_TERMS = new Uint32Array(0);
@@ -54,7 +54,12 @@ class Postings extends RecordList {
   }
 
   /** Adds documents from `first` on to a set. Returns the one to go on with when it is time to yield; -1 at the end. */
-  collect(first: number, fields: readonly boolean[], into: DocumentSet, pace: Pace): number {
+  collect(
+    first: number,
+    fields: readonly boolean[],
+    into: DocumentSet,
+    budget: WorkBudget,
+  ): number {
     const { place } = this;
     for (this.seek(first, 0); this.isAt(place); this.next(place)) {
       const words = wordsOf(this.arena, place.chunk);
@@ -64,7 +69,7 @@ class Postings extends RecordList {
       for (let at = start; at < end; at += POSTING_WORDS) {
         if (fields[words[at + 1] as number]) into.add(words[at] as number);
       }
-      if (pace.isDue(count)) return words[end - POSTING_WORDS] as number;
+      if (budget.shouldYield(count)) return words[end - POSTING_WORDS] as number;
       place.slot += count - 1;
     }
     return -1;
@@ -77,8 +82,8 @@ export interface TermListener {
   removed(name: string): void;
 }
 
-export class Terms {
-  readonly sorted: SortedNames;
+export class InvertedIndex {
+  readonly sorted: TermList;
   /** The terms in all lists, repeated ones included. */
   occurrences = 0;
   /** How many terms were removed so far. The reference of one may come to stand for another. */
@@ -88,18 +93,18 @@ export class Terms {
   private readonly postings: Postings;
   private readonly listener: TermListener | undefined;
   /** By field: for each document a block with the number of its terms, then the terms. */
-  private readonly lists: readonly Column[];
+  private readonly lists: readonly DocumentColumn[];
   /** By field: the documents that have it, and the bytes of their lists and postings. */
   readonly usage: readonly { documents: number; bytes: number }[];
 
   constructor(keyspace: Keyspace, fieldCount: number, listener?: TermListener) {
     const { arena } = keyspace;
     this.arena = arena;
-    this.sorted = new SortedNames(arena);
+    this.sorted = new TermList(arena);
     this.byName = new NameTable(keyspace);
     this.postings = new Postings(arena);
     this.listener = listener;
-    this.lists = Array.from({ length: fieldCount }, () => new Column(arena, 'references'));
+    this.lists = Array.from({ length: fieldCount }, () => new DocumentColumn(arena, 'references'));
     this.usage = this.lists.map(() => ({ documents: 0, bytes: 0 }));
   }
 
@@ -128,7 +133,7 @@ export class Terms {
 
   /** The terms of a field of a document, in place: valid until it changes. */
   termsOf(document: number, field: number): Uint32Array {
-    return this.termsIn((this.lists[field] as Column).get(document));
+    return this.termsIn((this.lists[field] as DocumentColumn).get(document));
   }
 
   private termsIn(list: Ref): Uint32Array {
@@ -140,7 +145,7 @@ export class Terms {
 
   /** Replaces the terms of a field; null if the document lacks it. Without memory, the field is left without terms. */
   set(document: number, field: number, names: readonly string[] | null): void {
-    const column = this.lists[field] as Column;
+    const column = this.lists[field] as DocumentColumn;
     const old = column.get(document);
     if (names === null && old === NONE) return;
     const oldTerms = this.termsIn(old);
@@ -167,7 +172,7 @@ export class Terms {
       terms[i] ||= this.byName.find(name) || this.addTerm(name);
       this.postings.of(terms[i] as Ref).add(document, field);
     }
-    (this.lists[field] as Column).reserve(document);
+    (this.lists[field] as DocumentColumn).reserve(document);
     const list = this.arena.allocate(4 * (2 + terms.length));
     const words = wordsOf(this.arena, list);
     words[dataAt(list)] = terms.length;
@@ -221,21 +226,26 @@ export class Terms {
   }
 
   /** Adds the documents that have a term in one of these fields to a set. */
-  *collect(name: string, fields: readonly boolean[], into: DocumentSet, pace: Pace): Steps {
+  *collect(
+    name: string,
+    fields: readonly boolean[],
+    into: DocumentSet,
+    budget: WorkBudget,
+  ): CpuSteps {
     for (let next = 0; next >= 0; ) {
       const term = this.byName.find(name);
-      next = term === NONE ? -1 : this.postings.of(term).collect(next, fields, into, pace);
-      if (next >= 0 || pace.isDue(Cost.lookup)) yield;
+      next = term === NONE ? -1 : this.postings.of(term).collect(next, fields, into, budget);
+      if (next >= 0 || budget.shouldYield(Cost.lookup)) yield;
     }
   }
 
-  *free(): Steps {
+  *free(): CpuSteps {
     for (const column of this.lists) yield* column.free();
     yield* this.byName.free();
     yield* this.sorted.free((term) => this.freePostings(term));
   }
 
-  private *freePostings(term: Ref): Steps {
+  private *freePostings(term: Ref): CpuSteps {
     while (!this.postings.of(term).dropLastChunk()) yield;
   }
 }

@@ -75,7 +75,7 @@ export function trimBlanks(text: string): string {
   return text.slice(start, end);
 }
 
-export class Words {
+export class ArgumentReader {
   private readonly words: readonly string[];
   private at = 0;
 

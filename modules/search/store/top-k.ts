@@ -1,7 +1,7 @@
 /** Keeps the first items of an order, of any number that are offered: a binary heap with the last one on top. */
-import { Cost, type Pace, type Steps } from './pace.js';
+import { Cost, type CpuSteps, type WorkBudget } from './work-budget.js';
 
-export class Best<Item> {
+export class TopK<Item> {
   private readonly items: Item[] = [];
   private readonly limit: number;
   private readonly compare: (a: Item, b: Item) => number;
@@ -38,13 +38,13 @@ export class Best<Item> {
   }
 
   /** The items in order. Nothing may be offered afterwards. */
-  *sorted(pace: Pace): Steps<Item[]> {
+  *sorted(budget: WorkBudget): CpuSteps<Item[]> {
     const { items } = this;
     for (let end = items.length - 1; end > 0; end--) {
       const item = items[end] as Item;
       items[end] = items[0] as Item;
       this.sink(item, end);
-      if (pace.isDue(Cost.document)) yield;
+      if (budget.shouldYield(Cost.document)) yield;
     }
     return items;
   }

@@ -8,21 +8,21 @@ const UNITS_PER_STEP = 8192;
  * Where speed matters, generators are methods or at the top of a file: V8 makes a prototype and a hidden class for
  * each closure of a nested one.
  */
-export type Steps<Result = void> = Generator<void, Result>;
+export type CpuSteps<Result = void> = Generator<void, Result>;
 
 /** Units of common operations. */
 export const Cost = { byte: 1 / 8, lookup: 32, document: 128 } as const;
 
-export class Pace {
+export class WorkBudget {
   private spent = 0;
 
-  /** Counts the copying of texts towards the next `isDue`. */
+  /** Counts the copying of texts towards the next `shouldYield`. */
   copied(texts: readonly unknown[]): void {
     for (const text of texts) if (typeof text === 'string') this.spent += text.length * Cost.byte;
   }
 
   /** Counts work that was done. Returns whether to yield now. */
-  isDue(units: number): boolean {
+  shouldYield(units: number): boolean {
     this.spent += units;
     if (this.spent < UNITS_PER_STEP) return false;
     this.spent = 0;
@@ -31,7 +31,7 @@ export class Pace {
 }
 
 /** Runs all steps at once. */
-export function finish<Result>(steps: Steps<Result>): Result {
+export function finish<Result>(steps: CpuSteps<Result>): Result {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;

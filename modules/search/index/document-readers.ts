@@ -11,12 +11,12 @@ import { contentsOf } from '../../json/tree/strings.js';
 import { JsonWriter } from '../../json/tree/writer.js';
 import { type Workspace, workspaceOf } from '../../json/workspace.js';
 import type { Keyspace, Ref } from '../../module.js';
-import { Scratch } from '../store/names.js';
+import { NameBuffer } from '../store/names.js';
+import { trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { trimBlanks } from '../syntax/words.js';
 
 /** Shows one key after the other. It must be opened anew after any key has changed. */
-export interface Source {
+export interface DocumentReader {
   /** Turns to an entry. False if its type is another. */
   open(entry: Ref): boolean;
   /** When the first of the fields expires that were read since `open`; Infinity for never. */
@@ -33,11 +33,11 @@ export interface Source {
 
 const textOf = ({ bytes, start, end }: ValueView) => toLatin1(bytes, start, end);
 
-export class HashSource implements Source {
+export class HashDocumentReader implements DocumentReader {
   expireAtMs = Infinity;
   private readonly keyspace: Keyspace;
   private readonly hash: HashValue;
-  private readonly scratch = new Scratch();
+  private readonly scratch = new NameBuffer();
 
   constructor(keyspace: Keyspace, hash: HashValue) {
     this.keyspace = keyspace;
@@ -83,7 +83,7 @@ export class HashSource implements Source {
   }
 }
 
-export class JsonSource implements Source {
+export class JsonDocumentReader implements DocumentReader {
   readonly expireAtMs = Infinity;
   private readonly keyspace: Keyspace;
   private readonly workspace: Workspace;
