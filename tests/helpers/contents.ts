@@ -1,11 +1,13 @@
 /**
  * All that a server holds, in a form that two servers can be compared by. It tells more than DEBUG DIGEST: exact expire
- * times of keys and fields, what has expired but is still there, consumer groups, and function libraries.
+ * times of keys and fields, what has expired but is still there, consumer groups, function libraries and indexes.
  */
+
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { OnExpiry } from '../../datatypes/keyspace/expired-keys.js';
 import { Type } from '../../datatypes/store/entry.js';
 import { Digest } from '../../persistence/values/digest.js';
+import { ModuleFormats } from '../../persistence/values/module.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import { Decoder } from '../../protocol/reply-decoder.js';
 import { Request } from '../../protocol/request.js';
@@ -69,6 +71,10 @@ export function contentsOf(server: Server): Contents {
   keyspace.onExpiry = onExpiry;
   const libraries = server.scripts.functions.sources.map(text).sort();
   if (libraries.length > 0) contents.set('functions', libraries.join());
+  for (const { database, words } of keyspace.singleton(ModuleFormats).auxiliaryRequests()) {
+    const [command, name, ...rest] = words.map(text);
+    contents.set(`${command} ${database} ${name}`, rest.join());
+  }
   return contents;
 }
 

@@ -6,6 +6,7 @@ import { MissingData } from '../../server/replication/replica/missing-data.js';
 import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
+import { CanonicalReader } from '../../modules/search/index/create.js';
 import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
@@ -125,5 +126,10 @@ export const REGRESSIONS: readonly Regression[] = [
           if (!detail.endsWith('is unknown')) original.writeFailed.call(this, detail);
         },
       })),
+  },
+  {
+    when: 'the name of a field of an index is read as an option of the field before',
+    seed: 3,
+    putBack: () => replace(CanonicalReader, () => ({ isAtField: false })),
   },
 ];

@@ -4,6 +4,7 @@ import type { Command } from '../../datatypes/command/command.js';
 import type { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
 import { bloomRequest, jsonRequest, jsonText } from '../helpers/module-requests.js';
+import { definitionRequest } from '../helpers/search-definitions.js';
 import { oneOf } from '../helpers/seeded.js';
 
 /** A request, as byte strings. */
@@ -58,7 +59,7 @@ export class Requests {
   private readonly random: Random;
   private readonly specs: readonly CommandSpec[];
   private readonly surroundings: Surroundings;
-  /** The share of requests for JSON and Bloom, whose specs describe no arguments. */
+  /** The share of requests for JSON, Bloom and Search, whose specs describe no arguments. */
   private readonly moduleShare: number;
   private spec: CommandSpec;
 
@@ -73,6 +74,7 @@ export class Requests {
   next(given?: CommandSpec): Words {
     const { random } = this;
     if (given === undefined && this.choosesModule()) {
+      if (random.int(6) === 0) return definitionRequest(random);
       if (random.int(3) === 0) return bloomRequest(random, () => this.key('bloom'));
       return jsonRequest(random, () => this.key('json'));
     }

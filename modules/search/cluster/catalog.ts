@@ -4,6 +4,7 @@
  * Each name has one entry, and of two entries for a name the later wins. So nodes agree once they have exchanged their
  * entries, in any order. A dropped name keeps an entry, or a node that was down would bring its index back.
  */
+import { isSameWords } from '../index/schema.js';
 
 /** What a name stands for: the words after FT.CREATE, or the index of an alias. Null if it was dropped. */
 export type IndexDefinition = readonly string[] | string | null;
@@ -24,7 +25,7 @@ export function isSameDefinition(
   other: IndexDefinition | undefined,
 ): boolean {
   if (!Array.isArray(one) || !Array.isArray(other)) return (one ?? null) === (other ?? null);
-  return one.length === other.length && one.every((word, i) => word === other[i]);
+  return isSameWords(one, other);
 }
 
 /** Of two changes at the same time, all nodes choose the same. */

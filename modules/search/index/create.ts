@@ -9,13 +9,24 @@ import {
   MAX_UINT32,
   optionValue,
   unexpected,
+  unlessRefused,
 } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import { PARAMETERS, type SearchSettings } from '../syntax/settings.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
-import { type Field, METRICS, type Schema, VECTOR_DEFAULTS, type VectorField } from './schema.js';
+import {
+  type Field,
+  isSameWords,
+  METRICS,
+  type Schema,
+  schemaWords,
+  sortedByAlias,
+  VECTOR_DEFAULTS,
+  type VectorField,
+} from './schema.js';
 
 const MAX_TEXT_FIELDS = 64;
+const FIELD_TYPES = ['NUMERIC', 'TAG', 'TEXT', 'VECTOR'] as const;
 /** valkey-search also refuses the dot, which LangChain has in the names of its fields. */
 const NOT_IN_ALIAS = DEFAULT_TEXT_OPTIONS.punctuation.replace('.', '');
 
@@ -26,9 +37,47 @@ export const WIDEST_LIMITS = Object.fromEntries(
 
 type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
 
-/** @param given - The words after FT.CREATE. */
+/**
+ * The grammar is ambiguous: after `title TEXT`, the word `weight` is an option or the name of the next field. A request
+ * takes it for the option, as valkey-search does, unless all its words are the canonical form of `schemaWords`.
+ *
+ * @param given - The words after FT.CREATE.
+ */
 export function parseCreate(given: readonly string[], limits: SearchSettings): Schema {
-  const words = new ArgumentReader(given);
+  const canonical = unlessRefused(() => readSchema(new CanonicalReader(given), limits));
+  if (canonical !== null && isSameWords(schemaWords(canonical), given)) return canonical;
+  return readSchema(new ArgumentReader(given), limits);
+}
+
+/** In the canonical form each field begins with `identifier AS alias TYPE`, which tells a name from an option. */
+export class CanonicalReader extends ArgumentReader {
+  override acceptOption(keyword: string): boolean {
+    return !this.isAtField && this.accept(keyword);
+  }
+
+  private get isAtField(): boolean {
+    const beginsField = (at: number) =>
+      this.peek(at + 1) === 'AS' && FIELD_TYPES.some((type) => type === this.peek(at + 3));
+    if (!beginsField(0)) return false;
+    // `NOSTEM AS AS NUMERIC TAG`: an option and the field `AS`, unless `TAG` is the name of a further field.
+    return !beginsField(1) || (this.peek(5) === 'AS' && this.peek(6) !== 'AS');
+  }
+}
+
+/** A schema from a file has not been through the parser. @throws {Refusal} When FT.CREATE could not have made it. */
+export function checkSchema({ fields }: Schema): void {
+  if (new Set(fields.map(({ alias }) => alias)).size < fields.length) {
+    throw failure('Two fields have the same alias');
+  }
+  checkCount('attributes', fields.length, WIDEST_LIMITS['max-attributes']);
+  checkCount('text fields', fields.filter(({ type }) => type === 'TEXT').length, MAX_TEXT_FIELDS);
+  for (const field of fields) {
+    if (field.type === 'TAG') checkSeparator(field.separator);
+    if (field.type === 'VECTOR') checkVectorNumbers(field, WIDEST_LIMITS);
+  }
+}
+
+function readSchema(words: ArgumentReader, limits: SearchSettings): Schema {
   const schema: Draft<Schema> = {
     ...DEFAULT_TEXT_OPTIONS,
     name: words.next(),
@@ -136,7 +185,7 @@ function readFields(words: ArgumentReader, limits: SearchSettings): Field[] {
     checkCount('attributes', fields.size, limits['max-attributes']);
     checkCount('text fields', textCount, MAX_TEXT_FIELDS);
   }
-  return [...fields.values()].sort((a, b) => (a.alias < b.alias ? -1 : 1));
+  return sortedByAlias([...fields.values()]);
 }
 
 function checkCount(what: string, count: number, max: number): void {
@@ -150,7 +199,7 @@ function readField(identifier: string, words: ArgumentReader, limits: SearchSett
   if (mark !== undefined && limits !== WIDEST_LIMITS) {
     throw failure(`Attribute alias \`${alias}\` contains invalid character \`${mark}\``);
   }
-  const type = words.choice(['NUMERIC', 'TAG', 'TEXT', 'VECTOR']);
+  const type = words.choice(FIELD_TYPES);
   if (type === 'NUMERIC' || type === 'TAG') {
     const kind = type === 'TAG' ? 'tag' : 'numeric';
     const max = limits[`max-${kind}-field-length`];
@@ -163,28 +212,34 @@ function readField(identifier: string, words: ArgumentReader, limits: SearchSett
   else if (type === 'TEXT') field = { ...names, type, ...readText(words) };
   else field = { ...names, type, ...readVector(words, limits) };
   // Every field can be sorted by, as it was stored.
-  if (words.accept('SORTABLE')) words.accept('UNF');
+  if (words.acceptOption('SORTABLE')) words.acceptOption('UNF');
   return field;
 }
 
 function readTag(words: ArgumentReader) {
   const tag = { separator: ',', isCaseSensitive: false };
   for (;;) {
-    if (words.accept('SEPARATOR')) tag.separator = optionValue('SEPARATOR', () => words.next());
-    else if (words.accept('CASESENSITIVE')) tag.isCaseSensitive = true;
+    if (words.acceptOption('SEPARATOR'))
+      tag.separator = optionValue('SEPARATOR', () => words.next());
+    else if (words.acceptOption('CASESENSITIVE')) tag.isCaseSensitive = true;
     else break;
   }
-  if (tag.separator.length === 1) return tag;
-  throw failure(`The separator must be a single character, but got \`${tag.separator}\``);
+  checkSeparator(tag.separator);
+  return tag;
+}
+
+function checkSeparator(separator: string): void {
+  if (separator.length === 1) return;
+  throw failure(`The separator must be a single character, but got \`${separator}\``);
 }
 
 function readText(words: ArgumentReader) {
   const text = { isStemmed: true, hasSuffixes: false };
   for (;;) {
-    if (words.accept('NOSTEM')) text.isStemmed = false;
-    else if (words.accept('WITHSUFFIXTRIE')) text.hasSuffixes = true;
-    else if (words.accept('NOSUFFIXTRIE')) text.hasSuffixes = false;
-    else if (!words.accept('WEIGHT')) return text;
+    if (words.acceptOption('NOSTEM')) text.isStemmed = false;
+    else if (words.acceptOption('WITHSUFFIXTRIE')) text.hasSuffixes = true;
+    else if (words.acceptOption('NOSUFFIXTRIE')) text.hasSuffixes = false;
+    else if (!words.acceptOption('WEIGHT')) return text;
     else if (parseNumber(optionValue('WEIGHT', () => words.next())) !== 1) {
       throw failure('The `WEIGHT` clause with a value other than `1.0` is not supported.');
     }

@@ -60,6 +60,10 @@ export interface Schema extends TextOptions {
   readonly fields: readonly Field[];
 }
 
+export function sortedByAlias(fields: readonly Field[]): Field[] {
+  return fields.toSorted((a, b) => (a.alias < b.alias ? -1 : 1));
+}
+
 export function findField(schema: Schema, alias: string): Field | undefined {
   return schema.fields.find((field) => field.alias === alias);
 }
@@ -75,7 +79,10 @@ export function textFields(schema: Schema): TextField[] {
   return schema.fields.filter((field) => field.type === 'TEXT');
 }
 
-/** The words after FT.CREATE that make this schema. Equal schemas give equal words. */
+/**
+ * The canonical form of a schema as the words after FT.CREATE, for the AOF, replicas and the catalog of a cluster. Equal
+ * schemas give equal words, and `parseCreate` reads them back whatever the fields are named.
+ */
 export function schemaWords(schema: Schema): string[] {
   const { prefixes, stopWords } = schema;
   return [
@@ -119,4 +126,8 @@ function optionWords(field: Field): (string | number)[] {
       return [field.algorithm, words.length, ...words];
     }
   }
+}
+
+export function isSameWords(one: readonly string[], other: readonly string[]): boolean {
+  return one.length === other.length && one.every((word, i) => word === other[i]);
 }

@@ -1,10 +1,10 @@
 /** A schema as the message `IndexSchema` of valkey-search. */
-import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
+import { checkSchema } from '../index/create.js';
 import {
   type Field,
   METRICS,
   type Schema,
-  schemaWords,
+  sortedByAlias,
   VECTOR_DEFAULTS,
   type VectorField,
 } from '../index/schema.js';
@@ -121,12 +121,16 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
   if (keyType === undefined) throw new RangeError('an index is on an unknown type of key');
   // Versions without text fields do not write their options.
   const hasTextOptions = message.string(SCHEMA.punctuation) !== '';
+  const prefixes = message.strings(SCHEMA.prefixes);
+  const fields = message
+    .strings(SCHEMA.attributes)
+    .map((text) => readField(new ProtobufMessage(text)));
   const schema: Schema = {
     name: message.string(SCHEMA.name),
     keyType,
-    prefixes: message.strings(SCHEMA.prefixes),
+    prefixes: prefixes.length === 0 ? [''] : prefixes,
     skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
-    fields: message.strings(SCHEMA.attributes).map((text) => readField(new ProtobufMessage(text))),
+    fields: sortedByAlias(fields),
     ...DEFAULT_TEXT_OPTIONS,
     ...(hasTextOptions && {
       punctuation: message.string(SCHEMA.punctuation),
@@ -135,8 +139,9 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
       hasOffsets: message.integer(SCHEMA.hasOffsets) !== 0,
     }),
   };
+  checkSchema(schema);
   return {
-    schema: parseCreate(schemaWords(schema), WIDEST_LIMITS),
+    schema,
     database: message.integer(SCHEMA.database),
     aliases: message.strings(SCHEMA.aliases),
   };
@@ -173,8 +178,8 @@ function readField(attribute: ProtobufMessage): Field {
     metric,
     initialCapacity: vector.integer(VECTOR.capacity) || VECTOR_DEFAULTS.initialCapacity,
     blockSize: vector.message(VECTOR.flat)?.integer(FLAT.blockSize) || VECTOR_DEFAULTS.blockSize,
-    m: hnsw?.integer(HNSW.m) ?? 0,
-    efConstruction: hnsw?.integer(HNSW.efConstruction) ?? 0,
-    efRuntime: hnsw?.integer(HNSW.efRuntime) ?? 0,
+    m: hnsw?.integer(HNSW.m) ?? VECTOR_DEFAULTS.m,
+    efConstruction: hnsw?.integer(HNSW.efConstruction) ?? VECTOR_DEFAULTS.efConstruction,
+    efRuntime: hnsw?.integer(HNSW.efRuntime) ?? VECTOR_DEFAULTS.efRuntime,
   };
 }

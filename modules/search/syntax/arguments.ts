@@ -18,6 +18,16 @@ export function explained<T>(before: string, read: () => T, after = ''): T {
   }
 }
 
+/** The result of `read`, or null if it refuses. */
+export function unlessRefused<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof Refusal) return null;
+    throw error;
+  }
+}
+
 /** Runs `read`, which reads the value of the option `name`. */
 export function optionValue<T>(name: string, read: () => T): T {
   return explained(`Error parsing value for the parameter \`${name}\` - `, read);
@@ -92,6 +102,11 @@ export class ArgumentReader {
     return upperAscii(this.words[this.at] ?? '');
   }
 
+  /** The word so many places after the next one, which is not consumed. */
+  peek(offset: number): string | undefined {
+    return this.words[this.at + offset];
+  }
+
   next(): string {
     const word = this.words[this.at];
     if (word === undefined) throw failure('Missing argument');
@@ -104,6 +119,11 @@ export class ArgumentReader {
     if (this.keyword !== keyword) return false;
     this.at++;
     return true;
+  }
+
+  /** As `accept`, in a place where a name could stand as well. */
+  acceptOption(keyword: string): boolean {
+    return this.accept(keyword);
   }
 
   count(max?: number): number {

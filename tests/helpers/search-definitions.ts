@@ -1,0 +1,46 @@
+/** Requests that define indexes and aliases, with names that are keywords, empty, binary, or hold blanks. */
+import type { Random } from '../../datatypes/random.js';
+import { oneOf } from './seeded.js';
+
+const KEYWORDS =
+  'as sortable unf weight nostem separator casesensitive withsuffixtrie nosuffixtrie text tag numeric vector schema noindex phonetic geo';
+export const AWKWARD_NAMES = [
+  ...KEYWORDS.split(' '),
+  ...KEYWORDS.toUpperCase().split(' '),
+  ...['AS', 'AS', 'NUMERIC', 'a', 'z', '1', '', ' ', 'a b', '\0', '\r\n', '\xff\xfe'],
+];
+const TYPES = [
+  'NUMERIC',
+  'NUMERIC',
+  'TAG',
+  'TAG SEPARATOR ; CASESENSITIVE',
+  'TEXT',
+  'TEXT NOSTEM WITHSUFFIXTRIE',
+  'VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP',
+  'VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 4',
+];
+
+/** The words after the name of the index. `SORTABLE UNF` ends a field, so any name can follow it. */
+export function randomDefinition(random: Random, types = TYPES): string[] {
+  const name = () => oneOf(random, AWKWARD_NAMES);
+  const options = [
+    ['PREFIX', '2', name(), name()],
+    ['STOPWORDS', '2', name(), name()],
+    ['PUNCTUATION', name() || '.'],
+    ['NOOFFSETS'],
+    ['MINSTEMSIZE', '2'],
+  ];
+  const fields = Array.from({ length: 1 + random.int(4) }, () => [
+    ...[name(), 'AS', name(), ...oneOf(random, types).split(' ')],
+    ...(random.int(4) === 0 ? [] : ['SORTABLE', 'UNF']),
+  ]);
+  return [...options.filter(() => random.int(4) === 0).flat(), 'SCHEMA', ...fields.flat()];
+}
+
+export function definitionRequest(random: Random): string[] {
+  const name = () => oneOf(random, ['i', 'schema', '', 'a b', '\xff\0']);
+  const kind = random.int(8);
+  if (kind < 4) return ['ft.create', name(), ...randomDefinition(random)];
+  if (kind < 6) return ['ft.aliasupdate', name(), name()];
+  return [kind === 6 ? 'ft.dropindex' : 'ft.aliasdel', name()];
+}

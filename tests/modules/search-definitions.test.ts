@@ -1,0 +1,75 @@
+/** A definition reads back as it was written, in each form and with any names. */
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { parseCreate, WIDEST_LIMITS } from '../../modules/search/index/create.js';
+import { schemaWords } from '../../modules/search/index/schema.js';
+import { ProtobufMessage } from '../../modules/search/rdb/protobuf.js';
+import { readSchema, schemaMessage } from '../../modules/search/rdb/schema-message.js';
+import { unlessRefused } from '../../modules/search/syntax/arguments.js';
+import { startCluster } from '../helpers/library.js';
+import { runSize } from '../helpers/long-run.js';
+import { folder } from '../helpers/replicas.js';
+import { startWithSearch } from '../helpers/search.js';
+import { definitionRequest, randomDefinition } from '../helpers/search-definitions.js';
+import { seeded } from '../helpers/seeded.js';
+
+t.test('a schema reads back from its words and from its RDB message', async (t) => {
+  const random = seeded(t);
+  let accepted = 0;
+  for (let i = 0; i < runSize(3000, 100_000); i++) {
+    const given = ['i', ...randomDefinition(random)];
+    const schema = unlessRefused(() => parseCreate(given, WIDEST_LIMITS));
+    if (schema === null) continue;
+    accepted++;
+    assert.deepEqual(parseCreate(schemaWords(schema), WIDEST_LIMITS), schema);
+    const saved = { schema, database: 1, aliases: given.slice(-2) };
+    assert.deepEqual(readSchema(new ProtobufMessage(schemaMessage(saved))), saved);
+  }
+  t.ok(accepted > 1500);
+});
+
+t.test('all nodes of a cluster have the same definitions, also after a restart', async (t) => {
+  const random = seeded(t);
+  const { nodes } = await startCluster(t, { modules: ['search'] });
+  const definitionsAt = ({ engine }) =>
+    engine.modules.loaded
+      .at(-1)
+      .state.aux.rewrite()
+      .map(({ words }) => words.map((word) => Buffer.from(word).toString('hex')).join())
+      .sort();
+  for (let i = 0; i < 60; i++) {
+    const words = definitionRequest(random).map((word) => Buffer.from(word, 'latin1'));
+    await nodes[0].call(...words).catch(() => {});
+    assert.deepEqual(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
+  }
+  await nodes[0].call(...'FT.CREATE shop SCHEMA weight NUMERIC title TEXT'.split(' '));
+  await nodes[1].restart();
+  t.same(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
+});
+
+const FIXTURES = new URL('../../../tests/fixtures/releases/642347eb/search', import.meta.url);
+
+for (const [form, config] of Object.entries({
+  rdb: {},
+  aof: { appendonly: 'yes' },
+  cluster: { 'cluster-enabled': 'yes' },
+})) {
+  t.test(`fields named as keywords open from the files of 642347eb: ${form}`, async (t) => {
+    const dir = folder(t);
+    cpSync(join(FIXTURES.pathname, form), dir, { recursive: true });
+    const { call, clock } = await startWithSearch(t, {
+      config: { ...config, dir },
+      replays: false,
+    });
+    // A node takes writes, those of its catalog too, two seconds after its start.
+    await clock.advance(3000);
+    const fieldsOf = async (name) =>
+      (await call('FT.INFO', name))[5].map((field) => `${field[1]} ${field[7]}`).join();
+    t.equal(await fieldsOf('alias'), 'title TEXT,weight NUMERIC');
+    t.equal(await fieldsOf('tags'), 'kind TAG,separator TAG,sortable TEXT,nostem NUMERIC');
+    const found = await call('FT.SEARCH', 'shop', 'coat @weight:[2 2]', 'NOCONTENT');
+    t.same(found, form === 'cluster' ? [0] : [1, 'item']);
+  });
+}
