@@ -6,6 +6,8 @@ import type { SearchHost, SearchState } from './state.js';
 import { failure } from './syntax/arguments.js';
 import type { SearchSettings } from './syntax/settings.js';
 
+const HEAP_PER_BYTE = 8;
+
 export type SearchCommand = ModuleCommand<SearchSettings, SearchState>;
 
 /** All have the arity -1, as in valkey-search, and count their arguments themselves. */
@@ -23,17 +25,23 @@ export function searchCommand(
   });
 }
 
+export function wordAt(call: Call, i: number): string {
+  // An error quotes a word, and a node sends it to the others as JSON.
+  call.heap.reserve(HEAP_PER_BYTE * call.bytes(i).length);
+  return call.text(i);
+}
+
 /** The arguments from `first` on. */
 export function wordsFrom(call: Call, first: number): string[] {
   const words: string[] = [];
-  for (let i = first; i < call.argc; i++) words.push(call.text(i));
+  for (let i = first; i < call.argc; i++) words.push(wordAt(call, i));
   return words;
 }
 
 /** The index that argument `i` names. It has the writes of the running transaction or script. */
 export function indexAt(call: Call, i: number, host: SearchHost, state: SearchState): SearchIndex {
   if (i >= call.argc) throw failure('Missing argument');
-  const index = state.registry.get(call.db, call.text(i));
+  const index = state.registry.get(call.db, wordAt(call, i));
   checkAccess(host.callerOf(call), index.schema);
   host.reportKeyChanges();
   return index;

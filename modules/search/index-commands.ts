@@ -5,7 +5,7 @@ import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { type Call, EventClass, type Steps } from '../module.js';
-import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
+import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { deleteDocuments } from './index/deletion.js';
 import { infoForNodeRedis4, infoOf } from './index/info.js';
@@ -160,10 +160,10 @@ function aliasSetter(name: string, replaces: boolean): SearchCommand {
   return searchCommand(name, ['write', 'fast'], ['write', 'fast'], (call, host, state) => {
     if (call.argc !== 3) throw wrongArity(name);
     const index = indexAt(call, 2, host, state);
-    const previous = state.registry.aliasesIn(call.db).get(call.text(1));
+    const previous = state.registry.aliasesIn(call.db).get(wordAt(call, 1));
     if (previous !== undefined && !replaces) throw ALIAS_EXISTS;
     if (previous !== undefined) checkAccess(host.callerOf(call), previous.schema);
-    const change = () => state.registry.setAlias(call.text(1), index);
+    const change = () => state.registry.setAlias(wordAt(call, 1), index);
     define(call, state, change, replaces ? undefined : ALIAS_EXISTS);
   });
 }
@@ -175,9 +175,9 @@ const aliasDel = searchCommand(
   (call, host, state) => {
     const { registry } = state;
     if (call.argc !== 2) throw wrongArity('FT.ALIASDEL');
-    const index = registry.aliasesIn(call.db).get(call.text(1));
+    const index = registry.aliasesIn(call.db).get(wordAt(call, 1));
     if (index !== undefined) checkAccess(host.callerOf(call), index.schema);
-    define(call, state, () => registry.deleteAlias(call.db, call.text(1)));
+    define(call, state, () => registry.deleteAlias(call.db, wordAt(call, 1)));
   },
 );
 

@@ -1,15 +1,15 @@
 /** The commands that take a query. */
 import { wrongArity } from '../../protocol/refusals/common.js';
-import type { Arena, Call, ReplyWriter, Steps } from '../module.js';
+import type { Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import { type AggregatePlan, parseAggregate } from './aggregate/parser.js';
-import { rowsReply } from './aggregate/rows.js';
-import { type AggregateRow, runStages } from './aggregate/stages.js';
+import { loadRows, rowsReply } from './aggregate/rows.js';
+import { runStages } from './aggregate/stages.js';
 import { type Gather, splitAggregate, splitSearch } from './cluster/split-query.js';
 import { explain } from './query/explain.js';
 import type { QueryScope } from './query/matches.js';
 import type { Query } from './query/query.js';
-import { parseSearch, type SearchPlan, type SearchResult, searchReply } from './query/search.js';
+import { parseSearch, runSearch, type SearchPlan, searchReply } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
 import { ArgumentReader, failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
@@ -22,47 +22,38 @@ interface Outcome {
 }
 
 /** A parsed request. */
-interface Job {
+interface QueryJob {
   readonly query: Query;
-  run(gather: Gather): Steps<Outcome>;
+  /** The arguments after the name of the index, which other shards parse for themselves. */
+  readonly words: readonly string[];
+  /** @param gather - Null if this server answers alone. */
+  run(scope: QueryScope, gather: Gather | null): Steps<Outcome>;
 }
 
-function searchJob(scope: QueryScope, words: readonly string[]): Job {
+function searchJob(scope: QueryScope, words: readonly string[]): QueryJob {
   const plan = parseSearch(scope, words);
-  const { arena } = scope.index.keyspace;
-  return {
-    query: plan.query,
-    run: (gather) => searchOutcome(arena, plan, gather(splitSearch(plan), words)),
-  };
+  return { query: plan.query, words, run: (where, gather) => searchSteps(where, plan, gather) };
 }
 
-function* searchOutcome(
-  arena: Arena,
-  plan: SearchPlan,
-  gathering: Steps<SearchResult>,
-): Steps<Outcome> {
-  const result = yield* gathering;
-  const answer = yield* searchReply(arena, plan, result);
+function* searchSteps(scope: QueryScope, plan: SearchPlan, gather: Gather | null): Steps<Outcome> {
+  const result = yield* gather === null ? runSearch(scope, plan) : gather(splitSearch(plan));
+  const answer = yield* searchReply(scope.index.keyspace.arena, plan, result);
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
-function aggregateJob(scope: QueryScope, words: readonly string[]): Job {
+function aggregateJob(scope: QueryScope, words: readonly string[]): QueryJob {
   const plan = parseAggregate(scope, words);
-  const { arena } = scope.index.keyspace;
-  return {
-    query: plan.query,
-    run: (gather) => aggregateOutcome(arena, plan, gather(splitAggregate(plan), words)),
-  };
+  return { query: plan.query, words, run: (where, gather) => aggregateSteps(where, plan, gather) };
 }
 
-function* aggregateOutcome(
-  arena: Arena,
+function* aggregateSteps(
+  scope: QueryScope,
   plan: AggregatePlan,
-  gathering: Steps<readonly AggregateRow[]>,
+  gather: Gather | null,
 ): Steps<Outcome> {
-  const loaded = yield* gathering;
+  const loaded = yield* gather === null ? loadRows(scope, plan) : gather(splitAggregate(plan));
   const rows = yield* runStages(plan.stages, loaded);
-  const answer = yield* rowsReply(arena, plan, rows);
+  const answer = yield* rowsReply(scope.index.keyspace.arena, plan, rows);
   return { answer, matchCount: loaded.length, resultCount: rows.length };
 }
 
@@ -82,13 +73,13 @@ function answerQuery(
   call: Call,
   host: SearchHost,
   state: SearchState,
-  parse: (scope: QueryScope) => Job,
+  parse: (scope: QueryScope) => QueryJob,
   answerOf = (outcome: Outcome) => outcome.answer,
 ): void {
   const { requests } = state;
   requests.started++;
   const scope = scopeOf(call, host, state);
-  const { query, run } = parse(scope);
+  const { query, run, words } = parse(scope);
   if (
     !call.mayBlock &&
     !call.clock.isMovedByHand &&
@@ -98,10 +89,12 @@ function answerQuery(
   }
   requests[query.knn === null ? 'nonvector' : 'vector']++;
   if (query.knn !== null && query.filter.kind !== 'all') requests.hybrid++;
-  const gather: Gather = state.peer?.gatherer(call, scope) ?? ((split) => split.runWhole(scope));
-  const isPartial = state.peer !== undefined && query.allowsSomeShards && !query.isLocalOnly;
+  const { peer } = state;
+  const gather = peer === undefined || query.isLocalOnly ? null : peer.gatherer(call, scope, words);
+  const where = peer !== undefined && query.isLocalOnly ? peer.localScope(scope) : scope;
+  const isPartial = gather !== null && query.allowsSomeShards;
   const timeoutMs = query.timeoutMs + (isPartial ? MERGE_MS : 0);
-  const steps = counted(requests, run(gather), answerOf);
+  const steps = counted(requests, run(where, gather), answerOf);
   host.replyInSteps(call, steps, { timeoutMs, timedOut: TIMED_OUT });
 }
 

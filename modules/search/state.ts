@@ -64,7 +64,10 @@ export class SearchState implements ModuleState {
     const { clock } = this.host.keyspace;
     const untilMs = clock.elapsedMs() + budgetMs;
     for (const index of this.registry.all) {
-      for (; !index.isReady; index.backfillStep()) if (clock.elapsedMs() >= untilMs) return false;
+      while (!index.isReady) {
+        if (clock.elapsedMs() >= untilMs) return false;
+        this.registry.attempt(index, () => index.backfillStep());
+      }
     }
     return true;
   }

@@ -73,7 +73,8 @@ function editDistance(a: string, b: string): number {
   return rows[a.length][b.length];
 }
 
-function textQuery(random: Random): ModelQuery {
+/** @param scope - The field that an `@` around it names; empty for none. */
+function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
   const word = random.int(8) === 0 ? `rare${random.int(40)}` : oneOf(random, WORDS);
   const [next, distance] = [oneOf(random, WORDS), 1 + random.int(2)];
   const [start, end, marks] = [
@@ -85,20 +86,39 @@ function textQuery(random: Random): ModelQuery {
   const near = new Map();
   const isNear = (one) =>
     near.get(one) ?? near.set(one, editDistance(one, word) <= distance).get(one);
+  const stop = oneOf(random, [' ', ' ', ' the ', ', of the ']);
   const [text, fits] = oneOf(random, [
     [word, (one, field) => (field === 'a' ? family.includes(one) : one === word)],
     [`${start}*`, (one) => one.startsWith(start)],
-    [`*${end}`, (one, field) => field === 'a' && one.endsWith(end)],
     [marks + word + marks, isNear],
-    [`"${word} ${next}"`, (one, _field, following) => one === word && following === next],
+    ...(scope === 'b' ? [] : [[`*${end}`, (one, field) => field === 'a' && one.endsWith(end)]]),
+    ...(hasPhrases
+      ? [
+          [
+            `"${word}${stop}${next}"`,
+            (one, _field, following) => one === word && following === next,
+          ],
+        ]
+      : []),
   ]);
-  const only = oneOf(random, text.startsWith('*') ? ['', 'a'] : ['', 'a', 'b']);
   const isIn = (document, field) =>
     wordsIn(document[field]).some((one, i, all) => fits(one, field, all[i + 1]));
   return {
-    text: only === '' ? text : `@${only}:${text}`,
-    matches: (document) => [...(only || 'ab')].some((field) => isIn(document, field)),
+    text,
+    matches: (document) => [...(scope || 'ab')].some((field) => isIn(document, field)),
   };
+}
+
+function every(parts: ModelQuery[], separator: string, around = ''): ModelQuery {
+  return {
+    text: around + parts.map(({ text }) => text).join(separator) + around,
+    matches: (document) => parts.every((one) => one.matches(document)),
+  };
+}
+
+function maybeNegated(random: Random, query: ModelQuery): ModelQuery {
+  if (random.int(4) > 0) return query;
+  return { text: `-${query.text}`, matches: (one) => !query.matches(one) };
 }
 
 function tagQuery(random: Random): ModelQuery {
@@ -124,16 +144,50 @@ function rangeQuery(random: Random): ModelQuery {
   };
 }
 
-export function randomQuery(random: Random, depth = 3): ModelQuery {
-  const kind = oneOf(random, depth === 0 ? ['term'] : ['term', 'and', 'and', 'or', 'not']);
-  if (kind === 'term') return oneOf(random, [textQuery, textQuery, tagQuery, rangeQuery])(random);
-  const first = randomQuery(random, depth - 1);
-  if (kind === 'not') return { text: `-(${first.text})`, matches: (one) => !first.matches(one) };
-  const all = [first, ...some(random, 2, () => randomQuery(random, depth - 1))];
+/** What can follow `@field:`. */
+function textValue(random: Random, depth: number, scope: string): ModelQuery {
+  const kind = random.int(depth === 0 ? 5 : 12);
+  if (kind < 3) return term(random, scope);
+  if (kind === 3)
+    return every([term(random, scope), term(random, scope)], oneOf(random, [...',.']));
+  if (kind === 4) {
+    return every(
+      some(random, 2, () => term(random, scope, false)),
+      oneOf(random, [' ', ' the ']),
+      "'",
+    );
+  }
+  const inner = alternatives(random, depth - 1, scope);
+  return { ...inner, text: `(${inner.text})` };
+}
+
+function operand(random: Random, depth: number, scope: string): ModelQuery {
+  const kind = random.int(6);
+  if (kind < 2) return maybeNegated(random, (kind === 0 ? tagQuery : rangeQuery)(random));
+  if (kind < 4) return maybeNegated(random, textValue(random, depth, scope));
+  const field = oneOf(random, ['a', 'b']);
+  const value = maybeNegated(random, textValue(random, depth, field));
+  return maybeNegated(random, { ...value, text: `@${field}:${value.text}` });
+}
+
+/** A stop word means nothing, also with a field or a minus. */
+function alternatives(random: Random, depth: number, scope: string): ModelQuery {
+  const blank = () => oneOf(random, [' ', ' ', ' ', '  ', ' the ', ' -of ', ' @b:the ']);
+  const all = some(random, 2, () =>
+    every(
+      some(random, 2, () => operand(random, depth, scope)),
+      blank(),
+    ),
+  );
   return {
-    text: `(${all.map(({ text }) => text).join(kind === 'or' ? ' | ' : ' ')})`,
-    matches: (document) => all[kind === 'or' ? 'some' : 'every']((one) => one.matches(document)),
+    text: all.map(({ text }) => text).join(oneOf(random, ['|', ' | '])),
+    matches: (document) => all.some((one) => one.matches(document)),
   };
+}
+
+/** A query from the whole grammar of filters. */
+export function randomQuery(random: Random, depth = 2): ModelQuery {
+  return alternatives(random, depth, '');
 }
 
 const ATOMS = ['@n', '@t', '@__key', '2', '-0.5', '1e308', '-inf', '"a b"', '"%F %j %c"', '$p'];

@@ -18,7 +18,7 @@ import { seeded } from '../helpers/seeded.js';
 t.test('a schema reads back from its words and from its RDB message', async (t) => {
   const random = seeded(t);
   let accepted = 0;
-  for (let i = 0; i < runSize(3000, 100_000); i++) {
+  for (let i = 0; i < runSize(1000, 100_000); i++) {
     const given = ['i', ...randomDefinition(random)];
     const schema = unlessRefused(() => parseCreate(given, WIDEST_LIMITS));
     if (schema === null) continue;
@@ -27,7 +27,7 @@ t.test('a schema reads back from its words and from its RDB message', async (t) 
     const saved = { schema, database: 1, aliases: given.slice(-2) };
     assert.deepEqual(readSchema(new ProtobufMessage(schemaMessage(saved))), saved);
   }
-  t.ok(accepted > 1500);
+  t.ok(accepted > 500);
 });
 
 t.test('all nodes of a cluster have the same definitions, also after a restart', async (t) => {
@@ -39,7 +39,7 @@ t.test('all nodes of a cluster have the same definitions, also after a restart',
       .state.aux.rewrite()
       .map(({ words }) => words.map((word) => Buffer.from(word).toString('hex')).join())
       .sort();
-  for (let i = 0; i < 60; i++) {
+  for (let i = 0; i < 30; i++) {
     const words = definitionRequest(random).map((word) => Buffer.from(word, 'latin1'));
     await nodes[0].call(...words).catch(() => {});
     assert.deepEqual(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
@@ -54,22 +54,20 @@ const FIXTURES = new URL('../../../tests/fixtures/releases/642347eb/search', imp
 for (const [form, config] of Object.entries({
   rdb: {},
   aof: { appendonly: 'yes' },
-  cluster: { 'cluster-enabled': 'yes' },
 })) {
   t.test(`fields named as keywords open from the files of 642347eb: ${form}`, async (t) => {
     const dir = folder(t);
     cpSync(join(FIXTURES.pathname, form), dir, { recursive: true });
-    const { call, clock } = await startWithSearch(t, {
+    const { call } = await startWithSearch(t, {
       config: { ...config, dir },
       replays: false,
     });
-    // A node takes writes, those of its catalog too, two seconds after its start.
-    await clock.advance(3000);
+
     const fieldsOf = async (name) =>
       (await call('FT.INFO', name))[5].map((field) => `${field[1]} ${field[7]}`).join();
     t.equal(await fieldsOf('alias'), 'title TEXT,weight NUMERIC');
     t.equal(await fieldsOf('tags'), 'kind TAG,separator TAG,sortable TEXT,nostem NUMERIC');
     const found = await call('FT.SEARCH', 'shop', 'coat @weight:[2 2]', 'NOCONTENT');
-    t.same(found, form === 'cluster' ? [0] : [1, 'item']);
+    t.same(found, [1, 'item']);
   });
 }

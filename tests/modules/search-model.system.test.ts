@@ -11,7 +11,7 @@ import { oneOf, seeded } from '../helpers/seeded.js';
 /** Starts a server with an index of `size` documents, half of which come by backfill. `change` writes once. */
 async function startModel(t, size: number) {
   const random = seeded(t);
-  const started = await startWithSearch(t, { config: { 'search.stem-all-queries': 'yes' } });
+  const started = await startWithSearch(t);
   const client = new ExactClient(started.server);
   const documents = new Map<string, Document>();
   const write = (key: string) => {

@@ -12,6 +12,8 @@ import { ExactClient, requestText } from '../helpers/modules.js';
 import { searchRecordings, startWithSearch } from '../helpers/search.js';
 
 const CASES = searchRecordings();
+/** By default, 36 more steps differ: valkey-search stems less in some queries. */
+const config = { 'search.stem-all-queries': 'no' };
 
 interface Exception {
   readonly reason: string;
@@ -21,6 +23,8 @@ interface Exception {
   readonly reply?: RegExp;
   /** The rows are the same, unless MAX or LIMIT has cut them. */
   readonly isReordering?: boolean;
+  /** The error goes on where the recorded one ends. */
+  readonly isCause?: boolean;
   /** How many steps differ, in each protocol. */
   readonly steps: number;
 }
@@ -44,10 +48,40 @@ const EXCEPTIONS: readonly Exception[] = [
     steps: 24,
   },
   {
+    reason: 'numbers keep their digits',
+    request: /^FT.AGGREGATE/,
+    reply: /[\d.]{11}|\de\+1\d|\+r\r\n\$3\r\n0\.3\r/,
+    steps: 20,
+  },
+  { reason: 'all words of @field:(a b) stay in the field', request: /@\w+:\(/, steps: 20 },
+  {
+    reason: 'a phrase drops its stop words',
+    request: /"[^"@|]*\b(the|and|not)\b[^"@|]*"/,
+    steps: 17,
+  },
+  {
+    reason: 'the field of a stop word does not pass to the next word',
+    request: /@title:not city/,
+    steps: 1,
+  },
+  {
+    reason: 'each number of a JSON array is indexed, and a null is not',
+    request: /^FT.(\w+ i @n:|INFO i$)/,
+    reply: /"name"|\+JSON/,
+    steps: 4,
+  },
+  {
+    reason: 'an error names its cause',
+    request: /^FT./,
+    reply: /^-Invalid filter expression/,
+    isCause: true,
+    steps: 84,
+  },
+  {
     reason: 'nil equals everything there, so SORTBY leaves rows in the order of its own structures',
     request: /^FT.AGGREGATE .* LOAD .* SORTBY/,
     isReordering: true,
-    steps: 11,
+    steps: 10,
   },
 ];
 
@@ -88,7 +122,7 @@ function comparable([name, ...words]: string[], reply: string, isSet: boolean) {
 
 for (const resp of [2, 3]) {
   t.test(`the replies in RESP${resp} are the recorded ones`, async (t) => {
-    const client = new ExactClient((await startWithSearch(t)).server);
+    const client = new ExactClient((await startWithSearch(t, { config })).server);
     const excused = new Map(EXCEPTIONS.map(({ reason }) => [reason, 0]));
     const differences: object[] = [];
     let agreeing = 0;
@@ -111,7 +145,10 @@ for (const resp of [2, 3]) {
           continue;
         }
         const exception = EXCEPTIONS.find(
-          (one) => one.request.test(request.join(' ')) && (one.reply?.test(recorded) ?? true),
+          (one) =>
+            one.request.test(request.join(' ')) &&
+            (one.reply?.test(recorded) ?? true) &&
+            (!one.isCause || got.startsWith(recorded.trimEnd())),
         );
         if (exception?.isReordering && one[1].length < 10 && !request.includes('LIMIT')) {
           t.same(comparable(request, got, true), comparable(request, recorded, true));
@@ -125,7 +162,7 @@ for (const resp of [2, 3]) {
       [...excused],
       EXCEPTIONS.map(({ reason, steps }) => [reason, steps]),
     );
-    t.ok(agreeing > 4600, `${agreeing} steps agree`);
+    t.ok(agreeing > 4450, `${agreeing} steps agree`);
   });
 }
 
@@ -174,7 +211,7 @@ t.test('the parameters have the recorded defaults', async (t) => {
   );
   t.same(ours, {
     ...CASES.find((one) => one.parameters).parameters,
-    'search.stem-all-queries': 'no',
+    'search.stem-all-queries': 'yes',
   });
 });
 

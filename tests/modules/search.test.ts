@@ -53,18 +53,15 @@ t.test('queries that valkey-search refuses', async (t) => {
   ]);
 });
 
-t.test('search.stem-all-queries gives words all their forms in every query', async (t) => {
-  const { keys, run } = await startShop(t);
-  t.same(
-    [await keys('running'), await keys('-running')],
-    [
-      ['p:1', 'p:3'],
-      ['p:2', 'p:3'],
-    ],
-  );
-  await run('CONFIG SET search.stem-all-queries yes');
-  t.same(await keys('-running'), ['p:2']);
-});
+t.test(
+  'words have all their forms in every query, unless search.stem-all-queries is off',
+  async (t) => {
+    const { keys, run } = await startShop(t);
+    t.same([await keys('running'), await keys('-running')], [['p:1', 'p:3'], ['p:2']]);
+    await run('CONFIG SET search.stem-all-queries no');
+    t.same(await keys('-running'), ['p:2', 'p:3']);
+  },
+);
 
 t.test('aliases name an index, and go with it', async (t) => {
   const { keys, run } = await startShop(t);

@@ -115,6 +115,17 @@ t.test(
   },
 );
 
+t.test('The nodes.conf.search of 642347eb, with fields that are named as keywords', async (t) => {
+  const dir = join(copyOf(t, '642347eb'), 'search/cluster');
+  const port = await movePorts(dir, ['nodes.conf']);
+  const options = ['--cluster-enabled', 'yes', '--bundle', '--dir', dir];
+  await startProgram(t, ['--port', `${port}`, ...options]).says('Ready to accept');
+  const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
+  const fieldsOf = async (name) => (await redis.call('FT.INFO', name))[5].map((field) => field[1]);
+  t.same(await fieldsOf('alias'), ['title', 'weight']);
+  t.same(await fieldsOf('tags'), ['kind', 'separator', 'sortable', 'nostem']);
+});
+
 /** Replaces the ports from 10950 on, and those of their buses, by free ones. @returns The first. */
 async function movePorts(dir: string, files: readonly string[]): Promise<number> {
   const first = await freePorts(3);

@@ -2,8 +2,7 @@
  * Puts faults back that once lost data, to show that the simulation finds them. Each function changes the server's
  * classes, and returns what undoes that.
  */
-import { MissingData } from '../../server/replication/replica/missing-data.js';
-import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
+
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { CanonicalReader } from '../../modules/search/index/create.js';
@@ -11,6 +10,8 @@ import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
+import { MissingData } from '../../server/replication/replica/missing-data.js';
+import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
 import { Replication } from '../../server/replication/replication.js';
 
 type Undo = () => void;
@@ -129,7 +130,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'the name of a field of an index is read as an option of the field before',
-    seed: 3,
+    seed: 23,
     putBack: () => replace(CanonicalReader, () => ({ isAtField: false })),
   },
 ];

@@ -1,5 +1,6 @@
 /** Compiles an expression of APPLY, FILTER, SORTBY or REDUCE into a function of a row's values. */
 
+import type { Heap } from '../../../datatypes/heap.js';
 import { explained, failure, isBlank } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import { type BinaryOperator, FUNCTIONS, OPERATORS } from './functions.js';
@@ -13,10 +14,13 @@ export interface ExpressionContext {
   /** Those of the PARAMS before the expression. */
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
+  readonly heap: Heap;
 }
 
 /** Each level takes several frames of the stack. */
 const MAX_DEPTH = 256;
+/** The closures of a compiled expression, for each byte of its text. */
+const HEAP_PER_BYTE = 128;
 const NUMBER = /[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?|[+-]inf(inity)?/iy;
 const NAME = /[\w.\x80-\xff]*/y;
 const INVALID = failure('Invalid or missing expression');
@@ -27,6 +31,7 @@ export function compile(text: string, context: ExpressionContext): Expression {
   if (text.length > context.maxBytes) {
     throw failure(`Expression is too long, max length is ${context.maxBytes} bytes.`);
   }
+  context.heap.reserve(HEAP_PER_BYTE * text.length);
   return new ExpressionParser(text, context).parse();
 }
 
@@ -157,7 +162,7 @@ class ExpressionParser {
     }
     const called = FUNCTIONS.get(name);
     if (called === undefined) throw failure(`Function ${name} is unknown`);
-    const { maxArguments: max, minArguments: min, run } = called;
+    const { growth = 1, maxArguments: max, minArguments: min, run } = called;
     const expects = `Function ${name} expects`;
     const { length } = operands;
     if (length < min) {
@@ -166,6 +171,11 @@ class ExpressionParser {
     if (length > max) {
       throw failure(`${expects} no more than ${max} arguments, but ${length} were found.`);
     }
-    return (values) => run(operands.map((operand) => operand(values)));
+    const { heap } = this.context;
+    return (values) => {
+      const given = operands.map((operand) => operand(values));
+      for (const one of given) if (typeof one === 'string') heap.reserve(growth * one.length);
+      return run(given);
+    };
   }
 }

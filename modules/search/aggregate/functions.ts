@@ -12,6 +12,11 @@ function arithmetic(operation: (a: number, b: number) => number): BinaryOperator
   };
 }
 
+/** As C's `pow`: JavaScript gives NaN for 1 to the power of infinity. */
+function power(base: number, exponent: number): number {
+  return base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent;
+}
+
 function comparison(holds: (order: number) => boolean): BinaryOperator {
   return (a, b) => Number(holds(compare(a, b)));
 }
@@ -34,13 +39,15 @@ export const OPERATORS: readonly Readonly<Record<string, BinaryOperator>>[] = [
   {
     '*': arithmetic((a, b) => a * b),
     '/': arithmetic((a, b) => (b === 0 ? NaN : a / b)),
-    '^': arithmetic((a, b) => a ** b),
+    '^': arithmetic(power),
   },
 ];
 
 export interface ExpressionFunction {
   readonly minArguments: number;
   readonly maxArguments: number;
+  /** The heap that it needs for each byte of its arguments, if that is more than one. */
+  readonly growth?: number;
   run(values: readonly RowValue[]): RowValue;
 }
 
@@ -97,12 +104,15 @@ function roundedDown(unitSeconds: number): ExpressionFunction {
 function substring([value, offsetValue, lengthValue]: readonly RowValue[]): RowValue {
   const [offset, length] = [asNumber(offsetValue), asNumber(lengthValue)];
   if (value === undefined || offset === undefined || length === undefined) return undefined;
-  const rest = asText(value).slice(offset);
-  return rest.slice(0, length);
+  const text = asText(value);
+  return -offset > text.length ? '' : text.slice(offset).slice(0, length);
 }
 
 function occurrences(text: string, part: string): number {
-  return part === '' ? text.length + 1 : text.split(part).length - 1;
+  if (part === '') return text.length + 1;
+  let count = 0;
+  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++;
+  return count;
 }
 
 function concatenated(...texts: string[]): string {
@@ -113,6 +123,7 @@ function concatenated(...texts: string[]): string {
 function timeText(values: readonly RowValue[]): RowValue {
   const [date, format] = [dateOf(values[0]), values.length > 1 ? values[1] : ISO_FORMAT];
   if (date === undefined || format === undefined) return undefined;
+  checkLength(asText(format).length);
   const text = formatTime(date, asText(format));
   checkLength(text.length);
   return text;
@@ -135,8 +146,8 @@ export const FUNCTIONS: ReadonlyMap<string, ExpressionFunction> = new Map(
     contains: ofTexts(2, 2, occurrences),
     concat: ofTexts(0, MAX_CONCATENATED, concatenated),
     substr: { minArguments: 3, maxArguments: 3, run: substring },
-    timefmt: { minArguments: 1, maxArguments: 2, run: timeText },
-    parsetime: ofTexts(2, 2, parseTime),
+    timefmt: { minArguments: 1, maxArguments: 2, growth: 256, run: timeText },
+    parsetime: { ...ofTexts(2, 2, parseTime), growth: 64 },
     year: ofDate((date) => date.getUTCFullYear()),
     monthofyear: ofDate((date) => date.getUTCMonth()),
     dayofmonth: ofDate((date) => date.getUTCDate()),

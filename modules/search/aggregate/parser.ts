@@ -1,4 +1,5 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
+import type { Heap } from '../../../datatypes/heap.js';
 import { type Field, fieldNamed, type Schema } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
 import { type Query, QueryOptions } from '../query/query.js';
@@ -45,11 +46,14 @@ export function parseAggregate(scope: QueryScope, given: readonly string[]): Agg
 class AggregateParser implements ExpressionContext {
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
+  readonly heap: Heap;
   private readonly schema: Schema;
   private readonly words: ArgumentReader;
   private readonly text: string;
   private readonly options: QueryOptions;
-  private readonly scoreName: string | undefined;
+  /** The name of the KNN distance in the query string, which may be a parameter. */
+  private readonly writtenScoreName: string | undefined;
+
   private readonly columns = new Map<string, { position: number; source: RowColumn['source'] }>();
   /** The columns that LOAD names, or a stage makes. */
   private readonly named = new Set<string>();
@@ -64,8 +68,14 @@ class AggregateParser implements ExpressionContext {
     this.text = this.words.next();
     this.options = new QueryOptions(index, settings);
     this.parameters = this.options.parameters;
+    this.writtenScoreName = this.options.scoreNameIn(this.text);
     this.maxBytes = settings['query-string-bytes'];
-    this.scoreName = this.options.scoreNameIn(this.text);
+    this.heap = index.keyspace.heap;
+  }
+
+  private get scoreName(): string | undefined {
+    const name = this.writtenScoreName;
+    return name?.startsWith('$') ? this.parameters.get(name.slice(1)) : name;
   }
 
   /** Reads all that follows the query string. */
@@ -97,13 +107,14 @@ class AggregateParser implements ExpressionContext {
       throw error;
     }
     const query = options.parse(this.text);
-    for (const name of loaded) {
+    for (const name of new Set(loaded)) {
       const source = this.sourceOf(name);
       if (typeof source === 'object' && source.type === 'VECTOR') {
         throw failure(`Loading of vector fields is not supported (field \`${name}\`)`);
       }
       this.columns.set(name, { position: this.define(name), source });
     }
+    if (query.knn !== null) this.columnOf(query.knn.scoreName);
     const { loadsAll } = this;
     const columns = [...this.columns].map(([name, { source }]) => {
       // With `LOAD *`, the fields are in the reply as they are stored.

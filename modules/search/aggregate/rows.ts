@@ -6,10 +6,14 @@ import type { SearchIndex } from '../index/search-index.js';
 import { listReply } from '../query/list-reply.js';
 import { type Matches, type QueryScope, withMatches } from '../query/matches.js';
 import type { CpuSteps } from '../store/work-budget.js';
+import { formatNumber, parseNumber } from '../syntax/numbers.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
 import type { AggregatePlan, RowColumn } from './parser.js';
 import type { AggregateRow } from './stages.js';
 import { asText, type RowValue } from './values.js';
+
+/** As in valkey-search. A distance is a 32-bit float, so further digits would be noise. */
+const DISTANCE_DIGITS = 11;
 
 type Reader = (document: number, distance: number | undefined) => RowValue;
 
@@ -17,9 +21,9 @@ type Reader = (document: number, distance: number | undefined) => RowValue;
 function readerOf(index: SearchIndex, { source }: RowColumn): Reader {
   if (source === null) return () => undefined;
   if (source === 'key') return (document) => index.documents.keyOf(document);
-  if (source === 'score') return (_, distance) => distance;
+  if (source === 'score') return (_, distance = NaN) => parseNumber(formatNumber(distance, DISTANCE_DIGITS));
   if (source.type !== 'NUMERIC') return () => index.source.value(source.identifier);
-  const { numbers } = index.field<NumericFieldIndex>(source.alias);
+  const numbers = index.field<NumericFieldIndex>(source.alias).numbers.first;
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
 }
 

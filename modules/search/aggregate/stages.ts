@@ -71,6 +71,7 @@ function* evaluated(
     const value = stage.expression(row.values);
     if (stage.kind === 'apply') row.values[stage.column] = value;
     if (stage.kind === 'apply' || isTrue(value)) kept.push(row);
+    budget.copied(row.values);
     if (budget.shouldYield(stage.cost)) yield;
   }
   return kept;
@@ -123,6 +124,7 @@ function* grouped(
   const { columns, cost, reductions } = stage;
   const groups = new Map<RowValue, Group>();
   for (const { values } of rows) {
+    budget.copied(values);
     const name = groupName(columns, values);
     let group = groups.get(name);
     if (group === undefined) {

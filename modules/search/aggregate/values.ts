@@ -1,10 +1,8 @@
 /** The values of FT.AGGREGATE, and how they convert and compare. */
-import { formatNumber, parseNumber } from '../syntax/numbers.js';
+import { formatExactly, parseNumber } from '../syntax/numbers.js';
 
 /** Undefined is nil. Conditions are 1 and 0. */
 export type RowValue = number | string | undefined;
-
-const DIGITS = 11;
 
 export function asNumber(value: RowValue): number | undefined {
   if (typeof value !== 'string') return value;
@@ -13,7 +11,7 @@ export function asNumber(value: RowValue): number | undefined {
 }
 
 export function asText(value: number | string): string {
-  return typeof value === 'string' ? value : formatNumber(value, DIGITS);
+  return typeof value === 'string' ? value : formatExactly(value);
 }
 
 /** Only what is a number other than 0. */

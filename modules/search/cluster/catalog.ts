@@ -14,6 +14,7 @@ export interface CatalogEntry {
   readonly name: string;
   /** The time of the change in ms since 1970, and above that of the one before. 0 for what was only found in a file. */
   readonly version: number;
+  /** The name of this property is part of `nodes.conf.search` and of the messages between nodes. */
   readonly meaning: IndexDefinition;
 }
 

@@ -72,16 +72,16 @@ export class SearchCluster implements ModulePeer {
   }
 
   /** Returns what runs the query of a call on all shards. */
-  gatherer(call: Call, scope: QueryScope): Gather {
+  gatherer(call: Call, scope: QueryScope, words: readonly string[]): Gather {
     const { cluster, host } = this.parts;
     const [caller, mayWait, isProfiled] = [
       host.callerOf(call),
       call.mayBlock,
       call.is(0, 'ft.profile'),
     ];
-    return (split, words) => {
+    return (split) => {
       const { kind, query } = split;
-      if (query.isLocalOnly) return split.runWhole(this.localScope(scope));
+
       let index: CatalogEntry | undefined;
       const requestFor = (share: Share) => {
         index ??= this.entryOf(scope.index);
@@ -93,7 +93,7 @@ export class SearchCluster implements ModulePeer {
   }
 
   /** For LOCALONLY: leaves out keys that are on their way here, or about to be deleted. */
-  private localScope(scope: QueryScope): QueryScope {
+  localScope(scope: QueryScope): QueryScope {
     const { myself, slots } = this.parts.cluster.state;
     const importing = [...slots.importing.keys()].map((slot): SlotRange => [slot, slot]);
     const served = [...slotRanges((myself.primary ?? myself).slots), ...importing];

@@ -1,4 +1,5 @@
 /** Keeps the indexes and aliases of one node equal to its catalog. */
+import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
 import type { Registry } from '../index/registry.js';
@@ -100,7 +101,8 @@ export class Definitions {
         host.writer.propagate(database, ['FT.CREATE', ...meaning]);
       }
     } catch (error) {
-      this.refused.add(entry);
+      // Memory may come free: the next change of the catalog tries again.
+      if (error !== HEAP_FULL) this.refused.add(entry);
       const reason = (error as Error).message;
       host.log(
         'warning',

@@ -1,6 +1,8 @@
 /** Runs one query on all shards that can have keys of its index. `shares.ts` tells how each key comes to count once. */
+
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
+import type { Heap } from '../../../datatypes/heap.js';
 import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import type { ModuleCluster, PeerRequest } from '../../peers.js';
 import type { Steps } from '../../work.js';
@@ -64,8 +66,9 @@ export function* answerShare<Item>(
 export function* packAnswer<Item>(
   split: SplitQuery<Item, unknown>,
   { items, passed, total }: ShardAnswer<Item>,
+  heap: Heap,
 ): Steps<string[]> {
-  return [JSON.stringify({ total, passed }), ...(yield* packItems(split, items))];
+  return [JSON.stringify({ total, passed }), ...(yield* packItems(split, items, heap))];
 }
 
 export interface FanOutParts<Item, Result> {

@@ -58,7 +58,11 @@ export function* answerAboutIndex(
   const split: SplitQuery<unknown, unknown> = isSearch
     ? splitSearch(parseSearch(scope, words))
     : splitAggregate(parseAggregate(scope, words));
-  return yield* packAnswer(split, yield* answerShare(cluster.state, scope, split, share));
+  return yield* packAnswer(
+    split,
+    yield* answerShare(cluster.state, scope, split, share),
+    host.keyspace.heap,
+  );
 }
 
 function indexOf(

@@ -1,5 +1,6 @@
 /** What one shard contributes to a query, how it travels, and how the contributions become one result. */
 
+import type { Heap } from '../../../datatypes/heap.js';
 import type { Pause } from '../../work.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
 import { loadRows } from '../aggregate/rows.js';
@@ -27,8 +28,7 @@ export interface ShardResult<Item> {
 export interface SplitQuery<Item, Result> {
   readonly kind: 'SEARCH' | 'AGGREGATE';
   readonly query: Query;
-  /** For a server that has all keys. */
-  runWhole(scope: QueryScope): CpuSteps<Result>;
+
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
   /** To and from what JSON can hold. */
   pack(item: Item): unknown;
@@ -36,11 +36,8 @@ export interface SplitQuery<Item, Result> {
   merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
 }
 
-/** Runs a query wherever its keys are. @param words - Those after the name of the index. */
-export type Gather = <Item, Result>(
-  split: SplitQuery<Item, Result>,
-  words: readonly string[],
-) => Generator<Pause, Result>;
+/** Runs a query on all shards. */
+export type Gather = <Item, Result>(split: SplitQuery<Item, Result>) => Generator<Pause, Result>;
 
 /** JSON has no undefined, no infinity and no NaN. */
 type PackedValue = string | number | null | [string];
@@ -66,7 +63,7 @@ export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResul
   return {
     kind: 'SEARCH',
     query,
-    runWhole: (scope) => runSearch(scope, plan),
+
     *run(scope) {
       const { hits, total } = yield* runSearch(scope, { ...plan, first: 0, count: sent });
       return { total, items: hits };
@@ -106,7 +103,7 @@ export function splitAggregate(
   return {
     kind: 'AGGREGATE',
     query,
-    runWhole: (scope) => loadRows(scope, plan),
+
     *run(scope) {
       const items = yield* loadRows(scope, plan);
       return { total: items.length, items };
@@ -158,16 +155,26 @@ function* firstOf<Item>(
 
 /** A message holds items until it is about this long. */
 const MESSAGE_LENGTH = 16 * 1024;
+/** JSON makes up to six characters of a byte, and the message is a copy of them. */
+const HEAP_PER_BYTE = 12;
+
+function lengthOf(packed: unknown): number {
+  if (Array.isArray(packed)) return packed.reduce((sum, one) => sum + lengthOf(one), 0);
+  return typeof packed === 'string' ? packed.length : 1;
+}
 
 export function* packItems<Item>(
   split: SplitQuery<Item, unknown>,
   items: readonly Item[],
+  heap: Heap,
 ): CpuSteps<string[]> {
   const messages: string[] = [];
   for (let i = 0; i < items.length; yield) {
     let text = '';
     for (; i < items.length && text.length < MESSAGE_LENGTH; i++) {
-      text += `,${JSON.stringify(split.pack(items[i] as Item))}`;
+      const packed = split.pack(items[i] as Item);
+      heap.reserve(HEAP_PER_BYTE * lengthOf(packed));
+      text += `,${JSON.stringify(packed)}`;
     }
     messages.push(`[${text.slice(1)}]`);
   }

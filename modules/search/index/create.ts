@@ -28,14 +28,16 @@ import {
 const MAX_TEXT_FIELDS = 64;
 const FIELD_TYPES = ['NUMERIC', 'TAG', 'TEXT', 'VECTOR'] as const;
 /** valkey-search also refuses the dot, which LangChain has in the names of its fields. */
-const NOT_IN_ALIAS = DEFAULT_TEXT_OPTIONS.punctuation.replace('.', '');
+const NOT_IN_ALIAS = new RegExp(
+  `[${DEFAULT_TEXT_OPTIONS.punctuation.replace('.', '').replace(/./g, '\\$&')}]`,
+);
 
 /** The widest limits that can be configured: for definitions from a primary or a file, which must not be refused. */
 export const WIDEST_LIMITS = Object.fromEntries(
   Object.entries(PARAMETERS).map(([name, one]) => [name, 'max' in one ? one.max : one.default]),
 ) as SearchSettings;
 
-type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
+type Draft = { -readonly [Name in keyof Schema]: Schema[Name] } & { stemsFields?: false };
 
 /**
  * The grammar is ambiguous: after `title TEXT`, the word `weight` is an option or the name of the next field. A request
@@ -78,7 +80,7 @@ export function checkSchema({ fields }: Schema): void {
 }
 
 function readSchema(words: ArgumentReader, limits: SearchSettings): Schema {
-  const schema: Draft<Schema> = {
+  const schema: Draft = {
     ...DEFAULT_TEXT_OPTIONS,
     name: words.next(),
     keyType: 'HASH',
@@ -89,11 +91,14 @@ function readSchema(words: ArgumentReader, limits: SearchSettings): Schema {
   while (!words.accept('SCHEMA')) readOption(words, schema, limits);
   checkHashTags(schema);
   if (words.remaining === 0) throw failure('Index schema must have at least one attribute');
-  schema.fields = readFields(words, limits);
-  return schema;
+  const { stemsFields = true, ...options } = schema;
+  const fields = readFields(words, limits);
+  const unstemmed = (one: Field): Field =>
+    one.type === 'TEXT' ? { ...one, isStemmed: false } : one;
+  return { ...options, fields: stemsFields ? fields : fields.map(unstemmed) };
 }
 
-function readOption(words: ArgumentReader, schema: Draft<Schema>, limits: SearchSettings): void {
+function readOption(words: ArgumentReader, schema: Draft, limits: SearchSettings): void {
   const { keyword } = words;
   const word = words.next();
   const argument = <T>(read: () => T) => explained(`Bad arguments for ${keyword}: `, read);
@@ -136,6 +141,9 @@ function readOption(words: ArgumentReader, schema: Draft<Schema>, limits: Search
     case 'WITHOFFSETS':
     case 'NOOFFSETS':
       schema.hasOffsets = keyword === 'WITHOFFSETS';
+      return;
+    case 'NOSTEM':
+      schema.stemsFields = false;
       return;
     case 'NOSTOPWORDS':
       schema.stopWords = [];
@@ -194,7 +202,7 @@ function checkCount(what: string, count: number, max: number): void {
 
 function readField(identifier: string, words: ArgumentReader, limits: SearchSettings): Field {
   const alias = words.accept('AS') ? words.next() : identifier;
-  const mark = [...alias].find((one) => NOT_IN_ALIAS.includes(one));
+  const mark = NOT_IN_ALIAS.exec(alias)?.[0];
   // Files of older versions of valkey-search have such aliases.
   if (mark !== undefined && limits !== WIDEST_LIMITS) {
     throw failure(`Attribute alias \`${alias}\` contains invalid character \`${mark}\``);

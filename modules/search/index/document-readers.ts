@@ -23,15 +23,24 @@ export interface DocumentReader {
   readonly expireAtMs: number;
   /** The value of a field as replies show it. */
   value(identifier: string): string | undefined;
-  /** The texts of a field: more than one for a JSON array, or a path with several matches. */
+  /** The texts of a field: more than one for a JSON array, or a path with several matches. A null is none. */
   values(identifier: string): string[];
   /** The value as 32-bit floats, valid until the next call; null if it is no list of numbers. */
-  vector(identifier: string): Uint8Array | null | undefined;
+  vector(identifier: string, dimensions: number): Uint8Array | null | undefined;
   /** Names and values of all fields, in turns. */
   everything(): string[];
 }
 
-const textOf = ({ bytes, start, end }: ValueView) => toLatin1(bytes, start, end);
+/** A longer text is no vector of the field's size, and is not split. */
+const MAX_BYTES_PER_FLOAT = 128;
+/** A string's header, and its place in a list. */
+const BYTES_PER_TEXT = 64;
+
+/** Copies bytes of a document to the heap. There is room for one more copy, such as that in lower case. */
+function textOf({ heap }: Keyspace, { bytes, start, end }: Pick<ValueView, 'bytes' | 'start' | 'end'>): string {
+  heap.reserve(BYTES_PER_TEXT + 2 * (end - start));
+  return toLatin1(bytes, start, end);
+}
 
 export class HashDocumentReader implements DocumentReader {
   expireAtMs = Infinity;
@@ -61,7 +70,7 @@ export class HashDocumentReader implements DocumentReader {
 
   value(identifier: string): string | undefined {
     const view = this.find(identifier);
-    return view && textOf(view);
+    return view && textOf(this.keyspace, view);
   }
 
   values(identifier: string): string[] {
@@ -77,7 +86,7 @@ export class HashDocumentReader implements DocumentReader {
   everything(): string[] {
     const pairs: string[] = [];
     this.hash.forEach((field, value) => {
-      pairs.push(textOf(field), textOf(value));
+      pairs.push(textOf(this.keyspace, field), textOf(this.keyspace, value));
     });
     return pairs;
   }
@@ -115,43 +124,53 @@ export class JsonDocumentReader implements DocumentReader {
 
   private json(node: Node): string {
     const { writer } = this;
-    writer.value(node);
-    const text = toLatin1(writer.bytes, 0, writer.used);
-    writer.empty();
-    return text;
+    try {
+      writer.value(node);
+      return textOf(this.keyspace, { bytes: writer.bytes, start: 0, end: writer.used });
+    } finally {
+      writer.empty();
+    }
   }
 
   /** A string without its quotes and escapes; any other value as JSON. */
   private text(node: Node): string {
     if (!isString(node)) return this.json(node);
-    const contents = contentsOf(node);
-    return toLatin1(contents, 0, contents.length);
+    const bytes = contentsOf(node);
+    return textOf(this.keyspace, { bytes, start: 0, end: bytes.length });
   }
 
   value(identifier: string): string | undefined {
     const matches = this.select(identifier);
     if (matches.length <= 1) return matches[0] && this.text(matches[0]);
     // As in valkey-search, and clients test for it: the inside of the array of matches, less the outermost quotes.
-    if (matches.every(isString)) return matches.map((node) => this.text(node)).join('","');
-    return matches.map((node) => this.json(node)).join(',');
+    const areStrings = matches.every(isString);
+    const texts = matches.map((node) => (areStrings ? this.text(node) : this.json(node)));
+    this.keyspace.heap.reserve(texts.reduce((sum, { length }) => sum + length + 3, 0));
+    return texts.join(areStrings ? '","' : ',');
   }
 
   values(identifier: string): string[] {
     const texts: string[] = [];
+    const add = (node: Node) => {
+      const text = this.text(node);
+      if (text !== 'null' || isString(node)) texts.push(text);
+    };
     for (const node of this.select(identifier)) {
-      if (!isArray(node)) texts.push(this.text(node));
+      if (!isArray(node)) add(node);
       else {
         const elements = new Children(this.workspace.blocks, node);
-        while (elements.next()) texts.push(this.text(elements));
+        while (elements.next()) add(elements);
       }
     }
     return texts;
   }
 
   /** From an array of numbers, or a string with the text of one. */
-  vector(identifier: string): Uint8Array | null | undefined {
+  vector(identifier: string, dimensions: number): Uint8Array | null | undefined {
     const text = this.value(identifier);
     if (text === undefined) return undefined;
+    if (text.length > MAX_BYTES_PER_FLOAT * dimensions) return null;
+    this.keyspace.heap.reserve(16 * text.length);
     const parts = text.replace(/^\[|\]$/g, '').split(',');
     const numbers = parts.filter((part) => trimBlanks(part) !== '').map(parseNumber);
     return numbers.some(Number.isNaN) ? null : new Uint8Array(Float32Array.from(numbers).buffer);

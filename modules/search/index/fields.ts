@@ -1,7 +1,8 @@
 /** The index of each type of field, behind one interface for writing. Queries use the structures themselves. */
+
 import type { Keyspace } from '../../module.js';
 import { InvertedIndex } from '../store/inverted-index.js';
-import { NumberIndex } from '../store/number-index.js';
+import { NumberLists } from '../store/number-lists.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { lowerAscii, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
@@ -22,27 +23,24 @@ export interface FieldIndex {
   free(): CpuSteps;
 }
 
-/** A double in the column, and a word in the sorted list. */
-const BYTES_PER_NUMBER = 12;
-
 export class NumericFieldIndex implements FieldIndex {
-  readonly numbers: NumberIndex;
+  readonly numbers: NumberLists;
   private readonly field: NumericField;
 
   constructor(keyspace: Keyspace, field: NumericField) {
-    this.numbers = new NumberIndex(keyspace.arena);
+    this.numbers = new NumberLists(keyspace.arena);
     this.field = field;
   }
 
   get usage() {
-    return { documents: this.numbers.size, bytes: this.numbers.size * BYTES_PER_NUMBER };
+    return this.numbers.usage;
   }
 
   update(document: number, source: DocumentReader | null): boolean {
-    const text = source?.value(this.field.identifier);
-    const value = text === undefined ? NaN : parseNumber(text);
-    this.numbers.set(document, value);
-    return text === undefined || !Number.isNaN(value);
+    const values = source?.values(this.field.identifier).map(parseNumber) ?? [];
+    const isValid = !values.some(Number.isNaN);
+    this.numbers.set(document, isValid ? values : []);
+    return isValid;
   }
 
   free(): CpuSteps {
@@ -68,16 +66,22 @@ export class TagFieldIndex implements FieldIndex {
   }
 
   update(document: number, source: DocumentReader | null): boolean {
+    const values = source?.values(this.field.identifier) ?? [];
+    const hasTags = !this.tagsOf(values).next().done;
+    this.terms.set(document, 0, hasTags ? this.tagsOf(values) : null);
+    return true;
+  }
+
+  private *tagsOf(values: readonly string[]): Generator<string, void> {
     const { field } = this;
-    const tags: string[] = [];
-    for (const value of source?.values(field.identifier) ?? []) {
-      for (const part of value.split(field.separator)) {
-        const tag = trimBlanks(part);
-        if (tag !== '') tags.push(foldTag(field, tag));
+    for (const value of values) {
+      for (let start = 0, end = 0; start < value.length; start = end + 1) {
+        end = value.indexOf(field.separator, start);
+        if (end < 0) end = value.length;
+        const tag = trimBlanks(value.slice(start, end));
+        if (tag !== '') yield foldTag(field, tag);
       }
     }
-    this.terms.set(document, 0, tags.length === 0 ? null : tags);
-    return true;
   }
 
   free(): CpuSteps {
@@ -104,9 +108,8 @@ export class TextFieldIndex implements FieldIndex {
   update(document: number, source: DocumentReader | null): boolean {
     const { analyzer, terms } = this.textIndex;
     const values = source?.values(this.field.identifier) ?? [];
-    const text = values.join('  ');
-    const isValid = isValidText(text);
-    terms.set(document, this.number, isValid && values.length > 0 ? analyzer.words(text) : null);
+    const isValid = values.every(isValidText);
+    terms.set(document, this.number, isValid && values.length > 0 ? analyzer.words(values) : null);
     return isValid;
   }
 
@@ -131,7 +134,7 @@ export class VectorFieldIndex implements FieldIndex {
 
   update(document: number, source: DocumentReader | null): boolean {
     const { field, vectors } = this;
-    const vector = source?.vector(field.identifier);
+    const vector = source?.vector(field.identifier, field.dimensions);
     if (vector?.length !== 4 * field.dimensions) {
       vectors.remove(document);
       return vector === undefined;

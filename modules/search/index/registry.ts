@@ -3,15 +3,20 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
-import type { Schema } from './schema.js';
+import { type Schema, schemaWords } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
+
+/** The objects of an index, or of one of its fields, on the heap. */
+const BYTES_PER_PART = 4096;
+/** A name is also in the catalog of a cluster, and in the text of its file. */
+const retainedFor = (length: number) => 200 + 8 * length;
 
 export function indexExists(name: string, database: Database) {
   return failure(`Index ${name} in database ${database.id} already exists.`);
 }
 
 /** What one database has. */
-class Catalog {
+class DatabaseIndexes {
   readonly indexes = new Map<string, SearchIndex>();
   readonly aliases = new Map<string, SearchIndex>();
   /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
@@ -19,15 +24,17 @@ class Catalog {
 }
 
 export class Registry {
-  private readonly catalogs = new Map<Database, Catalog>();
+  private readonly catalogs = new Map<Database, DatabaseIndexes>();
   private readonly host: ModuleHost<unknown>;
+  /** The indexes whose failure has been logged. */
+  private readonly failing = new WeakSet<Schema>();
 
   constructor(host: ModuleHost<unknown>) {
     this.host = host;
   }
 
-  private catalog(database: Database): Catalog {
-    const catalog = this.catalogs.get(database) ?? new Catalog();
+  private catalog(database: Database): DatabaseIndexes {
+    const catalog = this.catalogs.get(database) ?? new DatabaseIndexes();
     this.catalogs.set(database, catalog);
     return catalog;
   }
@@ -70,6 +77,9 @@ export class Registry {
       throw failure('JSON module is not loaded.');
     }
     const { keyspace } = database;
+    const words = schemaWords(schema);
+    const wordBytes = words.reduce((sum, { length }) => sum + retainedFor(length), 0);
+    keyspace.heap.retain(BYTES_PER_PART * (1 + schema.fields.length) + wordBytes);
     const source =
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace, this.host.newHashReader())
@@ -102,6 +112,7 @@ export class Registry {
   setAlias(alias: string, index: SearchIndex): void {
     const { aliases, indexes } = this.catalog(index.database);
     if (indexes.has(alias)) throw failure(`Alias '${alias}' is the name of an index`);
+    index.keyspace.heap.retain(retainedFor(alias.length));
     aliases.set(alias, index);
   }
 
@@ -113,7 +124,24 @@ export class Registry {
     const indexes = this.catalogs.get(database)?.indexes;
     if (indexes === undefined || indexes.size === 0) return;
     const key = toLatin1(bytes, 0, bytes.length);
-    for (const index of indexes.values()) if (index.covers(key)) index.update(key);
+    for (const index of indexes.values()) {
+      if (index.covers(key)) this.attempt(index, () => index.update(key));
+    }
+  }
+
+  /** Indexes a key outside of a query. A failure must not keep it from the other indexes. */
+  attempt({ schema }: SearchIndex, work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      if (this.failing.has(schema)) return;
+      this.failing.add(schema);
+      const reason = (error as Error).message;
+      this.host.log(
+        'warning',
+        `Queries of ${JSON.stringify(schema.name)} fail until a key can be indexed: ${reason}`,
+      );
+    }
   }
 
   swap(one: Database, other: Database): void {

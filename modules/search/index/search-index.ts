@@ -27,6 +27,8 @@ import type { Field, Schema } from './schema.js';
 import { TextIndex } from './text-index.js';
 
 const KEYS_PER_SCAN = 64;
+/** On the heap, in a set and in a propagated DEL. */
+const BYTES_PER_KEY = 400;
 
 export function noSuchIndex(name: string, database: Database) {
   return failure(`Index with name '${name}' not found in database ${database.id}`);
@@ -107,7 +109,7 @@ export class SearchIndex {
     return entry !== NONE && this.source.open(entry);
   }
 
-  /** Makes the index agree with a key that it covers. */
+  /** Makes the index agree with a key that it covers. If that fails, each query tries again, or fails as well. */
   update(key: string): void {
     try {
       this.indexKey(key);
@@ -154,6 +156,7 @@ export class SearchIndex {
   /** The keys of all documents, and those that are still to be indexed. */
   keys(): Set<string> {
     const { documents, keyspace, source } = this;
+    keyspace.heap.reserve(BYTES_PER_KEY * (documents.size + this.unscannedKeys));
     const keys = new Set<string>();
     for (const key of this.stale) this.update(key);
     for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));

@@ -3,7 +3,7 @@ import type { Arena, Keyspace } from '../../module.js';
 import { NONE } from '../../values.js';
 import { InvertedIndex, type TermListener } from '../store/inverted-index.js';
 import { newName, TermList } from '../store/names.js';
-import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
+import type { CpuSteps } from '../store/work-budget.js';
 import { Analyzer } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
 import { type Schema, type TextField, textFields } from './schema.js';
@@ -11,13 +11,21 @@ import { type Schema, type TextField, textFields } from './schema.js';
 /** Sorts after every byte of a word, as UTF-8 never has it. */
 const LAST_BYTE = '\xff';
 
-const reversed = (word: string) => [...word].reverse().join('');
+const reversed = (word: string) => Buffer.from(word, 'latin1').reverse().toString('latin1');
+
+/** A term that stands for many words. */
+interface Expansion {
+  readonly form: string;
+  readonly text: string;
+  readonly distance: number;
+}
 
 export class TextIndex implements TermListener {
   readonly analyzer: Analyzer;
   /** The position of a field here is its number in `terms`. */
   readonly fields: readonly TextField[];
   readonly terms: InvertedIndex;
+  readonly heap: Keyspace['heap'];
   private readonly arena: Arena;
   /** For each word that differs from its stem: the stem, `LAST_BYTE` and the word. Null if no field is stemmed. */
   private readonly stems: TermList | null;
@@ -27,7 +35,8 @@ export class TextIndex implements TermListener {
   constructor(keyspace: Keyspace, schema: Schema) {
     const { arena } = keyspace;
     this.arena = arena;
-    this.analyzer = new Analyzer(schema);
+    this.heap = keyspace.heap;
+    this.analyzer = new Analyzer(schema, keyspace.heap);
     this.fields = textFields(schema);
     this.terms = new InvertedIndex(keyspace, this.fields.length, this);
     this.stems = this.fields.some((one) => one.isStemmed) ? new TermList(arena) : null;
@@ -68,23 +77,24 @@ export class TextIndex implements TermListener {
     }
   }
 
-  *withSuffix(suffix: string): Generator<string, void> {
-    for (const name of this.endings?.withPrefix(reversed(suffix)) ?? []) yield reversed(name);
+  /** The words, of any field, that a term stands for. A null is for work that found none, so that the caller can pause. */
+  *expand({ distance, form, text }: Expansion): Generator<string | null, void> {
+    if (form === 'prefix') yield* this.terms.sorted.withPrefix(text);
+    else if (form === 'fuzzy') yield* this.near(text, distance);
+    else for (const name of this.endings?.withPrefix(reversed(text)) ?? []) yield reversed(name);
   }
 
-  /** Words within an edit distance, at most `limit`. It skips all words with a beginning that is too far already. */
-  *near(pattern: string, distance: number, limit: number, budget: WorkBudget): CpuSteps<string[]> {
+  /** Words within an edit distance. It skips all words with a beginning that is too far already. */
+  private *near(pattern: string, distance: number): Generator<string | null, void> {
     const { sorted } = this.terms;
     const edits = new EditDistance(pattern, distance);
-    const found: string[] = [];
-    for (let word = sorted.from(''); word !== undefined && found.length < limit; ) {
-      if (edits.isNear(word)) found.push(word);
+    for (let word = sorted.from(''); word !== undefined; ) {
+      yield edits.isNear(word) ? word : null;
       const { hopelessLength } = edits;
-      const next = hopelessLength > 0 ? word.slice(0, hopelessLength) + LAST_BYTE : `${word}\0`;
-      if (budget.shouldYield(Cost.document)) yield;
-      word = sorted.from(next);
+      word = sorted.from(
+        hopelessLength > 0 ? word.slice(0, hopelessLength) + LAST_BYTE : `${word}\0`,
+      );
     }
-    return found;
   }
 
   *free(): CpuSteps {

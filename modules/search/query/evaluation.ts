@@ -13,6 +13,7 @@ import { type AndNode, operandsOf, type QueryNode, type TagNode, type TermNode }
 import { type DocumentMatcher, searchedFields } from './matcher.js';
 
 const THE_ONLY_FIELD = [true];
+const BYTES_PER_LOOKUP = 80;
 
 /** A term whose postings belong to a filter. */
 interface Lookup {
@@ -72,13 +73,16 @@ export class QueryEvaluator {
     return this.costs.get(filter) ?? 0;
   }
 
-  private *tags({ field, prefixes, tags }: TagNode): CpuSteps<Lookup[]> {
+  private *tags({ field, patterns }: TagNode): CpuSteps<Lookup[]> {
     const { terms } = this.index.field<TagFieldIndex>(field);
-    const names = new Set(tags);
-    for (const prefix of new Set(prefixes)) {
-      for (const name of yield* this.take(terms.sorted.withPrefix(prefix), Infinity))
+    const names = new Set<string>();
+    for (const { form, text } of patterns) {
+      for (const name of form === 'exact' ? [text] : terms.sorted.withPrefix(text)) {
         names.add(name);
+        if (this.budget.shouldYield(Cost.document)) yield;
+      }
     }
+    this.index.keyspace.heap.reserve(names.size * BYTES_PER_LOOKUP);
     return [...names].map((name) => ({ terms, name, fields: THE_ONLY_FIELD }));
   }
 
@@ -92,32 +96,25 @@ export class QueryEvaluator {
     if (form === 'stemmed' || form === 'root') {
       const stemmed = textIndex.fields.map((one, i) => one.isStemmed && fields[i] === true);
       const stem = stemOf(text);
-      const variants =
-        form === 'root' ? [stem] : yield* this.take(textIndex.withStem(stem), Infinity);
+      const variants = form === 'root' ? [stem] : [...textIndex.withStem(stem)];
       const others = variants.filter((name) => name !== text);
       return [
         { terms, name: text, fields },
         ...others.map((name) => ({ terms, name, fields: stemmed })),
       ];
     }
-    const limit = maxExpansions + 1;
-    let names: string[];
-    if (form === 'fuzzy') names = yield* textIndex.near(text, filter.distance, limit, budget);
-    else if (form === 'prefix') names = yield* this.take(terms.sorted.withPrefix(text), limit);
-    else names = yield* this.take(textIndex.withSuffix(text), limit);
-    if (names.length < limit) return names.map((name) => ({ terms, name, fields }));
-    throw failure(
-      `Query term \`${text}\` matches more than ${maxExpansions} words, the limit of search.max-term-expansions`,
-    );
-  }
-
-  private *take(names: Iterable<string>, limit: number): CpuSteps<string[]> {
-    const taken: string[] = [];
-    for (const name of names) {
-      if (taken.push(name) === limit) break;
-      if (this.budget.shouldYield(Cost.document)) yield;
+    const lookups: Lookup[] = [];
+    const hasAllFields = fields.every(Boolean);
+    for (const name of textIndex.expand(filter)) {
+      if (budget.shouldYield(Cost.document)) yield;
+      if (name === null || !(hasAllFields || (yield* terms.occursIn(name, fields, budget))))
+        continue;
+      if (lookups.push({ terms, name, fields }) <= maxExpansions) continue;
+      throw failure(
+        `Query term \`${text}\` matches more than ${maxExpansions} words, the limit of search.max-term-expansions`,
+      );
     }
-    return taken;
+    return lookups;
   }
 
   private *setOf(filter: QueryNode): CpuSteps<DocumentSet> {

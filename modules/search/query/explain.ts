@@ -29,7 +29,11 @@ function describe(filter: QueryNode, indent: string, lines: string[]): void {
 
 function headOf(filter: QueryNode): string[] {
   if (filter.kind === 'tags') {
-    return ['TAG', filter.field, ...filter.tags, ...filter.prefixes.map((prefix) => `${prefix}*`)];
+    return [
+      'TAG',
+      filter.field,
+      ...filter.patterns.map(({ form, text }) => (form === 'prefix' ? `${text}*` : text)),
+    ];
   }
   if (filter.kind === 'range') {
     const { isMaxOpen, isMinOpen, max, min } = filter.range;
@@ -44,7 +48,7 @@ function andText({ proximity }: AndNode): string {
   return `AND${slop}${proximity?.isInOrder ? ' INORDER' : ''}`;
 }
 
-function wordText({ distance, field, form, text }: TermNode): string {
+function wordText({ distance, fields, form, text }: TermNode): string {
   const marks = '%'.repeat(distance);
   const forms = {
     exact: `"${text}"`,
@@ -54,5 +58,5 @@ function wordText({ distance, field, form, text }: TermNode): string {
     suffix: `*${text}`,
     fuzzy: marks + text + marks,
   };
-  return (field === null ? '' : `@${field}:`) + forms[form];
+  return (fields === null ? '' : `@${fields.join('|')}:`) + forms[form];
 }

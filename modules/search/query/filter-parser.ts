@@ -1,17 +1,29 @@
 /**
- * Parses the filter of a query.
+ * Parses the filter of a query by recursive descent.
  *
- *   or    = and { "|" and }
- *   and   = { [ "-" ] ( "(" or ")" | "@" field ":" ( range | tags | text ) | text ) }
- *   text  = word | word "*" | "*" word | "%" word "%" | '"' words '"'
+ *   or      = and { "|" and }
+ *   and     = { operand }
+ *   operand = { "-" } [ "@" field ":" { "-" } ] ( "(" or ")" | range | tags | "'" terms "'" | text )
+ *   text    = terms and phrases up to the next blank or operator, as in `don't`
+ *   term    = word | word "*" | "*" word | "%" word "%"
+ *
+ * A field and a minus apply to the whole operand, and to nothing after it. Stop words are not indexed, so they are
+ * dropped, together with an operand that has no other word.
  */
 import { foldTag } from '../index/fields.js';
-import { findField, type Schema, textFields } from '../index/schema.js';
+import { findField, type Schema, type TagField, textFields } from '../index/schema.js';
 import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { type Analyzer, foldCase } from '../text/analyzer.js';
-import { ALL, hasPositions, type Proximity, type QueryNode, type TermNode } from './filter.js';
+import {
+  ALL,
+  hasPositions,
+  type Proximity,
+  type QueryNode,
+  type TagPattern,
+  type TermNode,
+} from './filter.js';
 
 export interface FilterContext {
   readonly schema: Schema;
@@ -21,80 +33,94 @@ export interface FilterContext {
   readonly isVerbatim: boolean;
   /** From SLOP and INORDER. */
   readonly proximity: Proximity | null;
+  /** From PARAMS. */
+  readonly parameters: ReadonlyMap<string, string>;
 }
 
 const ADJACENT: Proximity = { slop: 0, isInOrder: true };
 /** These end a text, whatever the punctuation of the index is. */
-const OPERATORS = '()|@';
+const OPERATORS = '()|@-';
 /** These must be escaped in a text. */
 const RESERVED = '{}[]:;$';
 const NUMBER = /[+-]?inf|[\d.e+-]*/iy;
-/** What makes the parentheses after `@field:` belong to the field: alternatives, tags, ranges, a phrase, or a single word. */
-const SCOPED_GROUP = /\((\s*[{["%]|(\\.|[^\\)|])*\||\s*(\\.|[^\\\s)])+\s*\))/sy;
+/** From an apostrophe to the next one that ends a word. */
+const QUOTED = /'(?:\\.|[^\\'])*(?:'(?=[\w\x80-\xff])(?:\\.|[^\\'])*)*'(?![\w\x80-\xff])/sy;
 
-export const INVALID_SYNTAX = failure('Invalid Query Syntax');
 export const NO_OFFSETS = failure('Index does not support offsets');
+const INVALID_SYNTAX = 'Invalid Query Syntax';
 const INVALID_FUZZY = failure("Invalid fuzzy '%' markers");
 const INVALID_WILDCARD = failure("Invalid wildcard '*' markers");
-const NO_TEXT_FIELD = failure('Index does not have any text field');
+const NO_PARAMETERS = failure(
+  'Parameters are not replaced in a filter. A literal `$` needs a backslash',
+);
+const NO_TEXT_FIELD = 'Index does not have any text field';
 const TOO_COMPLEX = 'Query string is too complex';
 
-/** @throws {Refusal} */
-export function parseFilter(text: string, context: FilterContext): QueryNode {
-  return new FilterParser(text, context).parse();
-}
-
-class FilterParser {
-  private readonly text: string;
-  private readonly context: FilterContext;
-  private at = 0;
+export class FilterParser {
+  protected readonly text: string;
+  protected readonly context: FilterContext;
+  protected at = 0;
+  /** The aliases after the `@` that applies here; null for all text fields. */
+  protected fields: readonly string[] | null = null;
+  /** The last one that was dropped. An error about a missing operand names it. */
+  protected stopWord: string | null = null;
   private depth = 0;
   private terms = 0;
-  /** The field within `@field:( … )`. */
-  private scope: string | null = null;
 
   constructor(text: string, context: FilterContext) {
     this.text = text;
     this.context = context;
   }
 
+  /** @throws {Refusal} */
+  parse(): QueryNode {
+    const filter = this.isAll() ? ALL : this.or();
+    this.skipBlanks();
+    if (this.char !== '') throw this.unexpected();
+    return filter ?? this.withoutOperands();
+  }
+
   /** The current character; empty at the end. */
-  private get char(): string {
+  protected get char(): string {
     return this.text.charAt(this.at);
   }
 
-  private skipBlanks(): void {
+  protected skipBlanks(): void {
     while (isBlank(this.text.charCodeAt(this.at))) this.at++;
   }
 
-  private accept(char: string): boolean {
+  protected accept(char: string): boolean {
     this.skipBlanks();
     if (this.char !== char) return false;
     this.at++;
     return true;
   }
 
-  private match(pattern: RegExp): string | undefined {
+  /** What a sticky pattern matches here. It is not consumed. */
+  protected match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.at;
     return pattern.exec(this.text)?.[0];
   }
 
-  private unexpected(expectation = '') {
+  protected unexpected(expectation = '') {
     return failure(
       `Unexpected character at position ${this.at + 1}: \`${this.char}\`${expectation}`,
     );
   }
 
-  parse(): QueryNode {
-    const filter = this.isAll() ? ALL : this.or();
-    this.skipBlanks();
-    if (this.char !== '') throw this.unexpected();
-    if (filter === null) throw INVALID_SYNTAX;
-    return filter;
+  /** The error for a place that lacks an operand. */
+  protected missing(message = INVALID_SYNTAX) {
+    const { stopWord } = this;
+    return failure(stopWord === null ? message : `${message}: \`${stopWord}\` is a stop word`);
+  }
+
+  /** What a query of nothing but stop words and punctuation means. */
+  protected withoutOperands(): QueryNode {
+    throw this.missing();
   }
 
   /** Consumes `*` or `(*)`, unless the star begins a suffix. */
-  private isAll(): boolean {
+  protected isAll(): boolean {
     const isEnclosed = this.accept('(');
     if (isEnclosed && this.accept(')')) {
       this.at--;
@@ -109,75 +135,110 @@ class FilterParser {
   }
 
   /** Null if there is nothing but stop words. */
-  private or(): QueryNode | null {
+  protected or(): QueryNode | null {
     const first = this.and();
     if (this.char !== '|') return first;
-    const operands = [first];
-    while (this.accept('|')) operands.push(this.and());
-    if (!operands.every((one) => one !== null)) throw failure('Missing OR term');
-    return { kind: 'or', operands };
+    const alternatives = [{ node: first, stopWord: this.stopWord }];
+    while (this.accept('|')) alternatives.push({ node: this.and(), stopWord: this.stopWord });
+    const operands = alternatives.flatMap(({ node, stopWord }) => {
+      this.stopWord = stopWord;
+      return this.required(node, 'Missing OR term');
+    });
+    return operands.length === 0 ? null : { kind: 'or', operands };
+  }
+
+  /** An alternative or a group, which must have more than stop words. */
+  protected required(node: QueryNode | null, message: string): QueryNode[] {
+    if (node === null) throw this.missing(message);
+    return [node];
   }
 
   private and(): QueryNode | null {
     const operands: QueryNode[] = [];
+    this.stopWord = null;
     for (this.skipBlanks(); !['', ')', '|'].includes(this.char); this.skipBlanks()) {
-      const isNegated = this.accept('-');
-      const found = this.operand();
-      // As in valkey-search, a query must begin with something to search for. Later, a stop word is passed over.
-      if (found === null && this.terms === 0) throw INVALID_SYNTAX;
-      if (found !== null) operands.push(isNegated ? { kind: 'not', operand: found } : found);
+      operands.push(...this.conjunct());
     }
     return operands.length === 0 ? null : this.all(operands);
   }
 
-  private all(operands: QueryNode[], proximity = this.context.proximity): QueryNode {
+  /** As in valkey-search, a query must have something to search for before its first operator. */
+  protected conjunct(): QueryNode[] {
+    const nodes = this.operand();
+    if (nodes.length === 0 && this.terms === 0 && this.fields === null) {
+      if (this.match(/\s*([()|@-]|$)/y) !== undefined) throw this.missing();
+    }
+    return nodes;
+  }
+
+  protected all(operands: QueryNode[], proximity = this.context.proximity): QueryNode {
     if (operands.length === 1) return operands[0] as QueryNode;
     const isPositional = proximity !== null && operands.filter(hasPositions).length > 1;
     return { kind: 'and', operands, proximity: isPositional ? proximity : null };
   }
 
-  /** Null for a stop word. */
-  private operand(): QueryNode | null {
-    if (this.accept('(')) return this.group(this.scope);
-    if (!this.accept('@')) return this.value(this.scope);
-    const field = this.match(/[^:\s]*/y) ?? '';
-    this.at += field.length;
-    if (!this.accept(':')) throw this.unexpected(', expecting `:`');
-    this.skipBlanks();
-    // In valkey-search, `@field:(a b)` is an empty text and then a group. That stays, for the names that it allows.
-    const isOurs = field.includes('.') || this.match(SCOPED_GROUP) !== undefined;
-    return isOurs && this.accept('(') ? this.group(field) : this.value(field);
+  /** The nodes that must all match: several for a text of several words, and none for a stop word. */
+  protected operand(): QueryNode[] {
+    const outer = this.fields;
+    let isNegated = this.minuses();
+    if (this.accept('@')) {
+      this.fields = this.fieldNames();
+      if (!this.accept(':')) throw this.unexpected(', expecting `:`');
+      if (this.minuses()) isNegated = !isNegated;
+      if (['', ')', '|', '@'].includes(this.char)) throw failure(INVALID_SYNTAX);
+    }
+    const nodes = this.value();
+    this.fields = outer;
+    return isNegated && nodes.length > 0 ? [{ kind: 'not', operand: this.all(nodes) }] : nodes;
   }
 
-  private value(field: string | null): QueryNode | null {
-    if (field !== null && this.accept('[')) return this.counted(this.range(field));
-    if (field !== null && this.accept('{')) return this.counted(this.tags(field));
-    return this.textOperand(field);
+  /** Returns whether their number is odd. */
+  private minuses(): boolean {
+    let isOdd = false;
+    while (this.accept('-')) isOdd = !isOdd;
+    return isOdd;
   }
 
-  private counted<T extends QueryNode>(term: T): T {
+  protected fieldNames(): string[] {
+    const name = this.match(/[^:\s]*/y) ?? '';
+    this.at += name.length;
+    return [name];
+  }
+
+  protected value(): QueryNode[] {
+    if (this.accept('(')) return this.group();
+    const [field, ...others] = this.fields ?? [];
+    if (field !== undefined && others.length === 0) {
+      if (this.accept('[')) return [this.counted(this.range(field))];
+      if (this.accept('{')) return [this.counted(this.tags(field))];
+    }
+    this.checkTextFields();
+    return this.quoted() ?? this.textOperand();
+  }
+
+  protected counted<T extends QueryNode>(term: T): T {
     const max = this.context.settings['query-string-terms-count'];
-    if (++this.terms > max)
+    if (++this.terms > max) {
       throw failure(`${TOO_COMPLEX}: max number of terms can't exceed ${max}`);
+    }
     return term;
   }
 
   /** After the opening parenthesis. */
-  private group(scope: string | null): QueryNode {
+  private group(): QueryNode[] {
     if (++this.depth >= this.context.settings['query-string-depth']) throw failure(TOO_COMPLEX);
-    const outer = this.scope;
-    this.scope = scope;
+    const isFirst = this.terms === 0;
     const filter = this.or();
-    this.scope = outer;
     this.depth--;
     if (!this.accept(')')) {
       throw failure(`Expected ')' after expression got '${this.char}'. Position: ${this.at}`);
     }
-    if (filter === null) throw failure(`Empty brackets detected at Position: ${this.at - 1}`);
-    return filter;
+    const empty = `Empty brackets detected at Position: ${this.at - 1}`;
+    return this.required(filter, isFirst ? INVALID_SYNTAX : empty);
   }
 
-  private range(field: string): QueryNode {
+  /** After the opening bracket. */
+  protected range(field: string): QueryNode {
     if (findField(this.context.schema, field)?.type !== 'NUMERIC') {
       throw failure(`\`${field}\` is not indexed as a numeric field`);
     }
@@ -200,8 +261,9 @@ class FilterParser {
     return { kind: 'range', field, range: { min, max, isMinOpen, isMaxOpen } };
   }
 
-  private number(): number {
+  protected number(): number {
     this.skipBlanks();
+    if (this.char === '$') throw NO_PARAMETERS;
     const text = this.match(NUMBER) ?? '';
     const number = parseNumber(text);
     if (Number.isNaN(number)) throw failure(`Invalid number: ${text}`);
@@ -209,77 +271,143 @@ class FilterParser {
     return number;
   }
 
+  /** After the opening brace. */
   private tags(alias: string): QueryNode {
     const field = findField(this.context.schema, alias);
     if (field?.type !== 'TAG') throw failure(`\`${alias}\` is not indexed as a tag field`);
-    const [tags, prefixes]: [string[], string[]] = [[], []];
+    const patterns: TagPattern[] = [];
     for (let mark = ''; mark !== '}'; this.at++) {
-      const start = this.at;
-      while (!['', '|', '}'].includes(this.char)) this.at += this.char === '\\' ? 2 : 1;
+      const written = this.writtenTag();
       mark = this.char;
       if (mark === '') throw failure("Missing closing TAG bracket, '}'");
-      const written = trimBlanks(this.text.slice(start, this.at));
-      const tag = foldTag(field, written.replace(/\\(.)/gs, '$1'));
-      const unescaped = written.replace(/\\./gs, '_');
-      if (unescaped.endsWith('**'))
-        throw failure(`Tag string \`${written}\` ends with multiple *.`);
-      if (!unescaped.endsWith('*')) {
-        if (tag !== '') tags.push(tag);
-      } else if (tag.length > this.context.settings['tag-min-prefix-length']) {
-        prefixes.push(tag.slice(0, -1));
-      } else throw failure(`Tag string \`${written}\` is too short for prefix wildcard.`);
+      const pattern = this.tag(field, trimBlanks(written), written);
+      if (pattern.text !== '') patterns.push(pattern);
     }
-    return { kind: 'tags', field: alias, tags, prefixes };
+    return { kind: 'tags', field: alias, patterns };
   }
 
-  /** The first word or phrase before the next operator; stop words and punctuation are passed over. */
-  private textOperand(field: string | null): QueryNode | null {
+  protected writtenTag(): string {
+    const start = this.at;
+    while (!['', '|', '}'].includes(this.char)) this.at += this.char === '\\' ? 2 : 1;
+    return this.text.slice(start, this.at);
+  }
+
+  /** @param untrimmed - Its last blank may be escaped. */
+  protected tag(field: TagField, written: string, untrimmed: string): TagPattern {
+    const { parameters, settings } = this.context;
+    // Without PARAMS, `{$usd}` is a tag, as it is in valkey-search.
+    const isParameter = parameters.has(written.slice(1)) || /^.[a-z_]\w*$/i.test(written);
+    if (written.startsWith('$') && parameters.size > 0 && isParameter) throw NO_PARAMETERS;
+    const text = foldTag(field, trimBlanks(unescaped(untrimmed)));
+    const marks = written.replace(/\\./gs, '_');
+    if (marks.endsWith('**')) throw failure(`Tag string \`${written}\` ends with multiple *.`);
+    if (!marks.endsWith('*')) return { form: 'exact', text };
+    if (text.length > settings['tag-min-prefix-length']) {
+      return { form: 'prefix', text: text.slice(0, -1) };
+    }
+    throw failure(`Tag string \`${written}\` is too short for prefix wildcard.`);
+  }
+
+  protected checkTextFields(): void {
     const { schema } = this.context;
-    if (textFields(schema).length === 0) throw NO_TEXT_FIELD;
-    while (this.char !== '' && !OPERATORS.includes(this.char) && this.char !== '-') {
-      const start = this.at;
-      const words = this.char === '"' ? this.phrase(field) : this.word(field);
-      if (this.at === start) this.at++;
-      if (words.length === 0) continue;
-      if (field !== null && findField(schema, field)?.type !== 'TEXT') throw NO_TEXT_FIELD;
-      if (words.length > 1 && !schema.hasOffsets) throw NO_OFFSETS;
-      return this.all(words, ADJACENT);
+    for (const alias of this.fields ?? []) {
+      const type = findField(schema, alias)?.type;
+      if (type === 'TEXT') continue;
+      const cause = type === undefined ? 'the field is unknown' : `it is a ${type} field`;
+      throw failure(`${NO_TEXT_FIELD} named \`${alias}\`: ${cause}`);
     }
-    return null;
+    if (!schema.fields.some(({ type }) => type === 'TEXT')) throw failure(NO_TEXT_FIELD);
   }
 
-  /** The closing quote may be missing. Stop words count here, so a phrase with one matches nothing. */
-  private phrase(field: string | null): TermNode[] {
-    const words: TermNode[] = [];
-    for (this.at++; this.char !== '' && this.char !== '"'; ) {
+  /** The terms between apostrophes, in any order, as redis-om sends them. Null if there are none here. */
+  private quoted(): QueryNode[] | null {
+    const quoted = this.char === "'" ? this.match(QUOTED) : undefined;
+    if (quoted === undefined || !this.context.analyzer.isSeparator(quoted.charCodeAt(0)))
+      return null;
+    const end = this.at + quoted.length;
+    return this.termsWhile(
+      () => this.at < end,
+      () => this.term(),
+    );
+  }
+
+  protected textOperand(): QueryNode[] {
+    return this.termsWhile(
+      () => !isBlank(this.text.charCodeAt(this.at)) && !OPERATORS.includes(this.char),
+      () => (this.char === '"' ? this.phrase() : this.term()),
+    );
+  }
+
+  /** Passes over the punctuation between terms. */
+  private termsWhile(goesOn: () => boolean, read: () => QueryNode[]): QueryNode[] {
+    const nodes: QueryNode[] = [];
+    while (this.char !== '' && goesOn()) {
       const start = this.at;
-      const text = this.letters('"');
-      if (text !== '')
-        words.push(this.counted({ kind: 'word', form: 'exact', text, distance: 0, field }));
+      nodes.push(...read());
       if (this.at === start) this.at++;
     }
+    return nodes;
+  }
+
+  /** The closing quote may be missing. Documents have no positions for stop words, so a phrase drops them too. */
+  private phrase(): QueryNode[] {
+    this.at++;
+    this.stopWord = null;
+    const words = this.termsWhile(
+      () => this.char !== '"',
+      () => this.word('exact', this.letters('"')),
+    );
     if (this.char === '"') this.at++;
-    return words;
+    if (words.length === 0 && this.stopWord !== null) return this.required(null, INVALID_SYNTAX);
+    if (words.length > 1 && !this.context.schema.hasOffsets) throw NO_OFFSETS;
+    return words.length === 0 ? [] : [this.all(words, ADJACENT)];
   }
 
-  private word(field: string | null): TermNode[] {
-    const { analyzer, isVerbatim, settings } = this.context;
+  protected term(): QueryNode[] {
+    const { isVerbatim, settings } = this.context;
     const distance = this.marks('%');
     const isSuffix = this.marks('*', 1) > 0;
-    const text = this.letters(`"%*${OPERATORS}${RESERVED}`);
+    const text = this.termText();
     if (this.char !== '' && RESERVED.includes(this.char)) throw this.unexpected();
     const isPrefix = this.marks('*', 1) > 0;
     const closing = this.marks('%', distance || 1);
     if (closing !== distance || distance > settings['fuzzy-max-distance']) throw INVALID_FUZZY;
     if (distance > 0 && (isPrefix || isSuffix)) throw INVALID_FUZZY;
     if (text === '' && (isPrefix || isSuffix)) throw INVALID_WILDCARD;
-    if (isSuffix) this.checkSuffixes(field);
-    if (isSuffix && isPrefix) throw failure('Unsupported query operation');
-    let form: TermNode['form'] = isVerbatim ? 'exact' : 'stemmed';
-    if (distance > 0) form = 'fuzzy';
-    else if (isPrefix || isSuffix) form = isPrefix ? 'prefix' : 'suffix';
-    else if (text === '' || analyzer.isStopWord(text)) return [];
-    return [this.counted({ kind: 'word', form, text, distance, field })];
+    if (isSuffix) return [this.suffix(text, isPrefix)];
+    if (isPrefix || distance > 0) return [this.node(isPrefix ? 'prefix' : 'fuzzy', text, distance)];
+    return this.word(isVerbatim ? 'exact' : 'stemmed', text);
+  }
+
+  protected termText(): string {
+    return this.letters(`"%*()|@${RESERVED}`);
+  }
+
+  private word(form: 'exact' | 'stemmed', text: string): QueryNode[] {
+    if (text === '') return [];
+    if (!this.context.analyzer.isStopWord(text)) return [this.node(form, text)];
+    this.stopWord = text;
+    return [];
+  }
+
+  protected node(form: TermNode['form'], text: string, distance = 0): TermNode {
+    return this.counted({ kind: 'word', form, text, distance, fields: this.fields });
+  }
+
+  /** Without `@field:`, it is looked for in the fields that have WITHSUFFIXTRIE. */
+  protected suffix(text: string, isInfix: boolean): QueryNode {
+    const fields = textFields(this.context.schema)
+      .filter(({ alias, hasSuffixes }) => hasSuffixes && (this.fields?.includes(alias) ?? true))
+      .map(({ alias }) => alias);
+    if (fields.length === 0) {
+      throw failure(
+        this.fields === null
+          ? 'No fields support suffix search'
+          : 'Field does not support suffix search',
+      );
+    }
+    if (isInfix) throw failure('Unsupported query operation');
+    return { ...this.node('suffix', text), fields };
   }
 
   /** Consumes a run of one character, and returns its length. */
@@ -287,17 +415,6 @@ class FilterParser {
     const start = this.at;
     while (this.char === char && this.at - start < max) this.at++;
     return this.at - start;
-  }
-
-  private checkSuffixes(alias: string | null): void {
-    const fields = textFields(this.context.schema).filter(
-      (one) => (alias ?? one.alias) === one.alias,
-    );
-    if (fields.length === 0) throw NO_TEXT_FIELD;
-    if (fields.some((one) => one.hasSuffixes)) return;
-    throw failure(
-      alias === null ? 'No fields support suffix search' : 'Field does not support suffix search',
-    );
   }
 
   /** Reads a word up to punctuation or one of `ends`. Backslashes work as in documents. */
@@ -320,4 +437,8 @@ class FilterParser {
     }
     return foldCase(word);
   }
+}
+
+export function unescaped(text: string): string {
+  return text.replace(/\\(.)/gs, '$1');
 }

@@ -9,15 +9,20 @@ export interface TermNode {
   readonly text: string;
   /** For `fuzzy`: the most edits. */
   readonly distance: number;
-  /** The alias of a text field; null for all of them. */
-  readonly field: string | null;
+  /** The aliases of text fields; null for all of them. */
+  readonly fields: readonly string[] | null;
+}
+
+export interface TagPattern {
+  readonly form: 'exact' | 'prefix';
+  readonly text: string;
 }
 
 export interface TagNode {
   readonly kind: 'tags';
   readonly field: string;
-  readonly tags: readonly string[];
-  readonly prefixes: readonly string[];
+  /** A document must have a tag that fits one of them. */
+  readonly patterns: readonly TagPattern[];
 }
 
 /** How near each other the words of a conjunction must be, in one field. */

@@ -1,22 +1,31 @@
 /** Tells whether a single document matches a filter, from the values and lists of terms that the index has of it. */
+
 import type { Ref } from '../../module.js';
 import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { TextIndex } from '../index/text-index.js';
+import { GAP } from '../store/inverted-index.js';
 import { isInRange } from '../store/number-index.js';
 import { Cost } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
 import { stemOf } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
 import type { AndNode, QueryNode, TagNode, TermNode } from './filter.js';
 import { FIELD_STRIDE, nearSpans, type PositionRange } from './proximity.js';
 
+/** One document is judged in one step, and `nearSpans` looks at every operand for each position. */
+const MAX_PROXIMITY_WORK = 2 ** 24;
+const TOO_MANY_POSITIONS = failure(
+  'Query string is too complex: its words occur too often in one document',
+);
 const MAX_CACHED_TERMS = 8192;
+const BYTES_PER_RANGE = 100;
+/** The elements of a JSON array are this many positions apart, so that no phrase spans two. */
+const GAP_POSITIONS = 100;
 
 /** By the number of a text field: whether a word is looked for in it. */
-export function searchedFields({ fields }: TextIndex, { field, form }: TermNode): boolean[] {
-  return fields.map(
-    (one) => (field ?? one.alias) === one.alias && (form !== 'suffix' || one.hasSuffixes),
-  );
+export function searchedFields({ fields }: TextIndex, node: TermNode): boolean[] {
+  return fields.map(({ alias }) => node.fields?.includes(alias) ?? true);
 }
 
 /** Whether a word of a document fits a filter's. */
@@ -56,8 +65,9 @@ class WordMatcher {
     this.test = wordTest(textIndex, filter);
   }
 
-  spans(document: number, matcher: { work: number }): PositionRange[] {
-    const { fields, terms } = this.textIndex;
+  /** @param needsAll - Without it, only the first is returned. */
+  spans(document: number, matcher: { work: number }, needsAll: boolean): PositionRange[] {
+    const { fields, heap, terms } = this.textIndex;
     const { form, text } = this.filter;
     if (this.removals !== terms.removals || this.cache.size > MAX_CACHED_TERMS) this.cache.clear();
     this.removals = terms.removals;
@@ -69,9 +79,13 @@ class WordMatcher {
         form === 'exact' || ((form === 'stemmed' || form === 'root') && !field.isStemmed);
       const list = terms.termsOf(document, number);
       matcher.work += Cost.lookup + list.length * (isExact ? 1 : Cost.lookup);
-      for (let i = 0; i < list.length; i++) {
-        if (isExact ? list[i] !== itself : !this.fits(list[i] as Ref)) continue;
-        spans.push([number * FIELD_STRIDE + i, number * FIELD_STRIDE + i]);
+      for (let i = 0, first = number * FIELD_STRIDE; i < list.length; i++) {
+        if (list[i] === GAP) first += GAP_POSITIONS - 1;
+        else if (isExact ? list[i] === itself : this.fits(list[i] as Ref)) {
+          heap.reserve(BYTES_PER_RANGE);
+          spans.push([first + i, first + i]);
+          if (!needsAll) return spans;
+        }
       }
     }
     return spans;
@@ -97,6 +111,8 @@ export class DocumentMatcher {
   private readonly index: SearchIndex;
   private readonly words = new Map<TermNode, WordMatcher>();
   private document = 0;
+  /** How many conjunctions with SLOP or INORDER enclose the node that is being judged. */
+  private proximities = 0;
 
   constructor(index: SearchIndex) {
     this.index = index;
@@ -105,6 +121,7 @@ export class DocumentMatcher {
   matches(filter: QueryNode, document: number): boolean {
     this.document = document;
     this.work = Cost.lookup;
+    this.proximities = 0;
     return this.index.documents.has(document) && this.outcome(filter) !== false;
   }
 
@@ -114,7 +131,10 @@ export class DocumentMatcher {
         return true;
       case 'range': {
         const { numbers } = this.index.field<NumericFieldIndex>(filter.field);
-        return isInRange(numbers.get(this.document), filter.range);
+        return numbers.some(this.document, (value) => {
+          this.work++;
+          return isInRange(value, filter.range);
+        });
       }
       case 'tags':
         return this.hasTag(filter);
@@ -129,31 +149,39 @@ export class DocumentMatcher {
     }
   }
 
-  private hasTag({ field, prefixes, tags }: TagNode): boolean {
+  private hasTag({ field, patterns }: TagNode): boolean {
     const { terms } = this.index.field<TagFieldIndex>(field);
     return terms.termsOf(this.document, 0).some((term) => {
       const tag = terms.nameOf(term);
-      this.work += Cost.lookup + tags.length + prefixes.length;
-      return tags.includes(tag) || prefixes.some((prefix) => tag.startsWith(prefix));
+      this.work += Cost.lookup + patterns.length;
+      return patterns.some(({ form, text }) =>
+        form === 'exact' ? tag === text : tag.startsWith(text),
+      );
     });
   }
 
   private word(filter: TermNode): Outcome {
     const matcher = this.words.get(filter) ?? new WordMatcher(this.index.textIndex, filter);
     this.words.set(filter, matcher);
-    const spans = matcher.spans(this.document, this);
+    const spans = matcher.spans(this.document, this, this.proximities > 0);
     return spans.length > 0 && spans;
   }
 
   private and({ operands, proximity }: AndNode): Outcome {
     const placed: PositionRange[][] = [];
     for (const operand of operands) {
+      if (proximity !== null) this.proximities++;
       const outcome = this.outcome(operand);
+      if (proximity !== null) this.proximities--;
       if (outcome === false) return false;
       if (outcome !== true) placed.push(outcome);
     }
     if (placed.length <= 1) return placed[0] ?? true;
     if (proximity === null) return true;
+    const count = placed.reduce((sum, { length }) => sum + length, 0);
+    if (count * placed.length > MAX_PROXIMITY_WORK) throw TOO_MANY_POSITIONS;
+    this.index.keyspace.heap.reserve(count * BYTES_PER_RANGE);
+    this.work += count * placed.length;
     const spans = nearSpans(placed, proximity);
     return spans.length > 0 && spans;
   }

@@ -14,7 +14,7 @@ import {
 } from '../syntax/arguments.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
 import { ALL, type QueryNode } from './filter.js';
-import { NO_OFFSETS, parseFilter } from './filter-parser.js';
+import { FilterParser, NO_OFFSETS } from './filter-parser.js';
 import { withValkeyStemming } from './stemming.js';
 
 export interface Knn {
@@ -131,15 +131,22 @@ export class QueryOptions {
   }
 
   private parseFilter(text: string, hasKnn: boolean): QueryNode {
-    const { settings, slop } = this;
+    const { parameters, settings, slop } = this;
     const { isInOrder, isVerbatim } = this.flags;
     const { schema, textIndex } = this.index;
     const proximity = slop === null && !isInOrder ? null : { slop: slop ?? Infinity, isInOrder };
     if (proximity !== null && !schema.hasOffsets) throw NO_OFFSETS;
     if (text === '') return ALL;
-    const context = { schema, analyzer: textIndex.analyzer, settings, isVerbatim, proximity };
+    const context = {
+      schema,
+      analyzer: textIndex.analyzer,
+      settings,
+      isVerbatim,
+      proximity,
+      parameters,
+    };
     const filter = explained(`Invalid filter expression: \`${text}\`. `, () =>
-      parseFilter(text, context),
+      new FilterParser(text, context).parse(),
     );
     return settings['stem-all-queries']
       ? filter

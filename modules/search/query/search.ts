@@ -18,7 +18,7 @@ import { listReply } from './list-reply.js';
 import { type Matches, type QueryScope, withMatches } from './matches.js';
 import { type Query, QueryOptions } from './query.js';
 
-const SCORE_DIGITS = 12;
+const DISTANCE_DIGITS = 12;
 
 interface Returned {
   /** An alias, an identifier, or the name of the KNN score. */
@@ -196,7 +196,7 @@ function sortValueReader(
   if (field.type !== 'NUMERIC') {
     return (document) => (index.open(document) ? index.source.value(field.identifier) : undefined);
   }
-  const { numbers } = index.field<NumericFieldIndex>(field.alias);
+  const numbers = index.field<NumericFieldIndex>(field.alias).numbers.first;
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
 }
 
@@ -216,7 +216,7 @@ function hitLoader(
     };
   });
   return ({ distance, key, sortValue }) => {
-    const score = distance === undefined || !showsScore ? '' : formatNumber(distance, SCORE_DIGITS);
+    const score = distance === undefined || !showsScore ? '' : formatNumber(distance, DISTANCE_DIGITS);
     const sortKey = plan.sortBy === scoreName ? score : sorted && source.value(sorted.identifier);
     let fields: string[] = [];
     for (const { identifier, isScore, name } of returned ?? []) {

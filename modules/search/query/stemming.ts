@@ -1,7 +1,7 @@
 /**
  * Where valkey-search 1.2.1 stems less. When it judges documents one by one, a word finds itself and its stem, but not
- * the other words with that stem: `running` finds `run`, and misses `runs`. Programs that are tested here must get what
- * they get there, so this is the default; `search.stem-all-queries` turns it off.
+ * the other words with that stem: `running` finds `run`, and misses `runs`. So a document can match both a word and its negation.
+ * This is only done with `search.stem-all-queries no`, for tests that must predict those answers.
  */
 import { operandsOf, type QueryNode } from './filter.js';
 

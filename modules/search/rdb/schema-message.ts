@@ -25,7 +25,7 @@ const SCHEMA = {
   stopWords: 11,
   minStemSize: 12,
   skipsInitialScan: 13,
-  /** Ours alone. A reader of protobuf passes over a field that it does not know. */
+  /** valkey-ts only. A reader of protobuf passes over a field that it does not know. */
   aliases: 1000,
 };
 const ATTRIBUTE = { alias: 1, identifier: 2, index: 3 };

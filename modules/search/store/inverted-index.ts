@@ -15,6 +15,11 @@ import { Cost, type CpuSteps, type WorkBudget } from './work-budget.js';
 
 const POSTING_WORDS = 2;
 const NO_TERMS = new Uint32Array(0);
+/** The terms of a field with at most so many are gathered in an array that is used again. */
+const SCRATCH_TERMS = 256;
+
+/** In the list of a field: the place between two values, such as the elements of a JSON array. */
+export const GAP = NONE;
 
 /** Shows the postings of one term after the other. */
 class Postings extends RecordList {
@@ -74,6 +79,17 @@ class Postings extends RecordList {
     }
     return -1;
   }
+
+  /** As `collect`, but returns true as soon as a document has the term in one of the fields. */
+  findIn(first: number, fields: readonly boolean[], budget: WorkBudget): number | true {
+    const { place } = this;
+    for (this.seek(first, 0); this.isAt(place); this.next(place)) {
+      const [words, at] = [wordsOf(this.arena, place.chunk), this.wordAt(place)];
+      if (fields[words[at + 1] as number]) return true;
+      if ((words[at] as number) > first && budget.shouldYield(2)) return words[at] as number;
+    }
+    return -1;
+  }
 }
 
 /** Told when a term gets its first posting, and when it has lost its last. */
@@ -91,6 +107,7 @@ export class InvertedIndex {
   private readonly arena: Arena;
   private readonly byName: NameTable;
   private readonly postings: Postings;
+  private readonly scratch = new Uint32Array(SCRATCH_TERMS);
   private readonly listener: TermListener | undefined;
   /** By field: for each document a block with the number of its terms, then the terms. */
   private readonly lists: readonly DocumentColumn[];
@@ -143,47 +160,62 @@ export class InvertedIndex {
     return new Uint32Array(words.buffer, words.byteOffset + 4 * (at + 1), words[at]);
   }
 
-  /** Replaces the terms of a field; null if the document lacks it. Without memory, the field is left without terms. */
-  set(document: number, field: number, names: readonly string[] | null): void {
+  /**
+   * Replaces the terms of a field. Without memory, the field is left without terms. A text can have millions of words,
+   * so they come one by one, and only their references are kept, off the heap.
+   *
+   * @param names - Null if the document lacks the field. The empty name is a `GAP`.
+   */
+  set(document: number, field: number, names: Iterable<string> | null): void {
     const column = this.lists[field] as DocumentColumn;
     const old = column.get(document);
     if (names === null && old === NONE) return;
     const oldTerms = this.termsIn(old);
-    const terms = (names ?? []).map((name) => this.byName.find(name));
-    const isSame = terms.length === oldTerms.length && terms.every((one, i) => one === oldTerms[i]);
-    if (isSame && names !== null && old !== NONE) return;
+    let terms = this.scratch;
+    let count = 0;
+    let isSame = old !== NONE;
     let list = NONE;
     try {
-      if (names !== null) list = this.addList(document, field, names, terms);
+      for (const name of names ?? []) {
+        if (count === terms.length) terms = joined(terms, terms);
+        const term = name === '' ? GAP : this.byName.find(name) || this.addTerm(name);
+        terms[count] = term;
+        if (term === oldTerms[count++]) continue;
+        isSame = false;
+        if (term !== GAP) this.postings.of(term).add(document, field);
+      }
+      if (names === null) return;
+      column.reserve(document);
+      list = isSame && count === oldTerms.length ? old : this.newList(terms, count);
     } finally {
-      if (list === NONE) this.removePostings([...oldTerms, ...terms], [], document, field);
-      else if (old !== NONE) this.removePostings(oldTerms, terms, document, field);
-      this.count(field, old, -1);
-      this.count(field, list, 1);
-      if (old !== NONE) this.arena.release(old);
-      if (old !== list) column.set(document, list);
+      if (list === NONE)
+        this.removePostings(joined(oldTerms, terms.subarray(0, count)), NO_TERMS, document, field);
+      else if (old !== NONE && old !== list) {
+        this.removePostings(oldTerms.slice(), terms.subarray(0, count), document, field);
+      }
+      if (old !== list) {
+        this.count(field, old, -1);
+        this.count(field, list, 1);
+        if (old !== NONE) this.arena.release(old);
+        column.set(document, list);
+      }
     }
   }
 
-  /** @param terms - Those of `names`; NONE for a new one, which is then filled in. */
-  private addList(document: number, field: number, names: readonly string[], terms: Ref[]): Ref {
-    for (let i = 0; i < names.length; i++) {
-      const name = names[i] as string;
-      terms[i] ||= this.byName.find(name) || this.addTerm(name);
-      this.postings.of(terms[i] as Ref).add(document, field);
-    }
-    (this.lists[field] as DocumentColumn).reserve(document);
-    const list = this.arena.allocate(4 * (2 + terms.length));
-    const words = wordsOf(this.arena, list);
-    words[dataAt(list)] = terms.length;
-    words.set(terms, dataAt(list) + 1);
+  private newList(terms: Uint32Array, count: number): Ref {
+    const list = this.arena.allocate(4 * (2 + count));
+    const [words, at] = [wordsOf(this.arena, list), dataAt(list)];
+    words[at] = count;
+    for (let i = 0; i < count; i++) words[at + 1 + i] = terms[i] as Ref;
     return list;
   }
 
   private count(field: number, list: Ref, sign: 1 | -1): void {
     const usage = this.usage[field];
     if (list === NONE || usage === undefined) return;
-    const length = wordsOf(this.arena, list)[dataAt(list)] as number;
+    const [words, at] = [wordsOf(this.arena, list), dataAt(list)];
+    let length = 0;
+    for (let i = words[at] as number; i > 0; i--) if (words[at + i] !== GAP) length++;
     this.occurrences += sign * length;
     usage.documents += sign;
     usage.bytes += sign * (this.arena.capacity(list) + 4 * POSTING_WORDS * length);
@@ -201,16 +233,20 @@ export class InvertedIndex {
     return term;
   }
 
+  /** Sorts both lists. */
   private removePostings(
-    terms: Iterable<Ref>,
-    kept: readonly Ref[],
+    terms: Uint32Array,
+    kept: Uint32Array,
     document: number,
     field: number,
   ): void {
-    const passed = new Set(kept).add(NONE);
-    for (const term of terms) {
-      if (passed.has(term)) continue;
-      passed.add(term);
+    let previous = GAP;
+    let at = 0;
+    kept.sort();
+    for (const term of terms.sort()) {
+      while (at < kept.length && (kept[at] as Ref) < term) at++;
+      if (term === previous || term === kept[at]) continue;
+      previous = term;
       const postings = this.postings.of(term);
       postings.remove(document, field);
       if (postings.size === 0) this.removeTerm(term);
@@ -239,6 +275,15 @@ export class InvertedIndex {
     }
   }
 
+  /** Whether any document has a term in one of these fields. */
+  *occursIn(name: string, fields: readonly boolean[], budget: WorkBudget): CpuSteps<boolean> {
+    for (let next: number | true = 0; ; yield) {
+      const term = this.byName.find(name);
+      next = term === NONE ? -1 : this.postings.of(term).findIn(next, fields, budget);
+      if (next === true || next < 0) return next === true;
+    }
+  }
+
   *free(): CpuSteps {
     for (const column of this.lists) yield* column.free();
     yield* this.byName.free();
@@ -248,4 +293,11 @@ export class InvertedIndex {
   private *freePostings(term: Ref): CpuSteps {
     while (!this.postings.of(term).dropLastChunk()) yield;
   }
+}
+
+function joined(first: Uint32Array, second: Uint32Array): Uint32Array<ArrayBuffer> {
+  const both = new Uint32Array(first.length + second.length);
+  both.set(first);
+  both.set(second, first.length);
+  return both;
 }

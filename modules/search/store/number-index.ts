@@ -84,7 +84,7 @@ export class NumberIndex extends RecordList {
   }
 
   /** Adds the documents of a range to a set, a chunk at a time. */
-  *collect(range: NumberRange, into: DocumentSet, budget: WorkBudget): CpuSteps {
+  *collect(range: NumberRange, into: Pick<DocumentSet, 'add'>, budget: WorkBudget): CpuSteps {
     const [place, end] = [new RecordPlace(), new RecordPlace()];
     const seekEnd = () => this.seek(range.max, range.isMaxOpen ? -1 : Infinity, end);
     this.seek(range.min, range.isMinOpen ? Infinity : -1, place);

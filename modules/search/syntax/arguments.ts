@@ -66,11 +66,19 @@ export function isAscii(text: string): boolean {
 
 /** Changes only ASCII letters: other characters are parts of UTF-8 sequences. */
 export function lowerAscii(text: string): string {
-  return isAscii(text) ? text.toLowerCase() : text.replace(/[A-Z]+/g, (run) => run.toLowerCase());
+  return isAscii(text) ? text.toLowerCase() : withOtherCase(text, 0x41);
 }
 
 export function upperAscii(text: string): string {
-  return isAscii(text) ? text.toUpperCase() : text.replace(/[a-z]+/g, (run) => run.toUpperCase());
+  return isAscii(text) ? text.toUpperCase() : withOtherCase(text, 0x61);
+}
+
+/** Flips the 26 letters from `first` on. In a buffer, as `replace` would keep each match on the heap. */
+function withOtherCase(text: string, first: number): string {
+  const bytes = Buffer.from(text, 'latin1');
+  for (const [i, byte] of bytes.entries())
+    if (byte >= first && byte < first + 26) bytes[i] = byte ^ 0x20;
+  return bytes.toString('latin1');
 }
 
 export function isBlank(code: number): boolean {
@@ -85,6 +93,9 @@ export function trimBlanks(text: string): string {
   return text.slice(start, end);
 }
 
+const MAX_KEYWORD_BYTES = 32;
+
+/** A cursor over the arguments of a request. */
 export class ArgumentReader {
   private readonly words: readonly string[];
   private at = 0;
@@ -99,7 +110,8 @@ export class ArgumentReader {
 
   /** The next word in upper case, which is not consumed; empty at the end. */
   get keyword(): string {
-    return upperAscii(this.words[this.at] ?? '');
+    const word = this.words[this.at] ?? '';
+    return word.length > MAX_KEYWORD_BYTES ? word : upperAscii(word);
   }
 
   /** The word so many places after the next one, which is not consumed. */

@@ -14,6 +14,15 @@ export function parseNumber(given: string): number {
   return HEXADECIMAL.test(text) ? parseHexadecimal(text) : NaN;
 }
 
+/** The fewest digits that read back as the same double, in the notation of C's `%g`. */
+export function formatExactly(value: number): string {
+  if (!Number.isFinite(value) || value === 0) return formatNumber(value, 1);
+  const text = Math.abs(value) < 1e-4 ? value.toExponential() : String(value);
+  return text.replace(/e-(\d)$/, 'e-0$1');
+}
+
+
+
 /** Enough digits to tell a tie from a near one. */
 const EXACT_DIGITS = 60;
 

@@ -41,8 +41,8 @@ const EFFECTIVE = {
   // The parsers recurse, so there must be a bound that the stack allows.
   'query-string-depth': integer(1000, 1, 1000),
   'query-string-terms-count': integer(1000, 1, 10_000),
-  // Ours alone: see query/stemming.ts.
-  'stem-all-queries': flag(false),
+  // valkey-ts only: see query/stemming.ts.
+  'stem-all-queries': flag(true),
   'tag-min-prefix-length': integer(2),
 };
 

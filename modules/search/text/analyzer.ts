@@ -1,5 +1,7 @@
 /** Turns text into the words of an index: cuts it at punctuation, folds case, and drops stop words. */
+
 import { isUtf8 } from 'node:buffer';
+import type { Heap } from '../../../datatypes/heap.js';
 import { byteString } from '../../../protocol/bytes/bytes.js';
 import { isAscii, lowerAscii } from '../syntax/arguments.js';
 import { stem } from './stemmer.js';
@@ -25,6 +27,9 @@ export const DEFAULT_TEXT_OPTIONS: TextOptions = {
 
 const BACKSLASH = 0x5c;
 const DELETE = 0x7f;
+/** A text without separators is one word. Folding and stemming it takes up to so much of the heap for each byte. */
+const HEAP_PER_BYTE = 64;
+const LONG_WORD = 1024;
 
 export function isValidText(text: string): boolean {
   return isAscii(text) || isUtf8(Buffer.from(text, 'latin1'));
@@ -54,12 +59,15 @@ export class Analyzer {
   private readonly separators = new Uint8Array(256);
   private readonly stopWords: ReadonlySet<string>;
   private readonly minStemSize: number;
+  private readonly heap: Heap;
 
-  constructor({ minStemSize, punctuation, stopWords }: TextOptions) {
+  constructor({ minStemSize, punctuation, stopWords }: TextOptions, heap: Heap) {
+    this.heap = heap;
     this.separators.fill(1, 0, 0x21);
     this.separators[DELETE] = 1;
     // A byte above ASCII would cut other characters in two.
-    for (const mark of punctuation) if (isAscii(mark)) this.separators[mark.charCodeAt(0)] = 1;
+    for (const code of Buffer.from(punctuation, 'latin1'))
+      if (code < DELETE) this.separators[code] = 1;
     this.stopWords = new Set(stopWords.map(foldCase));
     this.minStemSize = minStemSize;
   }
@@ -82,22 +90,35 @@ export class Analyzer {
     return code === BACKSLASH || this.isSeparator(code);
   }
 
-  words(text: string): string[] {
-    const words: string[] = [];
-    let [word, start] = ['', 0];
-    for (let at = 0; at <= text.length; at++) {
-      const code = at < text.length ? text.charCodeAt(at) : 0;
-      if (code !== BACKSLASH && !this.isSeparator(code)) continue;
-      word += text.slice(start, at);
-      start = at + 1;
-      if (code === BACKSLASH && start < text.length && this.isEscapable(text.charCodeAt(start))) {
-        at++;
-      } else if (this.isSeparator(code) && word !== '') {
-        const folded = foldCase(word);
-        if (!this.isStopWord(folded)) words.push(folded);
-        word = '';
+  /** The words of several values, with the empty word between two values. */
+  *words(texts: readonly string[]): Generator<string, void> {
+    for (let i = 0; i < texts.length; i++) {
+      const text = texts[i] as string;
+      if (i > 0) yield '';
+      for (let start = 0; start < text.length; ) {
+        const end = this.endOfWord(text, start);
+        const word = end > start ? this.wordAt(text, start, end) : '';
+        if (word !== '' && !this.isStopWord(word)) yield word;
+        start = end + 1;
       }
     }
-    return words;
+  }
+
+  /** The position of the next separator that is not escaped, or the length of the text. */
+  endOfWord(text: string, start: number): number {
+    let at = start;
+    for (; at < text.length; at++) {
+      const code = text.charCodeAt(at);
+      if (code === BACKSLASH && this.isEscapable(text.charCodeAt(at + 1))) at++;
+      else if (this.isSeparator(code)) break;
+    }
+    return at;
+  }
+
+  /** A word as it is indexed: without its backslashes, and with its case folded. */
+  wordAt(text: string, start: number, end: number): string {
+    if (end - start > LONG_WORD) this.heap.reserve((end - start) * HEAP_PER_BYTE);
+    const word = text.slice(start, end);
+    return foldCase(word.includes('\\') ? word.replace(/\\(.?)/gs, '$1') : word);
   }
 }
