@@ -1,7 +1,7 @@
 /**
  * The interface of modules, which the package exports as `valkey-ts/module`. docs/writing-modules.md explains it.
  *
- * A module may bring its own copy of this file, as the built-in ones do. So the server recognizes what a module throws
+ * A module may bring its own copy of this file. So the server recognizes what a module throws
  * by its shape, never by its class, and nothing here keeps state.
  */
 import type { Call } from '../datatypes/command/call.js';

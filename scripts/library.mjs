@@ -7,14 +7,9 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, sep } from 'node:path';
-import {
-  bundleModules,
-  COMMON_JS,
-  modulesApart,
-  OPTIONS,
-  WHOLE_SERVER,
-  writeLicenses,
-} from './program.mjs';
+import { bundleModules } from './modules.mjs';
+import { COMMON_JS, OPTIONS, WHOLE_SERVER } from './options.mjs';
+import { writeLicenses } from './program.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 
 const FOLDER = 'dist/package';
@@ -66,20 +61,21 @@ export async function bundleLibrary() {
   ]);
   const modules = [...shared].sort();
   const contents = modules.map((source) => `export * as '${source}' from './${source}.ts';`);
+  const builtIn = await bundleModules(build, FOLDER);
   const core = await build({
     ...commonJs,
     ...WHOLE_SERVER,
     stdin: { contents: contents.join('\n'), resolveDir: process.cwd(), sourcefile: 'core' },
     entryNames: 'library-[hash]',
-    plugins: [keepClassNames, modulesApart],
+    plugins: [keepClassNames, builtIn.plugin],
   });
   writeLicenses(FOLDER, Object.keys(core.metafile.inputs));
   writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
   wrapDropIn();
   writeReexports();
   const inputs = [core, ...entries].flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  inputs.push(...(await bundleModules(build, FOLDER)));
-  const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json', 'tsconfig.json'];
+  inputs.push(...builtIn.sources);
+  const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
   writeStamp(FOLDER, [...inputs.filter((input) => input !== 'core'), ...tools]);
 }
 

@@ -6,7 +6,7 @@ const stampIn = (folder) => `${folder}/sources.json`;
 
 /** Records the files that the bundle in `folder` was made from. */
 export function writeStamp(folder, sources) {
-  const files = [...new Set(sources)];
+  const files = [...new Set([...sources, 'scripts/options.mjs', 'tsconfig.json'])];
   writeFileSync(stampIn(folder), JSON.stringify({ files, digest: digestOf(files) }));
 }
 

@@ -1,14 +1,25 @@
 /**
  * In the package, stands in for code.ts. Each built-in module is a file of its own there, so that a server without
- * modules never reads it. And the server runs as a `vm.Script`, where `import()` fails, so another file does that.
+ * modules never reads it: see scripts/modules.mjs. And the server runs as a `vm.Script`, where `import()` fails, so
+ * another file does that.
  */
 import { createRequire } from 'node:module';
 import type { AnyModule, BuiltInModuleName } from './names.js';
 
+/** What some sources export, by their paths. */
+type SourceExports = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+
+/** The part of the core that built-in modules import. The bundler adds this function. */
+declare function homeExports(): SourceExports;
+
 const besideThis = (file: string) => createRequire(import.meta.url)(`./${file}`);
 
+function exportsOf(home: BuiltInModuleName | 'core'): SourceExports {
+  return home === 'core' ? homeExports() : besideThis(`module-${home}.cjs`)(exportsOf);
+}
+
 export function builtInModule(name: BuiltInModuleName): AnyModule {
-  return besideThis(`module-${name}.cjs`)[name];
+  return exportsOf(name)[`modules/${name}/module.ts`]?.[name] as AnyModule;
 }
 
 export function importFile(url: string): Promise<unknown> {
