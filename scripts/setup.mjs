@@ -2,7 +2,7 @@
 //
 //   setup.mjs          everything
 //   setup.mjs program  for `npm start`: the program alone, which needs few packages and no type check
-//   setup.mjs package  npm's `prepare`: it runs for `npm pack`, for an install from git, and after `npm install` here
+//   setup.mjs package  for `npm pack`, for an install from git, and after `npm install` here
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { removeLinkToClone } from './global-link.mjs';

@@ -59,7 +59,11 @@ t.test(
       run(project, 'npx', '--yes', `--package=${tarball}`, 'valkey-ts', '--version'),
       VERSION,
     );
-    run(project, 'npm', 'install', '--save-dev', tarball, 'ioredis');
+    t.equal(run(clone, 'git', 'status', '--porcelain', '--untracked-files=no'), '');
+    t.notMatch(
+      run(project, 'sh', '-c', 'npm install --save-dev "$0" ioredis 2>&1', tarball),
+      /warn/,
+    );
     checkLibrary(t, project, process.execPath);
     t.notOk(readdirSync(join(project, 'node_modules')).includes('pino'));
     run(project, 'npm', 'install', '--global', '--prefix', 'global', tarball);
