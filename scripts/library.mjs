@@ -28,6 +28,20 @@ const NEEDS_A_PEER = /^server\/testing\/ioredis/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
+/**
+ * The library reads files beside it: its core, modules, the console, fengari's source. In a user's bundle they are
+ * missing, so this runs before anything else.
+ */
+const REFUSE_BUNDLING = "require('./unbundled.cjs');\n";
+const UNBUNDLED = `'use strict';
+if (typeof __filename !== 'string' || !__filename.endsWith('unbundled.cjs')) {
+  throw new Error(
+    'valkey-ts cannot be bundled, because it reads its own files. Mark it as external: ' +
+      "esbuild takes --external:valkey-ts, other bundlers 'valkey-ts' and 'valkey-ts/*' in their option external or externals.",
+  );
+}
+`;
+
 const write = (name, text) => writeFileSync(`${FOLDER}/${name}`, text);
 /** The name of a module of the core in dist/package. */
 const fileOf = (source) => (source === INDEX ? 'index' : source.replaceAll('/', '.'));
@@ -43,10 +57,14 @@ export async function bundleLibrary() {
   const entries = await Promise.all([
     build({
       ...commonJs,
-      entryPoints: ['ioredis', 'jest', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+      entryPoints: [
+        ...['ioredis', 'jest', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+        { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
+      ],
+      banner: { js: `'use strict';\n${REFUSE_BUNDLING}` },
       plugins,
     }),
-    // vitest has no CommonJS: who requires it has its hooks as globals, as in jest.
+    // vitest has no CommonJS.
     build({
       ...OPTIONS,
       ...common,
@@ -57,7 +75,12 @@ export async function bundleLibrary() {
     }),
     build({ ...commonJs, entryPoints: ['server/program/compiled-script.ts'] }),
     // It stands alone: a module that the program imports must not start the library too.
-    build({ ...commonJs, entryPoints: [`${ENTRIES.module}.ts`] }),
+    build({
+      ...commonJs,
+      entryPoints: [`${ENTRIES.module}.ts`],
+      // It reads no files, and so may be bundled, if the bundle can require what is built into Node.
+      banner: { js: `'use strict';\ntry { require('node:util'); } catch { ${REFUSE_BUNDLING}}` },
+    }),
   ]);
   const modules = [...shared].sort();
   const contents = modules.map((source) => `export * as '${source}' from './${source}.ts';`);
@@ -115,12 +138,13 @@ const keepClassNames = {
 
 /** Writes the file that runs the core, and a small file for each of its modules that entry points import. */
 function writeLoaders(core, modules) {
+  write('unbundled.cjs', UNBUNDLED);
   // Compiled code belongs to the main context. jest, and vitest with `vmThreads`, run test files in others, where the
   // library must use their clocks and classes.
   write(
     'library.cjs',
     `'use strict';
-const { runInThisContext } = require('node:vm');
+${REFUSE_BUNDLING}const { runInThisContext } = require('node:vm');
 if (runInThisContext('globalThis') !== globalThis) module.exports = require('./${core}');
 else {
   const { runCompiled } = require('./compiled-script.cjs');
@@ -166,7 +190,10 @@ for (const name of Object.keys(all)) {
 0 && (module.exports = { ...require('ioredis') });
 `;
   const code = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8');
-  write('ioredis.cjs', `${before}${code.replaceAll('require("ioredis")', 'ioredis')}${after}`);
+  write(
+    'ioredis.cjs',
+    `${REFUSE_BUNDLING}${before}${code.replaceAll('require("ioredis")', 'ioredis')}${after}`,
+  );
 }
 
 /** Writes the ES module and the types of each entry point. */

@@ -3,13 +3,8 @@
  * test.
  */
 import { failureInVitest, type VitestTask } from './failure-reports.js';
-import {
-  type Hooks,
-  helpersFor,
-  type OnFailure,
-  type UseCluster,
-  type UseServer,
-} from './helpers.js';
+import { globalHooks } from './global-hooks.js';
+import { helpersFor, type OnFailure, type UseCluster, type UseServer } from './helpers.js';
 
 export type { ClusterForTests } from './cluster-for-tests.js';
 export type { UseCluster, UseServer } from './helpers.js';
@@ -43,22 +38,9 @@ const onFailure: OnFailure = (report, unknown) => {
   });
 };
 
-const helpers = helpersFor(
-  {
-    beforeAll: (hook) => globalHooks().beforeAll(hook),
-    beforeEach: (hook) => globalHooks().beforeEach(hook),
-    afterAll: (hook) => globalHooks().afterAll(hook),
-  },
-  onFailure,
-);
+const helpers = helpersFor(globalHooks(), onFailure);
 
 /** Starts a server for the tests of this file or suite. */
 export const useServer: UseServer = helpers.useServer;
 /** Starts a cluster for the tests of this file or suite. */
 export const useCluster: UseCluster = helpers.useCluster;
-
-function globalHooks(): Hooks {
-  const hooks = globalThis as unknown as Partial<Hooks>;
-  if (hooks.beforeAll && hooks.beforeEach && hooks.afterAll) return hooks as Hooks;
-  throw new Error('Cannot use a server: there are no global beforeAll, beforeEach and afterAll');
-}

@@ -1,8 +1,9 @@
 /** The packed library in unusual hosts, and what it must leave alone there. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buildSync } from 'esbuild';
 import t from 'tap';
 import {
   emptyProject,
@@ -105,6 +106,50 @@ t.test('Classes have their names, which runners write into snapshots', async (t)
     const values = [server.dump().s, server.snapshot(), server.faults.fail(), server.commands];
     return [renamed, ...values.map((value) => value.constructor.name)];`;
   t.same(resultOf(body), [[], 'Stream', 'Snapshot', 'Fault', 'CommandHistory']);
+});
+
+for (const format of ['cjs', 'esm'] as const) {
+  t.test(
+    `In a bundle of ${format}, each entry point runs or says what to mark as external`,
+    async (t) => {
+      const outputOf = (contents: string, external: string[] = []) => {
+        const outfile = join(project, `bundle.${format === 'cjs' ? 'cjs' : 'mjs'}`);
+        const stdin = { contents, resolveDir: project };
+        buildSync({
+          stdin,
+          outfile,
+          format,
+          external,
+          bundle: true,
+          platform: 'node',
+          logLevel: 'silent',
+        });
+        const { stderr, stdout } = spawnSync(process.execPath, [outfile], {
+          env: USER_ENV,
+          encoding: 'utf8',
+        });
+        return stdout + stderr;
+      };
+      const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/m;
+      for (const entry of ['', '/ioredis', '/jest', '/node-test']) {
+        t.match(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
+      }
+      const module =
+        "import * as all from 'valkey-ts/module'; console.log(typeof all.defineModule);";
+      t.match(outputOf(module), format === 'cjs' ? /^function\n$/ : advice);
+      const helper = `import { createServer } from 'valkey-ts';
+      createServer({ listen: false }).then((server) => server.call('PING')).then(console.log).then(process.exit);`;
+      t.equal(outputOf(helper, ['valkey-ts']), 'PONG\n');
+    },
+  );
+}
+
+t.test('Required without global hooks, the helpers for vitest say what to do', async (t) => {
+  const body = `try { require('valkey-ts/vitest').useServer(); } catch (error) { return error.message; }`;
+  t.match(
+    resultOf(body),
+    /import valkey-ts\/vitest instead of requiring it, or set .*globals: true/,
+  );
 });
 
 t.test('SIGTERM to `npm start` reaches the server', async (t) => {

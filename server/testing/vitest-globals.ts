@@ -1,0 +1,17 @@
+/** `require('valkey-ts/vitest')`. vitest itself cannot be required, so this takes the hooks of `globals: true`. */
+import { failureInVitest, type VitestTask } from './failure-reports.js';
+import { globalHooks } from './global-hooks.js';
+import { helpersFor, type OnFailure } from './helpers.js';
+
+const onFailure: OnFailure = (report, unknown) => {
+  const { afterEach } = globalThis as {
+    afterEach?: (hook: (context: { task: VitestTask }) => void) => void;
+  };
+  if (afterEach === undefined || !('__vitest_worker__' in globalThis)) return unknown();
+  afterEach(({ task }) => failureInVitest(task, report));
+};
+
+export const { useCluster, useServer } = helpersFor(
+  globalHooks(": import valkey-ts/vitest instead of requiring it, or set vitest's `globals: true`"),
+  onFailure,
+);
