@@ -1,6 +1,7 @@
 /** The entry point of the page: the console of a server, or the report of a test. */
 import { render } from 'preact';
 import { utf8Text } from '../protocol/bytes/utf8.js';
+import { TabStore } from './connection/tab-store.js';
 import type { Setup } from './data/setup.js';
 import { arrayOfBytes } from './data/text.js';
 import { Console } from './pages/console.js';
@@ -16,6 +17,10 @@ if ('isAwaited' in setup && setup.isAwaited) {
   new WebSocket(`ws://${location.host}/tab`).addEventListener('close', () => {});
 }
 render(
-  'report' in setup ? <ReportPage report={setup.report} /> : <Console origins={setup.origins} />,
+  'report' in setup ? (
+    <ReportPage report={setup.report} />
+  ) : (
+    <Console origins={setup.origins} store={new TabStore(setup.storageKey)} />
+  ),
   document.getElementById('app') as HTMLElement,
 );

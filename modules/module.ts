@@ -161,10 +161,22 @@ export interface ModuleState {
   readonly aux?: AuxiliaryData;
   /** Background work of at most `budgetMs`, `hz` times a second. Returns false to be called again sooner. */
   slice?(budgetMs: number): boolean;
+  /** Gauges for /metrics. @internal */
+  metrics?(): readonly ModuleMetric[];
   /** Makes the module known to other nodes, and answers them. @internal */
   readonly peer?: ModulePeer;
   /** The module is unloaded, or the server closes. Must free the blocks that belong to no key. */
   close?(): NoPromise;
+}
+
+/** @internal */
+export interface ModuleMetric {
+  /** Without `redis_`. */
+  readonly name: string;
+  readonly help: string;
+  /** Their values are byte strings. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
 }
 
 /** Declares a module. Its type arguments give the commands the types of settings and state. */

@@ -67,6 +67,7 @@ const FLOORS = [
   'console/parts',
   'console/pages/keys',
   'console/pages/activity',
+  'console/pages/search',
   'console/pages/report',
   'console/pages',
   'console',

@@ -3,7 +3,7 @@ import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/
 import { encodeRequest, type Request } from '../data/replies.js';
 import { arrayOfBytes } from '../data/text.js';
 
-/** Byte strings. They stay in the memory of the page. */
+/** Byte strings. */
 export interface Login {
   readonly user: string;
   readonly password: string;
@@ -23,7 +23,7 @@ export interface ChannelListener {
 }
 
 const MAX_MESSAGE_BYTES = 1024 * 1024;
-const MAX_REPLY_BYTES = 16 * 1024 * 1024;
+export const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 10_000;
 
 export class Channel {
@@ -33,12 +33,19 @@ export class Channel {
   messages = 0;
   private readonly socket: WebSocket;
   private readonly decoder = new Decoder({ buffers: true });
+  private readonly maxReplyBytes: number;
   private listener: ChannelListener | null;
   private undecodedBytes = 0;
 
   /** @param name - For CLIENT LIST. */
-  constructor({ login, origin }: Target, name: string, listener: ChannelListener) {
+  constructor(
+    { login, origin }: Target,
+    name: string,
+    listener: ChannelListener,
+    maxReplyBytes = MAX_REPLY_BYTES,
+  ) {
     this.listener = listener;
+    this.maxReplyBytes = maxReplyBytes;
     const path = origin === location.origin ? new URL('resp', location.href).pathname : '/resp';
     this.socket = new WebSocket(`${origin.replace('http', 'ws')}${path}`);
     this.socket.binaryType = 'arraybuffer';
@@ -79,11 +86,7 @@ export class Channel {
       this.undecodedBytes = 0;
       this.listener?.received(value);
     }
-    if (this.undecodedBytes > MAX_REPLY_BYTES) {
-      this.fail(
-        new Error('The reply is larger than 16 MiB, which is more than the console reads.'),
-      );
-    }
+    if (this.undecodedBytes > this.maxReplyBytes) this.fail(TOO_LARGE);
   }
 
   /** Closes, and tells the listener why. */
@@ -100,6 +103,7 @@ export class Channel {
   }
 }
 
+export const TOO_LARGE = new Error('The reply is larger than 16 MiB, so it was not read.');
 export const NO_ANSWER = 'The server does not answer.';
 /** A browser does not tell a page why a WebSocket was refused. */
 const UNREACHABLE = new Error(

@@ -2,7 +2,7 @@
 import { Push, ReplyError } from '../../protocol/reply-decoder.js';
 import { plainReply, type Reply, type Request, withoutErrors } from '../data/replies.js';
 import type { Reading } from '../data/values.js';
-import { Channel, NO_ANSWER, type Target } from './channel.js';
+import { Channel, MAX_REPLY_BYTES, NO_ANSWER, type Target } from './channel.js';
 
 /** Of silence: a large reply on a slow link may take longer. */
 const REPLY_TIMEOUT_MS = 20_000;
@@ -11,13 +11,15 @@ export class Connection {
   /** The reply of the last HELLO. */
   hello: Reply = null;
   private readonly target: Target;
+  private readonly maxReplyBytes: number;
   private channel: Channel | null = null;
   private db = 0;
   private receive: (reply: Reply | Error, isLost?: true) => void = () => {};
   /** Work is done in turn, so that each has its database, and its transaction, to itself. */
   private last: Promise<unknown> = Promise.resolve();
 
-  constructor(target: Target) {
+  constructor(target: Target, maxReplyBytes = MAX_REPLY_BYTES) {
+    this.maxReplyBytes = maxReplyBytes;
     this.target = target;
   }
 
@@ -58,13 +60,18 @@ export class Connection {
   }
 
   private async open(): Promise<void> {
-    const channel = new Channel(this.target, 'console', {
-      received: (value) => value instanceof Push || this.receive(plainReply(value)),
-      closed: (reason) => {
-        this.channel = null;
-        this.receive(reason, true);
+    const channel = new Channel(
+      this.target,
+      'console',
+      {
+        received: (value) => value instanceof Push || this.receive(plainReply(value)),
+        closed: (reason) => {
+          this.channel = null;
+          this.receive(reason, true);
+        },
       },
-    });
+      this.maxReplyBytes,
+    );
     this.hello = plainReply(await channel.opened);
     this.channel = channel;
     this.db = 0;

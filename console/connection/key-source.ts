@@ -1,6 +1,7 @@
 /** Where the Keys page gets its data: from servers, or from the recording of a test. */
-import type { Change } from '../data/edits.js';
-import type { KeyFacts, Value } from '../data/values.js';
+import type { Reply, Request } from '../data/replies.js';
+import type { Rights } from '../data/rights.js';
+import type { KeyFacts, Reading, Value } from '../data/values.js';
 
 export interface KeyQuery {
   readonly db: number;
@@ -29,7 +30,27 @@ export interface KeySource {
   /** As TYPE names them; null where ACL forbids it. */
   types(db: number, keys: readonly string[]): Promise<(string | null)[]>;
   facts(db: number, key: string): Promise<KeyFacts>;
-  value(db: number, key: string, type: string, cursor: string): Promise<Value>;
-  /** Missing where the data cannot be changed. */
-  apply?(db: number, change: Change): Promise<void>;
+  /** Its first page. */
+  value(db: number, key: string, type: string): Promise<Value>;
+  /** Missing for a recording. */
+  readonly live?: LiveSource;
+}
+
+/** What only servers can do. */
+export interface LiveSource extends KeySource {
+  /** The servers, in words. */
+  readonly place: string;
+  /** Runs a reader or a change on the node of a key. @param isSlow - Whether it may take long, and its replies have any size. */
+  run<T>(db: number, key: string, begin: () => Reading<T>, isSlow?: boolean): Promise<T>;
+  /** Sends a request about each key to its node. The replies are in the order of the keys. */
+  askEach(
+    db: number,
+    keys: readonly string[],
+    ask: (key: string) => Request,
+  ): Promise<(Reply | undefined)[]>;
+  /** Waits a moment if the node of a key is busy with other clients. */
+  pace(key: string): Promise<unknown>;
+  rightsOfKey(db: number, key: string, type: string): Promise<Rights>;
+  /** Whether keys can be created and deleted. @param sample - Any key of the database. */
+  rightsOfDatabase(db: number, sample: string): Promise<Rights>;
 }

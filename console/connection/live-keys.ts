@@ -1,20 +1,31 @@
 /** The keys of a server, or of all primaries of a cluster. */
 import { keySlot } from '../../datatypes/store/slots/slots.js';
 import { infoFields, infoRecords } from '../../protocol/info-fields.js';
+import { ReplyError } from '../../protocol/reply-decoder.js';
 import { ownerOf } from '../data/cluster-nodes.js';
-import { applyChange, type Change } from '../data/edits.js';
 import { counted } from '../data/format.js';
-import { listOf, type Reply, type Request, stringsOf, withoutErrors } from '../data/replies.js';
+import {
+  isRedirect,
+  listOf,
+  type Reply,
+  type Request,
+  stringsOf,
+  withoutErrors,
+} from '../data/replies.js';
+import { RightsReader } from '../data/rights.js';
 import { arrayOfBytes } from '../data/text.js';
 import { type Reading, readFacts, readValue } from '../data/values.js';
-import { hasCode } from './connection.js';
-import type { Databases, KeyQuery, KeySource, ScanStep } from './key-source.js';
+import type { Databases, KeyQuery, LiveSource, ScanStep } from './key-source.js';
 import { type Node, SCAN_COUNT, type Session } from './session.js';
 
 /** For a user who may not run INFO: the default of `databases`. */
 const USUAL_DATABASES = 16;
+const MAX_REDIRECTS = 3;
+const ASKING: Request = ['ASKING'];
 
-export class LiveKeys implements KeySource {
+export class LiveKeys implements LiveSource {
+  readonly live = this;
+  private readonly rights = new RightsReader();
   private readonly session: Session;
   /** The addresses of the primaries that `databases` could not reach. */
   private missing: readonly string[] = [];
@@ -23,11 +34,22 @@ export class LiveKeys implements KeySource {
     this.session = session;
   }
 
+  get place(): string {
+    const { session } = this;
+    if (session.members.length === 0) return session.addressOf(session.home);
+    return `the cluster's ${counted(this.shards.length, 'primary')}`;
+  }
+
   /** The console of each primary; undefined for one that has none. */
   private get shards(): { address: string; node: Node | undefined }[] {
     const { home, members } = this.session;
     if (members.length === 0) return [{ address: '', node: home }];
-    const primaries = members.filter(({ slots }) => slots.length > 0);
+    // A primary without slots has keys while it imports its first one.
+    const primaries = members.filter(
+      ({ flags, id, primaryId, slots }) =>
+        slots.length > 0 ||
+        (primaryId === null && !flags.includes('fail') && this.session.nodeOf(id) !== undefined),
+    );
     return primaries.map(({ address, id }) => ({ address, node: this.session.nodeOf(id) }));
   }
 
@@ -78,7 +100,6 @@ export class LiveKeys implements KeySource {
     return replies.map((reply) => (typeof reply === 'string' ? reply : null));
   }
 
-  /** Sends a request about each key to its node. The replies are in the order of the keys. */
   async askEach(db: number, keys: readonly string[], ask: (key: string) => Request) {
     const nodes = keys.map((key) => this.nodeFor(key));
     const replies = new Map<string, Reply | undefined>();
@@ -87,31 +108,73 @@ export class LiveKeys implements KeySource {
       const got = await node?.main.batch(own.map(ask), db);
       for (const [i, key] of own.entries()) replies.set(key, got?.[i]);
     }
+    for (const [key, reply] of replies) {
+      if (!isRedirect(reply)) continue;
+      const error = (thrown: unknown) =>
+        thrown instanceof ReplyError ? thrown : Promise.reject(thrown);
+      replies.set(key, await this.run(db, key, () => readOne(ask(key))).catch(error));
+    }
     return keys.map((key) => replies.get(key));
+  }
+
+  async pace(key: string): Promise<unknown> {
+    return this.nodeFor(key)?.pace();
   }
 
   facts(db: number, key: string) {
     return this.run(db, key, () => readFacts(key));
   }
 
-  value(db: number, key: string, type: string, cursor: string) {
-    return this.run(db, key, () => readValue(key, type, cursor));
+  value(db: number, key: string, type: string) {
+    return this.run(db, key, () => readValue(key, type, ''));
   }
 
-  apply(db: number, change: Change): Promise<void> {
-    return this.run(db, change.key, () => applyChange(change));
+  rightsOfKey(db: number, key: string, type: string) {
+    return this.run(db, key, () => this.rights.ofKey(key, type), true);
   }
 
-  private async run<T>(db: number, key: string, begin: () => Reading<T>): Promise<T> {
-    const attempt = () =>
-      this.nodeFor(key)?.values.run(begin(), db) ??
-      Promise.reject(new Error('The node of this key has no console that this page knows.'));
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!hasCode(error, 'MOVED')) throw error;
-      await this.session.readMembers();
-      return attempt();
+  rightsOfDatabase(db: number, sample: string) {
+    return this.run(db, sample, () => this.rights.ofDatabase(sample), true);
+  }
+
+  async run<T>(db: number, key: string, begin: () => Reading<T>, isSlow = false): Promise<T> {
+    let [node, isAsking] = [this.nodeFor(key), false];
+    for (let left = MAX_REDIRECTS; ; left--) {
+      if (node === undefined)
+        throw new Error('The node of this key has no console that this page knows.');
+      try {
+        return await (isSlow ? node.slow : node.values).run(
+          isAsking ? asking(begin()) : begin(),
+          db,
+        );
+      } catch (error) {
+        if (!isRedirect(error) || left === 0) throw error;
+        isAsking = error.code === 'ASK';
+        if (!isAsking) await this.session.readMembers();
+        node = await this.session.nodeAt(error.message.split(' ')[2]);
+      }
     }
   }
+}
+
+function* readOne(request: Request): Reading<Reply | undefined> {
+  return withoutErrors(yield [request])[0];
+}
+
+/** Puts ASKING before each request. Before MULTI, it holds for the whole transaction. */
+function* asking<T>(reading: Reading<T>): Reading<T> {
+  let isQueuing = false;
+  let step = reading.next();
+  while (!step.done) {
+    const requests = step.value.flatMap((request) => {
+      const asked = isQueuing ? [request] : [ASKING, request];
+      if (request[0] === 'EXEC' || request[0] === 'DISCARD') isQueuing = false;
+      return asked;
+    });
+    const replies = yield requests;
+    // Readers send MULTI last, to see whether it is allowed.
+    isQueuing ||= requests.at(-1)?.[0] === 'MULTI' && replies.at(-1) === 'OK';
+    step = reading.next(replies.filter((_, i) => requests[i] !== ASKING));
+  }
+  return step.value;
 }

@@ -1,12 +1,11 @@
 /** The keys that a report has recorded. */
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globTest } from '../data/filter.js';
 import { counted } from '../data/format.js';
 import type { RecordedKey, Report } from '../data/setup.js';
-import { arrayOfBytes } from '../data/text.js';
 import type { KeyFacts, Value } from '../data/values.js';
 import type { Databases, KeyQuery, KeySource, ScanStep } from './key-source.js';
 
-const NO_KEY: KeyFacts = { type: 'none', ttlMs: -2, bytes: null };
+const NO_KEY: KeyFacts = { type: 'none', ttlMs: -2, expiresAtMs: -2, bytes: null };
 
 export class RecordedKeys implements KeySource {
   private readonly report: Report;
@@ -30,9 +29,7 @@ export class RecordedKeys implements KeySource {
   }
 
   async *scan({ db, match, type }: KeyQuery): AsyncIterable<ScanStep> {
-    const glob = arrayOfBytes(match);
-    const matches = (name: string) =>
-      match === '*' || globMatch(glob, 0, glob.length, arrayOfBytes(name), 0, name.length, false);
+    const matches = globTest(match);
     const all = this.report.keys.filter((key) => key.db === db);
     const found = all.filter((key) => (type === '' || key.type === type) && matches(key.name));
     yield { keys: found.map(({ name }) => name), visited: all.length };

@@ -23,6 +23,8 @@ export class Node implements Target {
   readonly main = new Connection(this);
   /** For values, where a huge reply may end the connection. */
   readonly values = new Connection(this);
+  /** For what must not hold up the rest: a value of any size, and asking for rights, which CLIENT PAUSE holds up. */
+  readonly slow = new Connection(this, Number.POSITIVE_INFINITY);
   readonly samples = new Samples();
   private polledAtMs = 0;
 
@@ -33,18 +35,25 @@ export class Node implements Target {
 
   async poll(): Promise<void> {
     this.polledAtMs = Date.now();
-    const [info = null, histograms] = await this.main.batch([
-      ['INFO', 'ALL'],
-      ['LATENCY', 'HISTOGRAM'],
-    ]);
-    this.samples.add(Date.now(), infoFields(`${withoutErrors([info])[0]}`), histograms);
+    try {
+      const [info = null, histograms] = await this.main.batch([
+        ['INFO', 'ALL'],
+        ['LATENCY', 'HISTOGRAM'],
+      ]);
+      this.samples.add(Date.now(), infoFields(`${withoutErrors([info])[0]}`), histograms);
+    } catch (error) {
+      this.samples.miss(Date.now());
+      throw error;
+    }
   }
 
   /** Waits between two steps of a scan, if the server is busy with other clients. Returns the COUNT of the next step. */
   async pace(): Promise<number> {
     if (Date.now() - this.polledAtMs > 2000) await this.poll().catch(() => {});
-    // Scans and the search for large keys do not count.
-    const others = this.samples.commands.filter(({ name }) => !/^(scan|memory\|usage)$/.test(name));
+    // The page's own scans and deletions do not count.
+    const others = this.samples.commands.filter(
+      ({ name }) => !/^(scan|memory\|usage|unlink)$/.test(name),
+    );
     // Before there are two samples, the rate is NaN.
     const rate = others.reduce((sum, one) => sum + one.rate, 0);
     if (rate > BUSY_RATE) await pause(SCAN_PAUSE_MS);
@@ -112,10 +121,29 @@ export class Session {
     return this.nodes.find((node) => node.id === id);
   }
 
+  /** The console of the member that a redirect names. */
+  async nodeAt(address: string | undefined): Promise<Node | undefined> {
+    const find = () => this.nodeOf(this.members.find((one) => one.address === address)?.id);
+    if (find() === undefined) await this.readMembers().catch(() => {});
+    return find();
+  }
+
+  /** The member whose console has this origin; otherwise the page's own. */
+  nodeWith(origin: string | undefined): Node {
+    return this.nodes.find((node) => node.origin === origin && node.id !== '') ?? this.home;
+  }
+
+  /** Where clients reach a node; the address of its console if that is not known. */
+  addressOf({ id, origin, samples }: Node): string {
+    const { host, hostname } = new URL(origin);
+    const port = Number(samples.info?.get('tcp_port'));
+    const member = this.members.find((one) => one.id === id);
+    return member?.address ?? (port > 0 ? `${hostname}:${port}` : host);
+  }
+
   close(): void {
-    for (const { main, values } of this.nodes) {
-      main.close();
-      values.close();
+    for (const { main, slow, values } of this.nodes) {
+      for (const connection of [main, slow, values]) connection.close();
     }
   }
 }

@@ -1,26 +1,17 @@
 /** What each type of value is called, and the requests that change it. */
-import { ReplyError } from '../../protocol/reply-decoder.js';
-import { type Reply, type Request, withoutErrors } from './replies.js';
+import type { Change } from './changes.js';
+import { memberChanges } from './json-edits.js';
+import type { Request } from './replies.js';
 import { textOf, wordsOf } from './text.js';
-import { BLOOM_TYPE, JSON_TYPE, type Reading, type Row, scoreText } from './values.js';
-
-export interface Change {
-  readonly key: string;
-  /** Several run as a transaction. */
-  readonly requests: readonly Request[];
-  /** A request, and the reply that it must still get. */
-  readonly guard?: readonly [Request, string];
-  /** The error when the guard fails, or the last reply is null or 0. Without it, those replies are fine. */
-  readonly conflict?: string;
-  /** For a request that drops the key's time to live, which is then set again. */
-  readonly restoresTtl?: boolean;
-}
+import { BLOOM_TYPE, isUnchanged, JSON_TYPE, type Row, type Shown } from './values.js';
 
 export interface Kind {
   readonly label: string;
   /** What `Value.length` counts. */
   readonly unit: string;
   readonly columns: readonly string[];
+  /** Whether a filter can select its elements, by their names. */
+  readonly isFiltered?: boolean;
   /** The labels of the inputs for a new element, or for the value of a new key. */
   readonly inputs: readonly string[];
   /** Adds an element. @throws {Error} When the inputs are not valid. */
@@ -32,15 +23,16 @@ export interface Kind {
   remove?(key: string, row: Row): Change;
 }
 
-const CHANGED = 'Somebody else has changed this meanwhile, so nothing was saved. Reload it first.';
+const CHANGED =
+  'Somebody else has changed this meanwhile, or it has expired, so nothing was done. Reload it first.';
+const GONE = 'The key has expired or was deleted, so nothing was added.';
 /** A list has no command that removes by index: the element is replaced by this, which is then removed. */
 const REMOVED = '\0removed in the console\0';
 
 const one = (key: string, ...request: Request): Change => ({ key, requests: [request] });
-const guarded = (change: Change, request: Request, reply: string): Change => ({
+const guarded = (change: Change, request: Request, reply: string, conflict = CHANGED): Change => ({
   ...change,
-  guard: [request, reply],
-  conflict: CHANGED,
+  guard: { checks: [[request, reply]], conflict },
 });
 
 const STRING: Kind = {
@@ -59,14 +51,19 @@ const HASH: Kind = {
   label: 'hash',
   unit: 'field',
   columns: ['Field', 'Value'],
+  isFiltered: true,
   inputs: ['Field', 'Value'],
   add: (key, inputs) => ({ ...one(key, 'HSETNX', key, ...inputs), conflict: 'That field exists.' }),
   editedCell: 1,
-  edit(key, { cells: [field = '', old = ''], ttlMs = -1 }, text) {
-    const start = ttlMs < 0 ? ['HSET', key] : ['HSETEX', key, 'KEEPTTL', 'FIELDS', 1];
-    return guarded(one(key, ...start, field, text), ['HGET', key, field], old);
+  edit(key, { cells: [field = '', old = ''] }, text) {
+    // FXX, because WATCH does not notice that the field expires.
+    const change = one(key, 'HSETEX', key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, text);
+    return guarded({ ...change, conflict: CHANGED }, ['HGET', key, field], old);
   },
-  remove: (key, { cells: [field = ''] }) => one(key, 'HDEL', key, field),
+  remove: (key, { cells: [field = '', old = ''], hiddenBytes }) =>
+    hiddenBytes
+      ? guarded(one(key, 'HDEL', key, field), ['HSTRLEN', key, field], `${hiddenBytes}`)
+      : guarded(one(key, 'HDEL', key, field), ['HGET', key, field], old),
 };
 
 const LIST: Kind = {
@@ -91,6 +88,7 @@ const SET: Kind = {
   label: 'set',
   unit: 'member',
   columns: ['Member'],
+  isFiltered: true,
   inputs: ['Member'],
   add: (key, inputs) => ({ ...one(key, 'SADD', key, ...inputs), conflict: 'That member exists.' }),
   editedCell: 0,
@@ -106,6 +104,7 @@ const SORTED_SET: Kind = {
   label: 'zset',
   unit: 'member',
   columns: ['Score', 'Member'],
+  isFiltered: true,
   inputs: ['Score', 'Member'],
   add: (key, inputs) => ({
     ...one(key, 'ZADD', key, 'NX', ...inputs),
@@ -114,7 +113,8 @@ const SORTED_SET: Kind = {
   editedCell: 0,
   edit: (key, { cells: [old = '', member = ''] }, score) =>
     guarded(one(key, 'ZADD', key, score, member), ['ZSCORE', key, member], old),
-  remove: (key, { cells: [, member = ''] }) => one(key, 'ZREM', key, member),
+  remove: (key, { cells: [old = '', member = ''] }) =>
+    guarded(one(key, 'ZREM', key, member), ['ZSCORE', key, member], old),
 };
 
 const STREAM: Kind = {
@@ -146,7 +146,8 @@ const PATH_HASH: Kind = {
       ['PHGET', key, path, field],
       old,
     ),
-  remove: (key, { cells: [path = '', field = ''] }) => one(key, 'PHDEL', key, path, field),
+  remove: (key, { cells: [path = '', field = '', old = ''] }) =>
+    guarded(one(key, 'PHDEL', key, path, field), ['PHGET', key, path, field], old),
 };
 
 const DOCUMENT: Kind = {
@@ -155,10 +156,12 @@ const DOCUMENT: Kind = {
   columns: [],
   inputs: ['Document'],
   add: (key, inputs) => one(key, 'JSON.SET', key, '$', ...inputs),
-  edit: (key, { cells: [old = ''] }, text) => ({
-    ...guarded(one(key, 'JSON.SET', key, '$', text), ['JSON.GET', key], old),
-    restoresTtl: true,
-  }),
+  edit(key, { cells: [old = ''] }, text) {
+    const { checks, requests } = memberChanges(key, old, text) ?? {};
+    if (checks && requests) return { key, requests, guard: { checks, conflict: CHANGED } };
+    const whole = guarded(one(key, 'JSON.SET', key, '$', text), ['JSON.GET', key], old);
+    return { ...whole, restoresTtl: true };
+  },
 };
 
 const BLOOM: Kind = {
@@ -183,50 +186,34 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map([
 ]);
 
 export function createKey(key: string, kind: Kind, inputs: readonly string[]): Change {
-  return { ...kind.add(key, inputs), guard: [['EXISTS', key], '0'], conflict: 'That key exists.' };
+  return guarded(kind.add(key, inputs), ['EXISTS', key], '0', 'That key exists.');
 }
 
-export const deleteKey = (key: string) => one(key, 'UNLINK', key);
+/** Adds an element, but does not bring back a key that has expired or was deleted. */
+export function addElement(key: string, type: string, inputs: readonly string[]): Change {
+  return guarded((KINDS.get(type) as Kind).add(key, inputs), ['TYPE', key], type, GONE);
+}
+
+/** @param shown - What the key must still be. */
+export function deleteKey(key: string, shown?: Shown): Change {
+  const conflict = 'Somebody else has changed this key meanwhile, so it was not deleted.';
+  const guard = shown && { conflict, holds: () => isUnchanged(key, shown) };
+  return { ...one(key, 'UNLINK', key), ...(guard && { guard }) };
+}
 
 export function renameKey(key: string, name: string): Change {
   return { ...one(key, 'RENAMENX', key, name), conflict: 'A key of that name exists.' };
 }
 
-/** @param seconds - Empty for no time to live. @throws {Error} Unless it is above 0, which would delete the key. */
-export function expireKey(key: string, seconds: string): Change {
-  if (seconds.trim() === '') return one(key, 'PERSIST', key);
+/**
+ * @param seconds - Empty for no time to live.
+ * @param expiresAtMs - What PEXPIRETIME must still be.
+ * @throws {Error} Unless it is above 0, which would delete the key.
+ */
+export function expireKey(key: string, seconds: string, expiresAtMs: number): Change {
   const ms = Math.round(Number(seconds) * 1000);
-  if (!(ms > 0)) throw new Error('Give a number of seconds above 0, or nothing.');
-  return { ...one(key, 'PEXPIRE', key, ms), conflict: 'The key is gone.' };
-}
-
-/** A write to another element of the key aborts a transaction too, and is no conflict. */
-const MAX_ATTEMPTS = 5;
-
-/** @throws {Error} When it is refused, or conflicts with another client's change. */
-export function* applyChange(change: Change): Reading<void> {
-  const { conflict, guard, key, requests } = change;
-  if (guard === undefined) {
-    const last = withoutErrors(yield [...requests]).at(-1);
-    if (conflict !== undefined && !last) throw new Error(conflict);
-    return;
-  }
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    const expiry = change.restoresTtl ? [['PEXPIRETIME', key]] : [];
-    const replies = yield [['UNWATCH'], ['WATCH', key], guard[0], ...expiry];
-    const [, , now, expiresAt = -1] = withoutErrors(replies);
-    if (!isSame(now, guard[1])) throw new Error(conflict);
-    const restore = Number(expiresAt) < 0 ? [] : [['PEXPIREAT', key, `${expiresAt}`]];
-    // On its own: if MULTI is refused, the requests must not run without it.
-    withoutErrors(yield [['MULTI']]);
-    const results = withoutErrors(yield [...requests, ...restore, ['EXEC']]).at(-1);
-    if (Array.isArray(results)) return void withoutErrors(results);
-  }
-  throw new Error('The key is being changed all the time, so nothing was saved.');
-}
-
-function isSame(reply: Reply | undefined, expected: string): boolean {
-  const value = Array.isArray(reply) ? reply[0] : reply;
-  if (value === null || value instanceof ReplyError) return false;
-  return (typeof value === 'number' ? scoreText(value) : value) === expected;
+  const isLasting = seconds.trim() === '';
+  if (!isLasting && !(ms > 0)) throw new Error('Give a number of seconds above 0, or nothing.');
+  const change = isLasting ? one(key, 'PERSIST', key) : one(key, 'PEXPIRE', key, ms);
+  return guarded(change, ['PEXPIRETIME', key], `${expiresAtMs}`);
 }

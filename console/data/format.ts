@@ -36,12 +36,17 @@ export function duration(ms: number): string {
   return `${count(ms / unitMs)} ${unit}`;
 }
 
-const MAX_SHOWN_BYTES = 16 * 1024;
-const MAX_SHOWN_ELEMENTS = 1000;
+/** How much of each string and each aggregate of a reply is shown. */
+export class Limits {
+  bytes = 16 * 1024;
+  elements = 1000;
+  /** Whether they have applied. */
+  isCut = false;
+}
 
 /** A reply in the layout of valkey-cli. What is very long is cut, and says so. */
-export function replyText(reply: ReplyValue | Push): string {
-  if (reply instanceof Push) return replyText(reply.values);
+export function replyText(reply: ReplyValue | Push, limits = new Limits()): string {
+  if (reply instanceof Push) return replyText(reply.values, limits);
   if (reply instanceof ReplyError) return `(error) ${textOf(bytesOfText(reply.message))}`;
   if (reply === null) return '(nil)';
   if (typeof reply === 'string') return textOf(bytesOfText(reply.replaceAll('\r\n', '\n')), true);
@@ -49,27 +54,32 @@ export function replyText(reply: ReplyValue | Push): string {
   if (typeof reply !== 'object') {
     return `(${typeof reply === 'bigint' || Number.isInteger(reply) ? 'integer' : 'double'}) ${reply}`;
   }
-  if (!ArrayBuffer.isView(reply)) return aggregateText(reply);
-  const rest = reply.length - MAX_SHOWN_BYTES;
-  const text = quoted(stringOfBytes(reply.subarray(0, MAX_SHOWN_BYTES)));
+  if (!ArrayBuffer.isView(reply)) return aggregateText(reply, limits);
+  const rest = reply.length - limits.bytes;
+  limits.isCut ||= rest > 0;
+  const text = quoted(stringOfBytes(reply.subarray(0, limits.bytes)));
   return rest > 0 ? `${text} … and ${size(rest)} more` : text;
 }
 
-function aggregateText(reply: ReplyValue[] | Set<ReplyValue> | Map<ReplyValue, ReplyValue>) {
+function aggregateText(
+  reply: ReplyValue[] | Set<ReplyValue> | Map<ReplyValue, ReplyValue>,
+  limits: Limits,
+) {
   const isMap = 'get' in reply;
   const elements = [...reply];
   if (elements.length === 0) return '(empty)';
-  const shown = elements.slice(0, MAX_SHOWN_ELEMENTS);
+  const shown = elements.slice(0, limits.elements);
   const lines = shown.map((element, i) => {
     const number = `${i + 1}`.padStart(`${shown.length}`.length) + (isMap ? '# ' : ') ');
-    const text = isMap ? pairText(element as ReplyValue[]) : replyText(element);
+    const text = isMap ? pairText(element as ReplyValue[], limits) : replyText(element, limits);
     return number + text.replaceAll('\n', `\n${' '.repeat(number.length)}`);
   });
   const rest = elements.length - shown.length;
+  limits.isCut ||= rest > 0;
   return [...lines, ...(rest > 0 ? [`… and ${count(rest)} more`] : [])].join('\n');
 }
 
-function pairText([name = null, value = null]: ReplyValue[]): string {
-  const text = replyText(value);
-  return `${replyText(name)} =>${text.includes('\n') ? '\n' : ' '}${text}`;
+function pairText([name = null, value = null]: ReplyValue[], limits: Limits): string {
+  const text = replyText(value, limits);
+  return `${replyText(name, limits)} =>${text.includes('\n') ? '\n' : ' '}${text}`;
 }

@@ -28,6 +28,10 @@ export class Folder {
     this.prefix = prefix;
   }
 
+  get anyKey(): string | undefined {
+    return this.keys[0] ?? this.folders.values().next().value?.anyKey;
+  }
+
   /** @param key - Begins with the prefix. */
   add(key: string): void {
     let folder: Folder | undefined = this;

@@ -36,6 +36,10 @@ export function withoutErrors(replies: Reply[]): Reply[] {
   return replies;
 }
 
+export function isRedirect(reply: unknown): reply is ReplyError {
+  return reply instanceof ReplyError && (reply.code === 'MOVED' || reply.code === 'ASK');
+}
+
 export function encodeRequest(request: Request): string {
   const words = request.map(String).map((word) => `$${word.length}\r\n${word}\r\n`);
   return `*${request.length}\r\n${words.join('')}`;

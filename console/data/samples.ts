@@ -4,9 +4,12 @@ import { fieldsOf, listOf, pairsOf, type Reply } from './replies.js';
 
 /** The console's own polling. On a quiet server it would be all that the charts show. */
 const POLLING = ['info', 'latency|histogram'];
-const MAX_POINTS = 300;
+const SPAN_MS = 300_000;
 /** The table of commands covers this many intervals. */
 const WINDOW = 10;
+
+/** Samples further apart than this have a gap between them: the server hung, or the page was hidden. */
+const MAX_INTERVAL_MS = 5000;
 
 /** Calls by the upper bound of their duration, in µs. */
 type Histogram = Map<number, number>;
@@ -50,6 +53,7 @@ export interface CommandRow {
 export class Samples {
   points: readonly Point[] = [];
   private recent: Sample[] = [];
+  private hasMissed = false;
 
   get info(): InfoFields | null {
     return this.recent.at(-1)?.info ?? null;
@@ -64,7 +68,19 @@ export class Samples {
     const isContinued =
       before?.info.get('run_id') === info.get('run_id') && before && calls(before) <= calls(sample);
     this.recent = [...(isContinued ? this.recent.slice(-WINDOW) : []), sample];
-    if (isContinued) this.points = [...this.points.slice(-MAX_POINTS), pointOf(before, sample)];
+    const isMeasured = isContinued && !this.hasMissed && atMs - before.atMs <= MAX_INTERVAL_MS;
+    if (before !== undefined) this.plot(isMeasured ? pointOf(before, sample) : gapAt(atMs));
+    this.hasMissed = false;
+  }
+
+  /** The server has given no sample. */
+  miss(atMs: number): void {
+    this.hasMissed = true;
+    if (this.points.length > 0) this.plot(gapAt(atMs));
+  }
+
+  private plot(point: Point): void {
+    this.points = [...this.points.filter(({ atMs }) => point.atMs - atMs <= SPAN_MS), point];
   }
 
   /** Commands by their share of the time in the last intervals. */
@@ -84,6 +100,11 @@ export class Samples {
     return rows.sort((a, b) => b.share - a.share || b.calls - a.calls);
   }
 }
+
+const MEASURES = ['requests', 'hitRatio', 'p50', 'p99', 'memory', 'clients', 'input', 'output'];
+
+const gapAt = (atMs: number) =>
+  ({ ...Object.fromEntries(MEASURES.map((name) => [name, Number.NaN])), atMs }) as Point;
 
 const sum = (values: readonly number[]) => values.reduce((all, value) => all + value, 0);
 

@@ -7,6 +7,8 @@ export interface Served {
   readonly origins: readonly string[];
   /** Whether a test waits until this tab is closed. The page then keeps a WebSocket to `/tab` open. */
   readonly isAwaited: boolean;
+  /** 32 bytes in base64 that only this run of the server knows. They encrypt what a tab keeps for a reload. */
+  readonly storageKey: string;
 }
 
 export interface Report {

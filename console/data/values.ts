@@ -4,6 +4,7 @@
  * A reader is a generator that yields requests and is given their replies. So the page can run it over a connection,
  * and the server, for the report of a test, without one.
  */
+import { ALL, type Filter } from './filter.js';
 import {
   fieldsOf,
   listOf,
@@ -21,6 +22,8 @@ export interface KeyFacts {
   readonly type: string;
   /** Negative without a time to live. */
   readonly ttlMs: number;
+  /** As PEXPIRETIME gives it; null where that is not allowed. */
+  readonly expiresAtMs: number | null;
   /** MEMORY USAGE; null where that is not allowed. */
   readonly bytes: number | null;
 }
@@ -63,16 +66,65 @@ function* ask(...requests: Request[]): Reading<Reply[]> {
 export const memoryUsage = (key: string): Request => ['MEMORY', 'USAGE', key, 'SAMPLES', 100];
 
 export function* readFacts(key: string): Reading<KeyFacts> {
-  const replies = yield [['TYPE', key], ['PTTL', key], memoryUsage(key)];
+  const replies = yield [['TYPE', key], ['PTTL', key], ['PEXPIRETIME', key], memoryUsage(key)];
   const [type, ttlMs] = withoutErrors(replies.slice(0, 2));
-  const bytes = typeof replies[2] === 'number' ? replies[2] : null;
-  return { type: `${type}`, ttlMs: Number(ttlMs), bytes };
+  const [expiresAtMs = null, bytes = null] = replies
+    .slice(2)
+    .map((reply) => (typeof reply === 'number' ? reply : null));
+  return { type: `${type}`, ttlMs: Number(ttlMs), expiresAtMs, bytes };
 }
 
 /** @param cursor - `next` of the page before; empty for the first. */
-export function* readValue(key: string, type: string, cursor: string): Reading<Value> {
+export function* readValue(
+  key: string,
+  type: string,
+  cursor: string,
+  filter = ALL,
+): Reading<Value> {
   const read = READERS.get(type);
-  return read === undefined ? EMPTY : { ...EMPTY, ...(yield* read(key, cursor)) };
+  return read === undefined ? EMPTY : { ...EMPTY, ...(yield* read(key, cursor, filter)) };
+}
+
+/** Reads `count` more pages after those of `before`, or the first ones. */
+export function* readPages(
+  key: string,
+  type: string,
+  filter: Filter,
+  count: number,
+  before: Value | null = null,
+): Reading<Value> {
+  let value = before ?? (yield* readValue(key, type, '', filter));
+  for (let i = before === null ? 1 : 0; i < count && value.next !== null; i++) {
+    value = joinPages(value, yield* readValue(key, type, value.next, filter));
+  }
+  return value;
+}
+
+/** A whole string, document or value of a hash field in one reply, so that it is of one moment. */
+export function* readWhole(key: string, type: string, field = ''): Reading<string> {
+  const [text] = yield* ask(
+    type === 'hash' ? ['HGET', key, field] : [type === JSON_TYPE ? 'JSON.GET' : 'GET', key],
+  );
+  if (typeof text !== 'string') throw new Error('It has expired, or was deleted.');
+  return text;
+}
+
+/** What the page shows of a key. */
+export interface Shown {
+  readonly facts: KeyFacts;
+  readonly value: Value | undefined;
+  /** Reads the value again, as much of it. */
+  again(): Reading<Value>;
+}
+
+/** Whether a key still has the type, the expiry, the length and the elements that are shown. */
+export function* isUnchanged(key: string, { again, facts, value }: Shown): Reading<boolean> {
+  const { expiresAtMs, type } = yield* readFacts(key);
+  if (type === 'none') return true;
+  if (type !== facts.type || expiresAtMs !== facts.expiresAtMs) return false;
+  const contentOf = ({ length, rows, text }: Value) =>
+    JSON.stringify([length, text, rows.map(({ cells, hiddenBytes }) => [cells, hiddenBytes])]);
+  return value === undefined || contentOf(value) === contentOf(yield* again());
 }
 
 export function joinPages(before: Value, page: Value): Value {
@@ -80,7 +132,7 @@ export function joinPages(before: Value, page: Value): Value {
   return { ...page, text, rows: [...before.rows, ...page.rows] };
 }
 
-type Reader = (key: string, cursor: string) => Reading<Partial<Value>>;
+type Reader = (key: string, cursor: string, filter: Filter) => Reading<Partial<Value>>;
 
 const scanCursor = (reply: Reply | undefined) => (reply === '0' ? null : `${reply}`);
 const offsetAfter = (end: number, length: number) => (end < length ? `${end}` : null);
@@ -93,6 +145,28 @@ function* measure(command: string, key: string): Reading<[length: number, rows: 
   return [count, Math.max(1, Math.min(PAGE_ROWS, fitting))];
 }
 
+/** With a filter, a page takes up to so many steps of so many elements. */
+const [FILTER_STEPS, FILTER_COUNT] = [200, 1000];
+
+/** One step of HSCAN, SSCAN or ZSCAN; with a filter, steps until there is a page. Returns the elements and the cursor. */
+function* scan(command: string, key: string, cursor: string, count: number, filter: Filter) {
+  const options = [
+    ...(filter === ALL ? ['COUNT', count] : ['COUNT', count < PAGE_ROWS ? count : FILTER_COUNT]),
+    ...['MATCH', filter.match, ...(command === 'HSCAN' ? ['NOVALUES'] : [])],
+  ];
+  const found = new Map<string, string>();
+  let next: string | null = cursor || '0';
+  for (let steps = filter === ALL ? 1 : FILTER_STEPS; steps > 0; steps--) {
+    const [page]: Reply[] = yield* ask([command, key, next, ...options]);
+    const words = stringsOf(listOf(page)[1]);
+    const pairs = command === 'ZSCAN' ? pairsOf(words) : words.map((name) => [name, ''] as const);
+    for (const [name, score] of pairs) if (filter.test(name)) found.set(name, score);
+    next = scanCursor(listOf(page)[0]);
+    if (next === null || found.size >= count) break;
+  }
+  return { names: [...found.keys()].sort(), found, next };
+}
+
 function* readString(key: string, cursor: string): Reading<Partial<Value>> {
   const end = Number(cursor) + PAGE_BYTES;
   const [length, text] = yield* ask(['STRLEN', key], ['GETRANGE', key, Number(cursor), end - 1]);
@@ -100,11 +174,9 @@ function* readString(key: string, cursor: string): Reading<Partial<Value>> {
 }
 
 /** Sizes are asked for first, because a hash often has one huge field among small ones. */
-function* readHash(key: string, cursor: string): Reading<Partial<Value>> {
-  const scan = ['HSCAN', key, cursor || 0, 'COUNT', PAGE_ROWS, 'NOVALUES'];
-  const [length, page] = yield* ask(['HLEN', key], scan);
-  const [next, names] = listOf(page);
-  const fields = stringsOf(names).sort();
+function* readHash(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
+  const [length] = yield* ask(['HLEN', key]);
+  const { names: fields, next } = yield* scan('HSCAN', key, cursor, PAGE_ROWS, filter);
   const sizes = (yield* ask(...fields.map((field) => ['HSTRLEN', key, field]))).map(Number);
   const small = fields.filter((_, i) => (sizes[i] ?? 0) <= PAGE_BYTES);
   const [values] = small.length === 0 ? [] : yield* ask(['HMGET', key, ...small]);
@@ -116,7 +188,7 @@ function* readHash(key: string, cursor: string): Reading<Partial<Value>> {
     ttlMs: Number(listOf(ttls)[i] ?? -1),
     hiddenBytes: valueOfField.has(field) ? 0 : (sizes[i] ?? 0),
   }));
-  return { length: Number(length), rows, next: scanCursor(next) };
+  return { length: Number(length), rows, next };
 }
 
 function* readList(key: string, cursor: string): Reading<Partial<Value>> {
@@ -127,21 +199,27 @@ function* readList(key: string, cursor: string): Reading<Partial<Value>> {
   return { length, rows, next: offsetAfter(end, length) };
 }
 
-function* readSet(key: string, cursor: string): Reading<Partial<Value>> {
+function* readSet(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
   const [length, count] = yield* measure('SCARD', key);
-  const [page] = yield* ask(['SSCAN', key, cursor || 0, 'COUNT', count]);
-  const [next, members] = listOf(page);
-  const rows = stringsOf(members)
-    .sort()
-    .map((member) => ({ cells: [member] }));
-  return { length, rows, next: scanCursor(next) };
+  const { names, next } = yield* scan('SSCAN', key, cursor, count, filter);
+  return { length, rows: names.map((member) => ({ cells: [member] })), next };
 }
 
 /** The same text for a double of RESP3 and a string of RESP2. */
 export const scoreText = (score: Reply | undefined) => `${score}`.replace('Infinity', 'inf');
 
-function* readSortedSet(key: string, cursor: string): Reading<Partial<Value>> {
+function* readSortedSet(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
   const [length, count] = yield* measure('ZCARD', key);
+  if (filter !== ALL) {
+    const { found, names, next } = yield* scan('ZSCAN', key, cursor, count, filter);
+    const scoreOf = (member: string) => Number(found.get(member)?.replace('inf', 'Infinity'));
+    const members = names.sort((a, b) => scoreOf(a) - scoreOf(b) || 0);
+    return {
+      length,
+      rows: members.map((one) => ({ cells: [scoreText(scoreOf(one)), one] })),
+      next,
+    };
+  }
   const [start, end] = [Number(cursor), Number(cursor) + count];
   const [page] = yield* ask(['ZRANGE', key, start, end - 1, 'WITHSCORES']);
   const pairs = pairsOf(listOf(page).flat());

@@ -4,6 +4,7 @@ import type { Login } from '../connection/channel.js';
 import { hasCode } from '../connection/connection.js';
 import { LiveKeys } from '../connection/live-keys.js';
 import { type Node, Session } from '../connection/session.js';
+import type { TabStore } from '../connection/tab-store.js';
 import { textOf } from '../data/text.js';
 import { Badge, Tabs } from '../parts/basics.js';
 import { CommandLine } from '../parts/command-line.js';
@@ -14,30 +15,52 @@ import { ActivityPage } from './activity/activity-page.js';
 import { KeysPage } from './keys/keys-page.js';
 import { Nodes } from './nodes.js';
 import { Overview, warningsOf } from './overview.js';
+import { SearchPage } from './search/search-page.js';
 import { SignIn } from './sign-in.js';
+import { useTerminal } from './use-terminal.js';
 
-export function Console({ origins }: { origins: readonly string[] }) {
+export function Console({ origins, store }: { origins: readonly string[]; store: TabStore }) {
   const [state, setState] = useState<{ session?: Session; error?: Error | undefined } | null>(null);
   const signIn = (login: Login | null) =>
     Session.open(origins, login).then(
-      (session) => setState({ session }),
-      // Without a login, NOAUTH only says that the form is needed.
-      (error) =>
-        setState({ error: state === null && hasCode(error, 'NOAUTH') ? undefined : error }),
+      (session) => {
+        store.update({ login });
+        setState({ session });
+      },
+      (error) => {
+        if (hasCode(error, 'WRONGPASS')) store.replace({});
+        // Without a login, NOAUTH only says that the form is needed.
+        setState({ error: state === null && hasCode(error, 'NOAUTH') ? undefined : error });
+      },
     );
-  useEffect(() => void signIn(null), []);
+  useEffect(() => void signIn(store.kept.login ?? null), []);
   useEffect(() => () => state?.session?.close(), [state?.session]);
   if (state === null) return <TopBar />;
   if (state.session === undefined) return <SignIn error={state.error} onSubmit={signIn} />;
-  return <Pages session={state.session} onSignOut={(error) => setState({ error })} />;
+  const signOut = (error?: Error) => {
+    store.replace({});
+    setState({ error });
+  };
+  return <Pages session={state.session} store={store} onSignOut={signOut} />;
 }
 
-const PAGES = { overview: 'Overview', keys: 'Keys', activity: 'Activity', nodes: 'Nodes' };
+const PAGES = {
+  overview: 'Overview',
+  keys: 'Keys',
+  search: 'Search',
+  activity: 'Activity',
+  nodes: 'Nodes',
+};
 const OF_SENTINEL = { overview: 'Overview', nodes: 'Nodes' };
 
-function Pages({ onSignOut, session }: { session: Session; onSignOut(error?: Error): void }) {
+function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Error): void }) {
+  const { onSignOut, session, store } = props;
   const [wanted, ...route] = useRoute();
-  const [node, setNode] = useState(session.home);
+  const { revision, terminal } = useTerminal(session, store);
+  const { db, node } = terminal;
+  const setNode = (other: Node) => terminal.moveTo(terminal.db, other);
+  // For a moment after SELECT, the address is still that of the old database.
+  const place = { db, revision, selected: Number(route[0]) === db ? route[1] : undefined };
   const keys = useMemo(() => new LiveKeys(session), [session]);
   const { error } = usePolling(node);
   const tabs = session.mode === 'sentinel' ? OF_SENTINEL : PAGES;
@@ -69,10 +92,13 @@ function Pages({ onSignOut, session }: { session: Session; onSignOut(error?: Err
         </button>
       </TopBar>
       {page === 'overview' && <Overview key={node.origin} samples={node.samples} error={error} />}
-      {page === 'keys' && <KeysPage route={route} source={keys} />}
+      {page === 'keys' && <KeysPage {...place} source={keys} />}
+      {page === 'search' && (
+        <SearchPage {...place} node={node} keys={keys} isCluster={session.mode === 'cluster'} />
+      )}
       {page === 'activity' && <ActivityPage route={route} node={node} keys={keys} />}
       {page === 'nodes' && <Nodes session={session} onSelect={showNode} />}
-      <CommandLine session={session} node={node} />
+      <CommandLine session={session} terminal={terminal} store={store} />
     </>
   );
 }

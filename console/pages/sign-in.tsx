@@ -28,9 +28,7 @@ export function SignIn({ error, onSubmit }: SignInProps) {
       <main class="page">
         <form class="card sign-in" onSubmit={submit}>
           <h1>{location.host}</h1>
-          <p class="muted">
-            Sign in as one of the server's users. The password is forgotten when you close the page.
-          </p>
+          <p class="muted">Sign in as one of the server's users. The login lasts for this tab.</p>
           <div class="field">
             <label for="user">User</label>
             <input

@@ -2,36 +2,52 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Node, Session } from '../connection/session.js';
-import { Terminal } from '../connection/terminal.js';
+import type { TabStore } from '../connection/tab-store.js';
+import type { Terminal } from '../connection/terminal.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
+import { Limits, replyText } from '../data/format.js';
 import { passwordsIn } from '../data/passwords.js';
-import { wordsOf } from '../data/text.js';
+import { bytesOfText, stringOfBytes, wordsOf } from '../data/text.js';
 import { Scroller } from './basics.js';
-import { useLoad, useRedraw } from './hooks.js';
+import { saveFile } from './content.js';
+import { useLoad } from './hooks.js';
 import { IconButton } from './icons.js';
+import { Question } from './question.js';
 
-export function CommandLine({ node, session }: { node: Node; session: Session }) {
-  const redraw = useRedraw(16);
-  const terminal = useMemo(() => new Terminal(session, redraw), [session]);
+export function CommandLine(props: { session: Session; terminal: Terminal; store: TabStore }) {
+  const { session, store, terminal } = props;
+  const { isCutOff, isStreaming, node, question, queued, running } = terminal;
   const [isOpen, setOpen] = useState(false);
-  useEffect(() => () => terminal.stop(), [terminal, node]);
+  const history = useMemo(() => new History(store), []);
+  // A lost connection is reported also while the output is hidden.
+  const last = terminal.lines.at(-1);
+  useEffect(() => setOpen((was) => was || last?.kind === 'error'), [last]);
   const run = (line: string) => {
     const words = wordsOf(line);
     setOpen(true);
+    if (terminal.question !== null && /^(y|yes|n|no)$/i.test(line.trim())) {
+      return terminal.answer(/y/i.test(line));
+    }
+    history.add(line);
     if (words === null) terminal.print('error', 'A quote is not closed.');
     else if (line.trim().toLowerCase() === 'clear') terminal.lines = [];
-    else terminal.run(node, words);
+    else terminal.run(words);
   };
-  const stop = () => {
-    terminal.stop();
-    terminal.print('note', 'Stopped. The next command has a new connection.');
-  };
+  const onEscape = () => (terminal.question === null ? setOpen(false) : terminal.answer(false));
+  const state = isCutOff ? ' (cut off)' : queued === null ? '' : ' (MULTI)';
+  const db = session.mode === 'sentinel' ? '' : ` db${terminal.nextDb}`;
+  const place = session.addressOf(node) + db + state;
   return (
     <footer class="command-line">
       {isOpen && terminal.lines.length > 0 && <Output terminal={terminal} />}
-      <Prompt node={node} db={terminal.db} onRun={run} onEscape={() => setOpen(false)}>
-        {(terminal.isWaiting || terminal.isStreaming) && (
-          <button type="button" class={terminal.isStreaming ? '' : 'late'} onClick={stop}>
+      {question && <Question session={session} terminal={terminal} words={question} />}
+      <Prompt {...{ history, node, onEscape, place }} onRun={run}>
+        {(running !== null || isStreaming) && (
+          <button
+            type="button"
+            class={isStreaming ? '' : 'late'}
+            onClick={() => terminal.interrupt('note', 'Stopped.')}
+          >
             Stop
           </button>
         )}
@@ -47,7 +63,14 @@ export function CommandLine({ node, session }: { node: Node; session: Session })
   );
 }
 
-function Output({ terminal: { lines } }: { terminal: Terminal }) {
+/** A string is saved as its bytes, and any other reply as its text. */
+function saveReply({ value }: NonNullable<Terminal['cutReply']>): void {
+  const none = Object.assign(new Limits(), { bytes: Infinity, elements: Infinity });
+  if (ArrayBuffer.isView(value)) saveFile('reply', stringOfBytes(value));
+  else saveFile('reply.txt', bytesOfText(replyText(value, none)));
+}
+
+function Output({ terminal: { cutReply, lines } }: { terminal: Terminal }) {
   const log = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => log.current?.parentElement?.scrollTo(0, log.current.scrollHeight), [lines]);
   return (
@@ -56,6 +79,11 @@ function Output({ terminal: { lines } }: { terminal: Terminal }) {
         {lines.map(({ id, kind, text }) => (
           <pre key={id} class={kind}>
             {text}
+            {id === cutReply?.id && (
+              <button type="button" class="link" onClick={() => saveReply(cutReply)}>
+                Save the whole reply
+              </button>
+            )}
           </pre>
         ))}
       </div>
@@ -65,16 +93,17 @@ function Output({ terminal: { lines } }: { terminal: Terminal }) {
 
 interface PromptProps {
   readonly node: Node;
-  readonly db: number;
+  /** The node, the database and the state of a transaction. */
+  readonly place: string;
+  readonly history: History;
   readonly onRun: (line: string) => void;
   readonly onEscape: () => void;
   readonly children: ComponentChildren;
 }
 
-function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
+function Prompt({ children, history, node, onEscape, onRun, place }: PromptProps) {
   const [line, setLine] = useState('');
   const [wasUsed, setUsed] = useState(false);
-  const history = useMemo(() => new History(), []);
   const input = useRef<HTMLInputElement>(null);
   useFocusKey(input);
   // Without the right to COMMAND LIST, there is only no completion.
@@ -94,7 +123,6 @@ function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
     event.preventDefault();
     const typed = input.current?.value ?? '';
     if (typed.trim() === '') return;
-    history.add(typed);
     onRun(typed);
     setLine('');
   };
@@ -102,11 +130,12 @@ function Prompt({ children, db, node, onEscape, onRun }: PromptProps) {
     <form onSubmit={onSubmit}>
       {named === undefined ? <Names begun={begun} /> : <Syntax node={node} name={named} />}
       <div class="prompt">
-        <span aria-hidden="true">{db === 0 ? '›' : `[${db}] ›`}</span>
+        <span id="place">{place} ›</span>
         <input
           ref={input}
           type="text"
           aria-label="Command"
+          aria-describedby="place"
           placeholder="Run a command. Press ` to get here."
           value={line}
           spellcheck={false}
@@ -170,16 +199,28 @@ function completionOf(line: string, begun: readonly string[]): string {
   return common.length > line.length ? common : line;
 }
 
-/** The lines that were run, but none with a password. */
+const MAX_KEPT_LINES = 200;
+const MAX_KEPT_LENGTH = 10_000;
+
+/** The lines that were run, but none with a password. The last ones outlast a reload. */
 class History {
-  private readonly lines: string[] = [];
-  private at = 0;
+  private readonly store: TabStore;
+  private readonly lines: string[];
+  private at: number;
   private draft = '';
 
+  constructor(store: TabStore) {
+    this.store = store;
+    this.lines = [...(store.kept.history ?? [])];
+    this.at = this.lines.length;
+  }
+
   add(line: string): void {
-    const words = wordsOf(line) ?? [];
+    const words = wordsOf(line) ?? line.split(/[\s"']+/).filter(Boolean);
     if (passwordsIn(words).length === 0 && line !== this.lines.at(-1)) this.lines.push(line);
     this.at = this.lines.length;
+    const short = this.lines.filter(({ length }) => length <= MAX_KEPT_LENGTH);
+    this.store.update({ history: short.slice(-MAX_KEPT_LINES) });
   }
 
   move(step: number, current: string): string {

@@ -29,6 +29,8 @@ export interface Form<Plan extends { readonly requests: readonly Request[] }> {
   readonly isDestructive?: boolean;
   /** @throws {Error} When the values are not valid. */
   plan(values: string[]): Plan;
+  /** The text of a button that is offered after a failure, and its plan. */
+  readonly fallback?: { readonly action: string; readonly plan: Plan };
   run(plan: Plan): Promise<unknown>;
 }
 
@@ -47,12 +49,12 @@ export function FormDialog<Plan extends { readonly requests: readonly Request[] 
   const values = useValues(form.inputs);
   const [state, setState] = useState<{ error?: Error; isRunning?: true }>({});
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const submit = async (event: Event) => {
+  const submit = async (event: Event, plan?: Plan) => {
     event.preventDefault();
     if (state.isRunning) return;
     setState({ isRunning: true });
     try {
-      await form.run(form.plan(values.bytes));
+      await form.run(plan ?? form.plan(values.bytes));
       dialog.current?.close();
     } catch (error) {
       setState({ error: error as Error });
@@ -83,6 +85,11 @@ export function FormDialog<Plan extends { readonly requests: readonly Request[] 
           <button type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
+          {state.error && form.fallback && (
+            <button type="button" onClick={(event) => submit(event, form.fallback?.plan)}>
+              {form.fallback.action}
+            </button>
+          )}
           <button type="submit" class={form.isDestructive ? 'danger' : 'primary'}>
             {form.action}
           </button>

@@ -14,11 +14,13 @@ export interface Loaded<T> {
  *
  * @param periodMs - If given, it runs again after this time, while the page is visible. That ends when ACL forbids it,
  *   as each attempt would count as a denial in ACL LOG and in the metrics.
+ * @param triggers - A change of one runs it again too, but the value stays meanwhile.
  */
 export function useLoad<T>(
   load: () => Promise<T>,
   inputs: unknown[],
   periodMs?: number,
+  triggers: unknown[] = [],
 ): Loaded<T> {
   const subject = useMemo(() => ({}), inputs);
   const [state, setState] = useState<{ subject?: object; value?: T | undefined; error?: Error }>(
@@ -54,7 +56,7 @@ export function useLoad<T>(
       isWanted = false;
       clearTimeout(timer);
     };
-  }, [subject, round]);
+  }, [subject, round, ...triggers]);
   const { error, value } = state.subject === subject ? state : ({} as typeof state);
   return { error, value, reload: () => reload(null) };
 }

@@ -3,6 +3,7 @@ import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
 import { SearchCluster } from './cluster/cluster.js';
 import { countsOf } from './index/info.js';
+import { metricsOf } from './index/metrics.js';
 import { Registry } from './index/registry.js';
 import { auxiliaryData } from './rdb/section.js';
 import type { SearchSettings } from './syntax/settings.js';
@@ -45,6 +46,10 @@ export class SearchState implements ModuleState {
       memory: { used_memory_bytes: bytes, used_memory_human: formatBytesHuman(bytes) },
       query: Object.fromEntries(requests.map(([name, count]) => [`${name}_requests_count`, count])),
     };
+  }
+
+  metrics() {
+    return this.registry.all.flatMap(metricsOf);
   }
 
   keyChanged(database: Database, key: Uint8Array): void {

@@ -1,10 +1,11 @@
 /** The console's one HTML file, filled in for a server or as the report of a test. */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { Setup } from '../../console/data/setup.js';
 import { readPage } from './files.js';
 
 export class Page {
   private readonly html = readPage();
+  private readonly storageKey = randomBytes(32).toString('base64');
   /** The page may run its own script and style, and nothing else. */
   private readonly policy = [
     "default-src 'none'",
@@ -30,7 +31,10 @@ export class Page {
     const sources = origins.map(({ origin }) => origin.replace('http', 'ws').replace(/\[.*]/, '*'));
     const connect = ["connect-src 'self'", ...sources].join(' ');
     return {
-      html: this.fill({ origins: origins.map(({ origin }) => origin), isAwaited }, ''),
+      html: this.fill(
+        { origins: origins.map(({ origin }) => origin), isAwaited, storageKey: this.storageKey },
+        '',
+      ),
       policy: `${this.policy}; ${connect}; frame-ancestors 'none'`,
     };
   }

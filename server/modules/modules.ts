@@ -216,7 +216,7 @@ export class Modules implements ModuleTraffic {
     const args = source.args.map((arg) => Buffer.from(arg, 'latin1').toString());
     this.keyEvents ??= new KeyEvents(context);
     const parts = [context, this.parts, module.name, args, this.keyEvents] as const;
-    const isBuiltIn = source.path !== null && builtInAt(source.path) === module;
+    const isBuiltIn = builtInAt(module.name) === module;
     const guard = isBuiltIn ? null : new Guard(context, module.name, this.onFault);
     const host = guard === null ? new Host(...parts) : new GuardedHost(guard, ...parts);
     const formats = keyspace.singleton(ModuleFormats);

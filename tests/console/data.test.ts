@@ -1,14 +1,16 @@
 /** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
 import fc from 'fast-check';
 import t from 'tap';
+import { applyChange } from '../../console/data/changes.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../../console/data/command-docs.js';
-import { applyChange, createKey, expireKey, KINDS } from '../../console/data/edits.js';
+import { addElement, createKey, deleteKey, expireKey, KINDS } from '../../console/data/edits.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
 import { passwordsIn } from '../../console/data/passwords.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
+import { RightsReader } from '../../console/data/rights.js';
 import { Samples } from '../../console/data/samples.js';
 import * as text from '../../console/data/text.js';
-import { joinPages, readValue } from '../../console/data/values.js';
+import { joinPages, readFacts, readValue } from '../../console/data/values.js';
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { infoFields } from '../../protocol/info-fields.js';
 import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';
@@ -77,7 +79,14 @@ t.test('rates and percentiles are those of the last interval', async (t) => {
   t.match(samples.points, [{ requests: 50, p50: 4, p99: 66 }]);
   t.same(samples.commands, [{ name: 'get', rate: 50, share: 1, p99: 66, calls: 1100, errors: 1 }]);
   add(3000, 5, [1, 5]);
-  t.equal(samples.points.length, 1, 'a reset of the statistics is no negative rate');
+  add(4000, 15, [1, 15]);
+  samples.miss(5000);
+  for (const atMs of [6000, 7000, 60_000]) add(atMs, 15, [1, 15]);
+  t.same(
+    samples.points.map(({ requests }) => `${requests}`).join(' '),
+    '50 NaN 10 NaN NaN 0 NaN',
+    'a reset of the statistics, an outage and a long pause are gaps',
+  );
 });
 
 /** A server, and a function that runs a reader or an edit against it as the page does. */
@@ -168,7 +177,7 @@ for (const [type, inputs, edited, interference] of EDITS) {
     };
     await run(applyChange(createKey('k', kind, inputs)));
     await t.rejects(run(applyChange(createKey('k', kind, inputs))), /That key exists/);
-    await run(applyChange(expireKey('k', '60')));
+    await run(applyChange(expireKey('k', '60', -1)));
     await run(applyChange(kind.edit('k', await row(), edited)));
     const seen = await row();
     t.equal(seen.cells[kind.editedCell ?? 0], edited);
@@ -181,11 +190,121 @@ for (const [type, inputs, edited, interference] of EDITS) {
   });
 }
 
+for (const [type, inputs, edited, interference] of EDITS.slice(1)) {
+  t.test(`on a busy ${type}, only a change of the same element is a conflict`, async (t) => {
+    const { call, clock, readAll, run } = await withRunner(t);
+    const kind = KINDS.get(type);
+    const row = async () => {
+      const value = await readAll('k', type);
+      return value.rows[0] ?? { cells: [value.text] };
+    };
+    // Aborts every transaction.
+    const touch = ([[name]]) => name === 'MULTI' && call('EXPIRE', 'k', 70);
+    await run(applyChange(createKey('k', kind, inputs)));
+    await run(applyChange(kind.edit('k', await row(), edited)), touch);
+    const seen = await row();
+    t.same([seen.cells[kind.editedCell ?? 0], await call('TTL', 'k')], [edited, 70]);
+
+    const changes = [kind.edit('k', seen, '5'), type !== 'set' && kind.remove?.('k', seen)];
+    const late = (requests) =>
+      requests[0][0] === 'EVAL' ? call(...interference) : touch(requests);
+    for (const change of changes.filter(Boolean)) {
+      await t.rejects(run(applyChange(change), late), /Somebody else/);
+    }
+
+    await call('DEL', 'k');
+    await run(applyChange(createKey('k', kind, inputs)));
+    await call('EXPIRE', 'k', 1);
+    const expire = ([[name]]) => name === 'MULTI' && clock.advance(2000);
+    await t.rejects(run(applyChange(addElement('k', type, inputs)), expire), /has expired/);
+    t.equal(await call('EXISTS', 'k'), 0);
+  });
+}
+
+t.test('an edit of a document gives the typed text, beside changes of other members', async (t) => {
+  const { call, run } = await withRunner(t);
+  const edit = async (old, text) =>
+    run(applyChange(KINDS.get('ReJSON-RL').edit('k', { cells: [utf8(old)] }, utf8(text))));
+  const name = fc.constantFrom('a', 'b', 'é', 'c.d e', '"', '}', '');
+  const { object } = fc.letrec((tie) => ({
+    object: fc.dictionary(
+      name,
+      fc.oneof({ maxDepth: 2 }, fc.constantFrom(1, null, ',"}', [{}, 2]), tie('object')),
+      { maxKeys: 3 },
+    ),
+  }));
+  const isExact = async (before, after) => {
+    await call('JSON.SET', 'k', '$', JSON.stringify(before));
+    await edit(await call('JSON.GET', 'k'), JSON.stringify(after, null, 2));
+    return (await call('JSON.GET', 'k')) === JSON.stringify(after);
+  };
+  await t.resolves(fc.assert(fc.asyncProperty(object, object, isExact), { seed: 1, numRuns: 150 }));
+
+  const old = '{"user":{"name":"Ada","visits":1,"x":0},"id":12345678901234567}';
+  await call('JSON.SET', 'k', '$', old);
+  await call('JSON.NUMINCRBY', 'k', '$.user.visits', 1);
+  await edit(old, old.replace('Ada', 'Eve').replace('"x"', '"y"'));
+  t.equal(
+    await call('JSON.GET', 'k'),
+    '{"user":{"name":"Eve","visits":2,"y":0},"id":12345678901234567}',
+  );
+  await t.rejects(edit(old, old.replace('"visits":1', '"visits":5')), /Somebody else/);
+});
+
+t.test('a key is deleted only as it was shown', async (t) => {
+  const { call, run } = await withRunner(t);
+  const again = () => readValue('k', 'list', '');
+  const deletion = async () =>
+    applyChange(
+      deleteKey('k', { facts: await run(readFacts('k')), value: await run(again()), again }),
+    );
+  await call('RPUSH', 'k', 'a');
+  for (const other of ['LSET k 0 b', 'EXPIRE k 50', 'PERSIST k']) {
+    const change = await deletion();
+    await call(...other.split(' '));
+    await t.rejects(run(change), /not deleted/, other);
+  }
+  await run(await deletion());
+  t.equal(await call('EXISTS', 'k'), 0);
+});
+
+t.test("a user's rights are found without a change", async (t) => {
+  const { call, run, server } = await withRunner(t);
+  await call('HSET', 'k', '0', '0');
+  const all = 'add edit remove expire rename delete';
+  const cases = [
+    ['~* +@all', all, 'delete add'],
+    ['~* +@all -@transaction', all, 'delete add'],
+    ['~* +@all -hdel -unlink', 'add edit expire rename', 'add'],
+    ['~other +@all', '', 'delete add'],
+    ['%R~* +@all', '', ''],
+    ['%R~* +@all -@transaction', '', ''],
+    ['~* +@read +@connection', '', ''],
+  ];
+  for (const [rules, ofKey, ofDatabase] of cases) {
+    await call('ACL', 'SETUSER', 'default', 'resetkeys', '-@all', ...rules.split(' '));
+    const reader = new RightsReader();
+    const found = [await run(reader.ofKey('k', 'hash')), await run(reader.ofDatabase('k'))];
+    t.same(
+      found.map((rights) => [...rights].join(' ')),
+      [ofKey, ofDatabase],
+      rules,
+    );
+  }
+  t.same(server.dump(), { k: { 0: '0' } });
+});
+
 t.test('special edits', async (t) => {
-  const { ask, call, readAll, run } = await withRunner(t);
+  const { ask, call, clock, readAll, run } = await withRunner(t);
   await call('HSETEX', 'h', 'EX', 50, 'FIELDS', 1, 'f', 'old');
   await run(applyChange(KINDS.get('hash').edit('h', (await readAll('h', 'hash')).rows[0], 'new')));
   t.same(await call('HTTL', 'h', 'FIELDS', 1, 'f'), [50], 'a field keeps its time to live');
+
+  const edit = KINDS.get('hash').edit('h', { cells: ['f', 'new'] }, 'newer');
+  await call('HSET', 'h', 'other', 'v');
+  const expire = ([[name]]) => name === 'MULTI' && clock.advance(51_000);
+  await t.rejects(run(applyChange(edit), expire), /has expired/);
+  t.same(await call('HKEYS', 'h'), ['other'], 'and stays expired');
 
   await call('RPUSH', 'l', 'a', 'b', 'a');
   const remove = () => applyChange(KINDS.get('list').remove('l', { cells: ['2', 'a'] }));
@@ -195,7 +314,7 @@ t.test('special edits', async (t) => {
   await call('ACL', 'SETUSER', 'default', '+lrem');
   await run(remove());
   t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b'], 'the element at that index is removed');
-  t.throws(() => expireKey('l', '0'), /above 0/);
+  t.throws(() => expireKey('l', '0', -1), /above 0/);
 
   const names = readCommandNames(await ask(['COMMAND', 'LIST']));
   t.equal(lookUp(names, ' client  kill id').named, 'CLIENT KILL');

@@ -69,6 +69,8 @@ t.test('keys of each type are created, edited and removed', WITH_BROWSER, async 
   await press(page, 'Save');
   await shows(page, 'dialog', /Somebody else has changed this/);
   await page.keyboard.press('Escape');
+  await press(page, 'Reload the key');
+  await shows(page, '.key-view', /g theirs/);
   await press(page, 'Delete');
   await submit(page);
   await shows(page, '.detail', /No key selected/);
@@ -131,8 +133,14 @@ t.test('a huge value is read in parts, or refused', LONG_WITH_BROWSER, async (t)
   await call('RPUSH', 'list', Buffer.alloc(bytes));
   await goTo(page, '#keys/0/list');
   await shows(page, '.key-view', /larger than 16 MiB/);
+  await press(page, 'Load it anyway');
+  await shows(page, 'tbody', /^0 \\x00.*100 MiB more/);
   await goTo(page, '#keys/0/string');
-  await shows(page, '.value-tools', /^Text Hex The first 64 KiB of \d+ MiB. Only a whole/);
+  await shows(
+    page,
+    '.value-tools',
+    /^Text Hex Save as file The first 64 KiB of \d+ MiB. Only a whole/,
+  );
   await press(page, 'Load more');
   await shows(page, '.value-tools', /The first 128 KiB/);
   await enter(page, 'get string');

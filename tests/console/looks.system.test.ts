@@ -17,7 +17,7 @@ import {
 import { startCluster, startServer } from '../helpers/library.js';
 import { runSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
-import { stockShop } from '../helpers/shop.js';
+import { stockIndex, stockShop } from '../helpers/shop.js';
 import { untilReply } from '../helpers/until.js';
 
 const LOOKS = [
@@ -56,19 +56,32 @@ t.test('the main pages', WITH_BROWSER, async (t) => {
 t.test('the other pages', LONG_WITH_BROWSER, async (t) => {
   const { call, page } = await openConsole(t, {
     config: { 'commandlog-execution-slower-than': 0 },
+    modules: ['json', 'bloom', 'search'],
   });
   await visit(t, page, {
     '#keys': /is empty/,
+    '#search': /no index/,
     '#activity/hot': /not tracked/,
     '#activity/live': /Watch/,
   });
   await stockShop(call, 10);
   await visit(t, page, {
     '#keys/0/product:kettle': /berlin/,
-    '#keys/0/orders': /billing/,
+    '#keys/0/orders': /billing.*Pending entries/,
     '#activity/slow': /Duration/,
     '#activity/clients': /console/,
   });
+  await stockIndex(call);
+  await goTo(page, '#search/0/catalog');
+  await press(page, 'Search');
+  await enter(page, 'flushall');
+  await visit(t, page, { '#search/0/catalog': /30 hits/, '#keys': /user:/ });
+  await press(page, 'Cancel');
+  await press(page, 'Delete by pattern');
+  await page.keyboard.type('user:*\n');
+  await shows(page, 'dialog', /10 keys match/);
+  await looksRight(t, page, 'deleting by a pattern');
+  await press(page, 'Close');
   await goTo(page, '#activity/largest');
   await press(page, 'Measure');
   await visit(t, page, { '#activity/largest': /Of all/ });
@@ -114,4 +127,16 @@ t.test('a report opens from its file, without a network', WITH_BROWSER, async (t
   await looksRight(t, page, 'the timeline');
   await visit(t, page, { '#keys/0/session': /<b>open<\/b>$/ });
   t.equal(await page.getByRole('button', { name: /Edit|Delete/ }).count(), 0);
+});
+
+t.test("each row of a cluster's report names its node", WITH_BROWSER, async (t) => {
+  const cluster = await startCluster(t, { shards: 2, replicas: 0, recordCommands: true });
+  for (const key of ['a', 'b']) await cluster.call('SET', key, 1);
+  const path = cluster.report(join(temporaryFolder(t), 'report.html'));
+  const page = await openPage(t, pathToFileURL(path).href);
+  const rows = ['a', 'b'].map(
+    (key) => `node ${cluster.nodes.indexOf(cluster.primaryOf(key))} test SET ${key} 1 OK`,
+  );
+  await shows(page, '.events', new RegExp(rows.join('.*')));
+  await looksRight(t, page, 'the timeline of a cluster');
 });

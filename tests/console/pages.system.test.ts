@@ -36,12 +36,7 @@ t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (
   await shows(page, 'main', /Not allowed.*'info'/);
   await goTo(page, '#keys/0/ada:1');
   await shows(page, 'main', /ada:1 string bob:1 no access.*mine/);
-  await press(page, 'Edit');
-  await press(page, 'Save');
-  await shows(page, 'dialog', /Not allowed.*'set'/);
-  await press(page, 'Cancel');
-  const stored = 'JSON.stringify([localStorage, sessionStorage, document.cookie])';
-  t.equal(await page.evaluate(stored), '[{},{},""]');
+  t.equal(await page.getByRole('button', { name: 'Edit' }).count(), 0);
 
   await page.getByTitle('Sign in as another user').click();
   await signIn(page, '', 'secret');
@@ -95,6 +90,24 @@ t.test('the command line', WITH_BROWSER, async (t) => {
   await enter(page, 'subscribe news');
   await untilReply(() => call('PUBLISH', 'news', 'extra'), /1/);
   await shows(page, '[role=log]', /"message" 2\) "news" 3\) "extra"$/);
+});
+
+t.test('charts show an outage as a gap', WITH_BROWSER, async (t) => {
+  const port = await freePorts(1);
+  const { server } = await startServer(t, { config: { 'http-port': port } });
+  const page = await openPage(t, `http://127.0.0.1:${port}/`);
+  // The columns of the chart of memory: # where its area is drawn.
+  const columns = () =>
+    page.evaluate(`{
+      const canvas = document.querySelectorAll('canvas')[3];
+      const { data } = canvas?.getContext('2d').getImageData(0, 85, canvas.width, 1) ?? { data: [] };
+      [...data].map((alpha, i) => (i % 4 < 3 ? '' : alpha > 0 ? '#' : ' ')).slice(240).join('');
+    }`);
+  await untilReply(columns, /#{5}/);
+  await server.close();
+  await shows(page, 'main', /Memory last \d+ s –/);
+  await server.restart();
+  await t.resolves(untilReply(columns, /#{5} {5,}#{5}/));
 });
 
 t.test('Activity', LONG_WITH_BROWSER, async (t) => {

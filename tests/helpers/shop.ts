@@ -29,8 +29,22 @@ export async function stockShop(call: Call, users = 200): Promise<void> {
   }
   send('HSETEX', 'user:7', 'EX', 900, 'FIELDS', 1, 'reset-code', '482913');
   send('XGROUP', 'CREATE', 'orders', 'billing', 0);
+  send('XREADGROUP', 'GROUP', 'billing', 'worker-1', 'COUNT', 12, 'STREAMS', 'orders', '>');
+  send('XREADGROUP', 'GROUP', 'billing', 'worker-2', 'COUNT', 2, 'STREAMS', 'orders', '>');
+  send('XGROUP', 'CREATE', 'orders', 'shipping', '$');
   send('SET', 'logo.png', Buffer.from(Array.from({ length: 600 }, (_, i) => (i * 137) % 256)));
   await Promise.all(calls);
+}
+
+/** Makes the index `catalog` of 30 hashes, one of which has a weight that is no number. */
+export async function stockIndex(call: Call): Promise<void> {
+  const schema = 'title TEXT kind TAG price NUMERIC weight NUMERIC'.split(' ');
+  await call('FT.CREATE', 'catalog', 'PREFIX', 1, 'item:', 'SCHEMA', ...schema);
+  for (let i = 0; i < 30; i++) {
+    const title = `Steel ${ITEMS[(i + 5) % 6]} <b>${i}`;
+    const item = { title, kind: 'kitchen', price: 10 + i, weight: i > 0 ? 100 * i : 'light' };
+    await call('HSET', `item:${i}`, ...Object.entries(item).flat());
+  }
 }
 
 /** Returns a function that sends the requests of so many visits. A few users make most of them. */

@@ -1,6 +1,7 @@
 /** The dialogs that change a key. */
+import type { Change } from '../../data/changes.js';
 import {
-  type Change,
+  addElement,
   createKey,
   deleteKey,
   expireKey,
@@ -8,7 +9,7 @@ import {
   renameKey,
 } from '../../data/edits.js';
 import { indentedJson } from '../../data/text.js';
-import type { Row } from '../../data/values.js';
+import type { KeyFacts, Row, Shown } from '../../data/values.js';
 import type { Input } from '../../parts/form-dialog.js';
 
 /** A form, without the way to run it. */
@@ -17,6 +18,7 @@ export interface KeyForm {
   readonly inputs: readonly Input[];
   readonly action: string;
   readonly isDestructive?: boolean;
+  readonly fallback?: { readonly action: string; readonly plan: Change };
   plan(values: string[]): Change;
 }
 
@@ -36,12 +38,13 @@ export const newKeyForm = (kind: Kind): KeyForm => ({
   plan: ([key = '', ...values]) => createKey(key, kind, values),
 });
 
-export const deleteForm = (key: string): KeyForm => ({
+export const deleteForm = (key: string, shown: Shown): KeyForm => ({
   title: 'Delete this key?',
   inputs: [],
   action: 'Delete',
   isDestructive: true,
-  plan: () => deleteKey(key),
+  fallback: { action: 'Delete anyway', plan: deleteKey(key) },
+  plan: () => deleteKey(key, shown),
 });
 
 export const renameForm = (key: string): KeyForm => ({
@@ -51,7 +54,7 @@ export const renameForm = (key: string): KeyForm => ({
   plan: ([name = '']) => renameKey(key, name),
 });
 
-export const expiryForm = (key: string, ttlMs: number): KeyForm => ({
+export const expiryForm = (key: string, { expiresAtMs, ttlMs }: KeyFacts): KeyForm => ({
   title: 'Time to live',
   inputs: [
     {
@@ -61,14 +64,14 @@ export const expiryForm = (key: string, ttlMs: number): KeyForm => ({
     },
   ],
   action: 'Save',
-  plan: ([seconds = '']) => expireKey(key, seconds),
+  plan: ([seconds = '']) => expireKey(key, seconds, expiresAtMs ?? -1),
 });
 
-export const addForm = (key: string, kind: Kind): KeyForm => ({
+export const addForm = (key: string, type: string, kind: Kind): KeyForm => ({
   title: `Add ${kind.unit}`,
   inputs: kind.inputs.map((label) => inputOf(label)),
   action: 'Add',
-  plan: (values) => kind.add(key, values),
+  plan: (values) => addElement(key, type, values),
 });
 
 /** Null for a type whose elements cannot be changed. */

@@ -1,36 +1,55 @@
 /** One key: its facts, its value, and what can be done to it. */
 import { useState } from 'preact/hooks';
+import { TOO_LARGE } from '../../connection/channel.js';
 import type { KeySource } from '../../connection/key-source.js';
-import { type Change, KINDS } from '../../data/edits.js';
+import { applyChange, type Change } from '../../data/changes.js';
+import { KINDS } from '../../data/edits.js';
+import { ALL } from '../../data/filter.js';
 import { counted, duration, size } from '../../data/format.js';
-import { joinPages, type KeyFacts, type Value } from '../../data/values.js';
+import type { Rights } from '../../data/rights.js';
+import { type KeyFacts, readWhole, type Shown, type Value } from '../../data/values.js';
 import { Bytes, Empty, Problem, TypeTag } from '../../parts/basics.js';
+import { LongBytes } from '../../parts/content.js';
+import { FilterInput } from '../../parts/filter-input.js';
 import { FormDialog } from '../../parts/form-dialog.js';
 import { linkTo, useLoad } from '../../parts/hooks.js';
 import { Icon, IconButton } from '../../parts/icons.js';
 import { deleteForm, expiryForm, type KeyForm, renameForm } from './forms.js';
+import { Groups } from './groups.js';
+import { useKey } from './use-key.js';
 import { ValueView } from './value-view.js';
 
 interface KeyViewProps {
   readonly source: KeySource;
   readonly db: number;
   readonly name: string;
+  /** Changes when the data may have changed. */
+  readonly revision: number;
   /** The key no longer exists. @param newName - If it was renamed. */
   readonly onGone: (newName?: string) => void;
 }
 
-export function KeyView({ db, name, onGone, source }: KeyViewProps) {
+const NO_RIGHTS: Rights = new Set();
+const MAX_TITLE_BYTES = 1000;
+
+export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
+  const { live } = source;
   const [form, setForm] = useState<KeyForm | null>(null);
-  const { error, facts, loadMore, reload, value } = useKey(source, db, name);
-  const ask = source.apply ? setForm : null;
-  const kind = KINDS.get(facts?.type ?? '');
+  const key = useKey(source, db, name, revision);
+  const { again, error, facts, reload, value } = key;
+  const type = facts?.type ?? 'none';
+  const kind = KINDS.get(type);
+  const readRights = async () => (type === 'none' ? undefined : live?.rightsOfKey(db, name, type));
+  const rights = useLoad(readRights, [type], undefined, [revision]).value ?? NO_RIGHTS;
   const run = async (change: Change) => {
-    await source.apply?.(db, change);
+    await live?.run(db, name, () => applyChange(change));
     const [command, , newName] = change.requests[0] ?? [];
     const { type } = await source.facts(db, name);
     if (type === 'none') onGone(command === 'RENAMENX' ? `${newName}` : undefined);
     else reload();
   };
+  const whole =
+    live && ((field?: string) => live.run(db, name, () => readWhole(name, type, field), true));
   return (
     <div class="key-view">
       <div class="key-head">
@@ -38,64 +57,73 @@ export function KeyView({ db, name, onGone, source }: KeyViewProps) {
           <Icon name="back" />
         </a>
         <h2>
-          <Bytes of={name} max={1000} />
+          <Bytes of={name} max={MAX_TITLE_BYTES} />
         </h2>
-        {ask && <KeyTools name={name} facts={facts} ask={ask} reload={reload} />}
+        {live && (
+          <div class="tools">
+            <IconButton icon="reload" label="Reload the key" onClick={reload} />
+            {facts && (value || error) && (
+              <KeyTools name={name} shown={{ facts, value, again }} rights={rights} ask={setForm} />
+            )}
+          </div>
+        )}
       </div>
-      {facts && facts.type !== 'none' && <KeyLine facts={facts} value={value} />}
+      {name.length > MAX_TITLE_BYTES && (
+        <div>
+          <LongBytes of={name} name="The whole name" />
+        </div>
+      )}
+      {facts && type !== 'none' && <KeyLine facts={facts} value={value} />}
       <Problem error={error} />
+      {error === TOO_LARGE && (
+        <div class="value-tools">
+          <button type="button" onClick={key.loadLarge}>
+            Load it anyway
+          </button>
+        </div>
+      )}
       {facts?.type === 'none' && (
         <Empty title="No such key">It has expired, was deleted, or never existed.</Empty>
       )}
-      {value && facts?.type !== 'none' && kind === undefined && (
+      {value && type !== 'none' && kind === undefined && (
         <Empty title="No viewer for this type">Use the commands of its module.</Empty>
       )}
-      {value && kind && <ValueView name={name} kind={kind} value={value} ask={ask} />}
+      {live && type === 'stream' && value && value.notes.length > 0 && (
+        <Groups live={live} db={db} name={name} revision={value} />
+      )}
+      {live && kind?.isFiltered && (
+        <div class="value-tools">
+          <FilterInput
+            label={`Filter ${kind.unit}s`}
+            placeholder={`Filter ${kind.unit}s: text, or a*`}
+            onChange={key.setFilter}
+          />
+          {value && key.filter !== ALL && (
+            <span class="muted" role="status">
+              {counted(value.rows.length, kind.unit)} found{value.next !== null && ' so far'}
+            </span>
+          )}
+        </div>
+      )}
+      {value && kind && <ValueView {...{ kind, name, rights, type, value, whole }} ask={setForm} />}
       {value && value.next !== null && (
-        <p class="value-tools">
-          {ask ? (
-            <button type="button" onClick={loadMore}>
+        <div class="value-tools">
+          {live && (
+            <button type="button" onClick={key.loadMore}>
               Load more
             </button>
-          ) : (
-            <span class="muted">The report has only this part.</span>
           )}
-        </p>
+          {live && type === 'string' && (
+            <button type="button" onClick={key.loadLarge}>
+              Load all
+            </button>
+          )}
+          {!live && <span class="muted">The report has only this part.</span>}
+        </div>
       )}
       {form && <FormDialog form={{ ...form, run }} onClose={() => setForm(null)} />}
     </div>
   );
-}
-
-/** Reads the facts and the first page, and more on request. A reload reads as many pages as were shown. */
-function useKey(source: KeySource, db: number, name: string) {
-  const [shown] = useState<{ pages: number; value?: Value | undefined }>({ pages: 1 });
-  const facts = useLoad(() => source.facts(db, name), []);
-  const read = async () => {
-    if (facts.value === undefined) return undefined;
-    const page = (cursor: string) => source.value(db, name, facts.value?.type ?? '', cursor);
-    let value = shown.value ?? (await page(''));
-    const missing = shown.value === undefined ? shown.pages - 1 : 1;
-    for (let i = 0; i < missing && value.next !== null; i++) {
-      value = joinPages(value, await page(value.next));
-    }
-    return value;
-  };
-  const value = useLoad(read, [facts.value?.type]);
-  return {
-    facts: facts.value,
-    value: value.value,
-    error: facts.error ?? value.error,
-    loadMore() {
-      Object.assign(shown, { pages: shown.pages + 1, value: value.value });
-      value.reload();
-    },
-    reload() {
-      shown.value = undefined;
-      facts.reload();
-      value.reload();
-    },
-  };
 }
 
 function KeyLine({
@@ -116,30 +144,23 @@ function KeyLine({
   );
 }
 
-interface KeyToolsProps {
-  readonly name: string;
-  readonly facts: KeyFacts | undefined;
-  readonly ask: (form: KeyForm) => void;
-  readonly reload: () => void;
-}
-
-function KeyTools({ ask, facts, name, reload }: KeyToolsProps) {
+function KeyTools(props: { name: string; shown: Shown; rights: Rights; ask(form: KeyForm): void }) {
+  const { ask, name, rights, shown } = props;
+  const tools = [
+    ['expire', 'Expiry', () => expiryForm(name, shown.facts)],
+    ['rename', 'Rename', () => renameForm(name)],
+    ['delete', 'Delete', () => deleteForm(name, shown)],
+  ] as const;
   return (
-    <div class="tools">
-      <IconButton icon="reload" label="Reload the key" onClick={reload} />
-      {facts && facts.type !== 'none' && (
-        <>
-          <button type="button" onClick={() => ask(expiryForm(name, facts.ttlMs))}>
-            Expiry
-          </button>
-          <button type="button" onClick={() => ask(renameForm(name))}>
-            Rename
-          </button>
-          <button type="button" onClick={() => ask(deleteForm(name))}>
-            Delete
-          </button>
-        </>
+    <>
+      {tools.map(
+        ([action, text, formOf]) =>
+          rights.has(action) && (
+            <button key={action} type="button" onClick={() => ask(formOf())}>
+              {text}
+            </button>
+          ),
       )}
-    </div>
+    </>
   );
 }

@@ -1,57 +1,103 @@
 /** The Keys page: the tree beside the selected key. */
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeySource } from '../../connection/key-source.js';
-import { type Change, KINDS, type Kind } from '../../data/edits.js';
+import { applyChange, type Change } from '../../data/changes.js';
+import { KINDS, type Kind } from '../../data/edits.js';
+import { ALL } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
-import { bytesOfText } from '../../data/text.js';
-import { Bar, Empty, Problem } from '../../parts/basics.js';
+import { Bar, Empty, KeyLink, Problem } from '../../parts/basics.js';
+import { DatabaseChoice } from '../../parts/database-choice.js';
+import { FilterInput } from '../../parts/filter-input.js';
 import { FormDialog } from '../../parts/form-dialog.js';
-import { linkTo } from '../../parts/hooks.js';
+import { linkTo, useLoad } from '../../parts/hooks.js';
 import { IconButton } from '../../parts/icons.js';
+import { DeleteKeys } from './delete-keys.js';
 import { newKeyForm } from './forms.js';
 import { KeyView } from './key-view.js';
 import { Tree } from './tree.js';
 import { type Scan, useScan } from './use-scan.js';
 
-/** @param route - The database and the selected key. */
-export function KeysPage({ route, source }: { route: readonly string[]; source: KeySource }) {
-  const [db, selected] = [Number(route[0]) || 0, route[1]];
-  const [filter, setFilter] = useState({ match: '*', type: '' });
+interface KeysProps {
+  readonly source: KeySource;
+  readonly db: number;
+  readonly selected: string | undefined;
+  /** Changes when the data may have changed. */
+  readonly revision?: number;
+}
+
+export function KeysPage({ db, revision: writes = 0, selected, source }: KeysProps) {
+  const { live } = source;
+  const [{ filter, text }, setFilter] = useState({ filter: ALL, text: '' });
+  const [type, setType] = useState('');
   const [round, setRound] = useState(0);
-  const [isCreating, setCreating] = useState(false);
-  const scan = useScan(source, { db, ...filter }, round);
+  const [deletions, setDeletions] = useState(0);
+  const revision = writes + deletions;
+  /** A dialog ends with the database in which it was opened. */
+  const [dialog, setDialog] = useState<{ kind: 'new' | 'delete'; db: number } | null>(null);
+  useEffect(() => setDialog(null), [db]);
+  const scan = useScan(source, db, filter, type, round + revision);
   const opened = useMemo(() => new Map<string, boolean>(), [db]);
+  const rights = useRights(source, scan, selected);
+  const again = () => setRound((old) => old + 1);
   const show = (name: string) => {
-    setRound(round + 1);
+    again();
     location.hash = linkTo('keys', db, name);
   };
   const onGone = (newName?: string) => {
     if (newName !== undefined) return show(newName);
-    scan.root.remove(selected ?? '');
+    if (filter.test(selected ?? '')) scan.root.remove(selected ?? '');
+    if (scan.exact === selected) scan.exact = undefined;
     location.hash = linkTo('keys', db);
   };
-  const create = (change: Change) => source.apply?.(db, change).then(() => show(change.key));
+  const create = async (change: Change) => {
+    await live?.run(db, change.key, () => applyChange(change));
+    show(change.key);
+  };
+  const open = (kind: 'new' | 'delete') => () => setDialog({ kind, db });
+  const shownDialog = dialog?.db === db ? dialog.kind : null;
   return (
     <main class={`split ${selected === undefined ? '' : 'has-detail'}`}>
       <h1 class="unseen">Keys</h1>
       <div class="list">
-        <Filters scan={scan} onChange={(change) => setFilter((old) => ({ ...old, ...change }))} />
+        <div class="filters">
+          <DatabaseChoice page="keys" db={db} others={scan.databases?.sizes.keys() ?? []} />
+          <FilterInput
+            label="Filter keys"
+            placeholder="Text, or user:*"
+            onChange={(filter, text) => setFilter({ filter, text })}
+          />
+          <select aria-label="Type" onChange={({ currentTarget }) => setType(currentTarget.value)}>
+            <option value="">All types</option>
+            <TypeOptions />
+          </select>
+        </div>
         <div class="status">
           <ScanStatus scan={scan} />
-          {source.apply && (
+          {live && (
             <span class="tools">
-              <IconButton icon="reload" label="Scan again" onClick={() => setRound(round + 1)} />
-              <IconButton icon="plus" label="New key" onClick={() => setCreating(true)} />
+              <IconButton icon="reload" label="Scan again" onClick={again} />
+              {rights?.has('delete') && (
+                <IconButton icon="remove" label="Delete by pattern" onClick={open('delete')} />
+              )}
+              {rights?.has('add') && (
+                <IconButton icon="plus" label="New key" onClick={open('new')} />
+              )}
             </span>
           )}
         </div>
         <Problem error={scan.error} />
         {scan.databases?.gap && <p class="notice warn">{scan.databases.gap}</p>}
+        {scan.exact !== undefined && scan.root.count > 1 && (
+          <p class="exact">
+            <span class="muted">Exactly </span>
+            <KeyLink db={db} name={scan.exact} />
+          </p>
+        )}
         {scan.root.count > 0 && (
           <Tree source={source} scan={scan} selected={selected} opened={opened} />
         )}
         {scan.root.count === 0 && scan.state === 'done' && (
-          <NoKeys scan={scan} onCreate={source.apply && (() => setCreating(true))} />
+          <NoKeys scan={scan} onCreate={rights?.has('add') ? open('new') : undefined} />
         )}
       </div>
       <div class="detail">
@@ -60,27 +106,50 @@ export function KeysPage({ route, source }: { route: readonly string[]; source: 
         ) : (
           <KeyView
             key={`${db} ${selected}`}
-            source={source}
-            db={db}
+            {...{ db, onGone, revision, source }}
             name={selected}
-            onGone={onGone}
           />
         )}
       </div>
-      {isCreating && <NewKey create={create} onClose={() => setCreating(false)} />}
+      {shownDialog === 'new' && <NewKey create={create} onClose={() => setDialog(null)} />}
+      {shownDialog === 'delete' && live && (
+        <DeleteKeys
+          {...{ db, live, type }}
+          pattern={text === '' || /[*?[\\]/.test(text) ? text : `*${text}*`}
+          onClose={(hasDeleted) => {
+            setDialog(null);
+            if (hasDeleted) setDeletions(deletions + 1);
+          }}
+        />
+      )}
     </main>
   );
 }
 
+/** Asks once the scan has found a key to ask about. Until there is an answer, the last one holds. */
+function useRights(
+  { live }: KeySource,
+  { query, root, state }: Scan,
+  selected: string | undefined,
+) {
+  const hasSample = root.count > 0 || state !== 'running';
+  const read = async () =>
+    hasSample ? live?.rightsOfDatabase(query.db, selected ?? root.anyKey ?? '') : undefined;
+  const { value } = useLoad(read, [query.db, hasSample, selected]);
+  const last = useRef(value);
+  last.current = value ?? last.current;
+  return last.current;
+}
+
 function NoKeys({
   onCreate,
-  scan: { databases, query },
+  scan: { databases, filter, query },
 }: {
   scan: Scan;
   onCreate: (() => void) | undefined;
 }) {
   if (databases?.gap) return <Empty title="No key was found" />;
-  if (query.match !== '*' || query.type !== '') return <Empty title="No key matches" />;
+  if (filter !== ALL || query.type !== '') return <Empty title="No key matches" />;
   return (
     <Empty title="This database is empty">
       {onCreate && (
@@ -89,51 +158,6 @@ function NoKeys({
         </button>
       )}
     </Empty>
-  );
-}
-
-const TYPING_PAUSE_MS = 250;
-
-function Filters(props: { scan: Scan; onChange(change: { match?: string; type?: string }): void }) {
-  const { onChange, scan } = props;
-  const [text, setText] = useState('');
-  useEffect(() => {
-    const glob = text === '' ? '*' : /[*?[\\]/.test(text) ? text : `*${text}*`;
-    const timer = setTimeout(() => onChange({ match: bytesOfText(glob) }), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [text]);
-  const databases = [...new Set([scan.query.db, ...(scan.databases?.sizes.keys() ?? [])])];
-  return (
-    <div class="filters">
-      <select
-        aria-label="Database"
-        value={scan.query.db}
-        onChange={({ currentTarget }) => location.assign(linkTo('keys', currentTarget.value))}
-      >
-        {databases
-          .sort((a, b) => a - b)
-          .map((db) => (
-            <option key={db} value={db}>
-              db{db}
-            </option>
-          ))}
-      </select>
-      <input
-        type="search"
-        aria-label="Filter keys"
-        placeholder="Text, or user:*"
-        spellcheck={false}
-        value={text}
-        onInput={({ currentTarget }) => setText(currentTarget.value)}
-      />
-      <select
-        aria-label="Type"
-        onChange={({ currentTarget }) => onChange({ type: currentTarget.value })}
-      >
-        <option value="">All types</option>
-        <TypeOptions />
-      </select>
-    </div>
   );
 }
 
@@ -165,16 +189,18 @@ function ScanStatus({ scan }: { scan: Scan }) {
       </>
     );
   }
-  const isFiltered = query.match !== '*' || query.type !== '';
+  const isFiltered = scan.filter !== ALL || query.type !== '';
   const found = counted(root.count, 'key') + (isFiltered && total > 0 ? ` of ${count(total)}` : '');
   return <output>{state === 'done' ? found : `Stopped after ${progress}`}</output>;
 }
 
-function NewKey(props: { create(change: Change): Promise<void> | undefined; onClose(): void }) {
+function NewKey(props: { create(change: Change): Promise<void>; onClose(): void }) {
   const [type, setType] = useState('string');
-  const run = async (change: Change) => props.create(change);
   return (
-    <FormDialog form={{ ...newKeyForm(KINDS.get(type) as Kind), run }} onClose={props.onClose}>
+    <FormDialog
+      form={{ ...newKeyForm(KINDS.get(type) as Kind), run: props.create }}
+      onClose={props.onClose}
+    >
       <div class="field">
         <label for="new-type">Type</label>
         <select id="new-type" onChange={({ currentTarget }) => setType(currentTarget.value)}>

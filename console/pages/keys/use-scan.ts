@@ -1,6 +1,7 @@
 /** Scans keys into a tree, to the end, and tells how far it is. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Databases, KeyQuery, KeySource } from '../../connection/key-source.js';
+import type { Filter } from '../../data/filter.js';
 import { Folder } from '../../data/key-tree.js';
 import { literalGlob } from '../../data/text.js';
 import { useRedraw } from '../../parts/hooks.js';
@@ -11,21 +12,25 @@ export class Scan {
   visited = 0;
   databases: Databases | null = null;
   error: Error | undefined;
+  /** The key whose whole name is the filter's text. The tree may have no room for it. */
+  exact: string | undefined;
+  readonly filter: Filter;
   readonly query: KeyQuery;
   readonly changed: () => void;
   private readonly source: KeySource;
   /** Counts starts and stops: a scan goes on while this is its number. */
   private number = 0;
 
-  constructor(source: KeySource, query: KeyQuery, changed: () => void) {
+  constructor(source: KeySource, db: number, filter: Filter, type: string, changed: () => void) {
+    this.filter = filter;
     this.source = source;
-    this.query = query;
+    this.query = { db, match: filter.match, type };
     this.changed = changed;
   }
 
   /** Fills a folder, which must be empty. */
   async fill(folder: Folder): Promise<void> {
-    const { query, source } = this;
+    const { filter, query, source } = this;
     const number = ++this.number;
     const match = query.match === '*' ? `${literalGlob(folder.prefix)}*` : query.match;
     Object.assign(this, { state: 'running', visited: 0, error: undefined });
@@ -33,7 +38,11 @@ export class Scan {
       this.databases = await source.databases();
       for await (const { keys, visited } of source.scan({ ...query, match })) {
         if (this.number !== number) return;
-        for (const key of keys) if (key.startsWith(folder.prefix)) folder.add(key);
+        for (const key of keys) {
+          if (!key.startsWith(folder.prefix) || !filter.test(key)) continue;
+          folder.add(key);
+          if (filter.isExactly(key)) this.exact = key;
+        }
         this.visited += visited;
         this.changed();
       }
@@ -58,10 +67,16 @@ export class Scan {
 }
 
 /** @param round - A change of it starts the scan again. */
-export function useScan(source: KeySource, query: KeyQuery, round: number): Scan {
+export function useScan(
+  source: KeySource,
+  db: number,
+  filter: Filter,
+  type: string,
+  round: number,
+): Scan {
   const redraw = useRedraw(100);
-  const inputs = [source, query.db, query.match, query.type, round];
-  const scan = useMemo(() => new Scan(source, query, redraw), inputs);
+  const inputs = [source, db, filter, type, round];
+  const scan = useMemo(() => new Scan(source, db, filter, type, redraw), inputs);
   useEffect(() => {
     void scan.fill(scan.root);
     return () => scan.stop();

@@ -1,137 +1,139 @@
 /** A value: text, or a table of elements. */
-import { useMemo, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
+import { positionOfScore } from '../../../datatypes/geo/geohash.js';
 import type { Kind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
 import { pairsOf } from '../../data/replies.js';
-import { hexDump, indentedJson, looksBinary, textOf } from '../../data/text.js';
+import type { Rights } from '../../data/rights.js';
+import { dateOfId } from '../../data/streams.js';
+import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
-import { Bytes, Choice, Empty, Facts, Scroller, Table } from '../../parts/basics.js';
+import { Empty, Facts, Table } from '../../parts/basics.js';
+import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../parts/content.js';
 import { Icon, IconButton } from '../../parts/icons.js';
 import { addForm, editForm, type KeyForm, removeForm } from './forms.js';
 
 interface ValueProps {
   readonly name: string;
+  readonly type: string;
   readonly kind: Kind;
   readonly value: Value;
-  /** Opens a dialog. Null where nothing can be changed. */
-  readonly ask: ((form: KeyForm | null) => void) | null;
+  readonly rights: Rights;
+  /** Opens a dialog. */
+  readonly ask: (form: KeyForm | null) => void;
+  /** Reads the whole string or document, or the value of a field. Undefined in a report. */
+  readonly whole: ((field?: string) => Promise<string>) | undefined;
 }
 
+/** A larger text would make the dialog unusable. */
+const MAX_EDITED_BYTES = 4 * 1024 * 1024;
+
 export function ValueView(props: ValueProps) {
-  const { ask, kind, name, value } = props;
+  const { ask, kind, name, rights, type, value, whole } = props;
   if (value.text !== null) return <TextView {...props} text={value.text} />;
   if (kind.unit === 'byte') {
     return (
       <Empty title={`This document of ${size(value.length)} is too large to show`}>
         Read parts of it with JSON.GET and a path.
+        {whole && (
+          <WorkButton work={async () => saveFile(`${name}.json`, await whole())}>
+            Save as file
+          </WorkButton>
+        )}
       </Empty>
     );
   }
   const notes = value.notes.map(([label, text]) => [textOf(label), textOf(text)] as const);
+  // The page has tables for the groups of a live stream.
+  const hasNotes = notes.length > 0 && !(whole && type === 'stream');
   return (
     <>
-      {notes.length > 0 && <Facts of={notes} />}
+      {hasNotes && <Facts of={notes} />}
       {value.rows.length > 0 && <RowsView {...props} />}
-      {ask && (
-        <p class="value-tools">
-          <button type="button" onClick={() => ask(addForm(name, kind))}>
+      {rights.has('add') && (
+        <div class="value-tools">
+          <button type="button" onClick={() => ask(addForm(name, type, kind))}>
             <Icon name="plus" /> Add {kind.unit}
           </button>
-        </p>
+        </div>
       )}
     </>
   );
 }
 
-type View = 'Text' | 'JSON' | 'Hex';
-
-function TextView({ ask, kind, name, text, value }: ValueProps & { text: string }) {
+function TextView({ ask, kind, name, rights, text, value, whole }: ValueProps & { text: string }) {
   const isWhole = value.next === null;
-  const json = useMemo(() => (isWhole ? indentedJson(text) : null), [text]);
-  const [chosen, setView] = useState<View | null>(null);
-  const views: View[] = json === null ? ['Text', 'Hex'] : ['Text', 'JSON', 'Hex'];
-  const isBinary = looksBinary(text);
-  const fitting = json !== null && /^\s*[{[]/.test(text) ? 'JSON' : isBinary ? 'Hex' : 'Text';
-  const view = views.find((one) => one === chosen) ?? fitting;
-  const shown = useMemo(() => {
-    if (view === 'Hex') return hexDump(text);
-    const bytes = view === 'JSON' ? (json ?? text) : text;
-    return view === 'JSON' ? (
-      <Json bytes={bytes} />
-    ) : (
-      <Bytes of={bytes} max={bytes.length} multiline />
-    );
-  }, [text, view]);
   return (
-    <>
-      <p class="value-tools">
-        <Choice<View> of={views} value={view} onChange={setView} />
-        {ask && isWhole && (
-          <button type="button" onClick={() => ask(editForm(name, kind, { cells: [text] }))}>
-            <Icon name="edit" /> Edit
-          </button>
-        )}
-        {!isWhole && (
-          <span class="muted">
-            The first {size(text.length)} of {size(value.length)}.
-            {ask && ' Only a whole value can be edited.'}
-          </span>
-        )}
-      </p>
-      <Scroller label="Value" class={`text ${view.toLowerCase()}`}>
-        <pre>{shown}</pre>
-      </Scroller>
-    </>
-  );
-}
-
-/** Above this, an element for each token would make the page slow. */
-const MAX_COLOURED_BYTES = 128 * 1024;
-
-function Json({ bytes }: { bytes: string }) {
-  const parts =
-    bytes.length > MAX_COLOURED_BYTES ? [bytes] : bytes.split(/("[^"\\]*(?:\\.[^"\\]*)*":?)/);
-  return (
-    <>
-      {parts.map((part, i) => (
-        <span class={i % 2 === 0 ? '' : part.endsWith(':') ? 'json-name' : 'json-string'}>
-          {textOf(part, true)}
+    <Content bytes={text} name={name} rest={isWhole ? undefined : (whole ?? 'unavailable')}>
+      {rights.has('edit') && isWhole && text.length <= MAX_EDITED_BYTES && (
+        <button type="button" onClick={() => ask(editForm(name, kind, { cells: [text] }))}>
+          <Icon name="edit" /> Edit
+        </button>
+      )}
+      {!isWhole && (
+        <span class="muted">
+          The first {size(text.length)} of {size(value.length)}.
+          {rights.has('edit') && ' Only a whole value can be edited.'}
         </span>
-      ))}
-    </>
+      )}
+    </Content>
   );
 }
 
-function RowsView({ ask, kind, name, value: { rows } }: ValueProps) {
+/** Times in milliseconds are below this, and all geohashes above, but for a corner of Antarctica. */
+const LEAST_GEOHASH = 1e13;
+
+/** Nothing marks a sorted set as one of GEOADD, so this is a guess by its scores. */
+const isGeohash = ({ cells: [score] }: Row) =>
+  Number.isSafeInteger(Number(score)) && Number(score) >= LEAST_GEOHASH;
+
+function RowsView(props: ValueProps) {
+  const { ask, kind, name, rights, type, value } = props;
+  const { rows } = value;
   const hasTtl = rows.some(({ ttlMs = -1 }) => ttlMs >= 0);
+  const isGeo = type === 'zset' && rows.every(isGeohash);
+  const hasActions = rights.has('edit') || rights.has('remove');
   const columns = [
-    ...kind.columns,
+    ...(isGeo ? ['Score (lon, lat)', 'Member'] : kind.columns),
     ...(hasTtl ? ['>Expires in'] : []),
-    ...(ask ? ['.Actions'] : []),
+    ...(hasActions ? ['.Actions'] : []),
   ];
+  const noteOf = ({ cells: [first = ''] }: Row) => {
+    if (!isGeo) return type === 'stream' ? dateOfId(first) : '';
+    const { latitude, longitude } = positionOfScore(Number(first));
+    return `${longitude.toFixed(6)}, ${latitude.toFixed(6)}`;
+  };
   return (
     <Table label="Elements" columns={columns}>
       {rows.map((row) => {
         const { cells, hiddenBytes, ttlMs = -1 } = row;
-        const what = textOf(cells[0]?.slice(0, 40) ?? '');
+        const what = textOf(
+          cells
+            .slice(0, type === 'zset' ? 2 : 1)
+            .map((cell) => cell.slice(0, 40))
+            .join(' '),
+        );
+        const isEditable = !hiddenBytes && cells.every(({ length }) => length <= MAX_EDITED_BYTES);
         return (
           <tr>
-            <Cells kind={kind} row={row} />
+            <Cells {...props} row={row} note={noteOf(row)} />
             {hasTtl && <td class="number">{ttlMs >= 0 && duration(ttlMs)}</td>}
-            {ask && (
+            {hasActions && (
               <td class="actions">
-                {kind.edit && !hiddenBytes && (
+                {rights.has('edit') && isEditable && (
                   <IconButton
                     icon="edit"
                     label={`Edit ${what}`}
                     onClick={() => ask(editForm(name, kind, row))}
                   />
                 )}
-                <IconButton
-                  icon="remove"
-                  label={`Remove ${what}`}
-                  onClick={() => ask(removeForm(name, kind, row))}
-                />
+                {rights.has('remove') && (
+                  <IconButton
+                    icon="remove"
+                    label={`Remove ${what}`}
+                    onClick={() => ask(removeForm(name, kind, row))}
+                  />
+                )}
               </td>
             )}
           </tr>
@@ -141,46 +143,50 @@ function RowsView({ ask, kind, name, value: { rows } }: ValueProps) {
   );
 }
 
-function Cells({ kind, row: { cells, hiddenBytes } }: { kind: Kind; row: Row }) {
+/** @param note - What the first cell means. */
+function Cells({ kind, name, note, row, type, whole }: ValueProps & { row: Row; note: string }) {
+  const { cells, hiddenBytes } = row;
   const heads = cells.slice(0, kind.columns.length - 1);
   const rest = cells.slice(heads.length);
-  const entry = pairsOf(rest).map(([field, value]) => (
-    <span class="pair">
-      <Bytes of={field} /> <Bytes of={value} />
-    </span>
-  ));
+  const title = [name, ...heads].map((part) => part.slice(0, 40)).join(' ');
   return (
     <>
-      {heads.map((cell) => (
+      {heads.map((cell, i) => (
         <td class="head">
-          <Bytes of={cell} />
+          <LongBytes of={cell} name={`${title} ${kind.columns[i]}`} />
+          {note && <span class="meaning">{note}</span>}
         </td>
       ))}
       <td class="wide">
         {hiddenBytes ? (
-          <span class="muted">{size(hiddenBytes)}: too large to show</span>
-        ) : rest.length > 1 ? (
-          entry
+          <Hidden
+            key={cells[0]}
+            bytes={hiddenBytes}
+            name={title}
+            read={whole && (() => whole(cells[0]))}
+          />
+        ) : type === 'stream' ? (
+          <Pairs of={pairsOf(rest)} name={title} />
         ) : (
-          <LongBytes of={rest[0] ?? ''} />
+          <LongBytes of={rest[0] ?? ''} name={title} />
         )}
       </td>
     </>
   );
 }
 
-const [SHORT_BYTES, LONG_BYTES] = [300, 64 * 1024];
-
-function LongBytes({ of }: { of: string }) {
-  const [isOpen, setOpen] = useState(false);
+/** A value that was too large to be read with its page. */
+function Hidden(props: { bytes: number; name: string; read: (() => Promise<string>) | undefined }) {
+  const { bytes, name, read } = props;
+  const [text, setText] = useState<string | null>(null);
+  if (read === undefined) return <span class="muted">{size(bytes)}: too large for the report</span>;
+  if (text !== null && text.length === bytes) return <Content bytes={text} name={name} />;
   return (
     <>
-      <Bytes of={of} max={isOpen ? LONG_BYTES : SHORT_BYTES} multiline={isOpen} />{' '}
-      {of.length > SHORT_BYTES && (
-        <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
-          {isOpen ? 'less' : 'more'}
-        </button>
-      )}
+      <span class="muted">{size(bytes)} </span>
+      <WorkButton class="link" work={() => read().then(setText)}>
+        more
+      </WorkButton>
     </>
   );
 }

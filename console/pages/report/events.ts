@@ -28,7 +28,7 @@ export function replyOf({ cutReplyBytes, reply }: CommandEvent): ShownReply {
   for (let value = decoder.next(); value !== undefined; value = decoder.next()) values.push(value);
   if (values.length === 0) return { text: '(no reply)', line: '(no reply)', isError: false };
   return {
-    text: values.map(replyText).join('\n'),
+    text: values.map((value) => replyText(value)).join('\n'),
     line: values.map(lineOf).join('  '),
     isError: values[0] instanceof ReplyError,
   };

@@ -42,7 +42,7 @@ export function ReportPage({ report }: { report: Report }) {
         )}
       </section>
       {tab === 'keys' ? (
-        <KeysPage route={route} source={keys} />
+        <KeysPage db={Number(route[0]) || 0} selected={route[1]} source={keys} />
       ) : (
         <main class="fill">
           <Timeline report={report} keys={keys} />

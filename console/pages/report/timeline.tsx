@@ -39,7 +39,7 @@ export function Timeline({ keys, report }: TimelineProps) {
           <input
             type="search"
             aria-label="Filter events"
-            placeholder="Filter by command, key, client or reply"
+            placeholder="Filter by command, key, client, node or reply"
             onInput={({ currentTarget }) => setText(currentTarget.value)}
           />
           {onlyKey !== null && (
@@ -78,8 +78,8 @@ export function Timeline({ keys, report }: TimelineProps) {
 function searchTextOf(event: ReportEvent): string {
   const parts =
     event.kind === 'note'
-      ? [event.text, ...event.keys]
-      : [event.client, ...event.words, event.reply];
+      ? [event.node, event.text, ...event.keys]
+      : [event.node, event.client, ...event.words, event.reply];
   return parts.join(' ').toLowerCase();
 }
 
@@ -103,7 +103,7 @@ function Events({ events, onSelect, report, selected }: EventsProps) {
     fromMs !== toMs && <li class="clock">clock {offsetText(toMs - fromMs)}</li>;
   return (
     <ul
-      class="events"
+      class={`events ${events[0]?.node ? 'of-cluster' : ''}`}
       ref={box}
       aria-label="Events"
       onKeyDown={(event) => moveFocus(event, 'button')}
@@ -129,6 +129,7 @@ function Events({ events, onSelect, report, selected }: EventsProps) {
               onClick={() => onSelect(event)}
             >
               <span class="time">{offsetText(event.atMs - report.startMs)}</span>
+              {event.node && <span class="node">{event.node}</span>}
               <EventLine event={event} />
             </button>
           </li>
@@ -149,7 +150,7 @@ function EventLine({ event }: { event: ReportEvent }) {
   if (event.kind === 'note') {
     return (
       <>
-        <span class="who">{event.node || 'server'}</span>
+        <span class="who">server</span>
         <span class="note">
           {event.keys[0] !== undefined && <Bytes of={event.keys[0]} max={80} />}{' '}
           {textOf(event.text)}

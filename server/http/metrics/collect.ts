@@ -26,6 +26,7 @@ export function collectMetrics(server: Server): Family[] {
     addCommands(metrics, server, info);
     addCommandLog(metrics, server);
     addLatencySpikes(metrics, server);
+    addModules(metrics, server);
     metrics
       .of('valkey_ts_hottest_key_qps', 'gauge', 'Requests per second of the first key of HOTKEYS')
       .add(server.hotKeys.hottest()[0]?.qps ?? 0);
@@ -126,6 +127,14 @@ function addReplication(metrics: Families, info: InfoFields): void {
   metrics
     .gauge('slave_info', 'The primary of this replica')
     .add(1, { ...primary, read_only: info.get('slave_read_only') });
+}
+
+function addModules(metrics: Families, { modules }: Server): void {
+  for (const { help, labels, name, value } of modules.loaded.flatMap(
+    ({ state }) => state.metrics?.() ?? [],
+  )) {
+    metrics.gauge(name, help).add(value, labels);
+  }
 }
 
 const SETTINGS = ['io-threads', 'maxclients', 'maxmemory', 'repl-backlog-size'] as const;

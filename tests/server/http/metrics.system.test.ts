@@ -259,3 +259,25 @@ t.test('under an unknown host name the metrics need a password', async (t) => {
   t.equal(await statusOf('other.example', 'default:any'), 403);
   t.equal(await statusOf('other.example', 'scraper:secret'), 200);
 });
+
+t.test('each index has its figures', async (t) => {
+  const port = await freePort();
+  const { call, clock } = await startServer(t, { emulate: 'redis', config: { 'http-port': port } });
+  await call('SELECT', 2);
+  await call('FT.CREATE', 'a"é', 'SCHEMA', 'n', 'NUMERIC');
+  // The backfill ends.
+  await clock.advance(1000);
+  for (const [key, n] of Object.entries({ a: 1, b: 2, c: 'no number' }))
+    await call('HSET', key, 'n', n);
+  const { values } = await scrape(port);
+  const names = [
+    'num_docs',
+    'num_records',
+    'hash_indexing_failures',
+    'indexing',
+    'percent_indexed',
+  ];
+  const figure = (name) => values.get(`redis_search_index_${name}{db="db2",index_name="a\\"é"}`);
+  t.same(names.map(figure), [3, 2, 1, 0, 1]);
+  t.ok(figure('total_index_memory_size_bytes') > 0);
+});

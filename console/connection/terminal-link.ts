@@ -1,0 +1,49 @@
+/** A connection of the command line to one node. It has one request under way at a time, and may get messages besides. */
+import { Push, type ReplyValue } from '../../protocol/reply-decoder.js';
+import type { Request } from '../data/replies.js';
+import { Channel, type Target } from './channel.js';
+
+/** Their reply is a push message. */
+const SUBSCRIBING = /^[ps]?(un)?subscribe$/i;
+const MONITORED = /^\d+\.\d{6} \[/;
+
+export interface LinkListener {
+  /** Of Pub/Sub, MONITOR or tracking. */
+  message(value: ReplyValue | Push): void;
+  lost(reason: Error): void;
+}
+
+export class TerminalLink {
+  /** The database that the server has selected for it. */
+  db = 0;
+  private readonly channel: Channel;
+  private awaited: { isPush: boolean; resolve(value: ReplyValue | Push): void } | null = null;
+
+  constructor(target: Target, { lost, message }: LinkListener) {
+    const received = (value: ReplyValue | Push) => {
+      const { awaited } = this;
+      const isMonitored = typeof value === 'string' && MONITORED.test(value);
+      const isMessage = value instanceof Push ? !awaited?.isPush : isMonitored;
+      if (awaited === null || isMessage) return message(value);
+      this.awaited = null;
+      awaited.resolve(value);
+    };
+    this.channel = new Channel(target, 'console-cli', { received, closed: lost });
+    this.channel.opened.catch(lost);
+  }
+
+  /** Never settles if the link is lost or closed first, so that nothing follows the request. */
+  ask(request: Request): Promise<ReplyValue | Push> {
+    return new Promise((resolve) => {
+      this.awaited = { isPush: SUBSCRIBING.test(`${request[0]}`), resolve };
+      this.channel.opened.then(
+        () => this.channel.send([request]),
+        () => {},
+      );
+    });
+  }
+
+  close(): void {
+    this.channel.close();
+  }
+}

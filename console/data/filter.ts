@@ -1,0 +1,50 @@
+/** What a filter's text matches among the names of keys, fields or members. */
+import { globMatch } from '../../protocol/bytes/bytes.js';
+import { arrayOfBytes, bytesOfText, literalGlob, runsWithEdges, unescaped } from './text.js';
+
+export interface Filter {
+  /** For MATCH. It may let more through than `test`. */
+  readonly match: string;
+  test(name: string): boolean;
+  /** Whether the text is this whole name. */
+  isExactly(name: string): boolean;
+}
+
+export const ALL: Filter = { match: '*', test: () => true, isExactly: () => false };
+
+export function globTest(pattern: string): (name: string) => boolean {
+  const glob = arrayOfBytes(pattern);
+  return (name) =>
+    pattern === '*' || globMatch(glob, 0, glob.length, arrayOfBytes(name), 0, name.length, false);
+}
+
+/** A glob pattern as it is typed, where `\xNN` is a byte. */
+export function globOf(text: string): string {
+  return bytesOfText(text).replace(/\\(?:x[\da-f]{2}|.)/gi, (escaped) =>
+    escaped.length === 4 ? literalGlob(unescaped(escaped)) : escaped,
+  );
+}
+
+/**
+ * Nobody can tell whether `items[0]` is a pattern or a part of a name, so a name may match in either way. It also
+ * matches as the page shows it, with `\xNN`.
+ */
+export function filterOf(text: string): Filter {
+  if (text === '') return ALL;
+  const [raw, bytes] = [bytesOfText(text), unescaped(text)];
+  const isShownAs = (name: string, test: (shown: string) => boolean) =>
+    text.includes('\\x') && test(runsWithEdges(name).join(''));
+  const asGlob = /[*?[]/.test(text) ? globTest(globOf(text)) : () => false;
+  // In each of these ways, a name has the text up to its first special character.
+  const plain = /^[^*?[\\]*/.exec(raw.replace(/^\*+/, ''))?.[0] ?? '';
+  return {
+    match: plain === '' ? '*' : `*${plain}*`,
+    test: (name) =>
+      name.includes(raw) ||
+      name.includes(bytes) ||
+      asGlob(name) ||
+      isShownAs(name, (shown) => shown.includes(text)),
+    isExactly: (name) =>
+      name === raw || name === bytes || isShownAs(name, (shown) => shown === text),
+  };
+}

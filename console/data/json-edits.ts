@@ -1,0 +1,71 @@
+/** Turns the edit of a JSON document into changes of its members, so that other clients may change the rest. */
+import type { Check } from './changes.js';
+import type { Request } from './replies.js';
+
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
+/** A name with other characters would need escapes in a path, which the dialects do not agree on. */
+const PLAIN_NAME = /^"[\w :@.\x80-\xff-]+"$/;
+/** Beyond these, a part is replaced whole. */
+const [MAX_DEPTH, MAX_CHANGES] = [10, 50];
+
+/** The texts of the members of an object, by their quoted names; null for another value. Numbers keep their digits. */
+function membersOf(json: string): Map<string, string> | null {
+  if (!json.startsWith('{')) return null;
+  const members = new Map<string, string>();
+  let [depth, name, start] = [0, '', 0];
+  for (const { 0: token, index } of json.matchAll(TOKEN)) {
+    if (depth === 1 && (token === ',' || token === '}') && name !== '') {
+      members.set(name, json.slice(start, index));
+      name = '';
+    } else if (depth === 1 && name === '') [name, start] = [token, index + token.length + 1];
+    if (token === '{' || token === '[') depth++;
+    if (token === '}' || token === ']') depth--;
+  }
+  return members;
+}
+
+interface Step {
+  readonly request: Request;
+  readonly checks: readonly Check[];
+}
+
+function stepsAt(
+  key: string,
+  path: string,
+  old: string,
+  next: string,
+  depth: number,
+): Step[] | null {
+  const [before, after] = [membersOf(old), membersOf(next)];
+  if (before === null || after === null || depth > MAX_DEPTH) return null;
+  const names = [...new Set([...before.keys(), ...after.keys()])];
+  const changed = names.filter((name) => before.get(name) !== after.get(name));
+  const keepsOrder = `${names.filter((name) => after.has(name))}` === `${[...after.keys()]}`;
+  const arePlain = changed.every((name) => PLAIN_NAME.test(name));
+  if (!keepsOrder || !arePlain || changed.length > MAX_CHANGES) return null;
+  return changed.flatMap((name) => {
+    const [at, was, is] = [`${path}[${name}]`, before.get(name), after.get(name)];
+    const checks: Check[] = [[['JSON.GET', key, at], `[${was ?? ''}]`]];
+    if (was === undefined) checks.push([['JSON.TYPE', key, path], 'object']);
+    const request = is === undefined ? ['JSON.DEL', key, at] : ['JSON.SET', key, at, is];
+    return (was && is && stepsAt(key, at, was, is, depth + 1)) || [{ request, checks }];
+  });
+}
+
+/**
+ * @param old - As JSON.GET gave it.
+ * @returns Null if the document must be replaced whole, as when it is no object, or the text is no JSON.
+ */
+export function memberChanges(key: string, old: string, text: string) {
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  const steps = stepsAt(key, '$', old, text.match(TOKEN)?.join('') ?? '', 0);
+  if (steps === null || steps.length === 0) return null;
+  return {
+    requests: steps.map(({ request }) => request),
+    checks: steps.flatMap(({ checks }) => checks),
+  };
+}

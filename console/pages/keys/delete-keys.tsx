@@ -1,0 +1,133 @@
+/** The dialog that deletes keys by a pattern. */
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Deletion } from '../../connection/deletion.js';
+import type { LiveSource } from '../../connection/key-source.js';
+import { KINDS } from '../../data/edits.js';
+import { globOf } from '../../data/filter.js';
+import { count, counted } from '../../data/format.js';
+import { Bar, Bytes, Problem } from '../../parts/basics.js';
+import { useRedraw } from '../../parts/hooks.js';
+
+interface DeleteKeysProps {
+  readonly live: LiveSource;
+  readonly db: number;
+  /** Empty for all. */
+  readonly type: string;
+  /** The first text of the pattern. */
+  readonly pattern: string;
+  readonly onClose: (hasDeleted: boolean) => void;
+}
+
+const EXAMPLES = 5;
+
+export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const hasDeleted = useRef(false);
+  const redraw = useRedraw(50);
+  const [text, setText] = useState(pattern);
+  const [deletion, setDeletion] = useState<Deletion | null>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useEffect(() => () => deletion?.stop(), [deletion]);
+  const state = deletion?.state;
+  const isRunning = state === 'counting' || state === 'deleting';
+  // Enter only ever counts.
+  const onSubmit = (event: Event) => {
+    event.preventDefault();
+    if (isRunning || text === '') return;
+    const next = new Deletion(live, { db, match: globOf(text), type }, redraw);
+    setDeletion(next);
+    void next.count();
+  };
+  const onDelete = () => {
+    hasDeleted.current = true;
+    if (deletion?.state === 'counted') void deletion.delete();
+  };
+  const onInput = ({ currentTarget }: Event) => {
+    setText((currentTarget as HTMLInputElement).value);
+    setDeletion(null);
+  };
+  return (
+    <dialog ref={dialog} onClose={() => onClose(hasDeleted.current)} aria-labelledby="dialog-title">
+      <form onSubmit={onSubmit}>
+        <h2 id="dialog-title">Delete keys by a pattern</h2>
+        <p class="muted">
+          Keys of {type === '' ? 'all types' : `the type ${KINDS.get(type)?.label}`} in db{db}, on{' '}
+          {live.place}. They are counted first.
+        </p>
+        <div class="field">
+          <label for="pattern">Pattern</label>
+          <input
+            id="pattern"
+            type="text"
+            placeholder="session:*"
+            value={text}
+            readOnly={state === 'deleting'}
+            spellcheck={false}
+            autocomplete="off"
+            onInput={onInput}
+          />
+        </div>
+        {deletion && <Progress deletion={deletion} />}
+        {deletion?.gap && <p class="notice warn">{deletion.gap}</p>}
+        <Problem error={deletion?.error} />
+        <div class="tools">
+          {isRunning ? (
+            <button key="stop" type="button" onClick={() => deletion?.stop()}>
+              Stop
+            </button>
+          ) : (
+            <>
+              <button type="button" onClick={() => dialog.current?.close()}>
+                Close
+              </button>
+              {state === 'counted' && deletion !== null && deletion.found.size > 0 && (
+                <button type="button" class="danger" onClick={onDelete}>
+                  Delete {counted(deletion.found.size, 'key')}
+                </button>
+              )}
+              {/* Last, so that a double click on it does not hit Delete. */}
+              <button type="submit" class={state === 'counted' ? '' : 'primary'}>
+                Count
+              </button>
+            </>
+          )}
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+function Progress({ deletion }: { deletion: Deletion }) {
+  const { deleted, done, found, isPartial, refused, state, total, visited } = deletion;
+  const names = found.values();
+  const examples = Array.from(
+    { length: Math.min(EXAMPLES, found.size) },
+    () => `${names.next().value}`,
+  );
+  const matches = `${counted(found.size, 'key')} ${found.size === 1 ? 'matches' : 'match'}`;
+  const progress = `Deleted ${count(deleted)} of ${counted(found.size, 'key')}.`;
+  const gone = done - deleted - refused;
+  const text = {
+    counting: `${matches} so far.`,
+    counted: isPartial
+      ? `${matches} so far. The scan has not ended, so there may be more.`
+      : `${matches}.`,
+    deleting: progress,
+    ended: [
+      done < found.size ? `Stopped. ${progress}` : progress,
+      gone > 0 ? ` Gone already: ${count(gone)}.` : '',
+      refused > 0 ? ` Refused: ${count(refused)}.` : '',
+    ].join(''),
+  }[state];
+  return (
+    <div class="preview progress">
+      <strong role="status">{text}</strong>
+      {state === 'counting' && <Bar share={visited / total} />}
+      {state === 'deleting' && <Bar share={done / found.size} />}
+      {state === 'counted' && examples.map((name) => <Bytes key={name} of={name} max={100} />)}
+      {state === 'counted' && found.size > EXAMPLES && (
+        <span class="muted">and {count(found.size - EXAMPLES)} more</span>
+      )}
+    </div>
+  );
+}

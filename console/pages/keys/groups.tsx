@@ -1,0 +1,138 @@
+/** The consumer groups of a stream, and the consumers and pending entries of one of them. */
+import { useState } from 'preact/hooks';
+import type { LiveSource } from '../../connection/key-source.js';
+import { count, duration } from '../../data/format.js';
+import { dateOfId, type Group, readGroup, readGroups } from '../../data/streams.js';
+import { Bytes, Problem, Table } from '../../parts/basics.js';
+import { useLoad } from '../../parts/hooks.js';
+
+interface GroupsProps {
+  readonly live: LiveSource;
+  readonly db: number;
+  /** Of the stream. */
+  readonly name: string;
+  /** Changes when the stream was read again. */
+  readonly revision: unknown;
+}
+
+const POLL_MS = 3000;
+const FIRST_PENDING = 10;
+
+export function Groups(props: GroupsProps) {
+  const { db, live, name, revision } = props;
+  const read = () => live.run(db, name, () => readGroups(name));
+  const { error, value: groups = [] } = useLoad(read, [], POLL_MS, [revision]);
+  const [chosen, choose] = useState<string | null>(null);
+  const group = groups.find((one) => one.name === chosen) ?? groups[0];
+  return (
+    <>
+      <Problem error={error} />
+      {group && (
+        <>
+          <h3>Consumer groups</h3>
+          <Table
+            label="Consumer groups"
+            columns={['Group', '>Consumers', '>Pending', '>Lag', '~Last delivered']}
+          >
+            {groups.map((one) => (
+              <tr key={one.name}>
+                <NameCell
+                  name={one.name}
+                  isChosen={one === group}
+                  onClick={() => choose(one.name)}
+                />
+                <td class="number">{count(one.consumers)}</td>
+                <td class="number">{count(one.pending)}</td>
+                <td class="number">{Number.isNaN(one.lag) ? 'unknown' : count(one.lag)}</td>
+                <td class="code muted minor">{one.lastId}</td>
+              </tr>
+            ))}
+          </Table>
+          <GroupView key={group.name} {...props} group={group} />
+          <h3>Entries, the newest first</h3>
+        </>
+      )}
+    </>
+  );
+}
+
+function NameCell(props: { name: string; isChosen: boolean; onClick(): void }) {
+  return (
+    <td class="wide">
+      <button type="button" class="link" aria-pressed={props.isChosen} onClick={props.onClick}>
+        <Bytes of={props.name} />
+      </button>
+    </td>
+  );
+}
+
+function GroupView({ db, group, live, name, revision }: GroupsProps & { group: Group }) {
+  const [consumer, setConsumer] = useState<string | null>(null);
+  const [limit, setLimit] = useState(FIRST_PENDING);
+  const read = () => live.run(db, name, () => readGroup(name, group.name, limit, consumer));
+  const { error, value } = useLoad(read, [], POLL_MS, [revision, limit, consumer]);
+  if (value === undefined) return <Problem error={error} />;
+  const { consumers, pending } = value;
+  const all = consumers.find((one) => one.name === consumer)?.pending ?? group.pending;
+  return (
+    <>
+      <Problem error={error} />
+      <h3>
+        {consumers.length > 0 ? 'Consumers' : 'No consumers'} of <Bytes of={group.name} />
+      </h3>
+      {consumers.length > 0 && (
+        <Table
+          label="Consumers"
+          columns={['Consumer', '>Pending', '>Idle', '~>Since its last entry']}
+        >
+          {consumers.map((one) => (
+            <tr key={one.name}>
+              <NameCell
+                name={one.name}
+                isChosen={one.name === consumer}
+                onClick={() => setConsumer(one.name === consumer ? null : one.name)}
+              />
+              <td class="number">{count(one.pending)}</td>
+              <td class="number">{duration(one.idleMs)}</td>
+              <td class="number minor">
+                {one.inactiveMs < 0 ? 'never' : duration(one.inactiveMs)}
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      {pending.length > 0 && (
+        <>
+          <h3>
+            Pending entries of <Bytes of={consumer ?? group.name} />, the oldest first
+          </h3>
+          <Table label="Pending entries" columns={['ID', 'Consumer', '>Idle', '>Deliveries']}>
+            {pending.map((entry) => (
+              <tr key={entry.id}>
+                <td class="head">
+                  <Bytes of={entry.id} />
+                  <span class="meaning minor">{dateOfId(entry.id)}</span>
+                </td>
+                <td class="wide narrow">
+                  <Bytes of={entry.consumer} />
+                </td>
+                <td class="number">{duration(entry.idleMs)}</td>
+                <td class="number">{count(entry.deliveries)}</td>
+              </tr>
+            ))}
+          </Table>
+        </>
+      )}
+      {pending.length === limit && all > limit && (
+        <div class="value-tools">
+          <button type="button" onClick={() => setLimit(limit + 100)}>
+            More pending entries
+          </button>
+          <span class="muted">
+            {count(limit)} of {count(all)}
+          </span>
+        </div>
+      )}
+    </>
+  );
+}

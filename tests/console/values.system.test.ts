@@ -1,0 +1,146 @@
+/** All of the data can be seen in a browser: by its name, decoded, to its end, and with its groups and indexes. */
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { encode } from '@msgpack/msgpack';
+import t from 'tap';
+import {
+  enter,
+  goTo,
+  openConsole,
+  press,
+  shows,
+  textIn,
+  WITH_BROWSER,
+} from '../helpers/browser.js';
+import { stockIndex, stockShop } from '../helpers/shop.js';
+import { untilReply } from '../helpers/until.js';
+
+async function saved(page, button: string): Promise<Buffer> {
+  const [download] = await Promise.all([page.waitForEvent('download'), press(page, button)]);
+  return readFileSync(await download.path());
+}
+
+t.test('filters find keys and elements, whatever their characters', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t, {}, '#keys');
+  await call(
+    'MSET',
+    'items[0]',
+    1,
+    'items0x',
+    1,
+    'App\\User',
+    1,
+    Buffer.from('id\xff', 'latin1'),
+    1,
+  );
+  await call('MSET', 'key', 1, ...Array.from({ length: 600 }, (_, i) => [`a key ${i}`, 1]).flat());
+  for (const name of ['items[0]', 'App\\User', 'id\\xff']) {
+    await page.getByLabel('Filter keys').fill(name);
+    await untilReply(async () => (await textIn(page, '[role=tree]')) === `${name} string`, /true/);
+  }
+  await page.getByLabel('Filter keys').fill('key');
+  await shows(page, '.exact', /^Exactly key$/);
+
+  const members = Array.from({ length: 3000 }, (_, i) => `m[${i}]`);
+  await call('HSET', 'hash', ...members.flatMap((member) => [member, 'v']));
+  await call('SADD', 'set', ...members);
+  await call('ZADD', 'zset', ...members.flatMap((member, i) => [i, member]));
+  for (const [key, row] of [
+    ['hash', /^m\[2999] v$/],
+    ['set', /^m\[2999]$/],
+    ['zset', /^2999 m\[2999]$/],
+  ]) {
+    await goTo(page, `#keys/0/${key}`);
+    await shows(page, '.key-head', new RegExp(`^${key} `));
+    await page.locator('.key-view').getByRole('searchbox').fill('[2999]');
+    await shows(page, '.key-view tbody', row);
+  }
+  t.match(await textIn(page, '.key-view'), '1 member found');
+});
+
+t.test('long values can be read to their end, and saved', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t);
+  const long = (bytes: number) => `${'x '.repeat(bytes / 2)}END`;
+  await call('XADD', 'stream', '1700000000123-0', 'payload', long(1000));
+  await call('HSET', 'hash', 'f', long(100_000));
+  const large = Buffer.alloc(17 * 2 ** 20, 'large\xff');
+  await call('SET', 'string', large);
+  await goTo(page, '#keys/0/stream');
+  await press(page, 'more');
+  await shows(page, 'tbody', /^1700000000123-0 2023-11-14 22:13:20.123 UTC payload .* END$/);
+  await goTo(page, '#keys/0/hash');
+  await shows(page, 'tbody', /^f 97.7 KiB/);
+  await press(page, 'more');
+  await press(page, 'Show more');
+  await shows(page, '.text', / END$/);
+  await enter(page, 'hget hash f');
+  t.equal(String(await saved(page, 'Save the whole reply')), long(100_000));
+  await goTo(page, '#keys/0/string');
+  await shows(page, '.key-view', /The first 64 KiB of 17 MiB/);
+  t.ok(large.equals(await saved(page, 'Save as file')));
+});
+
+t.test('gzip, MessagePack and geohashes are decoded, and stay text', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t);
+  const html = '<img src=x onerror=alert(1)>';
+  const packed = Buffer.from(encode({ [html]: [1, html] }));
+  await call('MSET', 'both', gzipSync(packed), 'bomb', gzipSync(Buffer.alloc(80 * 2 ** 20, 'a ')));
+  await call('RPUSH', 'list', gzipSync(html), packed);
+  await call('GEOADD', 'cities', 13.361389, 38.115556, 'Palermo');
+  const pages = {
+    both: /gzip \+ MessagePack .*\{ "<img.*>": \[ 1, "<img.*>" \] \}$/,
+    list: /0 gzip <img.*> more 1 MessagePack \{ "<img/,
+    bomb: /larger than the console decodes.* a a .* of 8 MiB are shown/,
+    cities: /3479099956230698 13.361389, 38.115556 Palermo/,
+  };
+  for (const [key, text] of Object.entries(pages)) {
+    await goTo(page, `#keys/0/${key}`);
+    await shows(page, '.key-view', text);
+    t.equal(await page.locator('img').count(), 0, key);
+  }
+});
+
+t.test('a stream shows its groups, consumers and pending entries', WITH_BROWSER, async (t) => {
+  const { call, clock, page } = await openConsole(t, { clock: 'manual' });
+  await stockShop(call, 40);
+  await clock.advance(300_000);
+  await goTo(page, '#keys/0/orders');
+  await shows(page, '[aria-label="Consumer groups"] tbody', /^billing 2 14 26 \S+ shipping 0 0 0 /);
+  await shows(page, '[aria-label=Consumers] tbody', /^worker-1 12 5 min 5 min worker-2 2 5 min/);
+  const pending = page.locator('[aria-label="Pending entries"] tbody tr');
+  t.equal(await pending.count(), 10);
+  await press(page, 'More pending entries');
+  await untilReply(() => pending.count(), /^14$/);
+  await press(page, 'worker-2');
+  await shows(page, '[aria-label="Pending entries"] tbody', /^([^w]*worker-2 5 min 1 ?){2}$/);
+  await press(page, 'shipping');
+  await shows(page, '.key-view', /No consumers of shipping/);
+});
+
+t.test('Search shows indexes, and runs queries', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t, { modules: ['search'] }, '#search');
+  await shows(page, 'main', /no index/);
+  await stockIndex(call);
+  await enter(page, 'ft.create other prefix 1 none: schema n numeric');
+  await shows(page, '.list', /2 indexes catalog other$/);
+  await shows(
+    page,
+    '.detail',
+    /^catalog ready Documents 30 Failures [12] Memory \d.* item: .* price NUMERIC .* title TEXT/,
+  );
+  await page.getByLabel('Options').fill('SORTBY price DESC');
+  await page.getByLabel('Query').press('Enter');
+  await shows(page, '.detail', /30 hits Key Content item:29 .* 1 to 20$/);
+  await press(page, 'Next');
+  await shows(page, '.detail', /item:9 .* 21 to 30$/);
+  await page.getByLabel('Query').fill('kettle @price:[0 17]');
+  await press(page, 'Search');
+  await shows(page, '.detail', /Explanation .*kettle.* 2 hits .* item:7 title Steel kettle <b>7/);
+  await page.getByLabel('Query').fill('@nope:[1 2]');
+  await press(page, 'Search');
+  await shows(page, '.detail [role=alert]', /nope/);
+  await page.getByRole('link', { name: 'other' }).click();
+  await enter(page, 'select 1');
+  await shows(page, 'main', /no index/);
+  t.match(page.url(), /#search\/1$/);
+});
