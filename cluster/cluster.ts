@@ -108,6 +108,7 @@ export class Cluster {
    */
   start(isIrreplaceable = false): void {
     const { host, nowMs, myself } = this.state;
+    this.state.hasStalled = false;
     this.state.startedAtMs = isIrreplaceable ? Math.min(0, nowMs - WRITABLE_DELAY_MS) : nowMs;
     if (myself.primary !== null) host.replicateFrom(myself.primary, false);
     if (myself.isPrimary) verifySlotsWithData(this.state);

@@ -269,7 +269,7 @@ export function receiveVoteRequest(
 
 function denialByEpoch(state: ClusterState, sender: Sender): string {
   const { currentEpoch, lastVoteEpoch } = state;
-  if (state.isInWritableDelay) return 'it is not safe to vote in this moment';
+  if (state.isInWritableDelay && !state.hasStalled) return 'it is not safe to vote in this moment';
   if (sender.currentEpoch < currentEpoch) {
     return `reqEpoch (${sender.currentEpoch}) < curEpoch(${currentEpoch})`;
   }

@@ -54,6 +54,7 @@ export function detectStall(state: ClusterState, forMs: number): void {
   // With a short node timeout, a busy machine is no reason to refuse requests for even longer.
   if (forMs <= Math.max(state.settings.nodeTimeoutMs, WRITABLE_DELAY_MS)) return;
   state.startedAtMs = state.nowMs;
+  state.hasStalled = true;
   state.isOk = false;
   state.changes++;
   state.host.log('warning', `This process stood still for ${Math.round(forMs)} ms`);

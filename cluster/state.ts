@@ -123,6 +123,8 @@ export class ClusterState {
   /** When a majority was last out of reach; 0: never. */
   minorityAtMs = 0;
   startedAtMs = 0;
+  /** Whether that time is the end of a stall. Unlike a start, a stall keeps no primary from voting. */
+  hasStalled = false;
   election: Election | null = null;
   manualFailover: ManualFailover | null = null;
   /** Why this replica cannot fail over yet, and when that was last logged. */

@@ -34,10 +34,12 @@ export class ServerLifecycle implements Lifecycle {
    * @throws {StartRefused} When the AOF cannot be written.
    */
   async startFromDisk(): Promise<void> {
-    const { aof, loading, primaryLink } = this.server;
+    const { aof, context, keyspaceHooks, loading, primaryLink } = this.server;
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
     primaryLink.recallMissingData();
     this.start();
+    // Valkey's first cron tick comes before any client, and deletes what expired while the server was down.
+    if (context.dataset.isSettled) context.background.run(() => keyspaceHooks.expireSome());
   }
 
   /** Begins to serve the data that is in memory. @throws {StartRefused} When the AOF cannot be written. */

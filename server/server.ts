@@ -118,6 +118,7 @@ export class Server {
 
   readonly memoryUsage: MemoryUsage;
   readonly maxmemory: Maxmemory;
+  readonly keyspaceHooks: KeyspaceHooks;
   readonly expiryPolicy: ExpiryPolicy;
   readonly garbage: GarbageCollection;
   readonly defragmentation: Defragmentation;
@@ -191,7 +192,7 @@ export class Server {
     this.memoryUsage = new MemoryUsage(context, this);
     this.maxmemory = new Maxmemory(context, this);
     this.clientEviction = new ClientEviction(context, this.clients);
-    context.keyspace.observer = new KeyspaceHooks(context, this);
+    this.keyspaceHooks = new KeyspaceHooks(context, this);
     this.expiryPolicy = new ExpiryPolicy(context, this.maxmemory);
     this.garbage = new GarbageCollection(context);
     this.defragmentation = makeDefragmentation(context, this.maxmemory, this.garbage);

@@ -20,18 +20,25 @@ export interface KeyspaceHooksParts {
 export class KeyspaceHooks implements KeyspaceObserver {
   private readonly context: ServerContext;
   private readonly parts: KeyspaceHooksParts;
+  private readonly fieldExpiry: ActiveFieldExpiry;
 
   constructor(context: ServerContext, parts: KeyspaceHooksParts) {
     this.context = context;
     this.parts = parts;
     const { config, cron, keyspace } = context;
+    keyspace.observer = this;
     this.applyPolicy();
     config.onChange(['maxmemory-policy', 'lfu-log-factor', 'lfu-decay-time'], () =>
       this.applyPolicy(),
     );
-    cron.every('expiry', () => keyspace.activeExpiry.startCycle(cron.hz));
-    const fieldExpiry = new ActiveFieldExpiry(keyspace);
-    cron.every('field expiry', () => fieldExpiry.run());
+    this.fieldExpiry = new ActiveFieldExpiry(keyspace);
+    cron.every('expiry', () => this.expireSome());
+  }
+
+  /** A cycle of active expiry, for keys and for hash fields. */
+  expireSome(): void {
+    this.context.keyspace.activeExpiry.startCycle(this.context.cron.hz);
+    this.fieldExpiry.run();
   }
 
   created(database: Database, ref: Ref): void {

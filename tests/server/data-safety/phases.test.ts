@@ -1,5 +1,7 @@
 /** Steps that are one piece in Valkey: nobody else acts on the dataset during them. */
+
 import t from 'tap';
+import { detectStall } from '../../../cluster/health.js';
 import { PORT } from '../../simulation/machine.js';
 import { ask, differenceBetween, Scene } from './scene.js';
 
@@ -102,4 +104,26 @@ t.test('SHUTDOWN completes an AOF whose first rewrite has not begun', async (t) 
   machine.settings.appendonly = 'yes';
   await scene.start(machine);
   t.same(await ask(machine, 'mget k later'), ['v', 'v']);
+});
+
+t.test('a primary that has just stood still votes all the same', async (t) => {
+  const scene = new Scene(t);
+  const [failing, stalled, , replica] = await scene.cluster(3, 4, {
+    'cluster-node-timeout': '500',
+  });
+  failing.kill();
+  detectStall(stalled.server.cluster.state, 3000);
+  await scene.until(() => !replica.isReplica, 20);
+  t.equal(scene.count('Starting a failover election'), 1);
+  t.equal(scene.count('not safe to vote'), 0);
+});
+
+t.test('what expired while the server was down is gone before the first client', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server({ appendonly: 'yes', hz: '1' });
+  await ask(machine, 'hset h stays 1', 'hsetex h px 10 fields 1 goes 1', 'set k v px 10');
+  machine.kill();
+  await scene.timeline.advance(100);
+  await scene.start(machine);
+  t.same([await ask(machine, 'hlen h'), await ask(machine, 'dbsize')], [1, 1]);
 });
