@@ -15,8 +15,8 @@ import { HEAP_FULL } from '../protocol/refusals/common.js';
 const WORK_SHARE = 0.75;
 /** The share for what stays. The rest lets requests run, and a large `Map` double its table. */
 const RETAINED_SHARE = 0.5;
-/** A server that retains less than this share is not why the heap is half full: its host program is. */
-const BLAMELESS_SHARE = 1 / 64;
+/** A server that has retained less than this share in its life is not why the heap is half full: its host program is. */
+const BLAMELESS_SHARE = 1 / 32;
 /** This share of what a collection leaves must be free as well, or the next collection would follow at once. */
 const SLACK = 1 / 8;
 /** The heap is measured once in so many bytes, as that takes two microseconds. */
@@ -106,12 +106,13 @@ function findCollector(): Collector {
 
 /** One server's use of the heap. */
 export class Heap {
-  /** Returns an estimate of what the server retains for its clients, in bytes. The server sets it. */
+  /** Estimates what the server retains now, in bytes: when that falls, there may be room again. The server sets it. */
   retainedBytes: () => number = () => 0;
 
   /** Bytes that may be reserved, and retained, before the heap is measured again. */
   private workCredit = CREDIT_BYTES;
   private retainCredit = CREDIT_BYTES;
+  private everRetainedBytes = 0;
   /** While there is no room to retain: it is looked for again at this time, or when less than this is retained. */
   private full: { readonly untilMs: number; readonly belowBytes: number } | null = null;
   private readonly clock: { elapsedMs(): number };
@@ -147,10 +148,13 @@ export class Heap {
   /** As `retain`, but returns whether there is room. */
   mayRetain(bytes: number): boolean {
     this.retainCredit -= bytes;
-    if (this.retainCredit >= 0) return true;
-    const hasRoom = this.findRoomToRetain(bytes);
-    this.retainCredit = hasRoom ? CREDIT_BYTES : 0;
-    return hasRoom;
+    if (this.retainCredit < 0) {
+      this.retainCredit = 0;
+      if (!this.findRoomToRetain(bytes)) return false;
+      this.retainCredit = CREDIT_BYTES;
+    }
+    this.everRetainedBytes += bytes;
+    return true;
   }
 
   private findRoomToRetain(bytes: number): boolean {
@@ -158,7 +162,7 @@ export class Heap {
     const retained = this.retainedBytes();
     const startMs = clock.elapsedMs();
     if (full !== null && startMs < full.untilMs && retained >= full.belowBytes) return false;
-    const isBlameless = retained + bytes < OLD_BYTES * BLAMELESS_SHARE;
+    const isBlameless = this.everRetainedBytes + bytes < OLD_BYTES * BLAMELESS_SHARE;
     this.full = null;
     if (heapHasRoom(bytes, isBlameless ? WORK_SHARE : RETAINED_SHARE)) return true;
     // That one large request does not fit says nothing of the next.

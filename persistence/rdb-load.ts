@@ -5,10 +5,12 @@
  * it is complete; until then the window keeps its bytes, and grows if it must. So memory is limited by the largest
  * value, and a wrong length in a damaged file costs no memory.
  */
+
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
+import { NO_BYTES } from '../protocol/bytes/byte-views.js';
 import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
@@ -34,6 +36,8 @@ export class RdbFailure extends Error {
     this.isTruncated = isTruncated;
   }
 }
+
+const FIELDS_PER_REPORT = 1024;
 
 /** Receives the events of a load. */
 export interface LoadListener {
@@ -385,7 +389,7 @@ export class RdbLoader {
     };
     const ref = read(keyspace, reader, facts);
     if (reader.expiredFields.length > 0 && (ref !== NONE || reader.isExpiredValue)) {
-      listener.expiredFields?.(this.database, key.subarray(keyStart, keyEnd), reader.expiredFields);
+      this.reportExpiredFields(key.subarray(keyStart, keyEnd));
     }
     if (ref === NONE && reader.isExpiredValue) this.expiredHashes++;
     else if (ref === NONE && reader.isEmptyValue) {
@@ -408,6 +412,18 @@ export class RdbLoader {
     this.expireAtMs = NO_EXPIRY;
     this.idleSeconds = -1;
     this.frequency = -1;
+  }
+
+  private reportExpiredFields(key: Uint8Array): void {
+    const { expiredFields } = this.reader;
+    while (expiredFields.length > 0) {
+      const length = Math.min(expiredFields.length, FIELDS_PER_REPORT);
+      const fields = Array.from(
+        { length },
+        () => expiredFields.shift()?.request.argument(0) ?? NO_BYTES,
+      );
+      this.options.listener.expiredFields?.(this.database, key, fields);
+    }
   }
 
   private add(key: Uint8Array, start: number, end: number, ref: Ref): void {

@@ -5,6 +5,7 @@
  * and one addition works out 31 of them. The same bits lead the walk back through the table.
  * Source: Hyyrö, "Bit-parallel LCS-length computation revisited" (2004).
  */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   LCS_LEN_AND_IDX,
@@ -15,6 +16,7 @@ import { integer, key, keyArg, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { readPosition } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type, ValueView } from '../store/entry.js';
 
@@ -209,6 +211,7 @@ function stringBytes(call: Call, ref: Ref): Uint8Array {
 
 function replyMatches(call: Call, table: LcsTable, options: LcsOptions): void {
   const { reply } = call;
+  call.heap.reserve(table.length * HeapBytes.setEntry);
   const matches = table.matches(options.minMatchLength);
   reply.map(2);
   reply.text('matches');

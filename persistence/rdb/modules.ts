@@ -2,8 +2,10 @@
  * Module data in RDB files and DUMP payloads: the 64-bit id of a type, then parts that each begin with an opcode, then
  * the opcode 0. The opcodes let a server skip data that it does not understand.
  */
+import { HeapBytes, heapHasRoom } from '../../datatypes/heap.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { RdbReader } from './reader.js';
 import type { RdbWriter } from './writer.js';
 
@@ -15,6 +17,8 @@ const NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 const NAME_LENGTH = 9;
 const VERSION_BITS = 10n;
 const LETTER_BITS = 6n;
+
+const PARTS_PER_CHECK = 4096;
 
 const Part = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
 
@@ -111,7 +115,8 @@ export class ModuleReader {
       const value = readPart(reader, kind);
       if (value === null) return null;
       parts.kinds.push(kind);
-      parts.values.push(value);
+      const count = parts.values.push(value);
+      if (count % PARTS_PER_CHECK === 0 && !heapHasRoom(count * HeapBytes.slot)) throw HEAP_FULL;
     }
     return null;
   }

@@ -10,6 +10,7 @@ import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
 import { ByteViews, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
+import { PackedRequests } from '../../protocol/packed-requests.js';
 import { MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';
 import { Corruption, unknownStringForm } from './corruption.js';
 import { LENGTH_32_BITS, LENGTH_64_BITS } from './strings.js';
@@ -45,7 +46,7 @@ export class RdbReader {
   /** Whether it is empty because all its elements have expired. */
   isExpiredValue = false;
   /** The expired fields that were left out of it. */
-  expiredFields: Uint8Array[] = [];
+  expiredFields = new PackedRequests();
 
   /** Why a value could not be read, if its reader gave a reason: one of `Corruption`. */
   reason: string | null = null;
@@ -72,7 +73,7 @@ export class RdbReader {
     this.failed = false;
     this.isEmptyValue = false;
     this.isExpiredValue = false;
-    if (this.expiredFields.length > 0) this.expiredFields = [];
+    if (this.expiredFields.length > 0) this.expiredFields = new PackedRequests();
     this.reason = null;
     this.wanted = 0;
     return this;

@@ -1,13 +1,15 @@
 /** The format of hashes. In RDB: a listpack, pairs, pairs with expire times, and two old encodings. */
 
 import { HashValue, type PairVisitor } from '../../datatypes/hash/value.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { type FieldExpireTime, FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
+import { Request } from '../../protocol/request.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
 import type { RdbWriter } from '../rdb/writer.js';
@@ -142,7 +144,7 @@ function pairsReader(hasExpiry: boolean): ValueReader {
       const expireAt = hasExpiry ? readFieldExpireTime(reader) : NEVER;
       if (reader.failed) return builder.finish(false);
       if (expireAt !== NEVER && expireAt < dropBeforeMs) {
-        reader.expiredFields.push(copied(field, start, end));
+        reader.expiredFields.push(Request.of([field.subarray(start, end)]));
         continue;
       }
       const isNew = hash.put(field, start, end, textBytes, textStart, textEnd, expireAt);
@@ -198,6 +200,11 @@ function entryOfPairs(keyspace: Keyspace, listpack: Listpack, metadata: KeyMetad
   // Duplicate fields would be in a hash table twice, so they are searched for first.
   const isSurelyDistinct =
     count / 2 <= FEW_FIELDS && !keyspace.singleton(FieldMarks).mayHaveDuplicates(listpack);
+  const setBytes = count * HeapBytes.setEntry + keyspace.arena.capacity(block);
+  if (!isSurelyDistinct && !keyspace.heap.mayReserve(setBytes)) {
+    keyspace.arena.release(block);
+    throw HEAP_FULL;
+  }
   if (count % 2 !== 0 || (!isSurelyDistinct && hasDuplicateFields(listpack))) {
     keyspace.arena.release(block);
     return NONE;
@@ -250,6 +257,7 @@ function hasDuplicateFields(listpack: Listpack): boolean {
 
 function readZipmapHash(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
   const zipmap = reader.string();
+  keyspace.heap.reserve((zipmap?.length ?? 0) * HeapBytes.object);
   const elements = zipmap && readZipmap(zipmap);
   if (!elements) return NONE;
   if (elements.length === 0) return reader.empty();

@@ -1,5 +1,6 @@
 /** Writes streams as requests, for an AOF without RDB preamble. */
 
+import { type Heap, HeapBytes } from '../../datatypes/heap.js';
 import { StreamId } from '../../datatypes/store/encodings/stream-id.js';
 import { RecordPlace } from '../../datatypes/store/records/record-list.js';
 import type { Consumer } from '../../datatypes/stream/consumers.js';
@@ -18,13 +19,18 @@ const REQUESTS_PER_PART = 64;
  * XCLAIM makes only entries pending that exist. So an entry that is pending, but was deleted or trimmed, is added as a
  * placeholder and removed again. Valkey leaves such entries out of the pending lists.
  */
-export function* streamRequests(out: AofRequests, key: Uint8Array, stream: Stream): RequestParts {
+export function* streamRequests(
+  out: AofRequests,
+  key: Uint8Array,
+  stream: Stream,
+  heap: Heap,
+): RequestParts {
   const { entriesAdded, lastId, length, maxDeletedId } = stream;
   const setId = (added: number | bigint) => {
     const options = ['ENTRIESADDED', String(added), 'MAXDELETEDID', maxDeletedId.toString()];
     out.request('XSETID', key, lastId.toString(), ...options);
   };
-  const missing = yield* pendingWithoutEntry(stream);
+  const missing = yield* pendingWithoutEntry(stream, heap);
   const isWithin = (id: StreamId) => id.compare(lastId) <= 0;
   const placeholders = missing.filter(isWithin);
   const beyond = missing.slice(placeholders.length);
@@ -67,15 +73,18 @@ function* pendingBeyondLastId(
   out.request('XSETID', key, '0-0');
 }
 
-/** The IDs that are pending in some group but no longer in the stream, in their order. */
-function* pendingWithoutEntry(stream: Stream): Generator<void, StreamId[]> {
+/** The IDs that are pending in some group but no longer in the stream, in their order. @throws {Refusal} HEAP_FULL */
+function* pendingWithoutEntry(stream: Stream, heap: Heap): Generator<void, StreamId[]> {
   const found = new Map<string, StreamId>();
   const [place, id] = [new RecordPlace(), new StreamId()];
   let seen = 0;
   for (const { pending } of stream.groups) {
     for (let more = pending.toFirst(place); more; more = pending.next(place)) {
       pending.readId(place, id);
-      if (!stream.find(id)) found.set(`${id}`, new StreamId().copy(id));
+      if (!stream.find(id)) {
+        heap.reserve(HeapBytes.object);
+        found.set(`${id}`, new StreamId().copy(id));
+      }
       if (++seen % REQUESTS_PER_PART === 0) yield;
     }
   }

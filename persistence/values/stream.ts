@@ -23,7 +23,7 @@ import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import { addedUpTo } from '../../datatypes/stream/lag.js';
 import { Stream } from '../../datatypes/stream/value.js';
-import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import { countOf } from '../../protocol/bytes/int64.js';
 import { padded } from '../rdb/back-lengths.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
@@ -31,6 +31,7 @@ import type { RdbWriter } from '../rdb/writer.js';
 import type { Digest } from './digest.js';
 import type { ValueFormat, ValueReader, ValueRewriter, ValueWriter } from './format.js';
 import { type FrozenValue, isCollectionFrom } from './frozen-value.js';
+import { Deliveries, type Delivery } from './stream-deliveries.js';
 import { streamRequests } from './stream-requests.js';
 
 /** The type bytes of streams, oldest first. The last one is written. */
@@ -264,31 +265,22 @@ function readGroup(reader: RdbReader, stream: Stream, type: number, nowMs: numbe
   return !reader.failed;
 }
 
-interface Delivery {
-  readonly deliveredAtMs: Count;
-  readonly deliveries: Count;
-}
-
-/** Reads the pending entries of a group, by their ID as text; null when an ID occurs twice. */
-function readPending(reader: RdbReader): Map<string, Delivery> | null {
-  const pending = new Map<string, Delivery>();
+/** Reads the pending entries of a group; null when an ID occurs twice. */
+function readPending(reader: RdbReader): Deliveries | null {
+  const pending = new Deliveries();
   const count = reader.length();
   for (let i = 0; i < count; i++) {
     const at = reader.take(ID_BYTES + 8);
     if (reader.failed) return null;
-    const id = new StreamId().readBytes(reader.bytes, at).toString();
-    if (pending.has(id)) return null;
-    const deliveredAtMs = countOf(reader.view.getBigInt64(at + ID_BYTES, true));
-    const deliveries = countOf(BigInt.asIntN(64, reader.length64()));
-    pending.set(id, { deliveredAtMs, deliveries });
+    pending.add(reader.bytes, at, BigInt.asIntN(64, reader.length64()));
   }
-  return pending;
+  return pending.sort() ? pending : null;
 }
 
 function readConsumer(
   reader: RdbReader,
   group: ConsumerGroup,
-  pending: Map<string, Delivery>,
+  pending: Deliveries,
   type: number,
   nowMs: number,
 ): boolean {
@@ -304,42 +296,38 @@ function readConsumer(
   for (let i = 0; i < count; i++) {
     const at = reader.take(ID_BYTES);
     if (reader.failed) return false;
-    const id = new StreamId().readBytes(reader.bytes, at);
-    if (!moveToConsumer(group, consumer, id, pending)) {
-      return refused(reader, Corruption.duplicatePending);
-    }
+    const delivery = pending.take(reader.bytes, at);
+    if (delivery === null) return refused(reader, Corruption.duplicatePending);
+    addPending(group, consumer, new StreamId().readBytes(reader.bytes, at), delivery);
   }
   return !reader.failed;
 }
 
-/** Assigns a pending entry to its consumer. Returns false when it is not pending or belongs to another consumer. */
-function moveToConsumer(
+function addPending(
   group: ConsumerGroup,
   consumer: Consumer,
   id: StreamId,
-  pending: Map<string, Delivery>,
-): boolean {
-  const text = id.toString();
-  const delivery = pending.get(text);
-  if (delivery === undefined) return false;
-  pending.delete(text);
+  delivery: Delivery,
+): void {
   const place = new RecordPlace();
   group.pending.seek(id, place);
   group.add(id, consumer, place);
-  group.setDeliveredAtMs(place, delivery.deliveredAtMs);
-  group.setDeliveries(place, delivery.deliveries);
-  return true;
+  group.setDeliveredAtMs(place, countOf(delivery.deliveredAtMs));
+  group.setDeliveries(place, countOf(delivery.deliveries));
 }
 
 const AOF_WRITER: ValueRewriter = {
   write(keyspace, ref, key, out) {
-    const parts = streamRequests(out, key, keyspace.peek(ref, Stream));
+    const parts = streamRequests(out, key, keyspace.peek(ref, Stream), keyspace.heap);
     while (!parts.next().done);
   },
   freeze(keyspace, ref) {
     if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_SIZE)) return null;
     const copy = keyspace.peek(ref, Stream).duplicate();
-    return { parts: (key, out) => streamRequests(out, key, copy), release: () => copy.free() };
+    return {
+      parts: (key, out) => streamRequests(out, key, copy, keyspace.heap),
+      release: () => copy.free(),
+    };
   },
 };
 

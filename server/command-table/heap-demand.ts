@@ -46,8 +46,12 @@ export function heapDemandOf({ group, name }: CommandSpec): HeapDemand {
   return BY_NAME.get(name) ?? (TEXT_GROUPS.includes(group) ? TEXT : USUAL);
 }
 
+/** Such requests always run: however full the heap is, one must be able to save, and to delete what fills it. */
+const SMALL_BYTES = 64 * 1024;
+
 /** Whether the heap has room for a request with this demand. */
 export function fitsHeap(heap: Heap, demand: HeapDemand, { argc, spanBytes }: Request): boolean {
   const bytes = argc * demand.perArgument + spanBytes * demand.perByte;
-  return demand.isRetained ? heap.mayRetain(bytes) : heap.mayReserve(bytes);
+  if (demand.isRetained) return heap.mayRetain(bytes);
+  return bytes < SMALL_BYTES || heap.mayReserve(bytes);
 }

@@ -38,10 +38,10 @@ import type { DatabaseListener } from '../context/key-changes.js';
 import { TimeoutTable } from '../context/timeout-table.js';
 import type { Executor } from './executor.js';
 
-/** A client waits for acknowledgements of its writes: WAIT and WAITAOF. */
 /** What a key that a client waits for takes of the heap. */
 const WAITED_KEY_BYTES = 800;
 
+/** A client waits for acknowledgements of its writes: WAIT and WAITAOF. */
 export interface AcknowledgementWait {
   readonly timeoutMs: number;
   readonly isAcknowledged: () => boolean;

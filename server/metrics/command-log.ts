@@ -6,6 +6,7 @@
  */
 
 import Denque from 'denque';
+import { OLD_BYTES } from '../../datatypes/heap.js';
 import type { Arena } from '../../datatypes/store/arena.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import type { Request } from '../../protocol/request.js';
@@ -20,6 +21,8 @@ const REDACTED = Buffer.from('(redacted)');
 /** Measured memory of an entry without its arguments, and of an argument without its bytes. */
 const ENTRY_BYTES = 270;
 const ARGUMENT_BYTES = 200;
+
+const MAX_LOG_BYTES = OLD_BYTES / 32;
 
 export interface LogEntry {
   /** Counts from 0 in each log. */
@@ -48,6 +51,7 @@ class EntryList {
   readonly entries = new Denque<LogEntry>();
   nextId = 0;
   private readonly arena: Arena;
+  private bytes = 0;
 
   /** @param arena - Counts the memory of the entries. */
   constructor(arena: Arena) {
@@ -62,15 +66,20 @@ class EntryList {
     const atSeconds = Math.floor(call.atMs / 1000);
     const entry = { id: this.nextId++, atSeconds, amount, args, address, clientName };
     this.entries.unshift(entry);
-    this.arena.outsideBytes += bytesOf(entry);
+    this.count(bytesOf(entry));
     this.trim(most);
   }
 
-  /** Drops the oldest entries beyond `most`. */
+  /** Drops the oldest entries beyond `most`, or beyond the log's share of the heap. */
   trim(most: number): void {
-    while (this.entries.length > most) {
-      this.arena.outsideBytes -= bytesOf(this.entries.pop() as LogEntry);
+    while (this.entries.length > most || this.bytes > MAX_LOG_BYTES) {
+      this.count(-bytesOf(this.entries.pop() as LogEntry));
     }
+  }
+
+  private count(bytes: number): void {
+    this.bytes += bytes;
+    this.arena.outsideBytes += bytes;
   }
 }
 

@@ -26,10 +26,10 @@ const LOCAL = '127.0.0.1';
 /** The most that TLS puts into one record, and so into one `data` event. */
 const TLS_RECORD_BYTES = 16 * 1024;
 
-/** A connection that another thread has accepted, reads and writes. It came by TCP. */
 /** What a connection takes of the heap, with its client. */
 const CONNECTION_BYTES = 8192;
 
+/** A connection that another thread has accepted, reads and writes. It came by TCP. */
 export interface ThreadedConnection extends Transport {
   /** Null with TLS before the end of the handshake, and when nobody was let in. */
   client: Client | null;

@@ -4,11 +4,18 @@
  * Replies are written directly to the file descriptor, which is faster than writing to Node's stream. If the socket's
  * send buffer is full, the rest goes to the stream, and so do all replies until the stream has written everything.
  */
+
 import type net from 'node:net';
+import { NO_BYTES } from '../../protocol/bytes/byte-views.js';
+import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
 import { descriptorOf, writeAtOnce } from '../context/sockets.js';
+
+/** Each write that waits in the stream takes heap, and holds on to its buffer. Beyond so many, short ones are joined. */
+const MAX_WAITING_WRITES = 64;
+const JOINED_BYTES = 64 * 1024;
 
 /** `ip:port`, an IPv6 address in brackets. */
 export function addressText(ip: string | undefined, port: number | undefined): string {
@@ -28,6 +35,9 @@ export class SocketTransport implements Transport {
   readonly isUnixSocket: boolean;
   readonly socket: net.Socket;
   private readonly resumeClient: (client: Client) => void;
+  private waitingWrites = 0;
+  /** Short replies that follow all that waits in the stream. */
+  private joined: GrowingBytes | null = null;
 
   /**
    * @param path - Path of the Unix socket; empty for TCP.
@@ -52,21 +62,45 @@ export class SocketTransport implements Transport {
   }
 
   get unsentBytes(): number {
-    return this.socket.writableLength;
+    return this.socket.writableLength + (this.joined?.used ?? 0);
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const from = start + this.sendSome(bytes, start, end);
     if (from === end) return true;
-    this.socket.write(bytes.subarray(from, end));
-    return this.socket.writableLength === 0;
+    this.write(bytes.subarray(from, end));
+    return this.unsentBytes === 0;
+  }
+
+  protected write(bytes: Uint8Array): void {
+    this.waitingWrites = this.unsentBytes === 0 ? 0 : this.waitingWrites + 1;
+    if (this.waitingWrites <= MAX_WAITING_WRITES || bytes.length >= JOINED_BYTES) {
+      this.writeJoined();
+      this.socket.write(bytes);
+      return;
+    }
+    if (this.joined === null) {
+      const joined = new GrowingBytes(bytes.length);
+      this.joined = joined;
+      this.socket.write(NO_BYTES, () => this.joined === joined && this.writeJoined());
+    }
+    this.joined.copy(bytes, 0, bytes.length);
+    if (this.joined.used >= JOINED_BYTES) this.writeJoined();
+  }
+
+  private writeJoined(): void {
+    const { joined, socket } = this;
+    this.joined = null;
+    if (joined !== null && !socket.destroyed) socket.write(joined.bytes.subarray(0, joined.used));
   }
 
   sendSome(bytes: Uint8Array, start: number, end: number): number {
+    if (this.joined !== null) return 0;
     return writeAtOnce(this.socket, this.fileDescriptor, bytes, start, end);
   }
 
   sendAll(parts: readonly ReplyPart[]): void {
+    this.writeJoined();
     this.socket.cork();
     for (const { bytes, done } of parts) this.socket.write(bytes, done);
     this.socket.uncork();
@@ -81,6 +115,7 @@ export class SocketTransport implements Transport {
   }
 
   end(): void {
+    this.writeJoined();
     this.socket.end(() => this.socket.destroy());
   }
 

@@ -10,7 +10,7 @@ export class TlsTransport extends SocketTransport {
    */
   override send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const isWaiting = this.unsentBytes > 0;
-    this.socket.write(Buffer.from(bytes.subarray(start, end)));
+    this.write(Buffer.from(bytes.subarray(start, end)));
     return !isWaiting;
   }
 

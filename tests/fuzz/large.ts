@@ -48,7 +48,7 @@ export async function send(
   for (const words of flat(lists)) {
     text += encode(words);
     if (text.length < 1 << 20) continue;
-    await new Promise((written) => socket.write(text, 'latin1', written));
+    await Promise.race([closed, new Promise((written) => socket.write(text, 'latin1', written))]);
     text = '';
   }
   socket[mayBlock ? 'end' : 'write'](`${text}QUIT\r\n`, 'latin1');

@@ -111,6 +111,47 @@ t.test('what is remembered has a limit, beyond which data and EVAL still work', 
   t.match(await ask('SCRIPT', 'LOAD', 'return 1'), /^[0-9a-f]{40}$/);
 });
 
+t.test('many pending entries and expired fields load again', async (t) => {
+  const { ask, port } = await startSmall(t, '--enable-debug-command', 'yes');
+  const { hash0, stream0 } = largeValues(250_000);
+  await ask('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+  const expiring = [...hash0()].map((words) => words.with(2, 'px').with(3, '1'));
+  await send(port, [[['hset', 'hash0', 'stays', '1']], expiring, stream0()]);
+  await untilReply(() => ask('HGET', 'hash0', 249_999), /null/);
+  const pending = await ask('XPENDING', 'stream0', 'g');
+  t.equal(await ask('DEBUG', 'RELOAD'), 'OK');
+  t.equal(await ask('XPENDING', 'stream0', 'g'), pending);
+  t.equal(await ask('HLEN', 'hash0'), '1');
+});
+
+t.test('a client that stops reading gets all messages later, in order', async (t) => {
+  const { ask, port } = await startSmall(t, '--client-output-buffer-limit', 'pubsub 0 0 0');
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  await wire.send(['SUBSCRIBE', 'c']);
+  wire.socket.pause();
+  await ask('PUBLISH', 'c', 'x'.repeat(20_000_000));
+  const sent = Array.from({ length: 4000 }, (_, i) =>
+    `${i}`.padEnd(i % 1000 === 500 ? 70_000 : 20),
+  );
+  for (const message of sent) await ask('PUBLISH', 'c', message);
+  wire.socket.resume();
+  await until(() => wire.pushes.length > sent.length);
+  t.same(
+    wire.pushes.slice(1).map((push) => `${push}`.split('\r\n').at(-2)),
+    sent,
+  );
+});
+
+t.test('however many users there are, an operator gets in', async (t) => {
+  const { ask, port } = await startSmall(t);
+  await send(port, [times(20_000, (i) => ['acl', 'setuser', `user${i}`, '(+get)'])]);
+  t.match(await ask('INFO', 'errorstats'), /errorstat_OOM/);
+  const operator = await callerAt(t, port);
+  t.equal(await operator('SAVE'), 'OK');
+  t.equal(await operator('ACL', 'DELUSER', 'user0'), 1);
+});
+
 t.test('the tracking table keeps to its share, and forgets clients that have gone', async (t) => {
   const { ask, port } = await startSmall(t);
   const stayer = await callerAt(t, port);
