@@ -2,16 +2,18 @@
 // a comment, by which test.mjs divides the output.
 import { once } from 'node:events';
 import { pathToFileURL } from 'node:url';
-import t from 'tap';
+
+// tap names the folders of `t.testdir` after the command line, which must be short and differ between processes.
+const files = process.argv.slice(2);
+process.argv.splice(1, Infinity, files[0]);
+const { default: t } = await import('tap');
 
 // Outside any test, these belong to a file, but tap would apply them to the whole process.
 const teardowns = [];
 t.teardown = (undo) => teardowns.push(undo);
 t.setTimeout = () => {};
 
-for (const file of process.argv.splice(2)) {
-  // tap names the folder of `t.testdir` after the program.
-  process.argv[1] = file;
+for (const file of files) {
   t.jobs = 1;
   await import(pathToFileURL(file));
   while (!t.idle) await once(t, 'idle');
