@@ -31,7 +31,8 @@ const grows = (file) => imports(file, 'long-run');
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
 function isSelected(file) {
-  if (isLong) return isSystem(file) || grows(file) || imports(file, 'seeded');
+  if (isLong)
+    return isSystem(file) || grows(file) || imports(file, 'seeded') || imports(file, 'properties');
   if (words.includes('--system')) return isSystem(file);
   return paths.length > 0 || !isSystem(file);
 }
@@ -122,7 +123,8 @@ async function runTogether(files, report) {
 function processesFor(files) {
   const alone = files.filter((file) => isSystem(file) || (isLong && grows(file)));
   const shared = files.filter((file) => !alone.includes(file));
-  // What grows in the long run starts first, so that it does not run alone at the end.
+  // The simulations start first, then what else grows in the long run, so that none runs alone at the end.
+  alone.sort((a, b) => b.includes('simulation') - a.includes('simulation'));
   return [
     ...alone.filter(grows).map((file) => [file]),
     ...Array.from({ length: JOBS }, (_, job) => shared.filter((_, i) => i % JOBS === job)),

@@ -1,8 +1,9 @@
 /** Circles and boxes contain exactly the positions within their distances, whatever their size and position. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { distance, latitudeDistance } from '../../datatypes/geo/distance.js';
 import { box, circle } from '../../datatypes/geo/shape.js';
+import { fc } from '../helpers/properties.js';
 
 const longitudes = fc.oneof(
   fc.double({ min: -180, max: 180, noNaN: true }),

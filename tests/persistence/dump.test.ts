@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { NO_OBSERVER } from '../../datatypes/keyspace/observer.js';
 import { Random } from '../../datatypes/random.js';
@@ -15,6 +14,7 @@ import {
 import { viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 import { startServer } from '../helpers/server.js';
 import { connect } from '../helpers/wire.js';

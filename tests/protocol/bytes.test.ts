@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import {
   compareBytes,
@@ -9,6 +8,7 @@ import {
   toLatin1,
 } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 
 function matches(pattern: string, text: string, ignoreCase = false): boolean {

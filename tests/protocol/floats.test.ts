@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import {
@@ -15,6 +14,7 @@ import {
 } from '../../protocol/bytes/long-double.js';
 import { formatBytesHuman, parseMemory } from '../../protocol/bytes/memory-sizes.js';
 import { meetsKnownFault } from '../helpers/known-faults.js';
+import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 

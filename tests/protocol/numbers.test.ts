@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import {
@@ -11,6 +10,7 @@ import {
   parseSafeInteger,
   writeInteger,
 } from '../../protocol/bytes/numbers.js';
+import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 
 const NOT_CANONICAL = [

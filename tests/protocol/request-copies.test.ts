@@ -1,10 +1,10 @@
 /** Copies of requests stay valid when the buffer they were read into is reused, and share memory. */
 
-import fc from 'fast-check';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { Request } from '../../protocol/request.js';
 import { RequestCopies } from '../../protocol/request-copies.js';
+import { fc } from '../helpers/properties.js';
 
 function argumentsOf(request: Request): string[] {
   return Array.from({ length: request.argc }, (_, i) =>

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { Request } from '../../protocol/request.js';
 import { Parsed, RequestParser } from '../../protocol/request-parser.js';
 import { splitWords } from '../../protocol/split-words.js';
+import { fc } from '../helpers/properties.js';
 
 /** Parses the request at the start of `text`, of which only `end` bytes have arrived. */
 function parse(text: string, end = text.length) {

@@ -1,5 +1,5 @@
 /** Requests of in-process clients, written one after the other by the same writer. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import type { Request } from '../../protocol/request.js';
 import {
@@ -7,6 +7,7 @@ import {
   type RequestArgument,
   RequestWriter,
 } from '../../protocol/request-writer.js';
+import { fc } from '../helpers/properties.js';
 
 function argumentsOf(request: Request): string[] {
   return Array.from({ length: request.argc }, (_, i) =>

@@ -10,15 +10,16 @@ import { REGRESSIONS } from './regressions.js';
 import { Requests, writeSpecs } from './requests.js';
 import { runTrial } from './trial.js';
 
-const SEEDS = runSize(3, 30);
+const FIRST_SEED = Number(process.env.SEED ?? 1);
+const SEEDS = Number(process.env.COUNT ?? (process.env.SEED === undefined ? runSize(3, 30) : 1));
 const MAX_SEEDS_TO_FIND = 60;
 
 t.setTimeout(1_800_000);
 
 t.test(`files, replicas and the ledger agree in ${SEEDS} runs`, async (t) => {
   t.setTimeout(0);
-  for (let seed = 1; seed <= SEEDS; seed++)
-    t.equal((await runTrial(seed)).fault, null, `seed ${seed}`);
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
+    t.equal((await runTrial(seed)).fault, null, `SEED=${seed}`);
 });
 
 t.test('a seed always gives the same steps', LONG_RUN_ONLY, async (t) => {

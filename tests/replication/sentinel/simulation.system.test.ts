@@ -6,7 +6,7 @@
 import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { runSize } from '../../helpers/long-run.js';
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf, SEED } from '../../helpers/seeded.js';
 import { Network, Timeline } from './model-network.js';
 import { ModelSentinel } from './model-sentinel.js';
 import { ModelServer, SERVER_PORT } from './model-server.js';
@@ -138,12 +138,11 @@ t.test('a primary that stops is replaced once, and all follow the new one', asyn
 t.test(
   'whatever happens, an epoch has one leader and one address, and calm brings order',
   async (t) => {
-    const first = Number(process.env.SEED ?? Date.now() % 1_000_000_000);
-    t.comment(`SEED=${first}`);
+    t.comment(`SEED=${SEED}`);
     const count =
       process.env.SEED !== undefined && process.env.SIMULATIONS === undefined ? 1 : RUNS;
     let failovers = 0;
-    for (let seed = first; seed < first + count; seed++) {
+    for (let seed = SEED; seed < SEED + count; seed++) {
       const world = new World(seed);
       // Sentinels that do not know each other yet could elect two leaders.
       world.time.advance(15_000);

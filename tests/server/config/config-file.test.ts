@@ -8,13 +8,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { readCommandLine } from '../../../server/config/command-line.js';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
 import { quoted, splitWords } from '../../../server/config/parameters/quoting.js';
 import { rewriteConfigFile, rewrittenText } from '../../../server/config/rewrite.js';
+import { fc } from '../../helpers/properties.js';
 
 const SOURCES = { version: '9.1.2', readStdin: () => '' };
 
