@@ -11,7 +11,6 @@ import { ModuleFormats } from '../../persistence/values/module.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import { Decoder } from '../../protocol/reply-decoder.js';
 import { Request } from '../../protocol/request.js';
-import { addValue } from '../../server/commands/debug/digest.js';
 import { createInternalClient } from '../../server/in-process/internal-client.js';
 import type { Server } from '../../server/server.js';
 
@@ -87,7 +86,7 @@ function describe(server: Server, database: Database, key: string, ref: number):
     digest.mix(
       Buffer.from(words.map((word, i) => (i % 2 && word === '-0' ? '0' : word)).join('\n')),
     );
-  } else addValue(database, ref, digest);
+  } else digest.mix(Buffer.from(peek(server, database.id, 'debug', 'digest-value', key)[0]));
   const head = `${digest.hex.slice(0, 12)} expires ${database.expiryOf(ref)}`;
   if (entries.type(ref) === Type.stream) return `${head} ${groupsOf(server, database.id, key)}`;
   if (!entries.hasVolatileFields(ref)) return head;

@@ -6,8 +6,7 @@ import { ManualClock } from '../../datatypes/clock.js';
 import { Destination, type PropagationSink } from '../../persistence/propagation.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { ProcessTransport } from '../../server/clients/process-transport.js';
-import { Config } from '../../server/config/config.js';
-import { Server } from '../../server/server.js';
+import type { Server } from '../../server/server.js';
 import { contentsOf, differenceOf } from './contents.js';
 
 const YEAR_MS = 365 * 86_400_000;
@@ -57,6 +56,8 @@ export function recordPropagation(server: Server): () => Promise<string | null> 
       return original.apply(object, args);
     };
   };
+  // A server that the test closes or restarts unloads its modules.
+  spoilOn(server.modules, 'close', () => server.modules.loaded.length > 0);
   spoilOn(lifecycle, 'roleChanged');
   spoilOn(lifecycle, 'propagationFailed');
   spoilOn(context.dataset, 'beginLoad');
@@ -78,12 +79,13 @@ export function recordPropagation(server: Server): () => Promise<string | null> 
 
 async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<string | null> {
   const { clock, config: settings } = original.context;
-  const config = new Config();
+  const config = new settings.constructor();
   config.restore(settings.settings());
   const own = { appendonly: 'no', save: '', maxmemory: '0', replicaof: '127.1.255.255 1' };
   for (const [name, value] of Object.entries(own)) config.override(name, value);
   const warnings: string[] = [];
-  const copy = new Server({
+  // Of the source or of the bundle, as the original is.
+  const copy = new original.constructor({
     config,
     clock: new ManualClock(clock.now() + YEAR_MS),
     log: { debug() {}, verbose() {}, notice() {}, warning: (line) => warnings.push(line) },
