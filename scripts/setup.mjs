@@ -4,7 +4,7 @@
 //   setup.mjs program  for `npm start`: the program alone, which needs few packages and no type check
 //   setup.mjs package  for `npm pack`, for an install from git, and after `npm install` here
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { removeLinkToClone } from './global-link.mjs';
 
 const goal = process.argv[2];
@@ -49,7 +49,7 @@ if (isLacking && isForProgram && !hasTools) {
 } else if (isLacking && !isAfterInstallHere) run(`npm ci ${HERE} --include=dev`);
 
 // `npm start` uses `exec`, so that the server replaces the shell and gets npm's signals. cmd.exe has no such builtin.
-if (process.platform === 'win32') writeFileSync('node_modules/.bin/exec.cmd', '@%*\r\n');
+if (process.platform === 'win32') copyFileSync('scripts/exec.cmd', 'node_modules/.bin/exec.cmd');
 
 if (isForProgram) await (await import('./program.mjs')).bundleProgram();
 else {

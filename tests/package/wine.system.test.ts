@@ -1,0 +1,44 @@
+/** Node for Windows, under Wine. `WINDOWS_NODE` is the path of its node.exe: see .ci/run. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { emptyProject, MANIFEST, ROOT } from '../helpers/packed.js';
+import { temporaryFolder } from '../helpers/program.js';
+import { checkSmoke, outputOf } from '../helpers/smoke.js';
+
+const node = process.env.WINDOWS_NODE ?? '';
+const isThere = existsSync(node) && spawnSync('wine', ['--version']).status === 0;
+const skip = !isThere && 'it needs wine, and WINDOWS_NODE';
+
+t.test('Under Wine', { skip }, async (t) => {
+  const env = {
+    WINEPREFIX: temporaryFolder(t),
+    WINEDEBUG: '-all',
+    // Wine would offer to download .NET and a browser engine.
+    WINEDLLOVERRIDES: 'mscoree,mshtml=',
+  };
+  // Ends the processes of this prefix, and no others.
+  const wineserver = (option: string) =>
+    spawnSync('wineserver', [option], { env: { ...process.env, ...env } });
+  t.teardown(() => void ['--kill', '--wait'].map(wineserver));
+  // Node refuses the Windows 7 that Wine claims to be by default.
+  await outputOf(emptyProject(t), ['wine', 'winecfg', '-v', 'win10'], env);
+
+  await t.test('the library, a cluster, a replica, a save, an AOF rewrite and a restart', (t) =>
+    checkSmoke(t, 'win32', ['wine', node], env),
+  );
+
+  await t.test('the script of `npm start` runs in cmd.exe', async (t) => {
+    const folder = emptyProject(t);
+    symlinkSync(join(ROOT, 'dist'), join(folder, 'dist'));
+    const path = [join(ROOT, 'scripts'), dirname(node)].map(
+      (one) => `Z:${one.replaceAll('/', '\\')}`,
+    );
+    const words = ['wine', 'cmd', '/c', ...MANIFEST.scripts.start.split(' '), '--version'];
+    t.match(
+      await outputOf(folder, words, { ...env, WINEPATH: path.join(';') }),
+      /^Valkey server v=/m,
+    );
+  });
+});
