@@ -335,6 +335,37 @@ t.test('`!` after an element is left to the structures that know their bounds', 
   t.same(linesWith(/\w\]!/, files), []);
 });
 
+/** The public API has its own face of these, under the same name and with the same meaning. */
+const PUBLIC_TWINS = ['Cluster', 'PathHash', 'Snapshot', 'Stream'];
+
+t.test('the server declares each exported type name once', async (t) => {
+  // The console is a program of its own, and so is each built-in module.
+  const files = SOURCES.filter((file) => !/^(console|modules\/\w+)\//.test(file));
+  const names = files.flatMap((file) =>
+    [...read(file).matchAll(/^export (?:abstract )?(?:class|interface|type) (\w+)/gm)].map(
+      ([, name]) => name,
+    ),
+  );
+  t.same(names.filter((name, i) => names.indexOf(name) !== i).sort(), PUBLIC_TWINS);
+});
+
+t.test('`npm start` installs each package that the sources import', async (t) => {
+  const { config, dependencies, peerDependencies } = JSON.parse(read('package.json'));
+  const known = [...config.bundledWith, ...Object.keys({ ...dependencies, ...peerDependencies })];
+  const imported = SOURCES.flatMap((file) =>
+    [
+      ...read(file).matchAll(
+        /^(?:import|export|\}) (?!type )(?:.* )?from '((?:@[\w-]+\/)?\w[\w.-]*)['/]/gm,
+      ),
+    ].map(([, name]) => name),
+  );
+  t.ok(imported.includes('pino'));
+  t.same(
+    imported.filter((name) => !known.includes(name)),
+    [],
+  );
+});
+
 interface LockedPackage {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly resolved?: string;

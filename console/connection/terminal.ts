@@ -4,10 +4,11 @@
  * It has connections of its own, since a command may block, subscribe or open a transaction. Commands run one after the
  * other, each in the database and on the node that the prompt names.
  */
+
+import { passwordsIn } from '../../protocol/passwords.js';
 import { type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { consequenceOf } from '../data/dangers.js';
 import { counted, Limits, replyText } from '../data/format.js';
-import { passwordsIn } from '../data/passwords.js';
 import { isRedirect } from '../data/replies.js';
 import { commandText } from '../data/text.js';
 import type { Node, Session } from './session.js';

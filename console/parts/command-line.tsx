@@ -1,12 +1,12 @@
 /** The command line at the bottom of every page. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { passwordsIn, passwordsIn } from '../../protocol/passwords.js';
 import type { Node, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import type { Terminal } from '../connection/terminal.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
 import { Limits, replyText } from '../data/format.js';
-import { passwordsIn } from '../data/passwords.js';
 import { bytesOfText, stringOfBytes, wordsOf } from '../data/text.js';
 import { Scroller } from './basics.js';
 import { saveFile } from './content.js';

@@ -22,7 +22,7 @@ import { type FreeStep, LazyFree, type Schedule } from './lazy-free.js';
 import { AccessClock } from './lru-lfu.js';
 import { type KeyspaceObserver, NO_OBSERVER } from './observer.js';
 import { isLazy, RemovalReason } from './removal-reason.js';
-import { DEFAULT_SETTINGS, type KeyspaceSettings } from './settings.js';
+import type { KeyspaceSettings } from './settings.js';
 import type { SnapshotGuard } from './snapshot-guard.js';
 
 /** Values with up to this many elements are never freed in the background: freeing them takes no time worth saving. */
@@ -44,7 +44,7 @@ export interface KeyspaceParts {
   readonly databaseCount: number;
   /** Setting `active-expire-effort`, 1 to 10. Default: 1. */
   readonly activeExpireEffort?: () => number;
-  readonly settings?: KeyspaceSettings;
+  readonly settings: KeyspaceSettings;
   /** Default: a timer of the clock. */
   readonly schedule?: Schedule;
 }
@@ -106,7 +106,7 @@ export class Keyspace {
     this.hash = parts.hash;
     this.clock = parts.clock;
     this.random = parts.random;
-    this.settings = parts.settings ?? DEFAULT_SETTINGS;
+    this.settings = parts.settings;
     this.hiddenSlots = this.settings.clusterEnabled ? new HiddenSlots() : null;
     this.accessClock = new AccessClock(parts.clock, parts.random);
     this.databases = Array.from({ length: parts.databaseCount }, (_, id) => new Database(this, id));

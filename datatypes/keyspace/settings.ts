@@ -1,4 +1,7 @@
-/** The settings that the keyspace and its commands use. They can change at any time, so do not keep copies. */
+/**
+ * The settings that the keyspace and its commands use. They can change at any time, so do not keep copies. Their
+ * defaults are in server/config/parameters/.
+ */
 export interface KeyspaceSettings {
   /** The maximum length of a string, in bytes. */
   readonly protoMaxBulkLen: number;
@@ -27,27 +30,3 @@ export interface KeyspaceSettings {
   readonly rdbcompression: 'no' | 'yes' | 'lzf' | 'lz4' | 'zstd';
   readonly rdbVersionCheck: 'strict' | 'relaxed';
 }
-
-export const DEFAULT_SETTINGS: KeyspaceSettings = {
-  protoMaxBulkLen: 512 * 1024 * 1024,
-  lazyfreeLazyEviction: true,
-  lazyfreeLazyExpire: true,
-  lazyfreeLazyServerDel: true,
-  lazyfreeLazyUserDel: true,
-  lazyfreeLazyUserFlush: true,
-  clusterEnabled: false,
-  hashMaxListpackEntries: 512,
-  hashMaxListpackValue: 64,
-  setMaxIntsetEntries: 512,
-  setMaxListpackEntries: 128,
-  setMaxListpackValue: 64,
-  zsetMaxListpackEntries: 128,
-  zsetMaxListpackValue: 64,
-  listMaxListpackSize: -2,
-  listCompressDepth: 0,
-  streamNodeMaxBytes: 4096,
-  streamNodeMaxEntries: 100,
-  hllSparseMaxBytes: 3000,
-  rdbcompression: 'yes',
-  rdbVersionCheck: 'strict',
-};

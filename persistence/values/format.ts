@@ -52,6 +52,8 @@ export interface ValueRewriter {
 
 export interface ValueFormat {
   readonly type: Type;
+  /** The number of the type in Valkey (`OBJ_STRING` and so on), which is part of a digest. */
+  readonly valkeyType: number;
   /** The first RDB version that has the type, if that is after `RDB_VERSION`. */
   readonly rdbVersion?: number;
   readonly rdb: ValueWriter;

@@ -337,6 +337,7 @@ function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
 
 export const HASH_FORMAT: ValueFormat = {
   type: Type.hash,
+  valkeyType: 4,
   rdb: RDB_WRITER,
   readers: [
     [RDB_HASH, pairsReader(false)],

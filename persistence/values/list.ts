@@ -308,6 +308,7 @@ function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
 
 export const LIST_FORMAT: ValueFormat = {
   type: Type.list,
+  valkeyType: 1,
   rdb: RDB_WRITER,
   readers: [
     [RDB_LIST, listReader(readElementPart)],

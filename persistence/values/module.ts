@@ -238,6 +238,7 @@ function formatOfModuleType(type: ValueType, code: Type): ValueFormat {
 
   return {
     type: code,
+    valkeyType: 5,
     rdb: {
       typeOf: () => RDB_MODULE_2,
       write: (keyspace, ref, out) => finish(save(open(keyspace, ref), out)),

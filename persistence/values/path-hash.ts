@@ -99,6 +99,7 @@ function read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref
 
 export const PATH_HASH_FORMAT: ValueFormat = {
   type: Type.pathHash,
+  valkeyType: 7,
   rdbVersion: NEWEST_RDB_VERSION,
   rdb: {
     typeOf: () => RDB_PATH_HASH,

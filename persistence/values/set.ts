@@ -144,6 +144,7 @@ function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
 
 export const SET_FORMAT: ValueFormat = {
   type: Type.set,
+  valkeyType: 2,
   rdb: RDB_WRITER,
   readers: [
     [RDB_SET, readSetValue],

@@ -218,6 +218,7 @@ function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
 
 export const SORTED_SET_FORMAT: ValueFormat = {
   type: Type.zset,
+  valkeyType: 3,
   rdb: RDB_WRITER,
   readers: [
     [RDB_ZSET, memberReader(readTextScore)],

@@ -350,6 +350,7 @@ function digest(keyspace: Keyspace, ref: Ref, into: Digest): void {
 
 export const STREAM_FORMAT: ValueFormat = {
   type: Type.stream,
+  valkeyType: 6,
   rdb: RDB_WRITER,
   readers: [
     [RDB_STREAM, streamReader(RDB_STREAM)],

@@ -79,6 +79,7 @@ function viewOf(keyspace: Keyspace, ref: Ref): ValueView {
 
 export const STRING_FORMAT: ValueFormat = {
   type: Type.string,
+  valkeyType: 0,
   rdb: RDB_WRITER,
   readers: [[RDB_STRING, readStringValue]],
   aof: AOF_WRITER,

@@ -13,8 +13,11 @@ import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
 import { type RoutedRequest, routeOf } from '../../cluster/routing.js';
 import type { ClusterState } from '../../cluster/state.js';
+import { DEFAULT_SETTINGS } from '../../cluster/state.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import type { Random } from '../../datatypes/random.js';
+import { settingsOf } from '../../server/cluster/own-settings.js';
+import { Config } from '../../server/config/config.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import type { ModelNode } from './model-node.js';
 import { TIMEOUT_MS, World } from './world.js';
@@ -435,4 +438,8 @@ t.test('with `if-empty`, only a replica that has data takes over', async (t) => 
     t.equal(replica.state.myself.isPrimary, !isEmpty);
     t.equal(known(other, replica).has(NodeFlag.noFailover), isEmpty);
   }
+});
+
+t.test('The logic has the default settings of a server', async (t) => {
+  t.strictSame(DEFAULT_SETTINGS, settingsOf(new Config().values));
 });

@@ -1,11 +1,10 @@
 /** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { applyChange } from '../../console/data/changes.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../../console/data/command-docs.js';
 import { addElement, createKey, deleteKey, expireKey, KINDS } from '../../console/data/edits.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
-import { passwordsIn } from '../../console/data/passwords.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
 import { RightsReader } from '../../console/data/rights.js';
 import { Samples } from '../../console/data/samples.js';
@@ -13,7 +12,9 @@ import * as text from '../../console/data/text.js';
 import { joinPages, readFacts, readValue } from '../../console/data/values.js';
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { infoFields } from '../../protocol/info-fields.js';
+import { passwordsIn } from '../../protocol/passwords.js';
 import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';
+import { fc } from '../helpers/properties.js';
 import { startServer } from '../helpers/server.js';
 import { connect } from '../helpers/wire.js';
 

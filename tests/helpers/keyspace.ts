@@ -4,11 +4,12 @@ import type { Test } from 'tap';
 import { ManualClock } from '../../datatypes/clock.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { Keyspace } from '../../datatypes/keyspace/keyspace.js';
-import { DEFAULT_SETTINGS, type KeyspaceSettings } from '../../datatypes/keyspace/settings.js';
+import type { KeyspaceSettings } from '../../datatypes/keyspace/settings.js';
 import { Random } from '../../datatypes/random.js';
 import { Arena } from '../../datatypes/store/arena.js';
 import { NEVER } from '../../datatypes/store/entry.js';
 import { HashFunction } from '../../datatypes/store/hash-function.js';
+import { Config } from '../../server/config/config.js';
 
 export interface StartedKeyspace {
   readonly keyspace: Keyspace;
@@ -33,7 +34,7 @@ export function startKeyspace(
     random: new Random(3),
     databaseCount: 4,
     activeExpireEffort: () => activeExpireEffort,
-    settings: { ...DEFAULT_SETTINGS, ...settings },
+    settings: { ...new Config().values, ...settings },
   });
   const database = keyspace.databases[0] as Database;
   t.teardown(() => {

@@ -2,29 +2,17 @@
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../../datatypes/store/arena.js';
-import { Type } from '../../../datatypes/store/entry.js';
 import { Digest } from '../../../persistence/values/digest.js';
 import { formatOf } from '../../../persistence/values/formats.js';
 
 const EXPIRES = Buffer.from('!!expire!!');
-/** The numbers of the types in Valkey, which are part of a digest. */
-const VALKEY_MODULE_TYPE = 5;
-const VALKEY_TYPES: Readonly<Partial<Record<number, number>>> = {
-  [Type.string]: 0,
-  [Type.list]: 1,
-  [Type.set]: 2,
-  [Type.zset]: 3,
-  [Type.hash]: 4,
-  [Type.stream]: 6,
-  [Type.pathHash]: 7,
-};
 
 /** Adds the type of an entry, its value, and whether it has an expiry. */
 export function addValue({ keyspace }: Database, ref: Ref, digest: Digest): void {
   const { entries } = keyspace;
-  const type = entries.type(ref);
-  digest.mixNumber(VALKEY_TYPES[type] ?? VALKEY_MODULE_TYPE);
-  formatOf(keyspace, ref).digest(keyspace, ref, digest);
+  const format = formatOf(keyspace, ref);
+  digest.mixNumber(format.valkeyType);
+  format.digest(keyspace, ref, digest);
   if (entries.hasExpiry(ref)) digest.xor(EXPIRES);
 }
 

@@ -1,5 +1,4 @@
 /** DEBUG RELOAD: saves the data and loads it again. */
-import { removeQuietly } from '../../../persistence/disk.js';
 import {
   BARE_ERROR,
   DATASET_DROPPED,
@@ -8,7 +7,7 @@ import {
   RELOAD_OPTIONS,
 } from '../../../protocol/refusals/persistence.js';
 import { LoadFailure } from '../../persistence/loading.js';
-import { scratchPath } from '../../persistence/scratch-file.js';
+import { transitFile } from '../../persistence/scratch-file.js';
 import type { ServerCall } from '../../server.js';
 
 export function reload(call: ServerCall): void {
@@ -17,9 +16,9 @@ export function reload(call: ServerCall): void {
   if (server.context.dataset.isDropped) throw DATASET_DROPPED;
   const options = new Set<string>();
   for (let i = 2; i < call.argc; i++) options.add(readOption(call, i));
-  const { config, disk, isReplica } = server.context;
-  const scratch = options.has('nosave') ? null : scratchPath(config);
-  const path = scratch ?? server.rdbSave.path;
+  const { config, isReplica } = server.context;
+  const file = options.has('nosave') ? null : transitFile(server.context, server.rdbSave.path);
+  const { path } = file ?? server.rdbSave;
   const rules = {
     empties: !options.has('noflush'),
     replaces: options.has('merge'),
@@ -33,7 +32,7 @@ export function reload(call: ServerCall): void {
     if (!error.isHarmless) server.context.shutdown.end(1);
     throw RELOAD_FAILED;
   } finally {
-    if (scratch !== null) removeQuietly(disk, scratch);
+    file?.release();
   }
   if (options.has('noflush')) server.modules.fileMerged();
   server.context.log.notice('DB reloaded by DEBUG RELOAD');

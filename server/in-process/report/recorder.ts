@@ -1,10 +1,10 @@
 /** Records what happens at a server, for its report: requests with their replies, expiries, faults and restarts. */
 import Denque from 'denque';
-import { passwordsIn } from '../../../console/data/passwords.js';
 import type { CommandEvent, NoteEvent } from '../../../console/data/setup.js';
 import { SystemClock } from '../../../datatypes/clock.js';
 import type { KeyspaceObserver } from '../../../datatypes/keyspace/observer.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { passwordsIn } from '../../../protocol/passwords.js';
 import type { Request } from '../../../protocol/request.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../clients/state/client.js';
 import { secretArguments } from '../../command-table/redaction.js';

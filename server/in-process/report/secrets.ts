@@ -1,6 +1,7 @@
 /** Takes passwords out of recorded replies: a report is passed around, and kept by CI. */
-import { isPasswordRule, passwordsIn } from '../../../console/data/passwords.js';
+
 import type { CommandEvent } from '../../../console/data/setup.js';
+import { isPasswordRule, passwordsIn } from '../../../protocol/passwords.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
 import { REDACTED, type RecordedCommand } from './recorder.js';
 

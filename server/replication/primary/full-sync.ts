@@ -13,7 +13,7 @@ import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ServerContext } from '../../context/context.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
-import { scratchPath } from '../../persistence/scratch-file.js';
+import { transitFile } from '../../persistence/scratch-file.js';
 import type { PauseAfterFork } from '../pause-after-fork.js';
 import { deletesSyncFiles } from '../sync-files.js';
 import { DisklessTarget, type RdbTransfer, sendFile } from './rdb-transfer.js';
@@ -87,17 +87,16 @@ export class FullSyncSender {
       this.pauseAfterFork.stopIfWanted();
       return;
     }
-    const scratch = scratchPath(context.config);
-    const path = scratch ?? rdbSave.path;
+    const { isScratch, path, release } = transitFile(context, rdbSave.path);
     const saved = (isSaved: boolean) => {
       snapshotEnded(isSaved);
       if (isSaved) {
-        this.hasOwnFile ||= scratch === null;
+        this.hasOwnFile ||= !isScratch;
         replicas.fileSaved(served());
         for (const transfer of transfers) void this.sendFile(path, transfer);
       }
       // Each transfer has opened it.
-      if (scratch !== null) removeQuietly(context.disk, scratch);
+      release();
     };
     rdbSave.start(saved, contents, path);
     this.pauseAfterFork.stopIfWanted();

@@ -10,7 +10,7 @@ import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.
 import { filePath, newTemporaryName } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import { scratchPath } from '../../persistence/scratch-file.js';
+import { transitFile } from '../../persistence/scratch-file.js';
 import { deletesSyncFiles } from '../sync-files.js';
 import type { RdbReceiver } from './rdb-receiver.js';
 
@@ -21,7 +21,7 @@ export class DiskLoad implements RdbReceiver {
   private readonly context: ServerContext;
   private readonly loading: Loading;
   private readonly header: BulkHeader;
-  /** Where the file stays once it is loaded; null if it is for this sync alone: see `scratchPath`. */
+  /** Where the file stays once it is loaded; null if it is for this sync alone: see `transitFile`. */
   private readonly finalPath: string | null;
   private readonly file: DiskFile;
   private writtenBytes = 0;
@@ -35,9 +35,9 @@ export class DiskLoad implements RdbReceiver {
     this.loading = loading;
     this.header = header;
     const { values } = context.config;
-    const scratch = scratchPath(context.config);
-    this.finalPath = scratch === null ? filePath(values, values.dbfilename) : null;
-    this.path = scratch ?? filePath(values, newTemporaryName('', 'rdb'));
+    const { isScratch, path } = transitFile(context, filePath(values, newTemporaryName('', 'rdb')));
+    this.finalPath = isScratch ? null : filePath(values, values.dbfilename);
+    this.path = path;
     this.file = this.attempt(
       'Opening the temp file needed for PRIMARY <-> REPLICA synchronization',
       () => context.disk.open(this.path, 'w'),

@@ -10,7 +10,7 @@ import { removeQuietly, withFile } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
-import { scratchPath } from '../../persistence/scratch-file.js';
+import { usesScratchFiles } from '../../persistence/scratch-file.js';
 
 const WRITE_FAILED = 'it could not apply a write of the primary';
 
@@ -89,7 +89,7 @@ export class MissingData {
 
   private get markerPath(): string | null {
     const { config } = this.context;
-    if (scratchPath(config) !== null) return null;
+    if (usesScratchFiles(config)) return null;
     return filePath(config.values, `${config.values.dbfilename}.incomplete`);
   }
 }
