@@ -1,7 +1,7 @@
 /** The command line at the bottom of every page. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { passwordsIn, passwordsIn } from '../../protocol/passwords.js';
+import { passwordsIn } from '../../protocol/passwords.js';
 import type { Node, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import type { Terminal } from '../connection/terminal.js';
