@@ -10,7 +10,12 @@ const NAME = 'mymaster';
 t.test('ioredis finds the primary by a Sentinel, and the new one after a failover', async (t) => {
   const primary = await createServer({ config: { 'repl-diskless-sync-delay': 0 } });
   const replica = await createServer({ replicaOf: primary });
-  const sentinel = await createSentinel({ primaries: { [NAME]: primary }, downAfterMs: 200 });
+  // On a busy machine the first election may time out. The next begins after twice `failoverTimeoutMs`.
+  const sentinel = await createSentinel({
+    primaries: { [NAME]: primary },
+    downAfterMs: 200,
+    failoverTimeoutMs: 5000,
+  });
   const client = new Redis({
     sentinels: [{ host: '127.0.0.1', port: Number(new URL(sentinel.url).port) }],
     name: NAME,
