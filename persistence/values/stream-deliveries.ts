@@ -12,7 +12,7 @@ const COUNT_AT = TIME_AT + 8;
 const TAKEN_AT = COUNT_AT + 8;
 const RECORD_BYTES = TAKEN_AT + 1;
 
-export interface Delivery {
+export interface StoredDelivery {
   readonly deliveredAtMs: bigint;
   readonly deliveries: bigint;
 }
@@ -48,7 +48,7 @@ export class Deliveries {
   }
 
   /** Returns the entry with the ID at `bytes[at]`; null if there is none, or it was taken before. */
-  take(bytes: Uint8Array, at: number): Delivery | null {
+  take(bytes: Uint8Array, at: number): StoredDelivery | null {
     const records = this.records.bytes;
     for (let [low, high] = [0, this.order.length]; low < high; ) {
       const middle = (low + high) >>> 1;

@@ -31,7 +31,7 @@ import type { RdbWriter } from '../rdb/writer.js';
 import type { Digest } from './digest.js';
 import type { ValueFormat, ValueReader, ValueRewriter, ValueWriter } from './format.js';
 import { type FrozenValue, isCollectionFrom } from './frozen-value.js';
-import { Deliveries, type Delivery } from './stream-deliveries.js';
+import { Deliveries, type StoredDelivery } from './stream-deliveries.js';
 import { streamRequests } from './stream-requests.js';
 
 /** The type bytes of streams, oldest first. The last one is written. */
@@ -307,7 +307,7 @@ function addPending(
   group: ConsumerGroup,
   consumer: Consumer,
   id: StreamId,
-  delivery: Delivery,
+  delivery: StoredDelivery,
 ): void {
   const place = new RecordPlace();
   group.pending.seek(id, place);

@@ -24,7 +24,7 @@ import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
 import { builtInNamed } from './names.js';
 import { Scheduler, type Waiter } from './scheduler.js';
-import { ModuleWriter } from './writer.js';
+import { ModuleBackgroundWriter } from './writer.js';
 
 export interface HostParts extends MemberParts {
   readonly blockedClients: BlockedClients;
@@ -37,7 +37,7 @@ export class Host implements ModuleHost<unknown> {
   readonly args: readonly string[];
   readonly keyspace: Keyspace;
   readonly scheduler: Scheduler;
-  readonly writer: ModuleWriter;
+  readonly writer: ModuleBackgroundWriter;
   readonly cluster: ClusterMembership | null;
 
   readonly reportKeyChanges: () => void;
@@ -62,7 +62,7 @@ export class Host implements ModuleHost<unknown> {
     this.args = args;
     this.keyspace = context.keyspace;
     this.scheduler = new Scheduler(context, name);
-    this.writer = new ModuleWriter(context, parts.pause);
+    this.writer = new ModuleBackgroundWriter(context, parts.pause);
     this.cluster =
       parts.cluster && new ClusterMembership(context, parts, parts.cluster, this.scheduler, name);
   }

@@ -10,7 +10,7 @@ import { afterEitherTime } from './scheduler.js';
 
 const PAUSE_CHECK_MS = 10;
 
-export class ModuleWriter implements BackgroundWriter {
+export class ModuleBackgroundWriter implements BackgroundWriter {
   private readonly context: ServerContext;
   private readonly pause: ClientPause;
 

@@ -1,12 +1,12 @@
 /** The console's filters and decoders. */
 import { gzipSync } from 'node:zlib';
 import { ExtData, encode } from '@msgpack/msgpack';
-import fc from 'fast-check';
 import t from 'tap';
 import { consequenceOf } from '../../console/data/dangers.js';
 import { decode } from '../../console/data/decoding.js';
 import { filterOf, globOf, globTest } from '../../console/data/filter.js';
 import { bytesOfText, runsWithEdges, stringOfBytes } from '../../console/data/text.js';
+import { fc } from '../helpers/properties.js';
 
 t.test('a filter finds any name, typed as the page shows it', async (t) => {
   const part = fc.constantFrom(...'\\ * ? [ ] ^ a \\x41 \xff \0 \xc3\xa9'.split(' '), ' ');
