@@ -60,6 +60,8 @@ const FLOORS = [
   'modules/search/query',
   'modules/search/aggregate',
   'modules/search/rdb',
+  'modules/search/redis',
+  'modules/search/dialects',
   'modules/search/cluster',
   'modules/search',
   'console/data',

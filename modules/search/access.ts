@@ -1,5 +1,7 @@
 /** What the commands share: their words, and finding an index that the caller may use. */
+import { Refusal } from '../../protocol/refusals/refusal.js';
 import { type Call, command, type ModuleCommand, type ModuleCommandSpec } from '../module.js';
+import { type IndexUse, REDIS_WORD } from './dialects/dialect.js';
 import { checkAccess } from './index/rights.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { SearchHost, SearchState } from './state.js';
@@ -21,7 +23,13 @@ export function searchCommand(
   return command<SearchSettings, SearchState>(spec, (call, host, state) => {
     // A flush earlier in the pipeline has dropped indexes that the cluster has.
     if (!call.mustObey) state.peer?.gossip.apply();
-    run(call, host, state);
+    try {
+      run(call, host, state);
+    } catch (error) {
+      const found = error instanceof Refusal ? REDIS_WORD.exec(error.message) : null;
+      if (found !== null) host.expectsRedis(`sent ${found[1] ?? found[2]}`);
+      throw error;
+    }
   });
 }
 
@@ -39,9 +47,17 @@ export function wordsFrom(call: Call, first: number): string[] {
 }
 
 /** The index that argument `i` names. It has the writes of the running transaction or script. */
-export function indexAt(call: Call, i: number, host: SearchHost, state: SearchState): SearchIndex {
+export function indexAt(
+  call: Call,
+  i: number,
+  host: SearchHost,
+  state: SearchState,
+  use: IndexUse = 'definition',
+): SearchIndex {
   if (i >= call.argc) throw failure('Missing argument');
-  const index = state.registry.get(call.db, wordAt(call, i));
+  const name = wordAt(call, i);
+  const index = state.registry.find(call.db, name);
+  if (index === undefined) throw state.dialect.noSuchIndex(name, call.db, use);
   checkAccess(host.callerOf(call), index.schema);
   host.reportKeyChanges();
   return index;

@@ -1,17 +1,20 @@
 /** The commands that make, describe and drop indexes and aliases. */
+
 import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { type Call, EventClass, type Steps } from '../module.js';
+import { type Call, EventClass, type ReplyWriter, type Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
+import { clusterInfo, primaryInfo } from './cluster/info.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { deleteDocuments } from './index/deletion.js';
-import { infoForNodeRedis4, infoOf } from './index/info.js';
-import { indexExists } from './index/registry.js';
+import { countsOf, type IndexCounts } from './index/info.js';
 import { checkAccess } from './index/rights.js';
+import { isSameWords, schemaWords } from './index/schema.js';
 import type { SearchIndex } from './index/search-index.js';
+import { parseStoredDefinition } from './redis/create.js';
 import type { SearchHost, SearchState } from './state.js';
 import { finish } from './store/work-budget.js';
 import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
@@ -19,17 +22,19 @@ import { OK, type PendingReply, writeInfo } from './syntax/replies.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
 
-/** It names the version of its package `@redis/client`, and may add a tag to its name. */
-const NODE_REDIS_4 = /^node-redis\S* 1\./;
-
 const ALIAS_EXISTS = failure('Alias already exists');
 
 /**
- * Makes a change to indexes or aliases, and replies. The request goes to replicas and the AOF as it came.
+ * Makes a change to indexes or aliases, and replies. The request goes to replicas and the AOF as it came, unless the change says otherwise.
  *
  * @param superseded - See `SearchCluster.define`.
  */
-function define(call: Call, { peer }: SearchState, change: () => void, superseded?: Refusal): void {
+export function define(
+  call: Call,
+  { peer }: SearchState,
+  change: () => void,
+  superseded?: Refusal,
+): void {
   const counted = () => {
     change();
     call.effects.dirty++;
@@ -44,9 +49,12 @@ const create = searchCommand(
   ['write', 'denyoom', 'fast'],
   ['write', 'fast'],
   (call, host, state) => {
-    const { registry } = state;
+    const { dialect, registry } = state;
+    const words = wordsFrom(call, 1);
     const limits = call.mustObey ? WIDEST_LIMITS : host.settings;
-    const schema = parseCreate(wordsFrom(call, 1), limits);
+    const schema = call.mustObey
+      ? parseStoredDefinition(words)
+      : parseCreate(words, limits, dialect.grammar);
     checkAccess(host.callerOf(call), schema);
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {
@@ -56,7 +64,15 @@ const create = searchCommand(
     }
     // Earlier writes of a transaction are among the keys that SKIPINITIALSCAN leaves out.
     host.reportKeyChanges();
-    define(call, state, () => registry.create(call.db, schema), indexExists(schema.name, call.db));
+    const exists = dialect.indexExists(schema.name, call.db);
+    const canonical = schemaWords(schema);
+    const readsBack = isSameWords(schemaWords(parseStoredDefinition(words)), canonical);
+    const change = () => {
+      if (registry.find(call.db, schema.name) !== undefined) throw exists;
+      registry.create(call.db, schema);
+      if (!readsBack) call.effects.propagateAs(['FT.CREATE', ...canonical.map(latin1)]);
+    };
+    define(call, state, change, exists);
   },
 );
 
@@ -137,9 +153,19 @@ const info = searchCommand(
     }
     // No background work runs while a test's clock stands still, and the test may be polling for `ready`.
     if (call.clock.isMovedByHand) finish(index.catchUp());
-    if (mode !== 'LOCAL') return state.peer?.info(call, index, mode, allowsSomeShards);
-    const layout = NODE_REDIS_4.test(host.libraryOf(call)) ? infoForNodeRedis4 : infoOf;
-    writeInfo(call.reply, layout(index));
+    const { dialect, peer } = state;
+    if (mode !== 'LOCAL') {
+      const layout = mode === 'PRIMARY' ? primaryInfo : clusterInfo;
+      const answerOf = (counts: IndexCounts[]) => (reply: ReplyWriter) =>
+        writeInfo(reply, layout(index.schema.name, counts));
+      return peer?.info(call, index, mode, allowsSomeShards, answerOf);
+    }
+    const parts = { index, cursors: state.cursors.countOf(index), library: host.libraryOf(call) };
+    const answerOf = (counts: IndexCounts[]) => (reply: ReplyWriter) =>
+      dialect.writeInfo(reply, { ...parts, counts });
+    if (peer !== undefined && dialect.sumsShards && call.argc === 2)
+      peer.info(call, index, 'PRIMARY', false, answerOf);
+    else answerOf([countsOf(index)])(call.reply);
   },
 );
 

@@ -11,9 +11,11 @@
  *
  * Every string in this module has one character per byte.
  */
+
 import type { Module } from '../module.js';
 import { INDEX_COMMANDS } from './index-commands.js';
 import { QUERY_COMMANDS } from './query-commands.js';
+import { REDIS_COMMANDS } from './redis-commands.js';
 import { SearchState } from './state.js';
 import { PARAMETERS, type SearchSettings } from './syntax/settings.js';
 
@@ -23,6 +25,6 @@ export const search: Module<SearchSettings, SearchState> = {
   version: 0x10201,
   aclCategory: 'search',
   parameters: PARAMETERS,
-  commands: [...INDEX_COMMANDS, ...QUERY_COMMANDS],
+  commands: [...INDEX_COMMANDS, ...QUERY_COMMANDS, ...REDIS_COMMANDS],
   attach: (host) => new SearchState(host),
 };

@@ -1,15 +1,24 @@
 /** The commands that take a query. */
+
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Call, ReplyWriter, Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
-import { type AggregatePlan, parseAggregate } from './aggregate/parser.js';
-import { loadRows, rowsReply } from './aggregate/rows.js';
+import type { AggregatePlan } from './aggregate/parser.js';
+import { loadRows } from './aggregate/rows.js';
 import { runStages } from './aggregate/stages.js';
-import { type Gather, splitAggregate, splitSearch } from './cluster/split-query.js';
+import {
+  type Gather,
+  type SplitQuery,
+  splitAggregate,
+  splitSearch,
+  splitStatistics,
+} from './cluster/split-query.js';
+import type { IndexUse } from './dialects/dialect.js';
 import { explain } from './query/explain.js';
+import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
 import type { Query } from './query/query.js';
-import { parseSearch, runSearch, type SearchPlan, searchReply } from './query/search.js';
+import { runSearch, type SearchPlan } from './query/search.js';
 import type { SearchHost, SearchState } from './state.js';
 import { ArgumentReader, failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
@@ -30,42 +39,88 @@ interface QueryJob {
   run(scope: QueryScope, gather: Gather | null): Steps<Outcome>;
 }
 
-function searchJob(scope: QueryScope, words: readonly string[]): QueryJob {
-  const plan = parseSearch(scope, words);
-  return { query: plan.query, words, run: (where, gather) => searchSteps(where, plan, gather) };
+/** What a query needs of its request, which ends before the steps do. */
+interface Asker {
+  readonly state: SearchState;
+  readonly target: ReplyTarget;
 }
 
-function* searchSteps(scope: QueryScope, plan: SearchPlan, gather: Gather | null): Steps<Outcome> {
-  const result = yield* gather === null ? runSearch(scope, plan) : gather(splitSearch(plan));
-  const answer = yield* searchReply(scope.index.keyspace.arena, plan, result);
+export function targetOf(call: Call): ReplyTarget {
+  return { arena: call.keyspace.arena, resp: call.reply.resp };
+}
+
+function searchJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
+  const plan = asker.state.dialect.parseSearch(scope, words);
+  return {
+    query: plan.query,
+    words,
+    run: (where, gather) => searchSteps(asker, where, plan, gather),
+  };
+}
+
+function* searchSteps(
+  { state, target }: Asker,
+  scope: QueryScope,
+  plan: SearchPlan,
+  gather: Gather | null,
+): Steps<Outcome> {
+  const result = yield* gather === null
+    ? runSearch(scope, plan)
+    : onAllShards(gather, splitSearch(plan), plan.query);
+  const answer = yield* state.dialect.searchReply(target, plan, result);
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
-function aggregateJob(scope: QueryScope, words: readonly string[]): QueryJob {
-  const plan = parseAggregate(scope, words);
-  return { query: plan.query, words, run: (where, gather) => aggregateSteps(where, plan, gather) };
+function aggregateJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
+  const plan = asker.state.dialect.parseAggregate(scope, words);
+  return {
+    query: plan.query,
+    words,
+    run: (where, gather) => aggregateSteps(asker, where, plan, gather),
+  };
 }
 
 function* aggregateSteps(
+  { state, target }: Asker,
   scope: QueryScope,
   plan: AggregatePlan,
   gather: Gather | null,
 ): Steps<Outcome> {
-  const loaded = yield* gather === null ? loadRows(scope, plan) : gather(splitAggregate(plan));
+  const loaded = yield* gather === null
+    ? loadRows(scope, plan)
+    : onAllShards(gather, splitAggregate(plan), plan.query);
   const rows = yield* runStages(plan.stages, loaded);
-  const answer = yield* rowsReply(scope.index.keyspace.arena, plan, rows);
+  const answer = yield* plan.cursor === null
+    ? state.dialect.rowsReply(target, plan, rows)
+    : state.cursors.open(target, scope.index, plan, rows, plan.cursor);
   return { answer, matchCount: loaded.length, resultCount: rows.length };
+}
+
+/** A ranked query takes two rounds. */
+function* onAllShards<Item, Result>(
+  gather: Gather,
+  split: SplitQuery<Item, Result>,
+  query: Query,
+): Steps<Result> {
+  if (query.scorer === null) return yield* gather(split);
+  const kind = split.kind === 'SEARCH' ? 'SEARCH_STATISTICS' : 'AGGREGATE_STATISTICS';
+  return yield* gather(split, yield* gather(splitStatistics(kind, query)));
 }
 
 /** With SOMESHARDS, TIMEOUT is the time of the shards. This is that for making a result of their answers. */
 const MERGE_MS = 10_000;
-const TIMED_OUT = failure('Search operation cancelled due to timeout');
+export const TIMED_OUT = failure('Search operation cancelled due to timeout');
 const NOT_READY = failure(
   'Index is still being built, and a transaction or script cannot wait for it',
 );
 
-function scopeOf(call: Call, host: SearchHost, state: SearchState): QueryScope {
-  return { index: indexAt(call, 1, host, state), settings: host.settings };
+export function scopeOf(
+  call: Call,
+  host: SearchHost,
+  state: SearchState,
+  use: IndexUse = 'query',
+): QueryScope {
+  return { index: indexAt(call, 1, host, state, use), settings: host.settings };
 }
 
 /** @param answerOf - Makes the reply of the outcome. */
@@ -73,13 +128,13 @@ function answerQuery(
   call: Call,
   host: SearchHost,
   state: SearchState,
-  parse: (scope: QueryScope) => QueryJob,
+  parse: (asker: Asker, scope: QueryScope) => QueryJob,
   answerOf = (outcome: Outcome) => outcome.answer,
 ): void {
   const { requests } = state;
   requests.started++;
   const scope = scopeOf(call, host, state);
-  const { query, run, words } = parse(scope);
+  const { query, run, words } = parse({ state, target: targetOf(call) }, scope);
   if (
     !call.mayBlock &&
     !call.clock.isMovedByHand &&
@@ -93,7 +148,9 @@ function answerQuery(
   const gather = peer === undefined || query.isLocalOnly ? null : peer.gatherer(call, scope, words);
   const where = peer !== undefined && query.isLocalOnly ? peer.localScope(scope) : scope;
   const isPartial = gather !== null && query.allowsSomeShards;
-  const timeoutMs = query.timeoutMs + (isPartial ? MERGE_MS : 0);
+  const timeoutMs = isPartial
+    ? query.timeoutMs * (query.scorer === null ? 1 : 2) + MERGE_MS
+    : query.timeoutMs;
   const steps = counted(requests, run(where, gather), answerOf);
   host.replyInSteps(call, steps, { timeoutMs, timedOut: TIMED_OUT });
 }
@@ -118,11 +175,11 @@ function queryCommand(name: string, run: SearchCommand['run']): SearchCommand {
 }
 
 const search = queryCommand('FT.SEARCH', (call, host, state) =>
-  answerQuery(call, host, state, (scope) => searchJob(scope, wordsFrom(call, 2))),
+  answerQuery(call, host, state, (asker, scope) => searchJob(asker, scope, wordsFrom(call, 2))),
 );
 
 const aggregate = queryCommand('FT.AGGREGATE', (call, host, state) =>
-  answerQuery(call, host, state, (scope) => aggregateJob(scope, wordsFrom(call, 2))),
+  answerQuery(call, host, state, (asker, scope) => aggregateJob(asker, scope, wordsFrom(call, 2))),
 );
 
 /** `FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query …`. The profile is short, so LIMITED leaves nothing out. */
@@ -130,31 +187,22 @@ const profile = queryCommand('FT.PROFILE', (call, host, state) => {
   const { clock } = call;
   const startMs = clock.elapsedMs();
   let parsedMs = startMs;
-  const parse = (scope: QueryScope) => {
+  const parse = (asker: Asker, scope: QueryScope) => {
     const words = new ArgumentReader(wordsFrom(call, 2));
     const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
     words.accept('LIMITED');
     words.choice(['QUERY']);
-    const job = makeJob(scope, words.take(words.remaining));
+    const job = makeJob(asker, scope, words.take(words.remaining));
     parsedMs = clock.elapsedMs();
     return job;
   };
   answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }) => {
-    const figures = Object.entries({
+    return state.dialect.profileReply(answer, {
       'parse.time': parsedMs - startMs,
       'query.time': clock.elapsedMs() - parsedMs,
       'all.count': matchCount,
       'result.count': resultCount,
     });
-    return (reply) => {
-      reply.array(2);
-      answer(reply);
-      reply.map(figures.length);
-      for (const [name, value] of figures) {
-        reply.latin1(name);
-        reply.double(value);
-      }
-    };
   });
 });
 
@@ -164,11 +212,8 @@ function explainer(
 ): SearchCommand {
   return searchCommand(name, ['readonly'], ['read', 'slow'], (call, host, state) => {
     if (call.argc < 3) throw wrongArity(name);
-    // GLIDE expects these words of the two commands.
-    if (state.registry.find(call.db, call.text(1)) === undefined) {
-      throw failure(`ERR Index not found in database ${call.db.id}: '${call.text(1)}'`);
-    }
-    write(call.reply, explain(parseSearch(scopeOf(call, host, state), wordsFrom(call, 2)).query));
+    const scope = scopeOf(call, host, state, 'explanation');
+    write(call.reply, explain(state.dialect.parseSearch(scope, wordsFrom(call, 2)).query));
   });
 }
 

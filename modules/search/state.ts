@@ -1,17 +1,22 @@
 /** The search module on one server. */
+
 import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
 import { SearchCluster } from './cluster/cluster.js';
+import { DIALECTS, type Dialect } from './dialects/dialect.js';
 import { countsOf } from './index/info.js';
 import { metricsOf } from './index/metrics.js';
 import { Registry } from './index/registry.js';
 import { auxiliaryData } from './rdb/section.js';
+import { Cursors } from './redis/cursors.js';
 import type { SearchSettings } from './syntax/settings.js';
 
 export type SearchHost = ModuleHost<SearchSettings>;
 
 export class SearchState implements ModuleState {
   readonly registry: Registry;
+  readonly dialect: Dialect;
+  readonly cursors: Cursors;
   readonly aux: AuxiliaryData;
   /** Only on a node of a cluster. */
   readonly peer?: SearchCluster;
@@ -22,6 +27,8 @@ export class SearchState implements ModuleState {
   constructor(host: SearchHost) {
     this.host = host;
     this.registry = new Registry(host);
+    this.dialect = DIALECTS[host.emulate];
+    this.cursors = new Cursors(host.keyspace);
     this.aux = auxiliaryData(host.keyspace, this.registry);
     if (host.cluster !== null) this.peer = new SearchCluster(host, host.cluster, this.registry);
   }
@@ -66,6 +73,7 @@ export class SearchState implements ModuleState {
   }
 
   slice(budgetMs: number): boolean {
+    this.cursors.sweep();
     const { clock } = this.host.keyspace;
     const untilMs = clock.elapsedMs() + budgetMs;
     for (const index of this.registry.all) {

@@ -20,7 +20,15 @@ const TYPES = [
   'VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 4',
 ];
 
-/** The words after the name of the index. `SORTABLE UNF` ends a field, so any name can follow it. */
+export const REDIS_TYPES = [
+  ...TYPES,
+  'GEO',
+  'GEO NOINDEX',
+  'TAG WITHSUFFIXTRIE',
+  'TEXT WEIGHT 0.5 PHONETIC dm:en',
+];
+
+/** The words after the name of the index. In the default mode `SORTABLE UNF` ends a field, so any name can follow it. */
 export function randomDefinition(random: Random, types = TYPES): string[] {
   const name = () => oneOf(random, AWKWARD_NAMES);
   const options = [
@@ -40,7 +48,9 @@ export function randomDefinition(random: Random, types = TYPES): string[] {
 export function definitionRequest(random: Random): string[] {
   const name = () => oneOf(random, ['i', 'schema', '', 'a b', '\xff\0']);
   const kind = random.int(8);
-  if (kind < 4) return ['ft.create', name(), ...randomDefinition(random)];
+  if (kind < 3)
+    return ['ft.create', name(), ...randomDefinition(random, kind === 0 ? REDIS_TYPES : TYPES)];
+  if (kind === 3) return ['ft.alter', name(), 'schema', 'add', oneOf(random, AWKWARD_NAMES), 'geo'];
   if (kind < 6) return ['ft.aliasupdate', name(), name()];
   return [kind === 6 ? 'ft.dropindex' : 'ft.aliasdel', name()];
 }

@@ -1,4 +1,5 @@
 /** A definition reads back as it was written, in each form and with any names. */
+
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,27 +8,30 @@ import { parseCreate, WIDEST_LIMITS } from '../../modules/search/index/create.js
 import { schemaWords } from '../../modules/search/index/schema.js';
 import { ProtobufMessage } from '../../modules/search/rdb/protobuf.js';
 import { readSchema, schemaMessage } from '../../modules/search/rdb/schema-message.js';
+import { parseStoredDefinition, REDIS_GRAMMAR } from '../../modules/search/redis/create.js';
 import { unlessRefused } from '../../modules/search/syntax/arguments.js';
 import { startCluster } from '../helpers/library.js';
 import { runSize } from '../helpers/long-run.js';
 import { folder } from '../helpers/replicas.js';
 import { startWithSearch } from '../helpers/search.js';
-import { definitionRequest, randomDefinition } from '../helpers/search-definitions.js';
+import { definitionRequest, REDIS_TYPES, randomDefinition } from '../helpers/search-definitions.js';
 import { seeded } from '../helpers/seeded.js';
 
 t.test('a schema reads back from its words and from its RDB message', async (t) => {
   const random = seeded(t);
   let accepted = 0;
   for (let i = 0; i < runSize(1000, 100_000); i++) {
-    const given = ['i', ...randomDefinition(random)];
-    const schema = unlessRefused(() => parseCreate(given, WIDEST_LIMITS));
+    const [types, grammar] = i % 2 === 0 ? [] : [REDIS_TYPES, REDIS_GRAMMAR];
+    const given = ['i', ...randomDefinition(random, types)];
+    const schema = unlessRefused(() => parseCreate(given, WIDEST_LIMITS, grammar));
     if (schema === null) continue;
     accepted++;
-    assert.deepEqual(parseCreate(schemaWords(schema), WIDEST_LIMITS), schema);
+    assert.deepEqual(parseCreate(schemaWords(schema), WIDEST_LIMITS, grammar), schema);
+    assert.deepEqual(parseStoredDefinition(schemaWords(schema)), schema);
     const saved = { schema, database: 1, aliases: given.slice(-2) };
     assert.deepEqual(readSchema(new ProtobufMessage(schemaMessage(saved))), saved);
   }
-  t.ok(accepted > 500);
+  t.ok(accepted > 400);
 });
 
 t.test('all nodes of a cluster have the same definitions, also after a restart', async (t) => {

@@ -3,7 +3,7 @@
 import type { Heap } from '../../../datatypes/heap.js';
 import { explained, failure, isBlank } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { type BinaryOperator, FUNCTIONS, OPERATORS } from './functions.js';
+import type { BinaryOperator, ExpressionFunction, OperatorTable } from './functions.js';
 import { isTrue, type RowValue } from './values.js';
 
 export type Expression = (values: readonly RowValue[]) => RowValue;
@@ -15,6 +15,8 @@ export interface ExpressionContext {
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   readonly heap: Heap;
+  readonly operators: OperatorTable;
+  readonly functions: ReadonlyMap<string, ExpressionFunction>;
 }
 
 /** Each level takes several frames of the stack. */
@@ -77,7 +79,7 @@ class ExpressionParser {
 
   /** Operands joined by the operators of one precedence. */
   private chain(level: number): Expression {
-    const operators = OPERATORS[level];
+    const operators = this.context.operators[level];
     if (operators === undefined) return this.operand();
     const first = this.chain(level + 1);
     const links: [BinaryOperator, Expression][] = [];
@@ -160,7 +162,7 @@ class ExpressionParser {
       }
       operands.push(this.chain(0));
     }
-    const called = FUNCTIONS.get(name);
+    const called = this.context.functions.get(name);
     if (called === undefined) throw failure(`Function ${name} is unknown`);
     const { growth = 1, maxArguments: max, minArguments: min, run } = called;
     const expects = `Function ${name} expects`;

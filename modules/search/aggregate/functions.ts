@@ -5,7 +5,7 @@ import { asNumber, asText, compare, isTrue, type RowValue } from './values.js';
 
 export type BinaryOperator = (a: RowValue, b: RowValue) => RowValue;
 
-function arithmetic(operation: (a: number, b: number) => number): BinaryOperator {
+export function arithmetic(operation: (a: number, b: number) => number): BinaryOperator {
   return (a, b) => {
     const [x, y] = [asNumber(a), asNumber(b)];
     return x === undefined || y === undefined ? undefined : operation(x, y);
@@ -22,7 +22,9 @@ function comparison(holds: (order: number) => boolean): BinaryOperator {
 }
 
 /** By precedence, the weakest first. All associate to the left. A longer symbol stands before its beginning. */
-export const OPERATORS: readonly Readonly<Record<string, BinaryOperator>>[] = [
+export type OperatorTable = readonly Readonly<Record<string, BinaryOperator>>[];
+
+export const OPERATORS: OperatorTable = [
   {
     '||': (a, b) => Number(isTrue(a) || isTrue(b)),
     '&&': (a, b) => Number(isTrue(a) && isTrue(b)),
@@ -55,7 +57,7 @@ export interface ExpressionFunction {
 const MAX_STRING_BYTES = 1024 * 1024;
 const MAX_CONCATENATED = 50;
 
-function checkLength(length: number): void {
+export function checkLength(length: number): void {
   if (length <= MAX_STRING_BYTES) return;
   throw failure(`Expression makes a string of more than ${MAX_STRING_BYTES} bytes`);
 }
@@ -89,7 +91,7 @@ function dateOf(seconds: RowValue): Date | undefined {
   return Number.isNaN(date.getTime()) ? undefined : date;
 }
 
-function ofDate(run: (date: Date) => number): ExpressionFunction {
+export function ofDate(run: (date: Date) => number): ExpressionFunction {
   return ofNumber((seconds) => {
     const date = dateOf(seconds);
     return date && run(date);

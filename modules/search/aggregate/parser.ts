@@ -1,5 +1,7 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
+
 import type { Heap } from '../../../datatypes/heap.js';
+import type { ValueForm } from '../index/document-readers.js';
 import { type Field, fieldNamed, type Schema } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
 import { type Query, QueryOptions } from '../query/query.js';
@@ -14,13 +16,20 @@ import {
   upperAscii,
 } from '../syntax/arguments.js';
 import { compile, type Expression, type ExpressionContext } from './expression.js';
+import { FUNCTIONS, OPERATORS, type OperatorTable } from './functions.js';
 import { REDUCERS } from './reducers.js';
 import type { AggregateStage, Reduction, SortKey } from './stages.js';
+
+/** A field of a hash, or a JSON path, that is not in the schema. */
+export interface StoredValue {
+  readonly type: 'STORED';
+  readonly identifier: string;
+}
 
 export interface RowColumn {
   readonly name: string;
   /** Where its values come from; null if a stage makes them. */
-  readonly source: Field | 'key' | 'score' | null;
+  readonly source: Field | StoredValue | 'key' | 'distance' | 'score' | null;
   /** Whether replies have it. */
   readonly isShown: boolean;
 }
@@ -31,6 +40,9 @@ export interface AggregatePlan {
   readonly loadsAll: boolean;
   readonly columns: readonly RowColumn[];
   readonly stages: readonly AggregateStage[];
+  readonly valueForm: ValueForm;
+  /** WITHCURSOR: the rows of one reply, and how long the others are kept. */
+  readonly cursor: { readonly count: number; readonly maxIdleMs: number } | null;
 }
 
 const KEY_NAME = '__key';
@@ -43,57 +55,66 @@ export function parseAggregate(scope: QueryScope, given: readonly string[]): Agg
   return new AggregateParser(scope, given).parse();
 }
 
-class AggregateParser implements ExpressionContext {
+export class AggregateParser implements ExpressionContext {
+  readonly operators: OperatorTable = OPERATORS;
+  readonly functions = FUNCTIONS;
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   readonly heap: Heap;
-  private readonly schema: Schema;
-  private readonly words: ArgumentReader;
+  protected readonly schema: Schema;
+  protected readonly words: ArgumentReader;
   private readonly text: string;
-  private readonly options: QueryOptions;
+  protected readonly options: QueryOptions;
   /** The name of the KNN distance in the query string, which may be a parameter. */
   private readonly writtenScoreName: string | undefined;
 
-  private readonly columns = new Map<string, { position: number; source: RowColumn['source'] }>();
+  protected readonly columns = new Map<string, { position: number; source: RowColumn['source'] }>();
   /** The columns that LOAD names, or a stage makes. */
-  private readonly named = new Set<string>();
+  protected readonly named = new Set<string>();
   private readonly loaded: string[] = [];
-  private loadsAll = false;
+  protected loadsAll = false;
   /** Of the stage that is being read. */
-  private cost = 0;
+  protected cost = 0;
 
-  constructor({ index, settings }: QueryScope, given: readonly string[]) {
+  constructor(
+    { index, settings }: QueryScope,
+    given: readonly string[],
+    options = new QueryOptions(index, settings),
+  ) {
     this.schema = index.schema;
     this.words = new ArgumentReader(given);
     this.text = this.words.next();
-    this.options = new QueryOptions(index, settings);
+    this.options = options;
     this.parameters = this.options.parameters;
     this.writtenScoreName = this.options.scoreNameIn(this.text);
     this.maxBytes = settings['query-string-bytes'];
     this.heap = index.keyspace.heap;
   }
 
-  private get scoreName(): string | undefined {
+  protected get scoreName(): string | undefined {
     const name = this.writtenScoreName;
     return name?.startsWith('$') ? this.parameters.get(name.slice(1)) : name;
   }
 
   /** Reads all that follows the query string. */
   private readStages(): AggregateStage[] {
-    const { options, words } = this;
+    const { words } = this;
     const stages: AggregateStage[] = [];
     while (words.remaining > 0) {
       if (words.accept('LOAD')) optionValue('LOAD', () => this.readLoad());
-      // It adds nothing, as nothing is ranked.
-      else if (words.accept('ADDSCORES')) continue;
       else {
         const stage = this.readStage();
-        if (stage === null) options.read(words);
+        if (stage === null) this.readOption();
         else if (stages.push(stage) > MAX_STAGES)
           throw failure(`Pipeline has more than ${MAX_STAGES} stages`);
       }
     }
     return stages;
+  }
+
+  protected readOption(): void {
+    // It adds nothing, as valkey-search does not rank.
+    if (!this.words.accept('ADDSCORES')) this.options.read(this.words);
   }
 
   parse(): AggregatePlan {
@@ -114,18 +135,20 @@ class AggregateParser implements ExpressionContext {
       }
       this.columns.set(name, { position: this.define(name), source });
     }
-    if (query.knn !== null) this.columnOf(query.knn.scoreName);
+    const { distanceName } = query;
+    if (distanceName !== undefined && !this.columns.has(distanceName))
+      this.add(distanceName, 'distance');
     const { loadsAll } = this;
     const columns = [...this.columns].map(([name, { source }]) => {
       // With `LOAD *`, the fields are in the reply as they are stored.
       const isStored = loadsAll && typeof source === 'object' && !named.has(name);
       return { name, source, isShown: !isStored };
     });
-    return { query, loadsAll, columns, stages };
+    return { query, loadsAll, columns, stages, valueForm: 'value', cursor: null };
   }
 
-  private sourceOf(name: string): Field | 'key' | 'score' {
-    if (name === this.scoreName) return 'score';
+  protected sourceOf(name: string): NonNullable<RowColumn['source']> {
+    if (name === this.scoreName) return 'distance';
     return name === KEY_NAME ? 'key' : fieldNamed(this.schema, name);
   }
 
@@ -140,19 +163,19 @@ class AggregateParser implements ExpressionContext {
     return this.add(name, source);
   }
 
-  private add(name: string, source: RowColumn['source']): number {
+  protected add(name: string, source: RowColumn['source']): number {
     const position = this.columns.size;
     this.columns.set(name, { position, source });
     return position;
   }
 
   /** The column for a result. */
-  private define(name: string): number {
+  protected define(name: string): number {
     this.named.add(name);
     return this.columns.get(name)?.position ?? this.add(name, null);
   }
 
-  private readLoad(): void {
+  protected readLoad(): void {
     const { words } = this;
     if (words.accept('*')) this.loadsAll = true;
     else {
@@ -164,13 +187,13 @@ class AggregateParser implements ExpressionContext {
     }
   }
 
-  private expression(text: string): Expression {
+  protected expression(text: string): Expression {
     this.cost += text.length;
     return compile(text, this);
   }
 
   /** Null if the next word begins no stage. */
-  private readStage(): AggregateStage | null {
+  protected readStage(): AggregateStage | null {
     const { words } = this;
     this.cost = Cost.lookup;
     if (words.accept('LIMIT')) {
@@ -192,7 +215,7 @@ class AggregateParser implements ExpressionContext {
     return { kind: 'apply', expression, column: this.define(words.next()), cost: this.cost };
   }
 
-  private readSort(): AggregateStage {
+  protected readSort(): AggregateStage {
     const { words } = this;
     const keys: SortKey[] = [];
     for (let left = words.count(MAX_UINT32); left > 0; left--) {
@@ -205,7 +228,7 @@ class AggregateParser implements ExpressionContext {
     return { kind: 'sort', keys, max, cost: this.cost };
   }
 
-  private readGroup(): AggregateStage {
+  protected readGroup(): AggregateStage {
     const { words } = this;
     const count = words.count(MAX_UINT32);
     if (count === 0) throw failure('Groupby requires arguments');
@@ -220,7 +243,7 @@ class AggregateParser implements ExpressionContext {
     return { kind: 'group', columns, reductions, cost: this.cost + count + reductions.length };
   }
 
-  private readReduction(): Reduction {
+  protected readReduction(): Reduction {
     const { words } = this;
     if (words.remaining === 0) throw failure('Missing Reducer name');
     const word = words.next();

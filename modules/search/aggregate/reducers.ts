@@ -3,7 +3,8 @@ import { asNumber, compare, type RowValue } from './values.js';
 
 /** The state of one reducer for one group. */
 export interface Accumulator {
-  add(value: RowValue): void;
+  /** @param row - All values of the row that `value` is from. */
+  add(value: RowValue, row: readonly RowValue[]): void;
   result(): RowValue;
 }
 
@@ -24,8 +25,8 @@ class Count implements Accumulator {
   }
 }
 
-class Distinct implements Accumulator {
-  private readonly values = new Set<RowValue>();
+export class Distinct implements Accumulator {
+  protected readonly values = new Set<RowValue>();
 
   add(value: RowValue): void {
     if (value !== undefined) this.values.add(value);

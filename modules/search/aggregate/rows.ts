@@ -1,6 +1,7 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
 
 import type { Arena, ReplyWriter } from '../../module.js';
+import type { ValueForm } from '../index/document-readers.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { listReply } from '../query/list-reply.js';
@@ -18,11 +19,19 @@ const DISTANCE_DIGITS = 11;
 type Reader = (document: number, distance: number | undefined) => RowValue;
 
 /** Numbers come from the index; other fields from the key, which must be open. */
-function readerOf(index: SearchIndex, { source }: RowColumn): Reader {
+function readerOf(
+  index: SearchIndex,
+  { source }: RowColumn,
+  form: ValueForm,
+  matches: Matches,
+): Reader {
   if (source === null) return () => undefined;
   if (source === 'key') return (document) => index.documents.keyOf(document);
-  if (source === 'score') return (_, distance = NaN) => parseNumber(formatNumber(distance, DISTANCE_DIGITS));
-  if (source.type !== 'NUMERIC') return () => index.source.value(source.identifier);
+  if (source === 'score') return (document) => matches.scoreOf(document);
+  if (source === 'distance') {
+    return (_, distance) => distance && parseNumber(formatNumber(distance, DISTANCE_DIGITS));
+  }
+  if (source.type !== 'NUMERIC') return () => index.source[form](source.identifier);
   const numbers = index.field<NumericFieldIndex>(source.alias).numbers.first;
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
 }
@@ -34,10 +43,10 @@ export function loadRows(scope: QueryScope, plan: AggregatePlan): CpuSteps<Aggre
 
 function* rowsOf(
   index: SearchIndex,
-  { columns, loadsAll }: AggregatePlan,
+  { columns, loadsAll, valueForm }: AggregatePlan,
   matches: Matches,
 ): CpuSteps<AggregateRow[]> {
-  const readers = columns.map((column) => readerOf(index, column));
+  const readers = columns.map((column) => readerOf(index, column, valueForm, matches));
   const readsKeys =
     loadsAll ||
     columns.some(({ source }) => typeof source === 'object' && source && source.type !== 'NUMERIC');
@@ -67,22 +76,27 @@ export function* rowsReply(
   };
 }
 
-function writeRow(
-  reply: ReplyWriter,
+/** The names and values that a reply shows of a row. */
+export function shownValues(
   columns: readonly RowColumn[],
   { fields = [], values }: AggregateRow,
-): void {
-  const pairs = new Map<string, string>();
+): Map<string, RowValue> {
+  const pairs = new Map<string, RowValue>();
   for (let i = 0; i < fields.length; i += 2) {
     pairs.set(fields[i] as string, fields[i + 1] as string);
   }
   for (const [i, { isShown, name }] of columns.entries()) {
     const value = values[i];
-    if (isShown && value !== undefined) pairs.set(name, asText(value));
+    if (isShown && value !== undefined) pairs.set(name, value);
   }
+  return pairs;
+}
+
+function writeRow(reply: ReplyWriter, columns: readonly RowColumn[], row: AggregateRow): void {
+  const pairs = shownValues(columns, row);
   reply.array(2 * pairs.size);
-  for (const [name, text] of pairs) {
+  for (const [name, value] of pairs) {
     writeName(reply, name);
-    reply.latin1(text);
+    reply.latin1(asText(value));
   }
 }

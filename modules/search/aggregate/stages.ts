@@ -7,7 +7,7 @@ import { compare, isTrue, type RowValue } from './values.js';
 
 /** Plain data. */
 export interface AggregateRow {
-  /** With KNN: the document's key and distance, by which the rows of shards are merged. */
+  /** With a distance: the document's key and distance, by which the rows of shards are merged. */
   readonly key: string;
   readonly distance: number | undefined;
   /** By column. */
@@ -17,7 +17,7 @@ export interface AggregateRow {
 }
 
 export interface Reduction {
-  readonly reducer: Reducer;
+  readonly reducer: Pick<Reducer, 'start'>;
   readonly argument: Expression | undefined;
   readonly column: number;
 }
@@ -133,7 +133,7 @@ function* grouped(
       groups.set(name, group);
     }
     for (let i = 0; i < reductions.length; i++) {
-      group.accumulators[i]?.add(reductions[i]?.argument?.(values));
+      group.accumulators[i]?.add(reductions[i]?.argument?.(values), values);
     }
     if (budget.shouldYield(cost)) yield;
   }
@@ -147,7 +147,13 @@ function* grouped(
 }
 
 function groupName(columns: readonly number[], values: readonly RowValue[]): RowValue {
-  if (columns.length === 1) return values[columns[0] as number];
+  const only = values[columns[0] as number];
+  if (columns.length === 1 && typeof only !== 'object') return only;
   const parts = columns.map((column) => values[column]);
-  return parts.map((one) => (typeof one === 'string' ? `${one.length}:${one}` : one)).join();
+  return parts.map(encoded).join();
+}
+
+function encoded(value: RowValue): string | number | undefined {
+  if (typeof value === 'object') return `[${value.map(encoded).join()}]`;
+  return typeof value === 'string' ? `${value.length}:${value}` : value;
 }

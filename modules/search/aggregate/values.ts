@@ -1,16 +1,18 @@
 /** The values of FT.AGGREGATE, and how they convert and compare. */
 import { formatExactly, parseNumber } from '../syntax/numbers.js';
 
-/** Undefined is nil. Conditions are 1 and 0. */
-export type RowValue = number | string | undefined;
+/** Undefined is nil. Conditions are 1 and 0. Only reducers make lists. */
+export type RowValue = number | string | undefined | readonly RowValue[];
 
 export function asNumber(value: RowValue): number | undefined {
-  if (typeof value !== 'string') return value;
+  if (typeof value !== 'string') return typeof value === 'number' ? value : undefined;
   const number = parseNumber(value);
   return Number.isNaN(number) ? undefined : number;
 }
 
-export function asText(value: number | string): string {
+export function asText(value: RowValue): string {
+  if (typeof value !== 'string' && typeof value !== 'number')
+    return value?.map(asText).join() ?? '';
   return typeof value === 'string' ? value : formatExactly(value);
 }
 

@@ -11,13 +11,12 @@ import type { Registry } from '../index/registry.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { QueryScope } from '../query/matches.js';
 import { failure } from '../syntax/arguments.js';
-import { OK, type PendingReply, writeInfo } from '../syntax/replies.js';
+import { OK, type PendingReply } from '../syntax/replies.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
 import { askAll } from './asking.js';
 import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { CANNOT_WAIT, FanOut, slotsOf } from './fan-out.js';
 import { CatalogGossip, type CatalogMessage } from './gossip.js';
-import { clusterInfo, primaryInfo } from './info.js';
 import { type IndexMessage, noAnswer, partsOf } from './messages.js';
 import { answerAboutIndex, deleteOwnDocuments, type ShardParts } from './shard.js';
 import { KeyFilter, type Share, sharesOf } from './shares.js';
@@ -79,16 +78,31 @@ export class SearchCluster implements ModulePeer {
       call.mayBlock,
       call.is(0, 'ft.profile'),
     ];
-    return (split) => {
+    return (split, statistics) => {
       const { kind, query } = split;
 
       let index: CatalogEntry | undefined;
       const requestFor = (share: Share) => {
         index ??= this.entryOf(scope.index);
-        const message: IndexMessage = { type: 'query', index, kind, isProfiled, words, share };
+        const message: IndexMessage = {
+          type: 'query',
+          index,
+          kind,
+          isProfiled,
+          words,
+          share,
+          emulate: host.emulate,
+          ...(statistics && { statistics }),
+        };
         return { body: JSON.stringify(message), caller, timeoutMs: query.timeoutMs };
       };
-      return new FanOut({ cluster, scope, split, mayWait, requestFor }).run();
+      return new FanOut({
+        cluster,
+        scope: { ...scope, ...(statistics && { statistics }) },
+        split,
+        mayWait,
+        requestFor,
+      }).run();
     };
   }
 
@@ -107,6 +121,7 @@ export class SearchCluster implements ModulePeer {
     index: SearchIndex,
     mode: 'PRIMARY' | 'CLUSTER',
     allowsSomeShards: boolean,
+    answerOf: (counts: IndexCounts[]) => PendingReply,
   ): void {
     const { cluster, host } = this.parts;
     const nodes = cluster.state.nodes.list.filter((node) =>
@@ -125,8 +140,7 @@ export class SearchCluster implements ModulePeer {
           counts.push(...parts.map((part): IndexCounts => JSON.parse(part)));
         else if (!allowsSomeShards) throw noAnswer(node, parts);
       }
-      const info = (mode === 'PRIMARY' ? primaryInfo : clusterInfo)(index.schema.name, counts);
-      return (reply) => writeInfo(reply, info);
+      return answerOf(counts);
     }
     host.replyInSteps(call, steps());
   }

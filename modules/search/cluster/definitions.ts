@@ -1,9 +1,10 @@
 /** Keeps the indexes and aliases of one node equal to its catalog. */
+
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, ModuleHost } from '../../module.js';
-import { parseCreate, WIDEST_LIMITS } from '../index/create.js';
 import type { Registry } from '../index/registry.js';
 import { type Schema, schemaWords } from '../index/schema.js';
+import { parseStoredDefinition } from '../redis/create.js';
 import {
   type Catalog,
   type CatalogEntry,
@@ -97,7 +98,7 @@ export class Definitions {
         registry.setAlias(name, registry.get(database, meaning));
         host.writer.propagate(database, ['FT.ALIASADD', name, meaning]);
       } else if (meaning !== null) {
-        registry.create(database, parseCreate(meaning, WIDEST_LIMITS));
+        registry.create(database, parseStoredDefinition(meaning));
         host.writer.propagate(database, ['FT.CREATE', ...meaning]);
       }
     } catch (error) {

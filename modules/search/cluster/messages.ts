@@ -1,16 +1,23 @@
 /** What the search modules of a cluster ask each other about an index, as JSON. */
+
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Emulated } from '../../module.js';
 import type { PeerOutcome } from '../../peers.js';
+import type { CorpusStatistics } from '../query/ranking.js';
 import { failure } from '../syntax/arguments.js';
 import type { CatalogEntry } from './catalog.js';
 import type { Share } from './shares.js';
+import type { SplitKind } from './split-query.js';
 
 /** The index comes whole: a node that has not heard of it learns of it, and one that has another refuses. */
 export type IndexMessage = { readonly index: CatalogEntry } & (
   | {
       readonly type: 'query';
-      readonly kind: 'SEARCH' | 'AGGREGATE';
+      readonly kind: SplitKind;
+      /** The dialect of `words`. Nodes of earlier releases send none. */
+      readonly emulate?: Emulated;
+      readonly statistics?: CorpusStatistics;
       /** For the caller's rights. */
       readonly isProfiled: boolean;
       /** Those after the name of the index. */

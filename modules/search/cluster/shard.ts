@@ -4,20 +4,27 @@ import { SLOT_COUNT } from '../../../datatypes/store/slots/slots.js';
 import type { ModuleHost } from '../../module.js';
 import type { CallerFor, ModuleCluster } from '../../peers.js';
 import type { Steps } from '../../work.js';
-import { parseAggregate } from '../aggregate/parser.js';
+import { DIALECTS, type Dialect } from '../dialects/dialect.js';
 import { deleteDocuments } from '../index/deletion.js';
 import { countsOf } from '../index/info.js';
 import type { Registry } from '../index/registry.js';
 import { checkAccess } from '../index/rights.js';
 import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
-import { parseSearch } from '../query/search.js';
+import type { QueryScope } from '../query/matches.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { answerShare, packAnswer } from './fan-out.js';
 import type { CatalogGossip } from './gossip.js';
 import { absent, type IndexMessage } from './messages.js';
 import { slotOf } from './shares.js';
-import { type SplitQuery, splitAggregate, splitSearch } from './split-query.js';
+import {
+  type SplitKind,
+  type SplitQuery,
+  splitAggregate,
+  splitSearch,
+  splitStatistics,
+  splitTagValues,
+} from './split-query.js';
 
 const INVALID_SHARE = absent('it was asked for slots that do not exist');
 const NOT_WRITABLE = absent('it is a replica, or its writes are paused');
@@ -51,18 +58,35 @@ export function* answerAboutIndex(
   }
   const { isProfiled, kind, share, words } = message;
   if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
-  const isSearch = kind === 'SEARCH';
-  const command = isSearch ? 'ft.search' : 'ft.aggregate';
-  allow(isProfiled ? 'ft.profile' : command, 'read');
-  const scope = { index, settings: host.settings };
-  const split: SplitQuery<unknown, unknown> = isSearch
-    ? splitSearch(parseSearch(scope, words))
-    : splitAggregate(parseAggregate(scope, words));
+  const { emulate = 'valkey', statistics } = message;
+  allow(isProfiled ? 'ft.profile' : `ft.${kind.replace('_STATISTICS', '').toLowerCase()}`, 'read');
+  const scope = { index, settings: host.settings, ...(statistics && { statistics }) };
+  const split = splitOf(kind, DIALECTS[emulate], scope, words);
   return yield* packAnswer(
     split,
     yield* answerShare(cluster.state, scope, split, share),
     host.keyspace.heap,
   );
+}
+
+function splitOf(
+  kind: SplitKind,
+  dialect: Dialect,
+  scope: QueryScope,
+  words: readonly string[],
+): SplitQuery<unknown, unknown> {
+  switch (kind) {
+    case 'SEARCH':
+      return splitSearch(dialect.parseSearch(scope, words));
+    case 'AGGREGATE':
+      return splitAggregate(dialect.parseAggregate(scope, words));
+    case 'SEARCH_STATISTICS':
+      return splitStatistics(kind, dialect.parseSearch(scope, words).query);
+    case 'AGGREGATE_STATISTICS':
+      return splitStatistics(kind, dialect.parseAggregate(scope, words).query);
+    case 'TAGVALS':
+      return splitTagValues(scope, words[0] ?? '');
+  }
 }
 
 function indexOf(

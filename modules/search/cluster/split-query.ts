@@ -6,8 +6,10 @@ import type { AggregatePlan } from '../aggregate/parser.js';
 import { loadRows } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
-import type { QueryScope } from '../query/matches.js';
+import { positiveTerms } from '../query/filter.js';
+import { corpusStatistics, type QueryScope } from '../query/matches.js';
 import type { Query } from '../query/query.js';
+import { type CorpusStatistics, sumOfStatistics } from '../query/ranking.js';
 import {
   hitOrder,
   runSearch,
@@ -15,6 +17,7 @@ import {
   type SearchPlan,
   type SearchResult,
 } from '../query/search.js';
+import { tagValues } from '../query/tag-values.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 
@@ -24,10 +27,12 @@ export interface ShardResult<Item> {
   readonly items: readonly Item[];
 }
 
+export type SplitKind = 'TAGVALS' | `${'SEARCH' | 'AGGREGATE'}${'' | '_STATISTICS'}`;
+
 /** A parsed query, as a cluster runs it. */
 export interface SplitQuery<Item, Result> {
-  readonly kind: 'SEARCH' | 'AGGREGATE';
-  readonly query: Query;
+  readonly kind: SplitKind;
+  readonly query: Pick<Query, 'timeoutMs' | 'allowsSomeShards'>;
 
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
   /** To and from what JSON can hold. */
@@ -37,22 +42,27 @@ export interface SplitQuery<Item, Result> {
 }
 
 /** Runs a query on all shards. */
-export type Gather = <Item, Result>(split: SplitQuery<Item, Result>) => Generator<Pause, Result>;
+export type Gather = <Item, Result>(
+  split: SplitQuery<Item, Result>,
+  statistics?: CorpusStatistics,
+) => Generator<Pause, Result>;
 
 /** JSON has no undefined, no infinity and no NaN. */
 type PackedValue = string | number | null | [string];
-type PackedHit = [string, PackedValue, PackedValue, string, readonly string[]];
+type PackedHit = [string, PackedValue, PackedValue, string, readonly string[], PackedValue];
 type PackedRow = [string, PackedValue, PackedValue[], readonly string[] | null];
 
 function packValue(value: RowValue): PackedValue {
+  if (typeof value === 'object')
+    throw new Error('Lists are made after the rows of the shards are merged');
   return typeof value === 'number' && !Number.isFinite(value) ? [String(value)] : (value ?? null);
 }
 
-function unpackValue(packed: PackedValue): RowValue {
+function unpackValue(packed: PackedValue): string | number | undefined {
   return Array.isArray(packed) ? Number(packed[0]) : (packed ?? undefined);
 }
 
-const unpackDistance = (packed: PackedValue) => unpackValue(packed) as number | undefined;
+const unpackNumber = (packed: PackedValue) => unpackValue(packed) as number | undefined;
 
 /** A shard sends its hits up to the end of LIMIT. For SORTBY after KNN it sends all: the nearest are not yet known. */
 export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResult> {
@@ -68,19 +78,21 @@ export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResul
       const { hits, total } = yield* runSearch(scope, { ...plan, first: 0, count: sent });
       return { total, items: hits };
     },
-    pack: ({ distance, fields, key, sortKey, sortValue }): PackedHit => [
+    pack: ({ distance, fields, key, score, sortKey, sortValue }): PackedHit => [
       key,
       packValue(distance),
       packValue(sortValue),
       sortKey,
       fields,
+      packValue(score),
     ],
     unpack(packed) {
-      const [key, distance, sortValue, sortKey, fields] = packed as PackedHit;
+      const [key, distance, sortValue, sortKey, fields, score] = packed as PackedHit;
       return {
         key,
-        distance: unpackDistance(distance),
+        distance: unpackNumber(distance),
         sortValue: unpackValue(sortValue),
+        score: unpackNumber(score),
         sortKey,
         fields,
       };
@@ -89,7 +101,8 @@ export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResul
       const matches = parts.reduce((sum, { total }) => sum + total, 0);
       let hits = joined(parts);
       if (knn !== null) hits = yield* firstOf(hits, knn.k, byDistance);
-      if (sortBy !== null) hits = yield* firstOf(hits, end, hitOrder(plan));
+      if (sortBy !== null || query.scorer !== null)
+        hits = yield* firstOf(hits, end, hitOrder(plan));
       return { total: Math.min(matches, knn?.k ?? matches), hits: hits.slice(first, end) };
     },
   };
@@ -118,7 +131,7 @@ export function splitAggregate(
       const [key, distance, values, fields] = packed as PackedRow;
       return {
         key,
-        distance: unpackDistance(distance),
+        distance: unpackNumber(distance),
         values: values.map(unpackValue),
         fields: fields ?? undefined,
       };
@@ -126,6 +139,51 @@ export function splitAggregate(
     *merge(parts) {
       const rows = joined(parts);
       return query.knn === null ? rows : yield* firstOf(rows, query.knn.k, byDistance);
+    },
+  };
+}
+
+const AS_THEY_ARE = {
+  pack: (item: unknown) => item,
+  unpack: <Item>(packed: unknown) => packed as Item,
+};
+
+/** The first round of a ranked query: each shard counts its documents, so that all score by the same figures. */
+export function splitStatistics(
+  kind: SplitKind,
+  query: Query,
+): SplitQuery<CorpusStatistics, CorpusStatistics> {
+  return {
+    ...AS_THEY_ARE,
+    kind,
+    query,
+    *run(scope) {
+      return {
+        total: 1,
+        items: [yield* scope.index.whileOpen(corpusStatistics(scope, query.filter))],
+      };
+    },
+    *merge(parts) {
+      yield;
+      return sumOfStatistics(joined(parts), positiveTerms(query.filter).length);
+    },
+  };
+}
+
+export function splitTagValues(
+  { settings }: QueryScope,
+  alias: string,
+): SplitQuery<string, string[]> {
+  return {
+    ...AS_THEY_ARE,
+    kind: 'TAGVALS',
+    query: { timeoutMs: settings['default-timeout-ms'], allowsSomeShards: false },
+    *run(scope) {
+      return { total: 0, items: yield* tagValues(scope, alias) };
+    },
+    *merge(parts) {
+      const tags = yield* firstOf(joined(parts), Infinity, (a, b) => Number(a > b) - Number(a < b));
+      return tags.filter((tag, i) => tag !== tags[i - 1]);
     },
   };
 }

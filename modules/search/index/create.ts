@@ -21,12 +21,14 @@ import {
   type Schema,
   schemaWords,
   sortedByAlias,
+  textFields,
   VECTOR_DEFAULTS,
   type VectorField,
 } from './schema.js';
 
 const MAX_TEXT_FIELDS = 64;
-const FIELD_TYPES = ['NUMERIC', 'TAG', 'TEXT', 'VECTOR'] as const;
+const VALKEY_TYPES = ['NUMERIC', 'TAG', 'TEXT', 'VECTOR'] as const;
+export const FIELD_TYPES = [...VALKEY_TYPES, 'GEO'] as const;
 /** valkey-search also refuses the dot, which LangChain has in the names of its fields. */
 const NOT_IN_ALIAS = new RegExp(
   `[${DEFAULT_TEXT_OPTIONS.punctuation.replace('.', '').replace(/./g, '\\$&')}]`,
@@ -39,16 +41,57 @@ export const WIDEST_LIMITS = Object.fromEntries(
 
 type Draft = { -readonly [Name in keyof Schema]: Schema[Name] } & { stemsFields?: false };
 
+/** The parts of FT.CREATE in which the dialects differ. */
+export interface CreateGrammar {
+  /** Consumes an option before SCHEMA that valkey-search lacks. Returns false if there is none. */
+  readIndexOption(words: ArgumentReader): boolean;
+  checkPrefixes(schema: Schema): void;
+  /** Reads what follows the names of a field. */
+  readField(
+    names: FieldNames,
+    words: ArgumentReader,
+    keyType: Schema['keyType'],
+    limits: SearchSettings,
+  ): Field;
+  /** Whether two fields may index the same value. */
+  readonly sharesIdentifiers: boolean;
+  ordered(fields: readonly Field[]): readonly Field[];
+}
+
+export type FieldNames = Pick<Field, 'alias' | 'identifier'>;
+
+export const VALKEY_GRAMMAR: CreateGrammar = {
+  readIndexOption: () => false,
+  checkPrefixes: checkHashTags,
+  readField: (names, words, _keyType, limits) => readField(names, words, limits),
+  sharesIdentifiers: false,
+  ordered: sortedByAlias,
+};
+
 /**
  * The grammar is ambiguous: after `title TEXT`, the word `weight` is an option or the name of the next field. A request
  * takes it for the option, as valkey-search does, unless all its words are the canonical form of `schemaWords`.
  *
  * @param given - The words after FT.CREATE.
  */
-export function parseCreate(given: readonly string[], limits: SearchSettings): Schema {
-  const canonical = unlessRefused(() => readSchema(new CanonicalReader(given), limits));
-  if (canonical !== null && isSameWords(schemaWords(canonical), given)) return canonical;
-  return readSchema(new ArgumentReader(given), limits);
+export function parseCreate(
+  given: readonly string[],
+  limits: SearchSettings,
+  grammar = VALKEY_GRAMMAR,
+): Schema {
+  return (
+    parseCanonical(given, limits, grammar) ?? readSchema(new ArgumentReader(given), limits, grammar)
+  );
+}
+
+/** Null unless the words are what `schemaWords` makes of a schema. */
+export function parseCanonical(
+  given: readonly string[],
+  limits: SearchSettings,
+  grammar: CreateGrammar,
+): Schema | null {
+  const schema = unlessRefused(() => readSchema(new CanonicalReader(given), limits, grammar));
+  return schema !== null && isSameWords(schemaWords(schema), given) ? schema : null;
 }
 
 /** In the canonical form each field begins with `identifier AS alias TYPE`, which tells a name from an option. */
@@ -75,11 +118,12 @@ export function checkSchema({ fields }: Schema): void {
   checkCount('text fields', fields.filter(({ type }) => type === 'TEXT').length, MAX_TEXT_FIELDS);
   for (const field of fields) {
     if (field.type === 'TAG') checkSeparator(field.separator);
+    if (field.type === 'TEXT') checkWeight(field.weight);
     if (field.type === 'VECTOR') checkVectorNumbers(field, WIDEST_LIMITS);
   }
 }
 
-function readSchema(words: ArgumentReader, limits: SearchSettings): Schema {
+function readSchema(words: ArgumentReader, limits: SearchSettings, grammar: CreateGrammar): Schema {
   const schema: Draft = {
     ...DEFAULT_TEXT_OPTIONS,
     name: words.next(),
@@ -88,11 +132,13 @@ function readSchema(words: ArgumentReader, limits: SearchSettings): Schema {
     skipsInitialScan: false,
     fields: [],
   };
-  while (!words.accept('SCHEMA')) readOption(words, schema, limits);
-  checkHashTags(schema);
+  while (!words.accept('SCHEMA')) {
+    if (!grammar.readIndexOption(words)) readOption(words, schema, limits);
+  }
+  grammar.checkPrefixes(schema);
   if (words.remaining === 0) throw failure('Index schema must have at least one attribute');
   const { stemsFields = true, ...options } = schema;
-  const fields = readFields(words, limits);
+  const fields = readFields(words, schema, limits, grammar);
   const unstemmed = (one: Field): Field =>
     one.type === 'TEXT' ? { ...one, isStemmed: false } : one;
   return { ...options, fields: stemsFields ? fields : fields.map(unstemmed) };
@@ -176,16 +222,25 @@ function checkHashTags({ name, prefixes }: Schema): void {
   throw failure('All PREFIX arguments must contain the same hash tag as the index');
 }
 
-function readFields(words: ArgumentReader, limits: SearchSettings): Field[] {
-  const fields = new Map<string, Field>();
+/** Returns the fields of the schema, and those that the words add. */
+export function readFields(
+  words: ArgumentReader,
+  schema: Schema,
+  limits: SearchSettings,
+  grammar: CreateGrammar,
+): readonly Field[] {
+  const fields = new Map(schema.fields.map((field) => [field.alias, field]));
   const identifiers = new Set<string>();
-  let textCount = 0;
+  let textCount = textFields(schema).length;
   while (words.remaining > 0) {
     const identifier = words.next();
-    const field = explained(`Invalid field type for field \`${identifier}\`: `, () =>
-      readField(identifier, words, limits),
-    );
-    if (identifiers.has(identifier)) throw failure(`Duplicate field in schema - ${identifier}`);
+    const field = explained(`Invalid field type for field \`${identifier}\`: `, () => {
+      const alias = words.accept('AS') ? words.next() : identifier;
+      return grammar.readField({ alias, identifier }, words, schema.keyType, limits);
+    });
+    if (grammar.sharesIdentifiers ? fields.has(field.alias) : identifiers.has(identifier)) {
+      throw failure(`Duplicate field in schema - ${identifier}`);
+    }
     if (fields.has(field.alias)) throw failure(`Index field \`${field.alias}\` already exists`);
     identifiers.add(identifier);
     fields.set(field.alias, field);
@@ -193,27 +248,27 @@ function readFields(words: ArgumentReader, limits: SearchSettings): Field[] {
     checkCount('attributes', fields.size, limits['max-attributes']);
     checkCount('text fields', textCount, MAX_TEXT_FIELDS);
   }
-  return sortedByAlias([...fields.values()]);
+  return grammar.ordered([...fields.values()]);
 }
 
 function checkCount(what: string, count: number, max: number): void {
   checkRange(count, 0, max, `The maximum number of ${what} cannot exceed ${max}.`);
 }
 
-function readField(identifier: string, words: ArgumentReader, limits: SearchSettings): Field {
-  const alias = words.accept('AS') ? words.next() : identifier;
+function readField(names: FieldNames, words: ArgumentReader, limits: SearchSettings): Field {
+  const { alias, identifier } = names;
   const mark = NOT_IN_ALIAS.exec(alias)?.[0];
   // Files of older versions of valkey-search have such aliases.
   if (mark !== undefined && limits !== WIDEST_LIMITS) {
     throw failure(`Attribute alias \`${alias}\` contains invalid character \`${mark}\``);
   }
-  const type = words.choice(FIELD_TYPES);
+  const type = words.choice(VALKEY_TYPES);
   if (type === 'NUMERIC' || type === 'TAG') {
     const kind = type === 'TAG' ? 'tag' : 'numeric';
     const max = limits[`max-${kind}-field-length`];
     checkRange(identifier.length, 0, max, `A ${kind} field can have a maximum length of ${max}.`);
   }
-  const names = { alias, identifier };
+
   let field: Field;
   if (type === 'NUMERIC') field = { ...names, type };
   else if (type === 'TAG') field = { ...names, type, ...readTag(words) };
@@ -236,13 +291,17 @@ function readTag(words: ArgumentReader) {
   return tag;
 }
 
-function checkSeparator(separator: string): void {
+export function checkSeparator(separator: string): void {
   if (separator.length === 1) return;
   throw failure(`The separator must be a single character, but got \`${separator}\``);
 }
 
+export function checkWeight(weight: number): void {
+  if (!(weight >= 0 && weight < Infinity)) throw failure('WEIGHT must be a number from 0 on');
+}
+
 function readText(words: ArgumentReader) {
-  const text = { isStemmed: true, hasSuffixes: false };
+  const text = { isStemmed: true, hasSuffixes: false, weight: 1 };
   for (;;) {
     if (words.acceptOption('NOSTEM')) text.isStemmed = false;
     else if (words.acceptOption('WITHSUFFIXTRIE')) text.hasSuffixes = true;
@@ -260,7 +319,7 @@ const VECTOR_NUMBERS = {
   HNSW: { ...COMMON_NUMBERS, M: 'm', EF_CONSTRUCTION: 'efConstruction', EF_RUNTIME: 'efRuntime' },
 } as const;
 
-function readVector(outer: ArgumentReader, limits: SearchSettings) {
+export function readVector(outer: ArgumentReader, limits: SearchSettings) {
   const algorithm = outer.choice(['FLAT', 'HNSW']);
   const count = outer.count(MAX_UINT32);
   if (count === 0) throw failure('distance must be positive');

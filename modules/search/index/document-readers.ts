@@ -15,6 +15,9 @@ import { NameBuffer } from '../store/names.js';
 import { trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 
+/** The methods by which a reply can show a field. They differ for a JSON path with several matches. */
+export type ValueForm = 'value' | 'firstValue' | 'allValues';
+
 /** Shows one key after the other. It must be opened anew after any key has changed. */
 export interface DocumentReader {
   /** Turns to an entry. False if its type is another. */
@@ -23,6 +26,10 @@ export interface DocumentReader {
   readonly expireAtMs: number;
   /** The value of a field as replies show it. */
   value(identifier: string): string | undefined;
+  /** As `value`, but only the first match of a path. */
+  firstValue(identifier: string): string | undefined;
+  /** As `value`, but all matches of a path as a JSON array. */
+  allValues(identifier: string): string | undefined;
   /** The texts of a field: more than one for a JSON array, or a path with several matches. A null is none. */
   values(identifier: string): string[];
   /** The value as 32-bit floats, valid until the next call; null if it is no list of numbers. */
@@ -37,7 +44,10 @@ const MAX_BYTES_PER_FLOAT = 128;
 const BYTES_PER_TEXT = 64;
 
 /** Copies bytes of a document to the heap. There is room for one more copy, such as that in lower case. */
-function textOf({ heap }: Keyspace, { bytes, start, end }: Pick<ValueView, 'bytes' | 'start' | 'end'>): string {
+function textOf(
+  { heap }: Keyspace,
+  { bytes, start, end }: Pick<ValueView, 'bytes' | 'start' | 'end'>,
+): string {
   heap.reserve(BYTES_PER_TEXT + 2 * (end - start));
   return toLatin1(bytes, start, end);
 }
@@ -71,6 +81,14 @@ export class HashDocumentReader implements DocumentReader {
   value(identifier: string): string | undefined {
     const view = this.find(identifier);
     return view && textOf(this.keyspace, view);
+  }
+
+  firstValue(identifier: string): string | undefined {
+    return this.value(identifier);
+  }
+
+  allValues(identifier: string): string | undefined {
+    return this.value(identifier);
   }
 
   values(identifier: string): string[] {
@@ -145,8 +163,24 @@ export class JsonDocumentReader implements DocumentReader {
     // As in valkey-search, and clients test for it: the inside of the array of matches, less the outermost quotes.
     const areStrings = matches.every(isString);
     const texts = matches.map((node) => (areStrings ? this.text(node) : this.json(node)));
-    this.keyspace.heap.reserve(texts.reduce((sum, { length }) => sum + length + 3, 0));
-    return texts.join(areStrings ? '","' : ',');
+    return this.joined(texts, areStrings ? '","' : ',');
+  }
+
+  firstValue(identifier: string): string | undefined {
+    const [first] = this.select(identifier);
+    return first && this.text(first);
+  }
+
+  allValues(identifier: string): string | undefined {
+    const texts = this.select(identifier).map((node) => this.json(node));
+    return texts.length === 0 ? undefined : `[${this.joined(texts, ',')}]`;
+  }
+
+  private joined(texts: readonly string[], separator: string): string {
+    this.keyspace.heap.reserve(
+      texts.reduce((sum, { length }) => sum + length + separator.length, 0),
+    );
+    return texts.join(separator);
   }
 
   values(identifier: string): string[] {

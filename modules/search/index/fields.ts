@@ -9,7 +9,8 @@ import { parseNumber } from '../syntax/numbers.js';
 import { isValidText } from '../text/analyzer.js';
 import { VectorIndex } from '../vector/index.js';
 import type { DocumentReader } from './document-readers.js';
-import type { NumericField, TagField, TextField, VectorField } from './schema.js';
+import { parsePoint } from './geo.js';
+import type { GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
 import type { TextIndex } from './text-index.js';
 
 export interface FieldIndex {
@@ -23,11 +24,12 @@ export interface FieldIndex {
   free(): CpuSteps;
 }
 
+/** Also that of a GEO field, whose points are numbers. */
 export class NumericFieldIndex implements FieldIndex {
   readonly numbers: NumberLists;
-  private readonly field: NumericField;
+  private readonly field: NumericField | GeoField;
 
-  constructor(keyspace: Keyspace, field: NumericField) {
+  constructor(keyspace: Keyspace, field: NumericField | GeoField) {
     this.numbers = new NumberLists(keyspace.arena);
     this.field = field;
   }
@@ -37,7 +39,8 @@ export class NumericFieldIndex implements FieldIndex {
   }
 
   update(document: number, source: DocumentReader | null): boolean {
-    const values = source?.values(this.field.identifier).map(parseNumber) ?? [];
+    const { identifier, type } = this.field;
+    const values = source?.values(identifier).map(type === 'GEO' ? parsePoint : parseNumber) ?? [];
     const isValid = !values.some(Number.isNaN);
     this.numbers.set(document, isValid ? values : []);
     return isValid;

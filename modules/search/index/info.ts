@@ -122,6 +122,7 @@ export function infoForNodeRedis4(index: SearchIndex): InfoValue[] {
 
 function fieldInfo(field: Field, size: number): Record<string, InfoValue> {
   switch (field.type) {
+    case 'GEO':
     case 'NUMERIC':
       return { size: bulk(size) };
     case 'TAG':
@@ -134,7 +135,7 @@ function fieldInfo(field: Field, size: number): Record<string, InfoValue> {
       return {
         WITH_SUFFIX_TRIE: flag(field.hasSuffixes),
         NO_STEM: flag(!field.isStemmed),
-        WEIGHT: '1',
+        WEIGHT: String(field.weight),
       };
     case 'VECTOR':
       return { index: vectorInfo(field, size) };

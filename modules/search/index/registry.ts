@@ -3,7 +3,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
-import { type Schema, schemaWords } from './schema.js';
+import { type Schema, schemaWords, textFields } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
 
 /** The objects of an index, or of one of its fields, on the heap. */
@@ -76,6 +76,22 @@ export class Registry {
     if (schema.keyType === 'JSON' && !JsonDocumentReader.isAvailable(database.keyspace)) {
       throw failure('JSON module is not loaded.');
     }
+    const { flushed, indexes } = this.catalog(database);
+    // All keys that have come since a flush are younger than the index.
+    const needsBackfill = flushed.has(schema.name) || isLoaded || !schema.skipsInitialScan;
+    const index = this.newIndex(database, schema, needsBackfill);
+    flushed.delete(schema.name);
+    indexes.set(schema.name, index);
+    return index;
+  }
+
+  private newIndex(database: Database, schema: Schema, needsBackfill: boolean): SearchIndex {
+    for (const field of textFields(schema).filter(({ phonetic }) => phonetic !== undefined)) {
+      this.host.log(
+        'warning',
+        `PHONETIC of the field ${JSON.stringify(field.alias)} has no effect: words are matched by their spelling`,
+      );
+    }
     const { keyspace } = database;
     const words = schemaWords(schema);
     const wordBytes = words.reduce((sum, { length }) => sum + retainedFor(length), 0);
@@ -84,12 +100,17 @@ export class Registry {
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace, this.host.newHashReader())
         : new JsonDocumentReader(keyspace);
-    const { flushed, indexes } = this.catalog(database);
-    // All keys that have come since a flush are younger than the index.
-    const needsBackfill = flushed.delete(schema.name) || isLoaded || !schema.skipsInitialScan;
-    const index = new SearchIndex(schema, database, source, needsBackfill);
+    return new SearchIndex(schema, database, source, needsBackfill);
+  }
+
+  /** Gives an index another schema, and indexes all keys anew. Its aliases stay. */
+  replace(old: SearchIndex, schema: Schema): void {
+    const { aliases, indexes } = this.catalog(old.database);
+    const index = this.newIndex(old.database, schema, true);
     indexes.set(schema.name, index);
-    return index;
+    for (const alias of this.aliasesOf(old)) aliases.set(alias, index);
+    old.isAltered = true;
+    old.close();
   }
 
   /** Its aliases go with it. */

@@ -7,6 +7,21 @@ interface Named {
   readonly alias: string;
   /** The field of a hash, or the path in a JSON document. */
   readonly identifier: string;
+  /** Only an index that was made under `emulate redis` has any. In the order of `FIELD_FLAGS`. */
+  readonly flags?: readonly FieldFlag[];
+}
+
+export const FIELD_FLAGS = ['WITHSUFFIXTRIE', 'SORTABLE', 'UNF', 'NOINDEX'] as const;
+export type FieldFlag = (typeof FIELD_FLAGS)[number];
+
+/** The property `flags` of a field, which is left out if there are none. */
+export function flagsOf(given: readonly string[]): Pick<Named, 'flags'> {
+  const flags = FIELD_FLAGS.filter((flag) => given.includes(flag));
+  return flags.length === 0 ? {} : { flags };
+}
+
+export interface GeoField extends Named {
+  readonly type: 'GEO';
 }
 
 export interface NumericField extends Named {
@@ -23,6 +38,10 @@ export interface TextField extends Named {
   readonly type: 'TEXT';
   readonly isStemmed: boolean;
   readonly hasSuffixes: boolean;
+  /** How much a word in it counts in ranking. */
+  readonly weight: number;
+  /** It is only reported: words are not matched by their sound. */
+  readonly phonetic?: string;
 }
 
 export const METRICS = ['L2', 'IP', 'COSINE'] as const;
@@ -48,7 +67,7 @@ export const VECTOR_DEFAULTS = {
   blockSize: 1024,
 };
 
-export type Field = NumericField | TagField | TextField | VectorField;
+export type Field = GeoField | NumericField | TagField | TextField | VectorField;
 
 export interface Schema extends TextOptions {
   readonly name: string;
@@ -56,7 +75,7 @@ export interface Schema extends TextOptions {
   /** At least one. The empty prefix stands for all keys. */
   readonly prefixes: readonly string[];
   readonly skipsInitialScan: boolean;
-  /** In the order of their aliases. */
+  /** In the order of FT.INFO: valkey-search sorts them by alias, and Redis does not. */
   readonly fields: readonly Field[];
 }
 
@@ -96,6 +115,7 @@ export function schemaWords(schema: Schema): string[] {
       one.alias,
       one.type,
       ...optionWords(one),
+      ...(one.flags ?? []),
     ]),
   ]
     .flat(2)
@@ -104,6 +124,7 @@ export function schemaWords(schema: Schema): string[] {
 
 function optionWords(field: Field): (string | number)[] {
   switch (field.type) {
+    case 'GEO':
     case 'NUMERIC':
       return [];
     case 'TAG':
@@ -112,6 +133,8 @@ function optionWords(field: Field): (string | number)[] {
       return [
         field.hasSuffixes ? 'WITHSUFFIXTRIE' : 'NOSUFFIXTRIE',
         ...(field.isStemmed ? [] : ['NOSTEM']),
+        ...(field.weight === 1 ? [] : ['WEIGHT', field.weight]),
+        ...(field.phonetic === undefined ? [] : ['PHONETIC', field.phonetic]),
       ];
     case 'VECTOR': {
       const words = Object.entries({

@@ -62,7 +62,9 @@ export class SearchIndex {
   readonly watchers = new Set<Set<number>>();
   /** How often a value did not fit its field. */
   failures = 0;
-  private isClosed = false;
+  isClosed = false;
+  /** Whether it was closed to be rebuilt with more fields. */
+  isAltered = false;
   private readonly scratch = new NameBuffer();
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
@@ -87,7 +89,9 @@ export class SearchIndex {
   }
 
   private newFieldIndex(field: Field): FieldIndex {
-    if (field.type === 'NUMERIC') return new NumericFieldIndex(this.keyspace, field);
+    if (field.type === 'NUMERIC' || field.type === 'GEO') {
+      return new NumericFieldIndex(this.keyspace, field);
+    }
     if (field.type === 'TAG') return new TagFieldIndex(this.keyspace, field);
     if (field.type === 'TEXT') return new TextFieldIndex(this.textIndex, field);
     return new VectorFieldIndex(this.keyspace, field);
@@ -221,6 +225,7 @@ export class SearchIndex {
   *whileOpen<Pause, Result>(steps: Generator<Pause, Result>): Generator<Pause, Result> {
     try {
       for (;;) {
+        if (this.isAltered) throw failure('Index was altered while the command ran');
         if (this.isClosed) throw noSuchIndex(this.schema.name, this.database);
         const step = steps.next();
         if (step.done) return step.value;

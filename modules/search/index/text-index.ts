@@ -20,6 +20,13 @@ interface Expansion {
   readonly distance: number;
 }
 
+/** Whether a word or a tag has a text as its `prefix`, `suffix` or `infix`. For any other form it must be that text. */
+export function fitsAffix(form: string, text: string, word: string): boolean {
+  if (form === 'prefix') return word.startsWith(text);
+  if (form === 'suffix') return word.endsWith(text);
+  return form === 'infix' ? word.includes(text) : word === text;
+}
+
 export class TextIndex implements TermListener {
   readonly analyzer: Analyzer;
   /** The position of a field here is its number in `terms`. */
@@ -81,7 +88,12 @@ export class TextIndex implements TermListener {
   *expand({ distance, form, text }: Expansion): Generator<string | null, void> {
     if (form === 'prefix') yield* this.terms.sorted.withPrefix(text);
     else if (form === 'fuzzy') yield* this.near(text, distance);
-    else for (const name of this.endings?.withPrefix(reversed(text)) ?? []) yield reversed(name);
+    else if (form === 'suffix' && this.endings !== null) {
+      for (const name of this.endings.withPrefix(reversed(text))) yield reversed(name);
+    } else {
+      for (const word of this.terms.sorted.withPrefix(''))
+        yield fitsAffix(form, text, word) ? word : null;
+    }
   }
 
   /** Words within an edit distance. It skips all words with a beginning that is too far already. */

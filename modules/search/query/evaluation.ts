@@ -2,8 +2,11 @@
  * Finds the set of documents that match a filter, from postings and sorted numbers. The set is exact for all documents
  * that do not change meanwhile.
  */
+
 import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
+import { bandOf } from '../index/geo.js';
 import type { SearchIndex } from '../index/search-index.js';
+import { fitsAffix } from '../index/text-index.js';
 import type { DocumentSet } from '../store/document-set.js';
 import type { InvertedIndex } from '../store/inverted-index.js';
 import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
@@ -52,8 +55,13 @@ export class QueryEvaluator {
   private *plan(filter: QueryNode): CpuSteps {
     const { index, budget } = this;
     let cost = filter.kind === 'all' || filter.kind === 'not' ? index.documents.size : 0;
-    if (filter.kind === 'range') {
-      cost = index.field<NumericFieldIndex>(filter.field).numbers.estimate(filter.range);
+    if (filter.kind === 'range' || filter.kind === 'geo') {
+      const range = filter.kind === 'geo' ? bandOf(filter.circle) : filter.range;
+      cost = index.field<NumericFieldIndex>(filter.field).numbers.estimate(range);
+      if (filter.kind === 'geo') cost *= Cost.document;
+    } else if (filter.kind === 'vectors' || filter.kind === 'keys') {
+      // Each document is asked, so a conjunction does that only for those that its other operands leave.
+      cost = (index.documents.size + 1) * Cost.document;
     } else if (filter.kind === 'word' || filter.kind === 'tags') {
       const lookups = yield* filter.kind === 'word' ? this.words(filter) : this.tags(filter);
       this.lookups.set(filter, lookups);
@@ -77,8 +85,10 @@ export class QueryEvaluator {
     const { terms } = this.index.field<TagFieldIndex>(field);
     const names = new Set<string>();
     for (const { form, text } of patterns) {
-      for (const name of form === 'exact' ? [text] : terms.sorted.withPrefix(text)) {
-        names.add(name);
+      const candidates =
+        form === 'exact' ? [text] : terms.sorted.withPrefix(form === 'prefix' ? text : '');
+      for (const name of candidates) {
+        if (fitsAffix(form, text, name)) names.add(name);
         if (this.budget.shouldYield(Cost.document)) yield;
       }
     }
@@ -119,12 +129,29 @@ export class QueryEvaluator {
 
   private *setOf(filter: QueryNode): CpuSteps<DocumentSet> {
     if (filter.kind === 'and') return yield* this.intersection(filter);
+    if (filter.kind === 'geo' || filter.kind === 'vectors' || filter.kind === 'keys') {
+      return yield* this.judged(filter);
+    }
     const { documents } = this.index;
     const isComplement = filter.kind === 'all' || filter.kind === 'not';
     const set = isComplement ? yield* documents.all(this.budget) : documents.newSet();
     if (this.budget.shouldYield(set.cost)) yield;
     if (filter.kind === 'not') set.subtract(yield* this.setOf(filter.operand));
     else if (!isComplement) yield* this.addTo(set, filter);
+    return set;
+  }
+
+  /** For conditions whose index gives only candidates. */
+  private *judged(filter: QueryNode): CpuSteps<DocumentSet> {
+    const { budget, index } = this;
+    const set =
+      filter.kind === 'geo' ? index.documents.newSet() : yield* index.documents.all(budget);
+    if (filter.kind === 'geo') {
+      yield* index
+        .field<NumericFieldIndex>(filter.field)
+        .numbers.collect(bandOf(filter.circle), set, budget);
+    }
+    yield* this.keepMatching(set, filter);
     return set;
   }
 

@@ -29,11 +29,13 @@ function describe(filter: QueryNode, indent: string, lines: string[]): void {
 
 function headOf(filter: QueryNode): string[] {
   if (filter.kind === 'tags') {
-    return [
-      'TAG',
-      filter.field,
-      ...filter.patterns.map(({ form, text }) => (form === 'prefix' ? `${text}*` : text)),
-    ];
+    return ['TAG', filter.field, ...filter.patterns.map(({ form, text }) => starred(form, text))];
+  }
+  if (filter.kind === 'keys') return ['KEYS', ...filter.keys];
+  if (filter.kind === 'vectors') return ['VECTOR_RANGE', filter.field, formatDouble(filter.radius)];
+  if (filter.kind === 'geo') {
+    const { latitude, longitude, radiusM } = filter.circle;
+    return ['GEO', filter.field, `${longitude},${latitude}`, `${radiusM} m`];
   }
   if (filter.kind === 'range') {
     const { isMaxOpen, isMinOpen, max, min } = filter.range;
@@ -43,6 +45,11 @@ function headOf(filter: QueryNode): string[] {
   return [filter.kind === 'and' ? andText(filter) : filter.kind.toUpperCase()];
 }
 
+function starred(form: string, text: string): string {
+  const star = (...forms: string[]) => (forms.includes(form) ? '*' : '');
+  return star('suffix', 'infix') + text + star('prefix', 'infix');
+}
+
 function andText({ proximity }: AndNode): string {
   const slop = proximity === null || proximity.slop === Infinity ? '' : ` SLOP ${proximity.slop}`;
   return `AND${slop}${proximity?.isInOrder ? ' INORDER' : ''}`;
@@ -50,13 +57,12 @@ function andText({ proximity }: AndNode): string {
 
 function wordText({ distance, fields, form, text }: TermNode): string {
   const marks = '%'.repeat(distance);
-  const forms = {
+  const forms: Record<string, string> = {
     exact: `"${text}"`,
     root: `${text} (or ${stemOf(text)})`,
     stemmed: `${text} (any word with the stem ${stemOf(text)})`,
-    prefix: `${text}*`,
-    suffix: `*${text}`,
+
     fuzzy: marks + text + marks,
   };
-  return (fields === null ? '' : `@${fields.join('|')}:`) + forms[form];
+  return (fields === null ? '' : `@${fields.join('|')}:`) + (forms[form] ?? starred(form, text));
 }

@@ -10,6 +10,7 @@
  * A field and a minus apply to the whole operand, and to nothing after it. Stop words are not indexed, so they are
  * dropped, together with an operand that has no other word.
  */
+import type { Heap } from '../../../datatypes/heap.js';
 import { foldTag } from '../index/fields.js';
 import { findField, type Schema, type TagField, textFields } from '../index/schema.js';
 import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
@@ -31,6 +32,7 @@ export interface FilterContext {
   readonly settings: SearchSettings;
   /** VERBATIM: words are not stemmed. */
   readonly isVerbatim: boolean;
+  readonly heap: Heap;
   /** From SLOP and INORDER. */
   readonly proximity: Proximity | null;
   /** From PARAMS. */
@@ -62,6 +64,8 @@ export class FilterParser {
   protected at = 0;
   /** The aliases after the `@` that applies here; null for all text fields. */
   protected fields: readonly string[] | null = null;
+  /** Those that a word without `@` is looked for in. */
+  protected defaultFields: readonly string[] | null = null;
   /** The last one that was dropped. An error about a missing operand names it. */
   protected stopWord: string | null = null;
   private depth = 0;
@@ -272,7 +276,7 @@ export class FilterParser {
   }
 
   /** After the opening brace. */
-  private tags(alias: string): QueryNode {
+  protected tags(alias: string): QueryNode {
     const field = findField(this.context.schema, alias);
     if (field?.type !== 'TAG') throw failure(`\`${alias}\` is not indexed as a tag field`);
     const patterns: TagPattern[] = [];
@@ -333,9 +337,13 @@ export class FilterParser {
 
   protected textOperand(): QueryNode[] {
     return this.termsWhile(
-      () => !isBlank(this.text.charCodeAt(this.at)) && !OPERATORS.includes(this.char),
+      () => !this.isAtEndOfText(),
       () => (this.char === '"' ? this.phrase() : this.term()),
     );
+  }
+
+  protected isAtEndOfText(): boolean {
+    return isBlank(this.text.charCodeAt(this.at)) || OPERATORS.includes(this.char);
   }
 
   /** Passes over the punctuation between terms. */
@@ -358,7 +366,7 @@ export class FilterParser {
       () => this.word('exact', this.letters('"')),
     );
     if (this.char === '"') this.at++;
-    if (words.length === 0 && this.stopWord !== null) return this.required(null, INVALID_SYNTAX);
+    if (words.length === 0 && this.stopWord !== null) throw this.missing();
     if (words.length > 1 && !this.context.schema.hasOffsets) throw NO_OFFSETS;
     return words.length === 0 ? [] : [this.all(words, ADJACENT)];
   }
@@ -391,7 +399,13 @@ export class FilterParser {
   }
 
   protected node(form: TermNode['form'], text: string, distance = 0): TermNode {
-    return this.counted({ kind: 'word', form, text, distance, fields: this.fields });
+    return this.counted({
+      kind: 'word',
+      form,
+      text,
+      distance,
+      fields: this.fields ?? this.defaultFields,
+    });
   }
 
   /** Without `@field:`, it is looked for in the fields that have WITHSUFFIXTRIE. */

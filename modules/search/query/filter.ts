@@ -1,10 +1,11 @@
 /** The tree of a query's filter. Plain data. */
+import type { Circle } from '../index/geo.js';
 import type { NumberRange } from '../store/number-index.js';
 
 export interface TermNode {
   readonly kind: 'word';
   /** In fields that are stemmed, `root` also finds the word's stem, and `stemmed` all words with that stem. */
-  readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'fuzzy';
+  readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'infix' | 'fuzzy';
   /** With its case folded. */
   readonly text: string;
   /** For `fuzzy`: the most edits. */
@@ -14,7 +15,7 @@ export interface TermNode {
 }
 
 export interface TagPattern {
-  readonly form: 'exact' | 'prefix';
+  readonly form: 'exact' | 'prefix' | 'suffix' | 'infix';
   readonly text: string;
 }
 
@@ -38,8 +39,26 @@ export interface AndNode {
   readonly proximity: Proximity | null;
 }
 
-export type QueryNode =
+/** VECTOR_RANGE. */
+export interface VectorRangeNode {
+  readonly kind: 'vectors';
+  readonly field: string;
+  readonly vector: Uint8Array;
+  readonly radius: number;
+  /** The name of the distance in replies, if they have it. */
+  readonly scoreName?: string;
+}
+
+export type QueryNode = Condition & {
+  /** Multiplies its share of a document's score. Default: 1. */
+  readonly weight?: number;
+};
+
+type Condition =
   | { readonly kind: 'all' }
+  | { readonly kind: 'keys'; readonly keys: ReadonlySet<string> }
+  | { readonly kind: 'geo'; readonly field: string; readonly circle: Circle }
+  | VectorRangeNode
   | { readonly kind: 'range'; readonly field: string; readonly range: NumberRange }
   | TagNode
   | TermNode
@@ -48,6 +67,19 @@ export type QueryNode =
   | { readonly kind: 'not'; readonly operand: QueryNode };
 
 export const ALL: QueryNode = { kind: 'all' };
+
+export const NOTHING: QueryNode = { kind: 'not', operand: ALL };
+
+/** The nodes that a document can match, which leaves out those under a negation. */
+export function positiveNodes(filter: QueryNode): QueryNode[] {
+  const nodes = [filter];
+  for (const node of nodes) if (node.kind !== 'not') nodes.push(...operandsOf(node));
+  return nodes;
+}
+
+export function positiveTerms(filter: QueryNode): TermNode[] {
+  return positiveNodes(filter).filter((node) => node.kind === 'word');
+}
 
 export function operandsOf(filter: QueryNode): readonly QueryNode[] {
   if (filter.kind === 'not') return [filter.operand];

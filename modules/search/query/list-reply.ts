@@ -8,11 +8,12 @@ import type { PendingReply } from '../syntax/replies.js';
 const MAX_DIRECT_ITEMS = 64;
 const FIRST_BUFFER_BYTES = 16 * 1024;
 
-/** @param write - What it writes must be the same in RESP2 and RESP3. */
+/** @param resp - That of the client, if what `write` writes depends on it. */
 export function* listReply<Item>(
   arena: Arena,
   items: readonly Item[],
   write: (reply: ReplyWriter, item: Item) => void,
+  resp: ReplyWriter['resp'] = 2,
 ): CpuSteps<PendingReply> {
   if (items.length <= MAX_DIRECT_ITEMS) {
     return (reply) => {
@@ -20,6 +21,7 @@ export function* listReply<Item>(
     };
   }
   const encoded = new ReplyWriter(arena, FIRST_BUFFER_BYTES);
+  encoded.resp = resp;
   const budget = new WorkBudget();
   for (const item of items) {
     const before = encoded.pendingBytes;
@@ -36,4 +38,10 @@ export function* listReply<Item>(
         for (const { bytes } of parts) reply.shared(bytes);
       },
     });
+}
+
+/** What is needed to encode a reply before it is handed to its client. */
+export interface ReplyTarget {
+  readonly arena: Arena;
+  readonly resp: ReplyWriter['resp'];
 }

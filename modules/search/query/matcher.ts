@@ -1,16 +1,17 @@
 /** Tells whether a single document matches a filter, from the values and lists of terms that the index has of it. */
 
 import type { Ref } from '../../module.js';
-import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
+import type { NumericFieldIndex, TagFieldIndex, VectorFieldIndex } from '../index/fields.js';
+import { isInCircle } from '../index/geo.js';
 import type { SearchIndex } from '../index/search-index.js';
-import type { TextIndex } from '../index/text-index.js';
+import { fitsAffix, type TextIndex } from '../index/text-index.js';
 import { GAP } from '../store/inverted-index.js';
 import { isInRange } from '../store/number-index.js';
 import { Cost } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import { stemOf } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
-import type { AndNode, QueryNode, TagNode, TermNode } from './filter.js';
+import type { AndNode, QueryNode, TagNode, TermNode, VectorRangeNode } from './filter.js';
 import { FIELD_STRIDE, nearSpans, type PositionRange } from './proximity.js';
 
 /** One document is judged in one step, and `nearSpans` looks at every operand for each position. */
@@ -29,14 +30,14 @@ export function searchedFields({ fields }: TextIndex, node: TermNode): boolean[]
 }
 
 /** Whether a word of a document fits a filter's. */
-function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: string) => boolean {
+export function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: string) => boolean {
   const { form, text } = filter;
-  if (form === 'prefix') return (word) => word.startsWith(text);
-  if (form === 'suffix') return (word) => word.endsWith(text);
+
   if (form === 'fuzzy') {
     const edits = new EditDistance(text, filter.distance);
     return (word) => edits.isNear(word);
   }
+  if (form !== 'root' && form !== 'stemmed') return (word) => fitsAffix(form, text, word);
   const stem = stemOf(text);
   if (form === 'root') return (word) => word === text || word === stem;
   return (word) => word === text || word === stem || analyzer.indexedStem(word) === stem;
@@ -44,7 +45,7 @@ function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: string) => 
 
 /** The bytes that a fitting word can begin with; null for any. A stem keeps the first, unless that is an apostrophe. */
 function initialsOf({ form, text }: TermNode): number[] | null {
-  if (form === 'suffix' || form === 'fuzzy') return null;
+  if (form === 'suffix' || form === 'infix' || form === 'fuzzy') return null;
   return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
 }
 
@@ -65,7 +66,6 @@ class WordMatcher {
     this.test = wordTest(textIndex, filter);
   }
 
-  /** @param needsAll - Without it, only the first is returned. */
   spans(document: number, matcher: { work: number }, needsAll: boolean): PositionRange[] {
     const { fields, heap, terms } = this.textIndex;
     const { form, text } = this.filter;
@@ -136,6 +136,18 @@ export class DocumentMatcher {
           return isInRange(value, filter.range);
         });
       }
+      case 'geo': {
+        const { numbers } = this.index.field<NumericFieldIndex>(filter.field);
+        return numbers.some(this.document, (point) => {
+          this.work += Cost.lookup;
+          return isInCircle(point, filter.circle);
+        });
+      }
+      case 'vectors':
+        this.work += filter.vector.length / 4;
+        return (this.distance(filter, this.document) ?? NaN) <= filter.radius;
+      case 'keys':
+        return filter.keys.has(this.index.documents.keyOf(this.document));
       case 'tags':
         return this.hasTag(filter);
       case 'word':
@@ -154,16 +166,24 @@ export class DocumentMatcher {
     return terms.termsOf(this.document, 0).some((term) => {
       const tag = terms.nameOf(term);
       this.work += Cost.lookup + patterns.length;
-      return patterns.some(({ form, text }) =>
-        form === 'exact' ? tag === text : tag.startsWith(text),
-      );
+      return patterns.some(({ form, text }) => fitsAffix(form, text, tag));
     });
   }
 
+  /** Undefined if the document has no vector. */
+  distance({ field, vector }: VectorRangeNode, document: number): number | undefined {
+    return this.index.field<VectorFieldIndex>(field).vectors.distanceTo(document, vector);
+  }
+
+  /** Where the words of a term stand in a document. @param needsAll - Without it, only the first is returned. */
+  positions(term: TermNode, document: number, needsAll = true): PositionRange[] {
+    const matcher = this.words.get(term) ?? new WordMatcher(this.index.textIndex, term);
+    this.words.set(term, matcher);
+    return matcher.spans(document, this, needsAll);
+  }
+
   private word(filter: TermNode): Outcome {
-    const matcher = this.words.get(filter) ?? new WordMatcher(this.index.textIndex, filter);
-    this.words.set(filter, matcher);
-    const spans = matcher.spans(this.document, this, this.proximities > 0);
+    const spans = this.positions(filter, this.document, this.proximities > 0);
     return spans.length > 0 && spans;
   }
 

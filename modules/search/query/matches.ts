@@ -4,6 +4,7 @@
  * A query runs in steps, and keys change between them. The index tells it which documents did, and it judges those
  * again. So the matches are exactly those of one moment, and a document that is read later still matches then.
  */
+
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import type { VectorFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
@@ -12,9 +13,10 @@ import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { QueryEvaluator } from './evaluation.js';
-import type { QueryNode } from './filter.js';
+import { positiveTerms, type QueryNode } from './filter.js';
 import { DocumentMatcher } from './matcher.js';
 import type { Knn, Query } from './query.js';
+import { type CorpusStatistics, lengthOf, Ranking } from './ranking.js';
 
 /** Where a query runs. */
 export interface QueryScope {
@@ -22,11 +24,13 @@ export interface QueryScope {
   readonly settings: SearchSettings;
   /** Whether a key counts, e.g. by its slot. It is asked before counting, KNN, sorting and LIMIT. */
   readonly accepts?: (key: Uint8Array) => boolean;
+  /** Those of the whole cluster, for ranking. Without them, those of this server count. */
+  readonly statistics?: CorpusStatistics;
 }
 
 export interface Match {
   readonly document: number;
-  /** With KNN. */
+  /** With KNN, or a range of vectors that names it. */
   readonly distance: number | undefined;
 }
 
@@ -56,6 +60,35 @@ function* watched<Result>(
   }
 }
 
+/** Counts what ranking needs to know of the documents that this server answers for. */
+export function* corpusStatistics(
+  { accepts, index, settings }: QueryScope,
+  filter: QueryNode,
+): CpuSteps<CorpusStatistics> {
+  const budget = new WorkBudget();
+  const evaluator = new QueryEvaluator(
+    index,
+    new DocumentMatcher(index),
+    budget,
+    settings['max-term-expansions'],
+  );
+  let words = accepts ? 0 : index.textIndex.terms.occurrences;
+  const own = accepts && (yield* index.documents.all(budget));
+  for (let at = own?.next(0) ?? -1; own && at >= 0; at = own.next(at + 1)) {
+    if (index.documents.has(at) && accepts(index.documents.keyBytes(at)))
+      words += lengthOf(index, at);
+    else own.delete(at);
+    if (budget.shouldYield(Cost.document)) yield;
+  }
+  const documentFrequencies: number[] = [];
+  for (const term of positiveTerms(filter)) {
+    const set = yield* evaluator.run(term);
+    if (own) set.intersect(own);
+    documentFrequencies.push(set.size);
+  }
+  return { documents: own?.size ?? index.documents.size, words, documentFrequencies };
+}
+
 export class Matches {
   readonly budget = new WorkBudget();
   /** The documents that have changed since they were judged. */
@@ -64,9 +97,13 @@ export class Matches {
   private readonly filter: QueryNode;
   private readonly knn: Knn | null;
   private readonly matcher: DocumentMatcher;
+  private readonly query: Query;
+  private ranking: Ranking | null = null;
   private found: DocumentSet | Match[] = [];
 
-  constructor(scope: QueryScope, { filter, knn }: Query) {
+  constructor(scope: QueryScope, query: Query) {
+    const { filter, knn } = query;
+    this.query = query;
     this.scope = scope;
     this.filter = filter;
     this.knn = knn;
@@ -78,8 +115,19 @@ export class Matches {
   }
 
   *find(): CpuSteps {
-    const { knn } = this;
+    const { filter, knn, matcher, query, scope } = this;
+    if (query.scorer !== null) {
+      const statistics = scope.statistics ?? (yield* corpusStatistics(scope, filter));
+      this.ranking = new Ranking(scope.index, matcher, filter, query.scorer, statistics);
+    }
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
+  }
+
+  /** The relevance of a match; undefined if the query has no scorer. */
+  scoreOf(document: number): number | undefined {
+    const score = this.ranking?.scoreOf(document);
+    this.budget.spend(this.ranking?.work ?? 0);
+    return score;
   }
 
   private *filtered(): CpuSteps<DocumentSet> {
@@ -142,8 +190,10 @@ export class Matches {
       }
       return;
     }
+    const { range } = this.query;
     for (let document = found.next(0); document >= 0; document = found.next(document + 1)) {
-      if (this.stillMatches(document) && !visit(document, undefined)) return;
+      const distance = range === null ? undefined : this.matcher.distance(range, document);
+      if (this.stillMatches(document) && !visit(document, distance)) return;
       if (budget.shouldYield(Cost.document)) yield;
     }
   }

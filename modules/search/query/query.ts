@@ -1,4 +1,5 @@
 /** What FT.SEARCH and FT.AGGREGATE share: the query string with its KNN clause, and the options that bear on it. */
+
 import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import {
@@ -13,8 +14,9 @@ import {
   unexpected,
 } from '../syntax/arguments.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
-import { ALL, type QueryNode } from './filter.js';
-import { FilterParser, NO_OFFSETS } from './filter-parser.js';
+import { ALL, type QueryNode, type VectorRangeNode } from './filter.js';
+import { type FilterContext, FilterParser, NO_OFFSETS } from './filter-parser.js';
+import type { Scorer } from './ranking.js';
 import { withValkeyStemming } from './stemming.js';
 
 export interface Knn {
@@ -30,6 +32,12 @@ export interface Knn {
 export interface Query {
   readonly filter: QueryNode;
   readonly knn: Knn | null;
+  /** The VECTOR_RANGE whose distance replies have. Never together with KNN. */
+  readonly range: VectorRangeNode | null;
+  /** The name of the distance of either. */
+  readonly distanceName: string | undefined;
+  /** Null if matches are not ranked. */
+  readonly scorer: Scorer | null;
   readonly timeoutMs: number;
   /** For clusters: SOMESHARDS and LOCALONLY. */
   readonly allowsSomeShards: boolean;
@@ -43,10 +51,10 @@ const INVALID_QUERY = failure('Invalid query string syntax');
 export class QueryOptions {
   readonly parameters = new Map<string, string>();
   private readonly used = new Set<string>();
-  private readonly index: SearchIndex;
-  private readonly settings: SearchSettings;
-  private timeoutMs = 0;
-  private dialect = 2;
+  protected readonly index: SearchIndex;
+  protected readonly settings: SearchSettings;
+  protected timeoutMs = 0;
+  protected dialect = 2;
   private slop: number | null = null;
   private readonly flags = {
     isVerbatim: false,
@@ -100,6 +108,23 @@ export class QueryOptions {
     const filter = this.parseFilter(filterText, Boolean(knnText));
     if (filter === ALL && knnText === '') throw INVALID_QUERY;
     const knn = knnText ? this.parseKnn(knnText) : null;
+    this.checkOptions();
+    const { allowsSomeShards, isLocalOnly } = flags;
+    const timeoutMs = this.timeoutMs || settings['default-timeout-ms'];
+    const distanceName = knn?.scoreName;
+    return {
+      filter,
+      knn,
+      range: null,
+      distanceName,
+      scorer: null,
+      timeoutMs,
+      allowsSomeShards,
+      isLocalOnly,
+    };
+  }
+
+  protected checkOptions(): void {
     if (this.timeoutMs > MAX_TIMEOUT_MS) {
       throw failure(
         `TIMEOUT must be a positive integer greater than 0 and cannot exceed ${MAX_TIMEOUT_MS}.`,
@@ -108,9 +133,6 @@ export class QueryOptions {
     if (this.dialect < 2 || this.dialect > 4) {
       throw failure('DIALECT requires a non negative integer >=2 and <= 4');
     }
-    const { allowsSomeShards, isLocalOnly } = flags;
-    const timeoutMs = this.timeoutMs || settings['default-timeout-ms'];
-    return { filter, knn, timeoutMs, allowsSomeShards, isLocalOnly };
   }
 
   /** @throws {Refusal} When the filter of a query string is invalid with the options so far. */
@@ -121,7 +143,11 @@ export class QueryOptions {
   private split(text: string): [string, string | undefined] {
     const max = this.settings['query-string-bytes'];
     if (text.length > max) throw failure(`Query string is too long, max length is ${max} bytes.`);
-    return split(text);
+    return this.splitAtKnn(text);
+  }
+
+  protected splitAtKnn(text: string): [string, string | undefined] {
+    return splitAt(text, /=>/y);
   }
 
   /** The name of the distance, if there is a KNN clause. FT.AGGREGATE needs it before its PARAMS are known. */
@@ -144,13 +170,18 @@ export class QueryOptions {
       isVerbatim,
       proximity,
       parameters,
+      heap: textIndex.heap,
     };
+    return this.filterOf(text, context, hasKnn);
+  }
+
+  protected filterOf(text: string, context: FilterContext, hasKnn: boolean): QueryNode {
     const filter = explained(`Invalid filter expression: \`${text}\`. `, () =>
       new FilterParser(text, context).parse(),
     );
-    return settings['stem-all-queries']
+    return this.settings['stem-all-queries']
       ? filter
-      : withValkeyStemming(filter, hasKnn, proximity !== null);
+      : withValkeyStemming(filter, hasKnn, context.proximity !== null);
   }
 
   private parseKnn(text: string): Knn {
@@ -186,8 +217,8 @@ export class QueryOptions {
   }
 }
 
-/** The filter, and what follows `=>` if there is one outside of tags. */
-function split(text: string): [string, string | undefined] {
+/** The filter, and what follows `=>` if there is one outside of tags. @param arrow - A sticky pattern for it. */
+export function splitAt(text: string, arrow: RegExp): [string, string | undefined] {
   const lastBrace = text.lastIndexOf('}');
   let isInTags = false;
   for (let at = 0; at < text.length; at++) {
@@ -195,7 +226,9 @@ function split(text: string): [string, string | undefined] {
     if (char === '\\') at++;
     else if (char === '{') isInTags = at < lastBrace;
     else if (char === '}') isInTags = false;
-    else if (!isInTags && text.startsWith('=>', at)) {
+    else if (!isInTags && char === '=') {
+      arrow.lastIndex = at;
+      if (!arrow.test(text)) continue;
       return [trimBlanks(text.slice(0, at)), trimBlanks(text.slice(at + 2))];
     }
   }

@@ -1,5 +1,7 @@
 /** FT.SEARCH in three steps: parsing the request, running it on this server, and writing the reply. */
+
 import type { Arena } from '../../module.js';
+import type { ValueForm } from '../index/document-readers.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
@@ -37,6 +39,11 @@ export interface SearchPlan {
   readonly sortBy: string | null;
   readonly isDescending: boolean;
   readonly hasSortKeys: boolean;
+  /** WITHSCORES. */
+  readonly hasScores: boolean;
+  readonly valueForm: ValueForm;
+  /** HIGHLIGHT: changes the value of a field before it is returned. */
+  readonly decorate: ((identifier: string, value: string) => string) | null;
 }
 
 /** What hits are ordered by. */
@@ -44,6 +51,8 @@ export interface Ranked {
   readonly key: string;
   readonly distance: number | undefined;
   readonly sortValue: number | string | undefined;
+  /** Its relevance, if the query has a scorer. */
+  readonly score: number | undefined;
 }
 
 export interface SearchHit extends Ranked {
@@ -60,10 +69,13 @@ export interface SearchResult {
 }
 
 /** @param given - The words after the name of the index. */
-export function parseSearch({ index, settings }: QueryScope, given: readonly string[]): SearchPlan {
+export function parseSearch(
+  { index, settings }: QueryScope,
+  given: readonly string[],
+  options = new QueryOptions(index, settings),
+): SearchPlan {
   const words = new ArgumentReader(given);
   const text = words.next();
-  const options = new QueryOptions(index, settings);
   let [first, count] = [0, 10];
   let returned: Returned[] | null = null;
   let sortBy: string | null = null;
@@ -79,7 +91,7 @@ export function parseSearch({ index, settings }: QueryScope, given: readonly str
     } else options.read(words);
   }
   const query = options.parse(text);
-  if (sortBy !== null && sortBy !== query.knn?.scoreName) fieldNamed(index.schema, sortBy);
+  if (sortBy !== null && sortBy !== query.distanceName) fieldNamed(index.schema, sortBy);
   options.checkAllUsed();
   return {
     query,
@@ -89,6 +101,9 @@ export function parseSearch({ index, settings }: QueryScope, given: readonly str
     sortBy,
     isDescending,
     hasSortKeys,
+    hasScores: false,
+    valueForm: 'value',
+    decorate: null,
   };
 }
 
@@ -116,12 +131,13 @@ function compareValues<T extends number | string>(a: T, b: T): number {
   return a < b ? -1 : 1;
 }
 
-/** By SORTBY, with documents that lack the field last; then by distance; then by key, so that `k9` precedes `k10`. */
-export function hitOrder({ isDescending }: SearchPlan): (a: Ranked, b: Ranked) => number {
+/** By SORTBY, with documents that lack the field last; then by the distance of KNN; then by score; then by key, so that `k9` precedes `k10`. */
+export function hitOrder({ isDescending, query }: SearchPlan): (a: Ranked, b: Ranked) => number {
   return (a, b) => {
     if (a.sortValue === b.sortValue) {
       return (
-        (a.distance ?? 0) - (b.distance ?? 0) ||
+        (query.knn === null ? 0 : (a.distance ?? 0) - (b.distance ?? 0)) ||
+        (b.score ?? 0) - (a.score ?? 0) ||
         a.key.length - b.key.length ||
         compareValues(a.key, b.key)
       );
@@ -136,7 +152,7 @@ interface Candidate extends Ranked {
   readonly document: number;
 }
 
-/** Without SORTBY and KNN, hits are in the order of their documents' numbers. */
+/** Without SORTBY, KNN and a scorer, hits are in the order of their documents' numbers. */
 export function runSearch(scope: QueryScope, plan: SearchPlan): CpuSteps<SearchResult> {
   return withMatches(scope, plan.query, (matches) => loadHits(scope.index, plan, matches));
 }
@@ -165,13 +181,20 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps
   const sortValueOf = sortValueReader(index, plan);
   const candidate = (document: number, distance: number | undefined) => {
     const sortValue = sortValueOf(document, distance);
-    return { document, key: index.documents.keyOf(document), distance, sortValue };
+    return {
+      document,
+      key: index.documents.keyOf(document),
+      distance,
+      sortValue,
+      score: matches.scoreOf(document),
+    };
   };
-  if (sortBy === null && query.knn === null) {
+  if (sortBy === null && query.knn === null && query.scorer === null) {
     const candidates: Candidate[] = [];
     let skipped = 0;
     yield* matches.visit(
-      (document) => skipped++ < first || candidates.push(candidate(document, undefined)) < count,
+      (document, distance) =>
+        skipped++ < first || candidates.push(candidate(document, distance)) < count,
     );
     return candidates;
   }
@@ -184,7 +207,7 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps
 }
 
 function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
-  return sortBy === null || sortBy === query.knn?.scoreName ? undefined : findField(schema, sortBy);
+  return sortBy === null || sortBy === query.distanceName ? undefined : findField(schema, sortBy);
 }
 
 function sortValueReader(
@@ -194,7 +217,11 @@ function sortValueReader(
   const field = sortField(index.schema, plan);
   if (field === undefined) return (_, distance) => (plan.sortBy === null ? undefined : distance);
   if (field.type !== 'NUMERIC') {
-    return (document) => (index.open(document) ? index.source.value(field.identifier) : undefined);
+    const isFolded = field.flags?.includes('SORTABLE') && !field.flags.includes('UNF');
+    return (document) => {
+      const value = index.open(document) ? index.source.value(field.identifier) : undefined;
+      return isFolded && value !== undefined ? index.textIndex.analyzer.fold(value) : value;
+    };
   }
   const numbers = index.field<NumericFieldIndex>(field.alias).numbers.first;
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
@@ -205,7 +232,7 @@ function hitLoader(
   { schema, source }: SearchIndex,
   plan: SearchPlan,
 ): (one: Candidate) => SearchHit {
-  const scoreName = plan.query.knn?.scoreName;
+  const scoreName = plan.query.distanceName;
   const showsScore = plan.returned?.length !== 0 || plan.hasSortKeys;
   const sorted = sortField(schema, plan);
   const returned = plan.returned?.map(({ name, source }) => {
@@ -215,21 +242,29 @@ function hitLoader(
       identifier: findField(schema, source)?.identifier ?? source,
     };
   });
-  return ({ distance, key, sortValue }) => {
-    const score = distance === undefined || !showsScore ? '' : formatNumber(distance, DISTANCE_DIGITS);
-    const sortKey = plan.sortBy === scoreName ? score : sorted && source.value(sorted.identifier);
+  const { decorate, valueForm } = plan;
+  return ({ distance, key, score, sortValue }) => {
+    const shown =
+      distance === undefined || !showsScore ? undefined : formatNumber(distance, DISTANCE_DIGITS);
+    const sortKey =
+      plan.sortBy === scoreName ? shown : sorted && source[valueForm](sorted.identifier);
     let fields: string[] = [];
     for (const { identifier, isScore, name } of returned ?? []) {
-      const value = isScore ? score : source.value(identifier);
-      if (value !== undefined) fields.push(name, value);
+      const value = isScore ? shown : source[valueForm](identifier);
+      if (value !== undefined) fields.push(name, decorate?.(identifier, value) ?? value);
     }
     if (returned === undefined) {
+      const isJson = schema.keyType === 'JSON';
       fields = source.everything();
-      if (scoreName !== undefined) fields.unshift(scoreName, score);
-      if (sorted && sortKey !== undefined && schema.keyType === 'JSON')
-        fields.push(sorted.alias, sortKey);
+      if (isJson && valueForm === 'allValues') fields[1] = `[${fields[1]}]`;
+      for (let i = 1; decorate !== null && i < fields.length; i += 2) {
+        fields[i] = decorate(fields[i - 1] as string, fields[i] as string);
+      }
+      // Before the document, whose own typed member then replaces it in clients that merge the two.
+      if (sorted && sortKey !== undefined && isJson) fields.unshift(sorted.alias, sortKey);
+      if (scoreName !== undefined && shown !== undefined) fields.unshift(scoreName, shown);
     }
-    return { key, distance, sortValue, sortKey: sortKey ?? '', fields };
+    return { key, distance, score, sortValue, sortKey: sortKey ?? '', fields };
   };
 }
 

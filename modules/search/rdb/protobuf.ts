@@ -29,6 +29,7 @@ export function doubleField(number: number, value: number): string {
 /** A parsed message. A field that is missing, or has another type, reads as 0 or empty. */
 export class ProtobufMessage {
   private readonly integers = new Map<number, number>();
+  private readonly doubles = new Map<number, number>();
   private readonly texts = new Map<number, string[]>();
   private readonly text: string;
   private at = 0;
@@ -40,9 +41,10 @@ export class ProtobufMessage {
       const tag = this.varint();
       const [number, wire] = [Math.floor(tag / 8), tag % 8];
       if (wire === Wire.varint) this.integers.set(number, this.varint());
-      else if (wire === Wire.fixed64 || wire === Wire.fixed32)
-        this.take(wire === Wire.fixed64 ? 8 : 4);
-      else if (wire === Wire.delimited) {
+      else if (wire === Wire.fixed32) this.take(4);
+      else if (wire === Wire.fixed64) {
+        this.doubles.set(number, Buffer.from(this.take(8), 'latin1').readDoubleLE());
+      } else if (wire === Wire.delimited) {
         const texts = this.strings(number);
         texts.push(this.take(this.varint()));
         this.texts.set(number, texts);
@@ -66,6 +68,10 @@ export class ProtobufMessage {
 
   integer(number: number): number {
     return this.integers.get(number) ?? 0;
+  }
+
+  double(number: number): number | undefined {
+    return this.doubles.get(number);
   }
 
   strings(number: number): string[] {

@@ -2,6 +2,7 @@
 import { checkSchema } from '../index/create.js';
 import {
   type Field,
+  flagsOf,
   METRICS,
   type Schema,
   sortedByAlias,
@@ -25,13 +26,14 @@ const SCHEMA = {
   stopWords: 11,
   minStemSize: 12,
   skipsInitialScan: 13,
-  /** valkey-ts only. A reader of protobuf passes over a field that it does not know. */
+  /** Numbers from 1000 on are valkey-ts only. A reader of protobuf passes over a field that it does not know. */
   aliases: 1000,
+  isUnsorted: 1001,
 };
-const ATTRIBUTE = { alias: 1, identifier: 2, index: 3 };
-const INDEX = { vector: 1, numeric: 2, tag: 3, text: 4 };
+const ATTRIBUTE = { alias: 1, identifier: 2, index: 3, flags: 1000 };
+const INDEX = { vector: 1, numeric: 2, tag: 3, text: 4, geo: 1000 };
 const TAG = { separator: 1, isCaseSensitive: 2 };
-const TEXT = { hasSuffixes: 1, isUnstemmed: 2, weight: 3 };
+const TEXT = { hasSuffixes: 1, isUnstemmed: 2, weight: 3, phonetic: 1000 };
 const VECTOR = { dimensions: 1, normalizes: 2, metric: 3, type: 4, capacity: 5, hnsw: 6, flat: 7 };
 const HNSW = { m: 1, efConstruction: 2, efRuntime: 3 };
 const FLAT = { blockSize: 1 };
@@ -61,6 +63,10 @@ export function schemaMessage({ aliases, database, schema }: SavedIndex): string
     integerField(SCHEMA.minStemSize, schema.minStemSize),
     integerField(SCHEMA.skipsInitialScan, schema.skipsInitialScan),
     aliases.map((alias) => bytesField(SCHEMA.aliases, alias)),
+    integerField(
+      SCHEMA.isUnsorted,
+      sortedByAlias(schema.fields).some((one, i) => one !== schema.fields[i]),
+    ),
   ]
     .flat()
     .join('');
@@ -70,12 +76,15 @@ export function attributeMessage(field: Field): string {
   return (
     bytesField(ATTRIBUTE.alias, field.alias) +
     bytesField(ATTRIBUTE.identifier, field.identifier) +
-    bytesField(ATTRIBUTE.index, indexMessage(field))
+    bytesField(ATTRIBUTE.index, indexMessage(field)) +
+    (field.flags ?? []).map((flag) => bytesField(ATTRIBUTE.flags, flag)).join('')
   );
 }
 
 function indexMessage(field: Field): string {
   switch (field.type) {
+    case 'GEO':
+      return bytesField(INDEX.geo);
     case 'NUMERIC':
       return bytesField(INDEX.numeric);
     case 'TAG':
@@ -89,7 +98,8 @@ function indexMessage(field: Field): string {
         INDEX.text,
         integerField(TEXT.hasSuffixes, field.hasSuffixes),
         integerField(TEXT.isUnstemmed, !field.isStemmed),
-        doubleField(TEXT.weight, 1),
+        doubleField(TEXT.weight, field.weight),
+        field.phonetic === undefined ? '' : bytesField(TEXT.phonetic, field.phonetic),
       );
     case 'VECTOR':
       return bytesField(
@@ -130,7 +140,7 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
     keyType,
     prefixes: prefixes.length === 0 ? [''] : prefixes,
     skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
-    fields: sortedByAlias(fields),
+    fields: message.integer(SCHEMA.isUnsorted) ? fields : sortedByAlias(fields),
     ...DEFAULT_TEXT_OPTIONS,
     ...(hasTextOptions && {
       punctuation: message.string(SCHEMA.punctuation),
@@ -151,9 +161,11 @@ function readField(attribute: ProtobufMessage): Field {
   const names = {
     alias: attribute.string(ATTRIBUTE.alias),
     identifier: attribute.string(ATTRIBUTE.identifier),
+    ...flagsOf(attribute.strings(ATTRIBUTE.flags)),
   };
   const index = attribute.message(ATTRIBUTE.index);
   if (index?.message(INDEX.numeric)) return { ...names, type: 'NUMERIC' };
+  if (index?.message(INDEX.geo)) return { ...names, type: 'GEO' };
   const tag = index?.message(INDEX.tag);
   if (tag) {
     const isCaseSensitive = tag.integer(TAG.isCaseSensitive) !== 0;
@@ -161,8 +173,15 @@ function readField(attribute: ProtobufMessage): Field {
   }
   const text = index?.message(INDEX.text);
   if (text) {
-    const isStemmed = text.integer(TEXT.isUnstemmed) === 0;
-    return { ...names, type: 'TEXT', isStemmed, hasSuffixes: text.integer(TEXT.hasSuffixes) !== 0 };
+    const phonetic = text.string(TEXT.phonetic);
+    return {
+      ...names,
+      type: 'TEXT',
+      isStemmed: text.integer(TEXT.isUnstemmed) === 0,
+      hasSuffixes: text.integer(TEXT.hasSuffixes) !== 0,
+      weight: text.double(TEXT.weight) ?? 1,
+      ...(phonetic !== '' && { phonetic }),
+    };
   }
   const vector = index?.message(INDEX.vector);
   const metric = vector && METRICS[vector.integer(VECTOR.metric) - 1];

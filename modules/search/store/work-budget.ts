@@ -16,6 +16,11 @@ export const Cost = { byte: 1 / 8, lookup: 32, document: 128 } as const;
 export class WorkBudget {
   private spent = 0;
 
+  /** Counts work towards the next `shouldYield`. */
+  spend(units: number): void {
+    this.spent += units;
+  }
+
   /** Counts the copying of texts towards the next `shouldYield`. */
   copied(texts: readonly unknown[]): void {
     for (const text of texts) if (typeof text === 'string') this.spent += text.length * Cost.byte;

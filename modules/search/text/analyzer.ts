@@ -117,8 +117,15 @@ export class Analyzer {
 
   /** A word as it is indexed: without its backslashes, and with its case folded. */
   wordAt(text: string, start: number, end: number): string {
-    if (end - start > LONG_WORD) this.heap.reserve((end - start) * HEAP_PER_BYTE);
     const word = text.slice(start, end);
-    return foldCase(word.includes('\\') ? word.replace(/\\(.?)/gs, '$1') : word);
+    if (!word.includes('\\')) return this.fold(word);
+    this.heap.reserve(word.length * HEAP_PER_BYTE);
+    return foldCase(word.replace(/\\(.?)/gs, '$1'));
+  }
+
+  /** `foldCase` for a text of any length. */
+  fold(text: string): string {
+    if (text.length > LONG_WORD) this.heap.reserve(text.length * HEAP_PER_BYTE);
+    return foldCase(text);
   }
 }

@@ -18,6 +18,32 @@ const SEARCH_OPTIONS = [
   'WITHSORTKEYS',
 ];
 const STAGES = ['LOAD *', 'LOAD 2 @a __key', 'GROUPBY 2 @t @n REDUCE STDDEV 1 @n REDUCE COUNT 0'];
+/** Under `emulate redis` these reach its parsers. */
+const REDIS_QUERIES = [
+  '~*un*',
+  '@a|b:$p',
+  '@n>=$p',
+  '@g:[1 2 300 km]',
+  '@t:{"red"|*ee*}',
+  '(run x)=>{$slop:1;$weight:2}',
+  '@v:[VECTOR_RANGE 9 $q]=>{$yield_distance_as:d}',
+];
+const REDIS_OPTIONS = [
+  'WITHSCORES',
+  'SCORER TFIDF',
+  'HIGHLIGHT TAGS < >',
+  'INKEYS 1 d:1',
+  'INFIELDS 1 a',
+  'FILTER n 0 9',
+  'DIALECT 3',
+];
+const REDIS_STAGES = [
+  'ADDSCORES',
+  'LOAD 3 g AS h',
+  'GROUPBY 0 REDUCE TOLIST 1 a AS n REDUCE QUANTILE 2 n 0.5 AS t',
+  'APPLY format("%s",geodistance(@n,@t)) AS f',
+  'WITHCURSOR COUNT 1',
+];
 const JSON_SCHEMA =
   'ON JSON SCHEMA $..a AS a TEXT $.b AS b TEXT $[*] AS t TAG $.n AS n NUMERIC'.split(' ');
 
@@ -44,7 +70,13 @@ export function searchAttacker({ random, client }: Means): Attacker {
     ...['APPLY', expression(), 'AS', 'r', ...few(STAGES), 'SORTBY', '1', expression()],
     ...['FILTER', expression(), ...few(QUERY_OPTIONS)],
   ];
+  const redisQuery = (): Words => [
+    sometimesMalformed(`${oneOf(random, REDIS_QUERIES)} | ${randomQuery(random, 0).text}`),
+    ...['PARAMS', '4', 'p', '7', 'q', '12345678'],
+  ];
   const makers: (() => Words)[] = [
+    () => ['FT.SEARCH', index(), ...redisQuery(), ...few(REDIS_OPTIONS)],
+    () => ['FT.AGGREGATE', index(), ...redisQuery(), ...few(REDIS_STAGES)],
     () => ['FT.SEARCH', index(), ...query(), ...few(SEARCH_OPTIONS)],
     () => ['FT.SEARCH', index(), ...query(), ...few(SEARCH_OPTIONS)],
     aggregate,
@@ -64,6 +96,10 @@ export function searchAttacker({ random, client }: Means): Attacker {
         ['FT.ALIASUPDATE', 'j', 'i'],
         ['FT.DROPINDEX', index(), ...few(['DD'])],
         ['FT.INFO', index()],
+        ['FT.ALTER', index(), 'SCHEMA', 'ADD', 'g', 'GEO'],
+        ['HSET', key(), 'g', sometimesMalformed('1.5,2')],
+        ['FT.TAGVALS', index(), 't'],
+        ['FT.CURSOR', 'READ', index(), '1'],
         ['PEXPIRE', key(), '1'],
         ['DEBUG', 'RELOAD'],
       ]),

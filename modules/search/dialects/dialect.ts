@@ -1,0 +1,105 @@
+/**
+ * The one place that knows how `emulate valkey` and `emulate redis` differ in Search: syntax, shapes of replies, and
+ * texts. A dialect parses into the same schemas and plans, so indexes and their evaluation know nothing of it.
+ */
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Database, Emulated, ReplyWriter } from '../../module.js';
+import { type AggregatePlan, parseAggregate } from '../aggregate/parser.js';
+import { rowsReply } from '../aggregate/rows.js';
+import type { AggregateRow } from '../aggregate/stages.js';
+import { type CreateGrammar, VALKEY_GRAMMAR } from '../index/create.js';
+import { type IndexCounts, infoForNodeRedis4, infoOf } from '../index/info.js';
+import { indexExists } from '../index/registry.js';
+import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
+import type { ReplyTarget } from '../query/list-reply.js';
+import type { QueryScope } from '../query/matches.js';
+import { parseSearch, type SearchPlan, type SearchResult, searchReply } from '../query/search.js';
+import { RedisAggregateParser } from '../redis/aggregate.js';
+import { REDIS_GRAMMAR } from '../redis/create.js';
+import { writeRedisInfo } from '../redis/info.js';
+import { redisProfileReply, redisRowsReply, redisSearchReply } from '../redis/replies.js';
+import { parseRedisSearch } from '../redis/search.js';
+import type { CpuSteps } from '../store/work-budget.js';
+import { failure } from '../syntax/arguments.js';
+import { type PendingReply, writeInfo } from '../syntax/replies.js';
+
+export interface InfoParts {
+  readonly index: SearchIndex;
+  /** Of each server that the reply is about. */
+  readonly counts: readonly IndexCounts[];
+  readonly cursors: number;
+  /** The client's library and its version. */
+  readonly library: string;
+}
+
+export interface Dialect {
+  readonly grammar: CreateGrammar;
+  /** @param words - Those after the name of the index. */
+  parseSearch(scope: QueryScope, words: readonly string[]): SearchPlan;
+  parseAggregate(scope: QueryScope, words: readonly string[]): AggregatePlan;
+  searchReply(target: ReplyTarget, plan: SearchPlan, result: SearchResult): CpuSteps<PendingReply>;
+  rowsReply(
+    target: ReplyTarget,
+    plan: AggregatePlan,
+    rows: readonly AggregateRow[],
+  ): CpuSteps<PendingReply>;
+  profileReply(results: PendingReply, figures: Readonly<Record<string, number>>): PendingReply;
+  /** Whether FT.INFO on a node counts the documents of the whole cluster. */
+  readonly sumsShards: boolean;
+  writeInfo(reply: ReplyWriter, parts: InfoParts): void;
+  /** @param use - What the index was wanted for. Libraries match these texts. */
+  noSuchIndex(name: string, database: Database, use: IndexUse): Refusal;
+  indexExists(name: string, database: Database): Refusal;
+}
+
+export type IndexUse = 'definition' | 'query' | 'explanation';
+
+/** It names the version of its package `@redis/client`, and may add a tag to its name. */
+const NODE_REDIS_4 = /^node-redis\S* 1\./;
+
+const VALKEY: Dialect = {
+  grammar: VALKEY_GRAMMAR,
+  parseSearch,
+  parseAggregate,
+  searchReply: ({ arena }, plan, result) => searchReply(arena, plan, result),
+  rowsReply: ({ arena }, plan, rows) => rowsReply(arena, plan, rows),
+  profileReply: (results, figures) => (reply) => {
+    reply.array(2);
+    results(reply);
+    reply.map(Object.keys(figures).length);
+    for (const [name, value] of Object.entries(figures)) {
+      reply.latin1(name);
+      reply.double(value);
+    }
+  },
+  sumsShards: false,
+  writeInfo: (reply, { index, library }) =>
+    writeInfo(reply, (NODE_REDIS_4.test(library) ? infoForNodeRedis4 : infoOf)(index)),
+  noSuchIndex: (name, database, use) =>
+    // GLIDE expects these words of FT.EXPLAIN.
+    use === 'explanation'
+      ? failure(`ERR Index not found in database ${database.id}: '${name}'`)
+      : noSuchIndex(name, database),
+  indexExists,
+};
+
+const REDIS: Dialect = {
+  grammar: REDIS_GRAMMAR,
+  parseSearch: parseRedisSearch,
+  parseAggregate: (scope, words) => new RedisAggregateParser(scope, words).parse(),
+  searchReply: redisSearchReply,
+  rowsReply: redisRowsReply,
+  profileReply: redisProfileReply,
+  sumsShards: true,
+  writeInfo: (reply, { counts, cursors, index }) =>
+    writeRedisInfo(reply, index.schema, counts, cursors),
+  noSuchIndex: (name, _database, use) =>
+    failure(use === 'definition' ? 'Unknown index name' : `${name}: no such index`),
+  indexExists: () => failure('Index already exists'),
+};
+
+export const DIALECTS: Readonly<Record<Emulated, Dialect>> = { valkey: VALKEY, redis: REDIS };
+
+/** Finds, in an error of the default mode, a word of the request that only Redis has. */
+export const REDIS_WORD =
+  /`(GEO|WEIGHT|NOINDEX|PHONETIC|WITHSCORES|SCORER|HIGHLIGHT|WITHCURSOR|INKEYS|INFIELDS|TOLIST|QUANTILE|FIRST_VALUE)`|\[(VECTOR_RANGE) /;

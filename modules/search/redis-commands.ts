@@ -1,0 +1,90 @@
+/** The commands that only `emulate redis` has. */
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import { wrongArity } from '../../protocol/refusals/common.js';
+import type { Steps } from '../module.js';
+import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
+import { splitTagValues } from './cluster/split-query.js';
+import { WIDEST_LIMITS } from './index/create.js';
+import { schemaWords } from './index/schema.js';
+import { define } from './index-commands.js';
+import { listReply } from './query/list-reply.js';
+import { tagValues } from './query/tag-values.js';
+import { scopeOf, TIMED_OUT, targetOf } from './query-commands.js';
+import { parseAlter } from './redis/create.js';
+import { leftOut } from './redis/left-out.js';
+import { ArgumentReader, failure, MAX_UINT32, unexpected } from './syntax/arguments.js';
+import type { PendingReply } from './syntax/replies.js';
+
+/** Replicas and the AOF get the index anew, in commands that valkey-search has too. */
+const alter = searchCommand(
+  'FT.ALTER',
+  ['write', 'denyoom'],
+  ['write', 'slow'],
+  (call, host, state) => {
+    const { registry } = state;
+    const index = indexAt(call, 1, host, state);
+    const schema = parseAlter(
+      index.schema,
+      wordsFrom(call, 2),
+      call.mustObey ? WIDEST_LIMITS : host.settings,
+    );
+    const requests = [
+      ['FT.DROPINDEX', schema.name],
+      ['FT.CREATE', ...schemaWords(schema)],
+      ...registry.aliasesOf(index).map((alias) => ['FT.ALIASADD', alias, schema.name]),
+    ];
+    const change = () => {
+      registry.replace(index, schema);
+      for (const words of requests) call.effects.propagateAs(words.map(latin1));
+    };
+    define(call, state, change, failure('Index was changed on another node at the same time'));
+  },
+);
+
+const tagVals = searchCommand('FT.TAGVALS', ['readonly'], ['read', 'slow'], (call, host, state) => {
+  if (call.argc !== 3) throw wrongArity('FT.TAGVALS');
+  const [scope, alias, { arena }] = [scopeOf(call, host, state), wordAt(call, 2), targetOf(call)];
+  const split = splitTagValues(scope, alias);
+  const gathering = state.peer?.gatherer(call, scope, [alias])(split) ?? tagValues(scope, alias);
+  function* steps(): Steps<PendingReply> {
+    const tags = yield* gathering;
+    const writeTags = yield* listReply(arena, tags, (reply, tag) => reply.latin1(tag));
+    return (reply) => {
+      reply.set(tags.length);
+      writeTags(reply);
+    };
+  }
+  host.replyInSteps(call, steps(), { timeoutMs: split.query.timeoutMs, timedOut: TIMED_OUT });
+});
+
+/** `FT.CURSOR READ index id [COUNT n]` and `FT.CURSOR DEL index id`. */
+const cursor = searchCommand('FT.CURSOR', ['readonly'], ['read', 'slow'], (call, host, state) => {
+  if (call.argc < 4) throw wrongArity('FT.CURSOR');
+  const { cursors } = state;
+  const words = new ArgumentReader(wordsFrom(call, 1));
+  const isRead = words.choice(['READ', 'DEL']) === 'READ';
+  words.next();
+  const found = cursors.get(indexAt(call, 2, host, state, 'query'), words.count());
+  const count = isRead && words.accept('COUNT') ? words.count(MAX_UINT32) : 0;
+  if (words.remaining > 0) throw unexpected(words.next());
+  found.count = count || found.count;
+  if (isRead) return host.replyInSteps(call, cursors.read(targetOf(call), found));
+  cursors.delete(found);
+  call.reply.ok();
+});
+
+const LEFT_OUT =
+  'HYBRID SUGADD SUGDEL SUGGET SUGLEN SPELLCHECK DICTADD DICTDEL DICTDUMP SYNUPDATE SYNDUMP CONFIG'.split(
+    ' ',
+  );
+
+export const REDIS_COMMANDS: readonly SearchCommand[] = [
+  alter,
+  tagVals,
+  cursor,
+  ...LEFT_OUT.map((name) =>
+    searchCommand(`FT.${name}`, ['readonly'], ['read', 'slow'], () => {
+      throw leftOut(`FT.${name}`);
+    }),
+  ),
+].map((command) => ({ ...command, only: 'redis' }));

@@ -1,0 +1,131 @@
+/** FT.CREATE and FT.ALTER in the syntax of Redis, and the definitions that a primary, an AOF or a cluster sends. */
+import {
+  type CreateGrammar,
+  checkSeparator,
+  checkWeight,
+  FIELD_TYPES,
+  type FieldNames,
+  parseCanonical,
+  parseCreate,
+  readFields,
+  readVector,
+  WIDEST_LIMITS,
+} from '../index/create.js';
+import { FIELD_FLAGS, type Field, flagsOf, type Schema } from '../index/schema.js';
+import { ArgumentReader, failure, unlessRefused, upperAscii } from '../syntax/arguments.js';
+import { parseNumber } from '../syntax/numbers.js';
+import type { SearchSettings } from '../syntax/settings.js';
+import { leftOut, readLanguage, refuseOptions } from './left-out.js';
+
+/** Redis does not split the strings of JSON into tags. A separator must be one byte, so this stands for none. */
+export const NO_SEPARATOR = '\0';
+/** These save Redis memory by giving up features, which stay here. */
+const ECONOMIES = ['MAXTEXTFIELDS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
+const PHONETIC_MATCHER = /^dm:(en|fr|pt|es)$/;
+
+export const REDIS_GRAMMAR: CreateGrammar = {
+  readIndexOption(words) {
+    refuseOptions(words, ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY']);
+    if (!words.accept('LANGUAGE')) return ECONOMIES.some((option) => words.accept(option));
+    readLanguage(words);
+    return true;
+  },
+  checkPrefixes() {},
+  readField,
+  sharesIdentifiers: true,
+  ordered: (fields) => fields,
+};
+
+/**
+ * Reads a definition that this server must obey, in either mode. A request is propagated as it came only if this gives
+ * the same schema again, and otherwise in its canonical form.
+ */
+export function parseStoredDefinition(words: readonly string[]): Schema {
+  return (
+    parseCanonical(words, WIDEST_LIMITS, REDIS_GRAMMAR) ??
+    unlessRefused(() => parseCreate(words, WIDEST_LIMITS)) ??
+    parseCreate(words, WIDEST_LIMITS, REDIS_GRAMMAR)
+  );
+}
+
+/** @param given - The words after `FT.ALTER index`. */
+export function parseAlter(
+  schema: Schema,
+  given: readonly string[],
+  limits: SearchSettings,
+): Schema {
+  const words = new ArgumentReader(given);
+  refuseOptions(words, ['SKIPINITIALSCAN']);
+  if (!words.accept('SCHEMA') || !words.accept('ADD') || words.remaining === 0) {
+    throw failure('ERR FT.ALTER needs SCHEMA ADD and a field');
+  }
+  return {
+    ...schema,
+    skipsInitialScan: false,
+    fields: readFields(words, schema, limits, REDIS_GRAMMAR),
+  };
+}
+
+function readField(
+  names: FieldNames,
+  words: ArgumentReader,
+  keyType: Schema['keyType'],
+  limits: SearchSettings,
+): Field {
+  refuseOptions(words, ['GEOSHAPE']);
+  const type = words.choice(FIELD_TYPES);
+  const options = new Map<string, string>();
+  const flags =
+    type === 'TAG'
+      ? [...FIELD_FLAGS, 'CASESENSITIVE']
+      : FIELD_FLAGS.filter((one) => one !== 'WITHSUFFIXTRIE');
+  if (type === 'TEXT') flags.push('NOSTEM', 'WITHSUFFIXTRIE', 'NOSUFFIXTRIE');
+  const valued = { TAG: ['SEPARATOR'], TEXT: ['WEIGHT', 'PHONETIC'] }[type as string] ?? [];
+  const vector = type === 'VECTOR' && readVector(vectorWords(words), limits);
+  for (;;) {
+    const option = [...flags, ...valued, 'INDEXEMPTY', 'INDEXMISSING'].find((one) =>
+      words.acceptOption(one),
+    );
+    if (option === undefined) break;
+    if (option.startsWith('INDEX')) throw leftOut(option);
+    options.set(option, valued.includes(option) ? words.next() : '');
+  }
+  const hasSuffixes = type === 'TEXT' && options.delete('WITHSUFFIXTRIE');
+  const common = { ...names, ...flagsOf([...options.keys()]) };
+  if (vector) return { ...common, type: 'VECTOR', ...vector };
+  if (type === 'TAG') {
+    const separator = options.get('SEPARATOR') ?? (keyType === 'JSON' ? NO_SEPARATOR : ',');
+    checkSeparator(separator);
+    return { ...common, type, separator, isCaseSensitive: options.has('CASESENSITIVE') };
+  }
+  if (type !== 'TEXT') return { ...common, type: type === 'GEO' ? type : 'NUMERIC' };
+  const [weight, phonetic] = [
+    parseNumber(options.get('WEIGHT') ?? '1') + 0,
+    options.get('PHONETIC'),
+  ];
+  checkWeight(weight);
+  if (phonetic !== undefined && !PHONETIC_MATCHER.test(phonetic)) {
+    throw failure('PHONETIC must be dm:en, dm:fr, dm:pt or dm:es');
+  }
+  const isStemmed = !options.has('NOSTEM');
+  return {
+    ...common,
+    type,
+    isStemmed,
+    hasSuffixes,
+    weight,
+    ...(phonetic !== undefined && { phonetic }),
+  };
+}
+
+/** The attributes of a vector field, less EPSILON: it tunes how HNSW approximates a range, and ranges are exact here. */
+function vectorWords(words: ArgumentReader): ArgumentReader {
+  refuseOptions(words, ['SVS-VAMANA']);
+  const algorithm = words.next();
+  const given = words.take(words.count());
+  const kept = given.filter((_, i) => upperAscii(given[i - (i % 2)] as string) !== 'EPSILON');
+  const type = kept.find((_, i) => i % 2 === 1 && upperAscii(kept[i - 1] as string) === 'TYPE');
+  if (type !== undefined && upperAscii(type) !== 'FLOAT32')
+    throw leftOut(`The vector type \`${type}\``);
+  return new ArgumentReader([algorithm, String(kept.length), ...kept]);
+}

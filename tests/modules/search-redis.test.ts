@@ -1,0 +1,226 @@
+/** Search under `emulate redis`: its syntax, replies and texts. */
+import t from 'tap';
+import { createServer } from '../../server/index.js';
+import { ExactClient } from '../helpers/modules.js';
+import { folder } from '../helpers/replicas.js';
+import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
+import { refusalOf } from '../helpers/server.js';
+
+const SHOP = [
+  'FT.CREATE i SCHEMA title TEXT WEIGHT 5 SORTABLE body TEXT kind TAG price NUMERIC at GEO note TEXT NOINDEX',
+  "HSET a title 'Rain coat' body 'for running in the rain' kind coat,dark-blue price 120 at 13.40,52.52 note shoes",
+  "HSET b title 'running shoes' body 'not for rain' kind shoe price 80 at '2.35 48.86' color red",
+  "HSET c title 'Sun hat' body 'a light hat' kind hat price 80",
+];
+
+async function start(t, lines = SHOP, options = {}) {
+  const started = await startWithSearch(t, { modules: [], emulate: 'redis', ...options });
+  const run = (line: string) => started.call(...wordsOf(line));
+  for (const line of lines) await run(line);
+  const keys = async (query: string, ...more) =>
+    (await started.call('FT.SEARCH', 'i', query, 'NOCONTENT', ...more)).slice(1).join('');
+  return { ...started, keys, run };
+}
+
+t.test('the syntax of queries', async (t) => {
+  const { keys } = await start(t);
+  const parameters = ['PARAMS', 8, 'w', 'Shoes', 'k', 'dark-blue', 'n', 80, 'unused', 1];
+  for (const [query, expected] of Object.entries({
+    rain: 'ab',
+    running: 'ba',
+    '(@body:running)=>{$weight: 50} | shoes': 'ab',
+    '*oat | *igh*': 'ac',
+    '@title|body:light': 'c',
+    '@price:[80 80] ~hat': 'cb',
+    '(*) (@kind:{*blue | *ho*})': 'ab',
+    '@kind:{"dark-blue"}': 'a',
+    '$w | @kind:{$k}': 'ba',
+    '@price:[($n +inf]': 'a',
+    '@price:[80]': 'bc',
+    '@price:[9 1]': '',
+    '@price>80': 'a',
+    '@price<=$n -@price!=80': 'bc',
+    '@at:[13 52.5 30 km]': 'a',
+    '-@at:[2 49 100 mi]': 'ac',
+    '@body:(rain running)=>{$slop: 0; $inorder: true}': '',
+    shoes: 'b',
+    the: '',
+  })) {
+    t.equal(await keys(query, ...parameters, 'DIALECT', 2), expected, query);
+  }
+  t.equal(await keys('rain', 'INFIELDS', 1, 'title'), 'a');
+  t.equal(await keys('*', 'INKEYS', 2, 'a', 'b', 'FILTER', 'price', 0, '(120'), 'b');
+  t.equal(await keys('*', 'GEOFILTER', 'at', 2, 49, 50, 'km'), 'b');
+  t.equal(await keys('*', 'SORTBY', 'title'), 'abc', 'SORTABLE ignores case');
+});
+
+t.test('DIALECT 1, the default, binds as in Redis', async (t) => {
+  const { keys } = await start(t);
+  for (const [query, first, second] of [
+    ['@title:running rain', '', 'b'],
+    ['-rain coat', 'bc', ''],
+    ['@price:[0 90] @kind:{shoe} | @kind:{coat}', 'b', 'ab'],
+    ['@title:hat|running', 'bc', 'abc'],
+  ]) {
+    const sorted = ['SORTBY', 'title'];
+    t.same(
+      [await keys(query, ...sorted), await keys(query, ...sorted, 'DIALECT', 2)],
+      [first, second],
+      query,
+    );
+  }
+  t.equal(await keys('@nosuch:{x} | @nosuch:[1 2] | @nosuch:x'), '');
+  await t.rejects(
+    keys('@nosuch:x', 'DIALECT', 2),
+    /^Syntax error at offset 7 near nosuch: Unknown field/,
+  );
+});
+
+t.test('replies in RESP2 and RESP3', async (t) => {
+  const { run, server } = await start(t);
+  const request =
+    'FT.SEARCH i hat WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY title RETURN 1 price';
+  t.same(await run(request), [1, 'c', '6', '$sun hat', ['price', '80']]);
+  const client = new ExactClient(server);
+  client.ask('HELLO', '3');
+  const ask = (line) =>
+    client
+      .ask(...wordsOf(line))
+      .replace(/\$\d+\r\n/g, '')
+      .replaceAll('\r\n', ' ');
+  const around = (results) =>
+    `%5 +attributes *0 +format +STRING +results *1 ${results} +values *0 +total_results :1 +warning *0 `;
+  t.equal(
+    ask(request),
+    around('%5 +id c +score ,6 +sortkey $sun hat +extra_attributes %1 price 80'),
+  );
+  t.equal(ask('FT.AGGREGATE i hat LOAD 1 @kind'), around('%2 +extra_attributes %1 kind hat'));
+  t.match(
+    ask('FT.INFO i'),
+    '%5 +identifier title +attribute title +type TEXT +WEIGHT ,5 +flags *1 SORTABLE',
+  );
+  t.equal(ask('FT.TAGVALS i kind'), '~4 coat dark-blue hat shoe ');
+  t.same(
+    await run("FT.SEARCH i 'run @body:rai*' HIGHLIGHT TAGS [ ] RETURN 2 title body LIMIT 1 1"),
+    [2, 'a', ['title', 'Rain coat', 'body', 'for [running] in the [rain]']],
+  );
+});
+
+t.test('errors have the texts that libraries match, or name what is left out', async (t) => {
+  const { run } = await start(t);
+  for (const [line, text] of Object.entries({
+    'FT.CREATE i SCHEMA a TAG': /^Index already exists$/,
+    'FT.DROPINDEX x': /^Unknown index name$/,
+    'FT.SEARCH x *': /^x: no such index$/,
+    'FT.SEARCH i @note:shoes': /has NOINDEX/,
+    'FT.SEARCH i @kind:{$k}': /No such parameter `k`/,
+    'FT.AGGREGATE i * GROUPBY 1 @kind FILTER @price': /`price` not loaded/,
+    'FT.HYBRID i': /FT.HYBRID is not supported by valkey-ts/,
+    'FT.CREATE x SCHEMA a GEOSHAPE': /GEOSHAPE is not supported by/,
+    'FT.CREATE x LANGUAGE german SCHEMA a TEXT': /`german` is not supported by/,
+    'FT.SEARCH i * SUMMARIZE': /SUMMARIZE is not supported by/,
+  })) {
+    t.match(await refusalOf(run(line)), text, line);
+  }
+});
+
+t.test(
+  'JSON: tags are not split, and a path gives its first match, or all in DIALECT 3',
+  async (t) => {
+    const { keys, run } = await start(t, [
+      'FT.CREATE i ON JSON SCHEMA $.a-b TAG $.at[*] AS at GEO',
+      `JSON.SET k $ '{"a-b":"x,y","at":["1,1","50,50"]}'`,
+    ]);
+    t.same([await keys('@$\\.a\\-b:{x\\,y}'), await keys('@at:[50 50 1 m]')], ['k', 'k']);
+    t.same(await run('FT.SEARCH i * RETURN 1 at'), [1, 'k', ['at', '1,1']]);
+    t.same(await run('FT.SEARCH i * RETURN 1 at DIALECT 3'), [1, 'k', ['at', '["1,1","50,50"]']]);
+  },
+);
+
+t.test('VECTOR_RANGE, and the attributes of KNN', async (t) => {
+  const { call } = await start(t, [
+    'FT.CREATE i SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 EPSILON 0.1',
+  ]);
+  for (const n of [3, 1, 2]) await call('HSET', n, 'v', floats(n));
+  const options = ['PARAMS', 4, 'q', floats(0), 'r', 4, 'DIALECT', 2];
+  for (const query of [
+    '@v:[VECTOR_RANGE $r $q]=>{$YIELD_DISTANCE_AS: d}',
+    '*=>[KNN 2 @v $q HYBRID_POLICY BATCHES]=>{$yield_distance_as: d; $ef_runtime: 5}',
+  ]) {
+    t.same(
+      await call('FT.SEARCH', 'i', query, 'SORTBY', 'd', 'DESC', 'RETURN', 1, 'd', ...options),
+      [2, '2', ['d', '4'], '1', ['d', '1']],
+    );
+    t.same(await call('FT.AGGREGATE', 'i', query, 'FILTER', '@d>1', ...options), [1, ['d', '4']]);
+  }
+});
+
+t.test('reducers, expressions and LOAD', async (t) => {
+  const { run } = await start(t);
+  for (const [reducer, expected] of Object.entries({
+    'TOLIST 1 @price': ['120', '80'],
+    'QUANTILE 2 @price 0.5': '80',
+    'FIRST_VALUE 4 @title BY @kind DESC': 'running shoes',
+    'COUNT_DISTINCTISH 1 price': '2',
+    'RANDOM_SAMPLE 2 @price 5': ['120', '80', '80'],
+  })) {
+    t.same(await run(`FT.AGGREGATE i * GROUPBY 0 REDUCE ${reducer} AS r`), [1, ['r', expected]]);
+  }
+  t.same(await run('FT.AGGREGATE i hat GROUPBY 1 @title REDUCE AVG 1 @price'), [
+    1,
+    ['title', 'Sun hat', '__generated_aliasavgprice', '80'],
+  ]);
+  t.same(await run(`FT.AGGREGATE i * LOAD 3 color AS c FILTER '@c=="red"'`), [1, ['c', 'red']]);
+  for (const [expression, expected] of Object.entries({
+    '2*3^2 % 7': '4',
+    '1 || 0 && 0': '1',
+    'floor(geodistance(@at, 2.35, 48.86) / 1000)': '877',
+    'format("%s: 5%%", @kind)': 'coat,dark-blue: 5%',
+    'month(1700000000)': '1698796800',
+  })) {
+    t.equal((await run(`FT.AGGREGATE i coat APPLY '${expression}' AS r`))[1].at(-1), expected);
+  }
+});
+
+t.test('a cursor ends when it is read, deleted or idle', async (t) => {
+  const { clock, run } = await start(t);
+  const open = () => run('FT.AGGREGATE i * SORTBY 1 @price WITHCURSOR COUNT 2 MAXIDLE 100');
+  const [first, id] = await open();
+  t.same(first, [2, ['price', '80'], ['price', '80']]);
+  t.same(await run(`FT.CURSOR READ i ${id}`), [[1, ['price', '120']], 0]);
+  const [[, deleted], [, idle]] = [await open(), await open()];
+  t.equal(await run(`FT.CURSOR DEL i ${deleted}`), 'OK');
+  await t.rejects(run(`FT.CURSOR READ i ${deleted}`), /Cursor not found/);
+  await clock.advance(200);
+  for (const one of [id, idle]) await t.rejects(run(`FT.CURSOR READ i ${one}`), /Cursor not found/);
+  for (let i = 0; i < 128; i++) await open();
+  await t.rejects(open(), /Too many cursors/);
+});
+
+for (const [form, config, save] of [
+  ['an RDB file', {}, 'SAVE'],
+  ['an AOF', { appendonly: 'yes' }, 'PING'],
+]) {
+  t.test(`${form} gives the same index after FT.ALTER, also in the default mode`, async (t) => {
+    const options = { config: { ...config, dir: folder(t) }, replays: false };
+    const first = await start(
+      t,
+      [...SHOP, 'FT.ALIASADD shop i', 'FT.ALTER i SCHEMA ADD color TAG', save],
+      options,
+    );
+    t.same(await first.run('FT.SEARCH shop @color:{red} NOCONTENT'), [1, 'b']);
+    const definitions = ({ engine }) =>
+      engine.modules.loaded.at(-1).state.registry.all.map((one) => one.schema);
+    const expected = definitions(first.server);
+    await first.server.close();
+    const server = await createServer({
+      modules: ['search'],
+      listen: false,
+      config: options.config,
+    });
+    t.teardown(() => server.close());
+    t.same(definitions(server), expected);
+    t.same(await server.call('FT.SEARCH', 'shop', '@color:{red}', 'NOCONTENT'), [1, 'b']);
+    await t.rejects(server.call('FT.CREATE', 'x', 'SCHEMA', 'at', 'GEO'), /Unknown argument `GEO`/);
+  });
+}
