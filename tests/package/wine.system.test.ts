@@ -10,10 +10,13 @@ import { checkSmoke, outputOf } from '../helpers/smoke.js';
 const node = process.env.WINDOWS_NODE ?? '';
 const isThere = existsSync(node) && spawnSync('wine', ['--version']).status === 0;
 const skip = !isThere && 'it needs wine, and WINDOWS_NODE';
+const inWine = (path: string) => `Z:${path.replaceAll('/', '\\')}`;
 
 t.test('Under Wine', { skip }, async (t) => {
   const env = {
     WINEPREFIX: temporaryFolder(t),
+    // Wine shows a symbolic link as a folder, so the packages that are linked would not find their own.
+    NODE_PATH: inWine(join(ROOT, 'node_modules')),
     WINEDEBUG: '-all',
     // Wine would offer to download .NET and a browser engine.
     WINEDLLOVERRIDES: 'mscoree,mshtml=',
@@ -32,9 +35,7 @@ t.test('Under Wine', { skip }, async (t) => {
   await t.test('the script of `npm start` runs in cmd.exe', async (t) => {
     const folder = emptyProject(t);
     symlinkSync(join(ROOT, 'dist'), join(folder, 'dist'));
-    const path = [join(ROOT, 'scripts'), dirname(node)].map(
-      (one) => `Z:${one.replaceAll('/', '\\')}`,
-    );
+    const path = [join(ROOT, 'scripts'), dirname(node)].map(inWine);
     const words = ['wine', 'cmd', '/c', ...MANIFEST.scripts.start.split(' '), '--version'];
     t.match(
       await outputOf(folder, words, { ...env, WINEPATH: path.join(';') }),
