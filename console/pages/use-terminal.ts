@@ -1,5 +1,5 @@
 /** Keeps the command line and the pages in one database, and has the pages follow its writes. */
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { Terminal } from '../connection/terminal.js';
@@ -41,7 +41,7 @@ export function useTerminal(session: Session, store: TabStore) {
   const [, , shown] = WITH_DATABASE.exec(location.hash) ?? [];
   if (shown !== undefined) terminal.moveTo(Number(shown), terminal.node);
   const { db, node } = terminal;
-  useEffect(() => store.update({ db, origin: node.origin }), [db, node]);
+  useLayoutEffect(() => store.update({ db, origin: node.origin }), [db, node]);
   useEffect(() => () => terminal.close(), [terminal]);
   return { revision, terminal };
 }

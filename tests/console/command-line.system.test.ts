@@ -107,7 +107,7 @@ t.test(
     await press(page, 'Edit f');
     await page.locator('textarea').fill('new');
     await press(page, 'Save');
-    await shows(page, '.key-view', /f new/);
+    await shows(page, '.key-view:not(:has(dialog)) tbody', /f new/);
     await enter(page, 'hget a f');
     await shows(page, LOG, /Slot 15495 is moving to \S+ "new"$/);
     t.match(await textIn(page, '#place'), `:${source.port} `);

@@ -35,7 +35,7 @@ t.test('each page works', WITH_FIREFOX, async (t) => {
   await click('[aria-label="Edit name"]');
   await type('textarea', 'Grace');
   await click('dialog [type=submit]');
-  await shows('.key-view', /name Grace/);
+  await shows('.key-view:not(:has(dialog)) tbody', /name Grace/);
   await type('[aria-label=Command]', 'hget user:7 name\n');
   await shows('[role=log]', /"Grace"$/);
 

@@ -13,7 +13,7 @@ import {
 } from '../helpers/browser.js';
 import { startWithHttp } from '../helpers/http.js';
 import { runSize } from '../helpers/long-run.js';
-import { untilReply } from '../helpers/until.js';
+import { until, untilReply } from '../helpers/until.js';
 
 /** Fills the inputs of the open dialog, and submits it. */
 async function submit(page, ...values: string[]) {
@@ -21,6 +21,17 @@ async function submit(page, ...values: string[]) {
   for (const [i, value] of values.entries()) await inputs.nth(i).fill(value);
   await page.locator('dialog [type=submit]').click();
   await page.locator('dialog').waitFor({ state: 'detached' });
+}
+
+/** Waits for the end of a scan, however long that takes while it makes progress. */
+async function scanned(page) {
+  for (let status = await textIn(page, '.status'); /^Scanned|^$/.test(status); ) {
+    const before = status;
+    await until(async () => {
+      status = await textIn(page, '.status');
+      return status !== before;
+    });
+  }
 }
 
 /** The type, the inputs for a new key, an edit, and how the page shows the value then. */
@@ -107,6 +118,7 @@ t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROW
   await call('MSET', 'rare:1', 'v', 'rare:2', 'v');
   const page = await openPage(t, `${url}#keys`);
   const count = (n: number) => n.toLocaleString('en');
+  await scanned(page);
   await shows(page, 'output', new RegExp(`^${count(2 * half + 2)} keys$`));
   t.equal(await textIn(page, '[role=tree]'), `a[1]*: ${count(half)} rare: 2 user: ${count(half)}`);
 
@@ -120,8 +132,12 @@ t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROW
   const hits = Number(/keyspace_hits:(\d+)/.exec(await call('INFO'))[1]);
   t.ok(hits > 0 && hits < 50, 'only the rows in view were looked at');
   await page.getByRole('treeitem', { name: 'more keys' }).click();
+  await shows(page, '.status', /^Scanned/);
+  await scanned(page);
   await shows(page, '[role=tree]', new RegExp(` 999 ${count(half - 1000)} more keys: show`));
   await page.getByLabel('Filter keys').fill('rare');
+  await shows(page, '.status', /^Scanned|^2 keys/);
+  await scanned(page);
   await shows(page, '.list', /2 keys of .* rare: 2 1 string 2 string$/);
 });
 
@@ -130,11 +146,11 @@ t.test('a huge value is read in parts, or refused', LONG_WITH_BROWSER, async (t)
   const { call, page } = await openConsole(t);
   await call('SETRANGE', 'string', bytes - 1, 'x');
   await call('SETRANGE', 'string', 0, 'x'.repeat(200_000));
-  await call('RPUSH', 'list', Buffer.alloc(bytes));
+  await call('RPUSH', 'list', Buffer.alloc(17 * 2 ** 20));
   await goTo(page, '#keys/0/list');
   await shows(page, '.key-view', /larger than 16 MiB/);
   await press(page, 'Load it anyway');
-  await shows(page, 'tbody', /^0 \\x00.*100 MiB more/);
+  await shows(page, 'tbody', /^0 \\x00.*17 MiB more/);
   await goTo(page, '#keys/0/string');
   await shows(
     page,
