@@ -22,6 +22,9 @@ export interface Index {
   readonly documents: number;
   readonly failures: number;
   readonly isPartial: boolean;
+  readonly bytes: number;
+  /** Whether `bytes` are those of one node of a cluster. */
+  readonly isLocal: boolean;
   /** The share of keys that a backfill has done; null when none runs. */
   readonly backfill: number | null;
 }
@@ -45,29 +48,34 @@ export function* readIndexNames(): Reading<string[]> {
 }
 
 export function* readIndex(name: string, isCluster: boolean): Reading<Index> {
-  const [own = null, all] = yield [
-    ['FT.INFO', name],
-    ...(isCluster ? [['FT.INFO', name, 'PRIMARY']] : []),
-  ];
-  const info = fieldsOf(withoutErrors([own])[0]);
+  const info = fieldsOf(withoutErrors(yield [['FT.INFO', name]])[0]);
+  // With `emulate redis` the reply has other fields, and is about the whole cluster.
+  const isRedis = 'percent_indexed' in info;
+  const isLocal = isCluster && !isRedis;
+  const [all] = isLocal ? yield [['FT.INFO', name, 'PRIMARY']] : [];
   const counts = Array.isArray(all) ? fieldsOf(all) : info;
   const definition = fieldsOf(info.index_definition);
+  const fields = listOf(info.attributes).map(fieldOf);
+  const megabytes = Number(info.inverted_sz_mb) + Number(info.vector_index_sz_mb);
+  const done = Number(info.backfill_complete_percent ?? info.percent_indexed);
   return {
     name,
     keyType: `${definition.key_type}`,
     prefixes: stringsOf(definition.prefixes).filter((prefix) => prefix !== ''),
-    fields: listOf(info.attributes).map(fieldOf),
+    fields,
     documents: Number(counts.num_docs),
     failures: Number(counts.hash_indexing_failures),
-    isPartial: isCluster && counts === info,
-    backfill: Number(info.backfill_in_progress) ? Number(info.backfill_complete_percent) : null,
+    isPartial: isLocal && counts === info,
+    bytes: isRedis ? megabytes * 2 ** 20 : fields.reduce((sum, { bytes }) => sum + bytes, 0),
+    isLocal,
+    backfill: Number(info.backfill_in_progress ?? info.indexing) ? done : null,
   };
 }
 
 const FLAG = /^(with_|no_|case)/;
 
 function fieldOf(reply: Reply): IndexField {
-  const { attribute, identifier, type, user_indexed_memory, ...others } = fieldsOf(reply);
+  const { attribute, flags, identifier, type, user_indexed_memory, ...others } = fieldsOf(reply);
   const flat = (name: string, value: Reply | undefined): [string, string][] =>
     Array.isArray(value)
       ? pairsOf(value).flatMap(([inner, one]) => flat(inner === 'name' ? name : `${inner}`, one))
@@ -79,7 +87,8 @@ function fieldOf(reply: Reply): IndexField {
     options: Object.entries(others)
       .flatMap(([name, value]) => flat(name, value))
       .filter(([name, value]) => name !== 'size' && value !== '0')
-      .map(([name, value]) => (FLAG.test(name) ? name : `${name} ${value}`)),
+      .map(([name, value]) => (FLAG.test(name) ? name : `${name} ${value}`))
+      .concat(stringsOf(flags).map((flag) => flag.toLowerCase())),
     bytes: Number(user_indexed_memory),
   };
 }
@@ -98,14 +107,34 @@ export function* runQuery(
     ['FT.SEARCH', index, query, ...options, ...limit],
     ['FT.EXPLAIN', index, query, ...options],
   ];
-  const [total, ...rest] = listOf(withoutErrors([found])[0]);
+  const reply = listOf(withoutErrors([found])[0]);
+  const hits = typeof reply[0] === 'number' ? hitsOfList(reply, options) : hitsOfMap(reply);
+  return { ...hits, explanation: `${explanation}`.trimEnd() };
+}
+
+function hitsOfList([total, ...rest]: Reply[], options: readonly string[]) {
   const hasSortKeys = options.some((one) => /^withsortkeys$/i.test(one));
   const hits: Hit[] = [];
   for (let at = 0; at < rest.length; ) {
     const key = `${rest[at++]}`;
-    const sortKey: [string, string][] = hasSortKeys ? [['(sort key)', `${rest[at++]}`]] : [];
+    const sortKey: [string, string][] = hasSortKeys ? [['(sortkey)', `${rest[at++]}`]] : [];
     const content = typeof rest[at] === 'object' ? stringsOf(rest[at++]) : [];
     hits.push({ key, fields: [...sortKey, ...pairsOf(content)] });
   }
-  return { total: Number(total), hits, explanation: `${explanation}`.trimEnd() };
+  return { total: Number(total), hits };
+}
+
+/** The reply with `emulate redis`. */
+function hitsOfMap(reply: Reply[]) {
+  const { results, total_results } = fieldsOf(reply);
+  const hits = listOf(results).map((result): Hit => {
+    const parts = fieldsOf(result);
+    const extras = ['score', 'sortkey'].filter((name) => name in parts);
+    const fields = extras.map((name) => [`(${name})`, `${parts[name]}`] as const);
+    return {
+      key: `${parts.id}`,
+      fields: [...fields, ...pairsOf(stringsOf(parts.extra_attributes))],
+    };
+  });
+  return { total: Number(total_results), hits };
 }

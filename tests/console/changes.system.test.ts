@@ -1,4 +1,4 @@
-/** Changes in a browser, beside other clients. data.test.ts has the races at the last moment. */
+/** Changes in a browser, beside other clients. data.system.test.ts has the races at the last moment. */
 import t from 'tap';
 import { goTo, openConsole, press, shows, textIn, WITH_BROWSER } from '../helpers/browser.js';
 import { until, untilReply } from '../helpers/until.js';

@@ -80,10 +80,20 @@ t.test(
   'in a cluster it names its node, and all pages follow MOVED and ASK',
   WITH_BROWSER,
   async (t) => {
-    const cluster = await startCluster(t, { shards: 2, replicas: 0, data: { b: '2' } });
+    const cluster = await startCluster(t, {
+      shards: 2,
+      replicas: 0,
+      modules: ['search'],
+      data: { b: '2' },
+    });
     const [source, target] = [cluster.primaryOf('a'), cluster.primaryOf('b')];
     await source.call('HSET', 'a', 'f', 'old');
     const page = await openPage(t, `${(await cluster.console()).url}#keys`);
+    await target.call('HSET', '{b}c', 'f', 'old');
+    await source.call('FT.CREATE', 'all', 'SCHEMA', 'f', 'TAG');
+    await goTo(page, '#search');
+    await shows(page, 'main', /Documents 2 Failures 0 Memory on this node/);
+    await goTo(page, '#keys');
     await enter(page, 'hlen a');
     await shows(page, '#place', new RegExp(`:${source.port} db0`));
     t.match(await textIn(page, 'header option:checked'), `:${source.port}`);

@@ -1,4 +1,4 @@
-/** The Keys page in a browser. tests/console/data.test.ts has the details of reading and editing. */
+/** The Keys page in a browser. tests/console/data.system.test.ts has the details of reading and editing. */
 import t from 'tap';
 import {
   enter,
@@ -132,7 +132,7 @@ t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROW
   const hits = Number(/keyspace_hits:(\d+)/.exec(await call('INFO'))[1]);
   t.ok(hits > 0 && hits < 50, 'only the rows in view were looked at');
   await page.getByRole('treeitem', { name: 'more keys' }).click();
-  await shows(page, '.status', /^Scanned/);
+  await shows(page, '.status, .more', /^Scanned|499,000 more/);
   await scanned(page);
   await shows(page, '[role=tree]', new RegExp(` 999 ${count(half - 1000)} more keys: show`));
   await page.getByLabel('Filter keys').fill('rare');

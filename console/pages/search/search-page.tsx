@@ -102,7 +102,7 @@ function IndexView(props: Omit<SearchProps, 'keys' | 'selected'> & { name: strin
       <Problem error={error} />
       {index && (
         <>
-          <Definition index={index} isCluster={isCluster} />
+          <Definition index={index} />
           <Query node={node} db={db} index={name} revision={revision} />
         </>
       )}
@@ -110,17 +110,16 @@ function IndexView(props: Omit<SearchProps, 'keys' | 'selected'> & { name: strin
   );
 }
 
-function Definition({ index, isCluster }: { index: Index; isCluster: boolean }) {
-  const { documents, failures, fields, isPartial, keyType, prefixes } = index;
+function Definition({ index }: { index: Index }) {
+  const { bytes, documents, failures, fields, isLocal, isPartial, keyType, prefixes } = index;
   const here = isPartial ? ' on this node' : '';
-  const bytes = fields.reduce((sum, field) => sum + field.bytes, 0);
   return (
     <>
       <Facts
         of={[
           [`Documents${here}`, count(documents)],
           [`Failures${here}`, <span class={failures > 0 ? 'warn' : ''}>{count(failures)}</span>],
-          [isCluster ? 'Memory on this node' : 'Memory', size(bytes)],
+          [isLocal ? 'Memory on this node' : 'Memory', size(bytes)],
           ['Type', keyType],
           ['Prefixes', prefixes.map((prefix) => textOf(prefix)).join(', ') || 'all keys'],
         ]}

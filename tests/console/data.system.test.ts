@@ -4,6 +4,7 @@ import t from 'tap';
 import { applyChange } from '../../console/data/changes.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../../console/data/command-docs.js';
 import { addElement, createKey, deleteKey, expireKey, KINDS } from '../../console/data/edits.js';
+import { readIndex, runQuery } from '../../console/data/indexes.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
 import { RightsReader } from '../../console/data/rights.js';
@@ -16,6 +17,7 @@ import { passwordsIn } from '../../protocol/passwords.js';
 import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';
 import { fc } from '../helpers/properties.js';
 import { startServer } from '../helpers/server.js';
+import { stockIndex } from '../helpers/shop.js';
 import { connect } from '../helpers/wire.js';
 
 const utf8 = text.bytesOfText;
@@ -91,8 +93,8 @@ t.test('rates and percentiles are those of the last interval', async (t) => {
 });
 
 /** A server, and a function that runs a reader or an edit against it as the page does. */
-async function withRunner(t) {
-  const started = await startServer(t, { listen: true, modules: ['json', 'bloom'] });
+async function withRunner(t, options = {}) {
+  const started = await startServer(t, { listen: true, modules: ['json', 'bloom'], ...options });
   const wire = await connect(started.port);
   t.teardown(() => wire.close());
   const ask = async (request) => {
@@ -294,6 +296,35 @@ t.test("a user's rights are found without a change", async (t) => {
   }
   t.same(server.dump(), { k: { 0: '0' } });
 });
+
+for (const emulate of ['valkey', 'redis']) {
+  t.test(`an index and its hits are read with emulate ${emulate}`, async (t) => {
+    const { call, clock, run } = await withRunner(t, { emulate, modules: ['search'] });
+    await stockIndex(call);
+    await clock.advance(1000);
+    const index = await run(readIndex('catalog', false));
+    t.match(index, { documents: 30, prefixes: ['item:'], keyType: 'HASH', backfill: null });
+    t.ok(index.bytes > 0 && index.failures > 0);
+    t.match(
+      index.fields.find(({ name }) => name === 'kind'),
+      { type: 'TAG', options: ['separator ,'] },
+    );
+    const options = 'SORTBY price WITHSORTKEYS RETURN 1 kind'.split(' ');
+    t.match(await run(runQuery('catalog', 'kettle', options, 1)), {
+      total: 5,
+      hits: [
+        {
+          key: 'item:7',
+          fields: [
+            ['(sortkey)', '#17'],
+            ['kind', 'kitchen'],
+          ],
+        },
+      ],
+      explanation: /kettl/,
+    });
+  });
+}
 
 t.test('special edits', async (t) => {
   const { ask, call, clock, readAll, run } = await withRunner(t);
