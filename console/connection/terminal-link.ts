@@ -24,7 +24,9 @@ export class TerminalLink {
       const { awaited } = this;
       const isMonitored = typeof value === 'string' && MONITORED.test(value);
       const isMessage = value instanceof Push ? !awaited?.isPush : isMonitored;
-      if (awaited === null || isMessage) return message(value);
+      // At once, so that it stays before the pushes that follow it.
+      if (awaited === null || isMessage || value instanceof Push) message(value);
+      if (awaited === null || isMessage) return;
       this.awaited = null;
       awaited.resolve(value);
     };

@@ -6,7 +6,7 @@
  */
 
 import { passwordsIn } from '../../protocol/passwords.js';
-import { type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
+import { Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { consequenceOf } from '../data/dangers.js';
 import { counted, Limits, replyText } from '../data/format.js';
 import { isRedirect } from '../data/replies.js';
@@ -179,7 +179,7 @@ export class Terminal {
       reply = await this.send(node, words, code === 'ASK');
     }
     this.running = null;
-    this.show(reply);
+    if (!(reply instanceof Push)) this.show(reply);
     this.follow(words, reply);
     this.goOn();
   }

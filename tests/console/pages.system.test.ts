@@ -87,7 +87,8 @@ t.test('the command line', WITH_BROWSER, async (t) => {
   await shows(page, 'main', /1 blocked.*BLPOP|1 blocked.*HGETALL/);
   await press(page, 'Stop');
   await untilReply(() => call('INFO'), /blocked_clients:0/);
-  await enter(page, 'subscribe news');
+  await enter(page, 'subscribe news sports');
+  await shows(page, '[role=log]', /"news" .* "sports" 3\) \(integer\) 2$/);
   await untilReply(() => call('PUBLISH', 'news', 'extra'), /1/);
   await shows(page, '[role=log]', /"message" 2\) "news" 3\) "extra"$/);
 });

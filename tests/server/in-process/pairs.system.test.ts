@@ -129,3 +129,15 @@ for (const [shift, [topology, start]] of Object.entries(TOPOLOGIES).entries()) {
     });
   }
 }
+
+t.test(
+  'a replica that logs in by a certificate is no client either',
+  { skip: noOpenssl },
+  async (t) => {
+    const { config } = FEATURES.tls.server;
+    const options = { tls: true, config: { ...config, 'tls-auth-clients-user': 'CN' } };
+    const { server } = await startServer(t, { ...options, listen: true, recordCommands: true });
+    await startServer(t, { ...options, listen: true, replicaOf: server });
+    t.same(server.commands.all, []);
+  },
+);
