@@ -2,13 +2,15 @@
  * A data type for a module that knows nothing of the arena: a value is stored as the bytes that the module encodes it
  * to. Saving, replication, COPY, eviction and defragmentation follow from that.
  */
+
 import type { Call } from '../datatypes/command/call.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+import { NONE } from '../datatypes/store/arena.js';
 import { Collection } from '../datatypes/store/collection.js';
 import type { ValueType } from '../persistence/values/module.js';
 import { isBytes } from '../protocol/checks.js';
 import { Misuse, withoutPromise } from '../protocol/misuse.js';
-import { addValue, NONE, readValue, typeCode } from './values.js';
+import { addValue, readValue, typeCode } from './values.js';
 
 export interface EncodedTypeOptions<T> {
   /** Nine of `A-Z a-z 0-9 - _`. */

@@ -6,7 +6,6 @@
  */
 import type { Call } from '../datatypes/command/call.js';
 import type { CommandExtras } from '../datatypes/command/command.js';
-import type { HashValue } from '../datatypes/hash/value.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
@@ -129,8 +128,6 @@ export interface ModuleHost<Settings = ModuleSettings> {
   ): void;
   /** Calls `keyChanged` now for what the running transaction or script has changed so far. */
   reportKeyChanges(): void;
-  /** One of the server's own: a module's copy of the class would register its copy of the hash table's. @internal */
-  newHashReader(): HashValue;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
   /** What the client has set as `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */

@@ -1,14 +1,11 @@
 /** Finds and stores the values of a module's type under the keys of a request. */
 import type { Call } from '../datatypes/command/call.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
-import type { Ref } from '../datatypes/store/arena.js';
+import { NONE, type Ref } from '../datatypes/store/arena.js';
 import type { Collection } from '../datatypes/store/collection.js';
 import { Encoding, type Type } from '../datatypes/store/entry.js';
 import type { ValueType } from '../persistence/values/module.js';
 import { WRONG_TYPE } from '../protocol/refusals/common.js';
-
-/** `NONE` of the arena. A module that imported it would carry a copy of the whole arena. */
-export const NONE: Ref = 0;
 
 /** The code of a type in this keyspace. It depends on the order in which modules were loaded. */
 export function typeCode(keyspace: Keyspace, { name }: Pick<ValueType, 'name'>): Type {

@@ -1,7 +1,6 @@
 /** What a server gives one of its modules. */
 
 import type { Call } from '../../datatypes/command/call.js';
-import { HashValue } from '../../datatypes/hash/value.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type {
   Caller,
@@ -89,10 +88,6 @@ export class Host implements ModuleHost<unknown> {
 
   secretBytes(count: number): Uint8Array {
     return Buffer.from(this.context.secrets.hex(2 * count), 'hex');
-  }
-
-  newHashReader(): HashValue {
-    return new HashValue();
   }
 
   callerOf(call: Call): Caller {

@@ -1,4 +1,5 @@
 /** What the commands of the JSON module share: finding a document, reading arguments, limits, and committing changes. */
+import { NONE } from '../../../datatypes/store/arena.js';
 import { Encoding, type Type } from '../../../datatypes/store/entry.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
@@ -14,7 +15,7 @@ import {
   type ModuleState,
   type Ref,
 } from '../../module.js';
-import { NONE, typeCode } from '../../values.js';
+import { typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
 import { Effects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
 import { JSON_TYPE, MAX_DEPTH } from '../format.js';

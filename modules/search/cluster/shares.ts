@@ -9,6 +9,7 @@
  */
 import type { ClusterState } from '../../../cluster/state.js';
 import type { Database } from '../../../datatypes/keyspace/database.js';
+import { countKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
 import {
   endOfRun,
   hasSlot,
@@ -17,7 +18,6 @@ import {
   slotRanges,
 } from '../../../datatypes/keyspace/slot-set.js';
 import { keySlot, type SlotRange } from '../../../datatypes/store/slots/slots.js';
-import type { SlottedDict } from '../../../datatypes/store/slots/slotted-dict.js';
 import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
 
 export interface Share {
@@ -143,11 +143,9 @@ function includes(ranges: readonly SlotRange[], slot: number): boolean {
 }
 
 function countKeys(database: Database, ranges: readonly SlotRange[]): number {
-  // Not `countKeysInSlot`, which asks for the class: a module has its own copy of that.
-  const keys = database.keys as SlottedDict;
   let count = 0;
   for (const [first, last] of ranges) {
-    for (let slot = first; slot <= last; slot++) count += keys.sizeOf(slot);
+    for (let slot = first; slot <= last; slot++) count += countKeysInSlot(database, slot);
   }
   return count;
 }

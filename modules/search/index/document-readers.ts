@@ -1,5 +1,5 @@
 /** Reads the fields of documents from their keys: hashes, or values of the JSON module. */
-import type { HashValue } from '../../../datatypes/hash/value.js';
+import { HashValue } from '../../../datatypes/hash/value.js';
 import { NEVER, Type, type ValueView } from '../../../datatypes/store/entry.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { JSON_TYPE } from '../../json/format.js';
@@ -55,12 +55,11 @@ function textOf(
 export class HashDocumentReader implements DocumentReader {
   expireAtMs = Infinity;
   private readonly keyspace: Keyspace;
-  private readonly hash: HashValue;
+  private readonly hash = new HashValue();
   private readonly scratch = new NameBuffer();
 
-  constructor(keyspace: Keyspace, hash: HashValue) {
+  constructor(keyspace: Keyspace) {
     this.keyspace = keyspace;
-    this.hash = hash;
   }
 
   open(entry: Ref): boolean {

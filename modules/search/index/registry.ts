@@ -98,7 +98,7 @@ export class Registry {
     keyspace.heap.retain(BYTES_PER_PART * (1 + schema.fields.length) + wordBytes);
     const source =
       schema.keyType === 'HASH'
-        ? new HashDocumentReader(keyspace, this.host.newHashReader())
+        ? new HashDocumentReader(keyspace)
         : new JsonDocumentReader(keyspace);
     return new SearchIndex(schema, database, source, needsBackfill);
   }

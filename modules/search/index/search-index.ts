@@ -4,12 +4,13 @@
  * A write is indexed when its command ends, in place. Keys that were there before the index are read in the background,
  * the backfill; a query finishes that first, so it never answers from a part of the keys.
  */
+
 import { expiredBefore } from '../../../datatypes/clock.js';
 import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
+import { NONE } from '../../../datatypes/store/arena.js';
 import { NEVER } from '../../../datatypes/store/entry.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
-import { NONE } from '../../values.js';
 import { Documents } from '../store/documents.js';
 import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';

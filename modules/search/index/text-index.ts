@@ -1,6 +1,6 @@
 /** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
+import { NONE } from '../../../datatypes/store/arena.js';
 import type { Arena, Keyspace } from '../../module.js';
-import { NONE } from '../../values.js';
 import { InvertedIndex, type TermListener } from '../store/inverted-index.js';
 import { newName, TermList } from '../store/names.js';
 import type { CpuSteps } from '../store/work-budget.js';

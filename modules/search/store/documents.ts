@@ -2,8 +2,8 @@
  * The documents of an index: each key has a small number, by which all other structures know it. A key keeps its number
  * while it is in the index, and the next new key gets the number of one that has left.
  */
+import { NONE } from '../../../datatypes/store/arena.js';
 import type { Arena, Database, Keyspace, Ref } from '../../module.js';
-import { NONE } from '../../values.js';
 import { DocumentColumn } from './column.js';
 import { DocumentSet } from './document-set.js';
 import { dataAt, entryNamed, NameTable, nameBytes, nameOf, wordsOf } from './names.js';

@@ -5,9 +5,9 @@
  * The lists tell which postings to remove when a document changes, so nothing dead is left to clean up. They also
  * answer phrases and proximity, and whether a single document matches.
  */
+import { NONE } from '../../../datatypes/store/arena.js';
 import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
 import type { Arena, Keyspace, Ref } from '../../module.js';
-import { NONE } from '../../values.js';
 import { DocumentColumn } from './column.js';
 import type { DocumentSet } from './document-set.js';
 import { dataAt, firstByteOf, NameTable, nameOf, TermList, wordsOf } from './names.js';

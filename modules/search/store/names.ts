@@ -1,11 +1,11 @@
 /** Blocks of the arena that are a word of data and a name: the keys of documents, and the terms of a dictionary. */
+import { NONE } from '../../../datatypes/store/arena.js';
 import { Dict } from '../../../datatypes/store/dict.js';
 import { nameLayout } from '../../../datatypes/store/records/named-block.js';
 import { RecordList, RecordPlace } from '../../../datatypes/store/records/record-list.js';
 import { fewBytes, scratchBytes } from '../../../protocol/bytes/byte-views.js';
 import { toLatin1, writeLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Arena, Database, Keyspace, Ref } from '../../module.js';
-import { NONE } from '../../values.js';
 import type { CpuSteps } from './work-budget.js';
 
 const DATA_WORD = 1;
