@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import type * as Glide from '@valkey/valkey-glide';
 import t, { type Test } from 'tap';
-import { createServer } from '../../../server/index.js';
 import { glide } from '../../helpers/glide.js';
+import { startServer } from '../../helpers/server.js';
 
 const skip = glide === null && 'GLIDE has no compiled core for this system';
 
@@ -14,8 +14,7 @@ type Configuration = Partial<Glide.GlideClientConfiguration>;
 
 async function start(t: Test) {
   const { GlideClient, ProtocolVersion } = glide as typeof Glide;
-  const server = await createServer();
-  t.teardown(() => server.close());
+  const { server } = await startServer(t, { listen: true, clock: 'system' });
   const connect = async (resp: 2 | 3, configuration: Configuration = {}) => {
     const client = await GlideClient.createClient({
       addresses: [{ host: '127.0.0.1', port: server.port }],

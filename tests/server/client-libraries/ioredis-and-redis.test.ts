@@ -4,12 +4,11 @@ import { setImmediate } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { BasicClientSideCache, createClient, RESP_TYPES } from 'redis';
 import t, { type Test } from 'tap';
-import { createServer, type ServerOptions, type ValkeyServer } from '../../../server/index.js';
+import type { ServerOptions, ValkeyServer } from '../../../server/index.js';
+import { startServer } from '../../helpers/server.js';
 
 async function start(t: Test, options: ServerOptions = {}): Promise<ValkeyServer> {
-  const server = await createServer(options);
-  t.teardown(() => server.close());
-  return server;
+  return (await startServer(t, { listen: true, clock: 'system', ...options })).server;
 }
 
 /** Connects an ioredis client. */
@@ -134,7 +133,7 @@ for (const RESP of [2, 3] as const) {
   t.test(
     `node-redis with RESP${RESP} sets and gets values, and its name and version`,
     async (t) => {
-      const server = await start(t);
+      const server = await start(t, { clock: 'manual' });
       const client = await startNodeRedis(t, server.port, { RESP, name: 'two' });
       t.equal(await client.set('k', 'v', { expiration: { type: 'EX', value: 100 } }), 'OK');
       t.equal(await client.get('k'), 'v');

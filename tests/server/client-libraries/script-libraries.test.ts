@@ -4,13 +4,12 @@ import { Redis } from 'ioredis';
 import { RateLimiterQueue, RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { createClient } from 'redis';
 import t, { type Test } from 'tap';
-import { createServer, ManualClock, type ServerOptions } from '../../../server/index.js';
+import type { ServerOptions } from '../../../server/index.js';
+import { startServer } from '../../helpers/server.js';
 
 /** Starts a server with a manual clock, so that locks and limits last until the test moves it. */
 async function start(t: Test, options: ServerOptions = {}) {
-  const clock = new ManualClock();
-  const server = await createServer({ clock, ...options });
-  t.teardown(() => server.close());
+  const { clock, server } = await startServer(t, { listen: true, ...options });
   const client = new Redis({ port: server.port, host: '127.0.0.1', lazyConnect: true });
   t.teardown(() => client.disconnect());
   await client.connect();
