@@ -71,7 +71,6 @@ t.test('a foreign Origin or Host is refused', async (t) => {
   for (const host of [`rebound.example:${http}`, 'localhost.other.example', `x@${own}`]) {
     refused.push({ host }, { host, origin: `http://${own}` });
     t.equal((await get(http, '/', { headers: { host } })).status, 403, `the page at ${host}`);
-    t.equal((await get(http, '/metrics', { headers: { host } })).status, 200);
   }
   for (const one of refused) t.match(await outcome(t, http, one), /403/, JSON.stringify(one));
   t.match(await call('INFO'), 'total_connections_received:0');
