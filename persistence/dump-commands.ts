@@ -16,20 +16,22 @@ import {
   INVALID_IDLETIME,
   INVALID_TTL,
 } from '../protocol/refusals/keys.js';
+import { lackedType } from '../protocol/refusals/redis.js';
 import { integer, key, keyArg, text, word } from '../protocol/spec.js';
 import { corruptionOf } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import {
   checkDumpPayload,
   finishDump,
-  isForeignType,
+  isForeignVersion,
   RDB_VERSION,
   versionOfPayload,
   withOlderFooter,
 } from './rdb/dump-payload.js';
 import { RdbReader } from './rdb/reader.js';
 import { RdbWriter } from './rdb/writer.js';
-import { compressorOf, formatOf, VALUE_READERS } from './values/formats.js';
+import { compressorOf, formatOf, readerFor } from './values/formats.js';
+import { LACKED_TYPES } from './values/redis.js';
 
 export const dump = command(
   {
@@ -127,13 +129,12 @@ function restoreKey(call: Call): void {
   const expireAtMs = readExpiry(call, options);
   const ref = readValue(call, expireAtMs, options);
   const [start, end] = [call.start(1), call.end(1)];
-  const isNewerType = formatOf(call.keyspace, ref).rdbVersion !== undefined;
   if (isPast(call, expireAtMs)) {
     call.keyspace.releaseEntry(ref);
     if (options.replace && call.db.deleteEvenExpired(call.buffer, start, end)) reportDeleted(call);
   } else {
     call.db.deleteAndAdd(options.replace ? call.db.entryOf(call.buffer, start, end) : NONE, ref);
-    propagateRestore(call, options.absoluteTtl ? 0n : expireAtMs, isNewerType);
+    propagateRestore(call, options.absoluteTtl ? 0n : expireAtMs, ref);
     call.changed(1, EventClass.generic, 'restore');
   }
   call.reply.ok();
@@ -185,8 +186,10 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
   const relaxed = keyspace.settings.rdbVersionCheck === 'relaxed';
   const rules = { relaxed, skipsChecksum: keyspace.skipsChecksums };
   if (checkDumpPayload(payload, rules, keyspace.singleton(Crc64)) < 0) throw BAD_PAYLOAD_FOOTER;
-  const isForeign = isForeignType(payload[0] as number, versionOfPayload(payload));
-  const read = isForeign ? undefined : VALUE_READERS.get(payload[0] as number);
+  const [type, version] = [payload[0] as number, versionOfPayload(payload)];
+  const lacked = isForeignVersion(version) ? LACKED_TYPES.get(type) : undefined;
+  if (lacked !== undefined) throw lackedType(lacked);
+  const read = readerFor(type, version);
   const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
   const target = {
     key: call.buffer,
@@ -199,7 +202,7 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
   const reader = keyspace.singleton(RdbReader).point(payload, 1, payload.length);
   const ref = read === undefined ? NONE : read(keyspace, reader, target);
   if (ref === NONE) {
-    const damage = corruptionOf(payload[0] as number, reader);
+    const damage = corruptionOf(type, reader);
     if (damage !== null) {
       keyspace.observer.payloadRefused(`Internal error in RDB reading offset 0 -> ${damage}`);
     }
@@ -232,22 +235,28 @@ function reportDeleted(call: Call): void {
 }
 
 /**
- * Propagates a time to live as an absolute time, and a payload of Valkey 9.2 with a footer that 9.1 accepts.
+ * Propagates a time to live as an absolute time, and a payload of Redis or Valkey 9.2 in a form that 9.1 accepts.
  *
  * @param expireAtMs - 0 if the request needs no other time.
  */
-function propagateRestore(call: Call, expireAtMs: bigint, isNewerType: boolean): void {
+function propagateRestore(call: Call, expireAtMs: bigint, ref: Ref): void {
   const { effects, keyspace } = call;
   const payload = call.bytes(3);
-  const needsOlderFooter = !isNewerType && versionOfPayload(payload) > RDB_VERSION;
+  const version = versionOfPayload(payload);
+  const isNewerType = formatOf(keyspace, ref).rdbVersion !== undefined;
+  const needsOlderForm = !isNewerType && (version > RDB_VERSION || isForeignVersion(version));
   if (isNewerType) effects.usedNewerSyntax('verbatim');
-  else if (needsOlderFooter) effects.usedNewerSyntax('translated');
-  if (!effects.propagates || (expireAtMs === 0n && !needsOlderFooter)) return;
+  else if (needsOlderForm) effects.usedNewerSyntax('translated');
+  if (!effects.propagates || (expireAtMs === 0n && !needsOlderForm)) return;
+  const olderForm = () =>
+    isForeignVersion(version)
+      ? dumpValue(keyspace, ref)
+      : withOlderFooter(payload, keyspace.singleton(Crc64));
   const request = [
     'RESTORE',
     call.bytes(1),
     expireAtMs === 0n ? call.bytes(2) : String(expireAtMs),
-    needsOlderFooter ? withOlderFooter(payload, keyspace.singleton(Crc64)) : payload,
+    needsOlderForm ? olderForm() : payload,
   ];
   for (let i = 4; i < call.argc; i++) request.push(call.bytes(i));
   effects.propagateAs(expireAtMs === 0n ? request : [...request, 'ABSTTL']);

@@ -14,14 +14,20 @@ import { NO_BYTES } from '../protocol/bytes/byte-views.js';
 import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
-import { canReadRdbVersion, isForeignType, NEWEST_RDB_VERSION } from './rdb/dump-payload.js';
+import {
+  canReadRdbVersion,
+  isForeignType,
+  isForeignVersion,
+  NEWEST_RDB_VERSION,
+} from './rdb/dump-payload.js';
 import { RDB_MODULE_1 } from './rdb/modules.js';
 import { CHECKSUM_SINCE, HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
-import { VALUE_READERS } from './values/formats.js';
+import { readerFor } from './values/formats.js';
 import { type AuxiliaryLoad, ModuleFormats } from './values/module.js';
+import { LACKED_TYPES } from './values/redis.js';
 
 /** The file cannot be loaded. */
 export class RdbFailure extends Error {
@@ -258,6 +264,7 @@ export class RdbLoader {
       case Opcode.slotInfo:
         return this.skipLengths(3);
       case Opcode.slotImport:
+        if (isForeignVersion(this.version)) throw this.foreign(opcode);
         return this.readImportedSlots();
       case Opcode.aux:
         return this.readAuxField();
@@ -366,8 +373,8 @@ export class RdbLoader {
   /** Reads a key and its value. `type` is the byte before them. */
   private readKey(type: number): void {
     const { reader } = this;
-    this.refuseForeignType(type);
-    const read = VALUE_READERS.get(type);
+    const read = readerFor(type, this.version);
+    if (read === undefined && isForeignType(type, this.version)) return this.refuseForeignKey(type);
     if (type === RDB_MODULE_1) throw this.damaged('Pre-release module format not supported');
     if (read === undefined) throw this.unknown(type);
     if (!reader.text()) return;
@@ -452,10 +459,17 @@ export class RdbLoader {
     return this.options.keyspace.accessClock.initial();
   }
 
-  private refuseForeignType(type: number): void {
-    if (!isForeignType(type, this.version)) return;
-    throw new RdbFailure(
-      `Can't handle foreign type or opcode ${type} in RDB with version ${this.version}`,
+  private refuseForeignKey(type: number): void {
+    const key = LACKED_TYPES.has(type) && this.options.namesKeys ? this.reader.string() : null;
+    if (this.reader.missingBytes > 0) return;
+    throw this.foreign(type, key === null ? '' : ` of key '${toLatin1(key, 0, key.length)}'`);
+  }
+
+  private foreign(type: number, whose = ''): RdbFailure {
+    const name = isForeignVersion(this.version) ? LACKED_TYPES.get(type) : undefined;
+    const what = name === undefined ? '' : `: valkey-ts does not support Redis' ${name}${whose}`;
+    return new RdbFailure(
+      `Can't handle foreign type or opcode ${type} in RDB with version ${this.version}${what}`,
       { isIncompatible: true },
     );
   }

@@ -1,17 +1,25 @@
-// Bundles each built-in module into a file of its own, which a server reads when it loads that module.
+// Bundles each built-in module into a file of its own, which a server reads when it loads that module. So it does with
+// the parts of `emulate redis`.
 //
 // A file holds the sources of its folder alone. What they import from elsewhere is handed in by
 // server/modules/code-in-package.ts, from the core or from another module's file. So no class exists twice.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 import { COMMON_JS } from './options.mjs';
 
-/** A module may import from those after it: Search indexes JSON. */
-const NAMES = ['search', 'bloom', 'json'];
+/** The entry of each file. A file may import from those after it: Search indexes JSON. */
+const ENTRIES = {
+  search: 'modules/search/module.ts',
+  bloom: 'modules/bloom/module.ts',
+  json: 'modules/json/module.ts',
+  redis: 'server/redis/commands/redis.ts',
+};
+const NAMES = Object.keys(ENTRIES);
 const CORE = 'core';
 
 const sourceAt = (path) => relative('.', path).split(sep).join('/').replace(/\.js$/, '.ts');
-const homeOf = (source) => NAMES.find((name) => source.startsWith(`modules/${name}/`)) ?? CORE;
+const homeOf = (source) =>
+  NAMES.find((name) => source.startsWith(`${posix.dirname(ENTRIES[name])}/`)) ?? CORE;
 
 /** The file's value is a function of `exportsOf`. It runs once for each core, of which a process may have several. */
 const WRAPPER = {
@@ -41,7 +49,7 @@ export async function bundleModules(build, folder) {
   };
   const sources = [];
   for (const name of NAMES) {
-    await share(`modules/${name}/module.ts`);
+    await share(ENTRIES[name]);
     const { metafile } = await build({
       ...COMMON_JS,
       ...WRAPPER,
@@ -78,7 +86,7 @@ function importFromElsewhere(name, share) {
         const source = sourceAt(join(resolveDir, path));
         if (homeOf(source) === name) return undefined;
         if (NAMES.slice(0, NAMES.indexOf(name)).includes(homeOf(source))) {
-          return { errors: [{ text: `The module ${name} cannot import ${source}: see NAMES` }] };
+          return { errors: [{ text: `The module ${name} cannot import ${source}: see ENTRIES` }] };
         }
         return { path: source, namespace: 'shared' };
       });
@@ -99,7 +107,7 @@ function modulesApart(shared) {
           ? { path: join(process.cwd(), 'server/modules/code-in-package.ts') }
           : undefined,
       );
-      onLoad({ filter: /[\\/]modules[\\/]/ }, ({ path }) =>
+      onLoad({ filter: /[\\/](modules|redis)[\\/]/ }, ({ path }) =>
         homeOf(sourceAt(path)) === CORE
           ? undefined
           : { errors: [{ text: 'The core may import only types from a built-in module' }] },

@@ -51,6 +51,7 @@ import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
 import { Migrations } from './migrate/migrations.js';
+import { redisCode } from './modules/code.js';
 import { Modules } from './modules/modules.js';
 import { ClientCron } from './network/client-cron.js';
 import { Listener } from './network/listener.js';
@@ -62,6 +63,7 @@ import { RdbSave } from './persistence/rdb-save.js';
 import { Monitors } from './pubsub/monitor.js';
 import { Pubsub } from './pubsub/pubsub.js';
 import { PushQueue } from './pubsub/push-queue.js';
+import { OtherCommands } from './redis/other-commands.js';
 import { Failover } from './replication/failover.js';
 import { FullSyncReceiver } from './replication/replica/full-sync.js';
 import { ReplicaLimits } from './replication/replica/limits.js';
@@ -103,6 +105,7 @@ export class Server {
   readonly context: ServerContext;
   readonly lifecycle: ServerLifecycle;
   readonly commands: CommandTable;
+  readonly otherCommands: OtherCommands;
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
   readonly threadTime = new ThreadTime();
@@ -176,16 +179,16 @@ export class Server {
   constructor(parts: ServerParts) {
     this.lifecycle = new ServerLifecycle(this, parts.process);
     const context = new ServerContext(parts, this.lifecycle);
-    const { config } = context;
     this.context = context;
     this.commands = parts.commands;
-    this.commandLog = new CommandLog(config.values, context.arena);
+    this.otherCommands = new OtherCommands(context, parts.commands, redisCode);
+    this.commandLog = new CommandLog(context.config.values, context.arena);
 
     this.clients = new Clients(context, this);
     this.replies = new Replies(context, this.clients);
     this.acl = new Acl(context, parts.commands);
     this.denials = new Denials(context, this.clients, this.acl.log);
-    this.authentication = new Authentication(config, this);
+    this.authentication = new Authentication(context.config, this);
     this.accounts = new Accounts(this);
     this.pause = new ClientPause(context, this);
 

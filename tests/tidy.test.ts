@@ -83,6 +83,8 @@ const FLOORS = [
   'server/acl',
   'server/clients/state',
   'server/clients',
+  'server/redis/commands',
+  'server/redis',
   'server/pubsub',
   'server/client-tracking',
   'server/keyspace',

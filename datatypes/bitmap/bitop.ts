@@ -25,7 +25,7 @@ function readOperation(call: Call): Operation {
 }
 
 /** Views of the source strings; empty for missing keys. */
-function readSources(call: Call): ValueView[] {
+export function readSources(call: Call): ValueView[] {
   const sources: ValueView[] = [];
   for (let i = FIRST_SOURCE; i < call.argc; i++) {
     const ref = asString(call, call.read(i));

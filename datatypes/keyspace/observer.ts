@@ -30,6 +30,8 @@ export interface KeyspaceObserver {
   expiryCycleRan(ms: number): void;
   /** RESTORE was given a corrupt payload. `message` is for the log. */
   payloadRefused(message: string): void;
+  /** Data or a request of Redis had IDs of its idempotent XADD, which were passed over. */
+  idempotenceLost(): void;
 }
 
 /** The observer of a keyspace that has no server. */
@@ -46,4 +48,5 @@ export const NO_OBSERVER: KeyspaceObserver = {
   freed() {},
   expiryCycleRan() {},
   payloadRefused() {},
+  idempotenceLost() {},
 };

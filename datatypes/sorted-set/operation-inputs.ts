@@ -48,3 +48,13 @@ function inputOfSet(set: SetValue): Operand {
       }),
   };
 }
+
+/** An input with the score 1 for all its members. */
+export function unscored(input: Operand): Operand {
+  return {
+    size: input.size,
+    find: (bytes, start, end) => (Number.isNaN(input.find(bytes, start, end)) ? NaN : 1),
+    each: (visit) =>
+      input.each((bytes, start, end, _score, block) => visit(bytes, start, end, 1, block)),
+  };
+}

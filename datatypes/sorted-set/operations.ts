@@ -7,7 +7,7 @@ import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
 import type { LargeSortedSet } from './large.js';
-import { type Operand, readInput } from './operation-inputs.js';
+import { type Operand, readInput, unscored } from './operation-inputs.js';
 import { replySpan } from './reply.js';
 import { storeSortedSet } from './store-result.js';
 import { newLargeSet } from './value.js';
@@ -41,6 +41,8 @@ interface Combination {
   readonly inputs: readonly WeightedInput[];
   readonly aggregate: Aggregate;
   readonly withScores: boolean;
+  /** Whether AGGREGATE COUNT was given. */
+  readonly counts: boolean;
 }
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
@@ -52,23 +54,34 @@ function readInputs(call: Call, at: number, name: string): Operand[] {
 }
 
 /** Reads keys and options from argument `at` on. Like Valkey, it checks the keys' types before the options. */
-function readCombination(call: Call, at: number, name: string, operation: Operation): Combination {
+function readCombination(
+  call: Call,
+  at: number,
+  name: string,
+  operation: Operation,
+  mayCount: boolean,
+): Combination {
   const inputs = readInputs(call, at, name);
   const weights: number[] = [];
   let aggregate = sum;
   let withScores = false;
+  let counts = false;
   for (let i = at + 1 + inputs.length; i < call.argc; i++) {
     const left = call.argc - i - 1;
     if (operation !== 'diff' && left >= inputs.length && call.is(i, 'weights')) {
       for (let n = 0; n < inputs.length; n++)
         weights[n] = readDouble(call, ++i, WEIGHT_NOT_A_FLOAT);
     } else if (operation !== 'diff' && left >= 1 && call.is(i, 'aggregate')) {
-      aggregate = readAggregate(call, ++i);
+      counts = call.is(++i, 'count') && mayCount;
+      aggregate = counts ? sum : readAggregate(call, i);
     } else if (!name.endsWith('store') && call.is(i, 'withscores')) withScores = true;
     else throw SYNTAX_ERROR;
   }
-  const weighted = inputs.map((input, n) => ({ input, weight: weights[n] ?? 1 }));
-  return { inputs: weighted, aggregate, withScores };
+  const weighted = inputs.map((input, n) => ({
+    input: counts ? unscored(input) : input,
+    weight: weights[n] ?? 1,
+  }));
+  return { inputs: weighted, aggregate, withScores, counts };
 }
 
 function readAggregate(call: Call, i: number): Aggregate {
@@ -128,18 +141,21 @@ function combine(call: Call, operation: Operation, combination: Combination): La
   });
 }
 
-function replyCombined(call: Call, operation: Operation): void {
-  const combination = readCombination(call, 1, `z${operation}`, operation);
+/** @param mayCount - Whether AGGREGATE COUNT is allowed, as in Redis. */
+export function replyCombined(call: Call, operation: Operation, mayCount = false): void {
+  const combination = readCombination(call, 1, `z${operation}`, operation, mayCount);
   const result = combine(call, operation, combination);
   const all = { from: 0, count: result.size };
   replySpan(call.reply, result, all, false, combination.withScores);
   result.free();
 }
 
-function storeCombined(call: Call, operation: Operation): void {
+/** Returns whether AGGREGATE COUNT was given. */
+export function storeCombined(call: Call, operation: Operation, mayCount = false): boolean {
   const name = `z${operation}store`;
-  const combination = readCombination(call, 2, name, operation);
+  const combination = readCombination(call, 2, name, operation, mayCount);
   storeSortedSet(call, 1, combine(call, operation, combination), name);
+  return combination.counts;
 }
 
 export const zunion = command(

@@ -1,6 +1,6 @@
 /** XCLAIM and XAUTOCLAIM: assign pending entries to another consumer. */
 
-import { type Count, countOf, plus } from '../../protocol/bytes/int64.js';
+import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
@@ -20,6 +20,7 @@ import type { Consumer } from './consumers.js';
 import { isNewConsumer, propagateIfIdle, requireConsumer } from './deliver.js';
 import type { ConsumerGroup } from './group.js';
 import { propagateClaim, propagateGroupId } from './propagation.js';
+import { StreamReports } from './released.js';
 import {
   readId,
   readStart,
@@ -311,7 +312,11 @@ function claimEntry(call: Call, claim: Claim, place: RecordPlace, id: StreamId):
   group.assign(place, id, consumer);
   group.setDeliveredAtMs(place, claim.deliveredAtMs);
   if (deliveries !== null) group.setDeliveries(place, deliveries);
-  else if (!claim.justIds) group.setDeliveries(place, plus(group.deliveries(place), 1));
+  else if (!claim.justIds)
+    group.setDeliveries(
+      place,
+      call.keyspace.singleton(StreamReports).oneMore(group.deliveries(place)),
+    );
   consumer.activeAtMs = nowMs;
   call.changedWithoutEvent(1, 1);
   propagateClaim(call, call.bytes(1), group, place, id);

@@ -11,7 +11,7 @@ import { readId, scratchOf, writeStream } from './shared.js';
 import type { Stream } from './value.js';
 
 /** Returns false if there is no such entry. */
-function deleteEntry(stream: Stream, id: StreamId): boolean {
+export function deleteEntry(stream: Stream, id: StreamId): boolean {
   if (!stream.remove(id)) return false;
   if (id.compare(stream.maxDeletedId) > 0) stream.maxDeletedId = id;
   if (id.equals(stream.firstId)) stream.updateFirstId();
@@ -45,20 +45,29 @@ export const xdel = command(
 );
 
 /** What becomes of an entry that groups refer to: they keep its ID, lose it, or prevent the deletion. */
-const MODES = ['keepref', 'delref', 'acked'] as const;
-type Mode = (typeof MODES)[number];
+export const MODES = ['keepref', 'delref', 'acked'] as const;
+export type Mode = (typeof MODES)[number];
 
 /** The reply for one ID. */
 const Outcome = { done: 1, notFound: -1, kept: 2 } as const;
 
+interface DeleteRequest {
+  readonly mode: Mode;
+  /** The IDs are the arguments from here up to `endAt`. */
+  readonly firstIdAt: number;
+  readonly endAt: number;
+  /** Whether ACKED reports an ID without an entry as kept, if a group has yet to come to it. Redis does. */
+  readonly awaitsMissing: boolean;
+}
+
 /** Reads `[mode] IDS count id ...` from argument `from` on. */
-function readRequest(call: Call, from: number): { mode: Mode; firstIdAt: number } {
+function readRequest(call: Call, from: number): DeleteRequest {
   const mode = MODES.find((one) => call.is(from, one));
   const at = mode === undefined ? from : from + 1;
   if (!call.is(at, 'ids')) throw SYNTAX_ERROR;
   const count = readPositive(call, at + 1, ID_COUNT_NOT_POSITIVE);
   if (count !== call.argc - at - 2) throw SYNTAX_ERROR;
-  return { mode: mode ?? 'keepref', firstIdAt: at + 2 };
+  return { mode: mode ?? 'keepref', firstIdAt: at + 2, endAt: call.argc, awaitsMissing: false };
 }
 
 /** The changes of one XDELEX or XACKDEL. They are propagated as XACK and XDEL, which every version has. */
@@ -88,9 +97,9 @@ class Deletion {
     return true;
   }
 
-  delete(id: StreamId, mode: Mode): number {
+  delete(id: StreamId, { awaitsMissing, mode }: DeleteRequest): number {
     const { stream } = this;
-    if (mode === 'acked' && this.isNeeded(id)) return Outcome.kept;
+    if (mode === 'acked' && this.isNeeded(id, awaitsMissing)) return Outcome.kept;
     if (mode === 'delref') for (const group of stream.groups) this.acknowledge(group, id);
     if (!deleteEntry(stream, id)) return Outcome.notFound;
     this.deleted.push(id.toString());
@@ -99,9 +108,9 @@ class Deletion {
   }
 
   /** Whether a group has the entry pending, or has yet to read it. */
-  private isNeeded(id: StreamId): boolean {
+  private isNeeded(id: StreamId, awaitsMissing: boolean): boolean {
     const { pendingPlace } = scratchOf(this.call);
-    const exists = this.stream.find(id);
+    const exists = awaitsMissing || this.stream.find(id);
     for (const group of this.stream.groups) {
       if (group.pending.seek(id, pendingPlace)) return true;
       if (exists && id.compare(group.lastId) > 0) return true;
@@ -111,6 +120,7 @@ class Deletion {
 
   report(): void {
     const { call, changes, deleted } = this;
+    if (changes > 0) call.effects.usedNewerSyntax('translated');
     if (deleted.length > 0) call.changed(1, EventClass.stream, 'xdel', changes);
     else if (changes > 0) call.changedWithoutEvent(1, changes);
     for (const [group, ids] of this.acknowledged) {
@@ -121,26 +131,27 @@ class Deletion {
 }
 
 /** @param groupAt - The argument with the group of XACKDEL; 0 for XDELEX. */
-function deleteEntries(call: Call, groupAt: number): void {
+export function deleteEntries(call: Call, groupAt: number, read = readRequest): void {
   const { reply } = call;
   const stream = writeStream(call, 1);
-  const { mode, firstIdAt } = readRequest(call, groupAt === 0 ? 2 : 3);
+  const request = read(call, groupAt === 0 ? 2 : 3);
+  const { firstIdAt, endAt } = request;
   const group =
     groupAt === 0 ? null : stream?.groups.find(call.buffer, call.start(groupAt), call.end(groupAt));
   if (stream === null || group === undefined) {
-    reply.array(call.argc - firstIdAt);
-    for (let i = firstIdAt; i < call.argc; i++) reply.integer(Outcome.notFound);
+    reply.array(endAt - firstIdAt);
+    for (let i = firstIdAt; i < endAt; i++) reply.integer(Outcome.notFound);
     return;
   }
   const { id } = scratchOf(call);
-  for (let i = firstIdAt; i < call.argc; i++) readId(call, i, id);
+  for (let i = firstIdAt; i < endAt; i++) readId(call, i, id);
   const deletion = new Deletion(call, stream);
-  reply.array(call.argc - firstIdAt);
-  for (let i = firstIdAt; i < call.argc; i++) {
+  reply.array(endAt - firstIdAt);
+  for (let i = firstIdAt; i < endAt; i++) {
     readId(call, i, id);
-    if (group === null) reply.integer(deletion.delete(id, mode));
+    if (group === null) reply.integer(deletion.delete(id, request));
     else if (!deletion.acknowledge(group, id)) reply.integer(Outcome.notFound);
-    else reply.integer(deletion.delete(id, mode) === Outcome.kept ? Outcome.kept : Outcome.done);
+    else reply.integer(deletion.delete(id, request) === Outcome.kept ? Outcome.kept : Outcome.done);
   }
   deletion.report();
 }

@@ -1,6 +1,5 @@
 /** Delivers entries to a consumer of a group: new ones, and again those that are pending. */
 
-import { plus } from '../../protocol/bytes/int64.js';
 import { type Call, EventClass } from '../command/call.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
@@ -8,6 +7,7 @@ import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
 import { noteDelivered } from './lag.js';
 import { propagateClaim, propagateConsumer, propagateGroupId } from './propagation.js';
+import { StreamReports } from './released.js';
 import { replyEntry, replyId, scratchOf } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -70,23 +70,29 @@ export interface Delivery {
 
 /** Replies with entries that the group has not read yet, and records that it has read them. */
 export function deliverNew(call: Call, key: Uint8Array, delivery: Delivery): void {
+  const deferred = call.reply.defer();
+  call.reply.resolveArray(deferred, deliverEntries(call, key, delivery));
+}
+
+/** As `deliverNew`, within an array of the caller. Returns their number. @param zeros - Added to each entry. */
+export function deliverEntries(call: Call, key: Uint8Array, delivery: Delivery, zeros = 0): number {
   const { stream, group, consumer, count, needsAck } = delivery;
   const { cursor } = scratchOf(call);
   const from = new StreamId().copy(group.lastId);
   from.increment();
-  const deferred = call.reply.defer();
   let entries = 0;
   cursor.begin(stream, from, new StreamId().toMax(), false);
   while (entries < count && cursor.next()) {
     const { id } = cursor.node;
     noteDelivered(stream, group, id);
-    replyEntry(call, cursor.node);
+    replyEntry(call, cursor.node, zeros);
+    for (let i = 0; i < zeros; i++) call.reply.integer(0);
     entries++;
     if (needsAck) makePending(call, key, group, consumer, id);
   }
-  call.reply.resolveArray(deferred, entries);
   call.effects.dirty++;
   propagateGroupId(call, key, group);
+  return entries;
 }
 
 function makePending(
@@ -136,7 +142,10 @@ export function replyHistory(
       replyEntry(call, stream.node);
       group.pending.seek(id, pendingPlace);
       group.setDeliveredAtMs(pendingPlace, call.clock.now());
-      group.setDeliveries(pendingPlace, plus(group.deliveries(pendingPlace), 1));
+      group.setDeliveries(
+        pendingPlace,
+        call.keyspace.singleton(StreamReports).oneMore(group.deliveries(pendingPlace)),
+      );
       delivered++;
     } else {
       reply.array(2);

@@ -11,6 +11,7 @@ import { type Consumer, NEVER_ACTIVE } from './consumers.js';
 import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import { lagOf } from './lag.js';
 import { radixNodes } from './radix-nodes.js';
+import { StreamReports } from './released.js';
 import { readStream, replyEntry, replyId, scratchOf } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -69,7 +70,7 @@ const groups = command(
       label(call, 'name');
       reply.bulk(group.name);
       label(call, 'consumers');
-      reply.integer(group.consumers.size);
+      reply.integer(reportsOf(call).consumerCount(group));
       label(call, 'pending');
       reply.integer(group.pending.size);
       replyProgress(call, found, group);
@@ -96,8 +97,10 @@ const consumers = command(
     const group = requireStream(call).groups.find(call.buffer, call.start(3), call.end(3));
     if (group === undefined) throw noSuchGroupOfKey(call.text(3), call.text(2));
     const nowMs = call.clock.now();
-    reply.array(group.consumers.size);
-    for (const { name, pending, seenAtMs, activeAtMs } of group.consumers) {
+    reply.array(reportsOf(call).consumerCount(group));
+    for (const consumer of group.consumers) {
+      if (reportsOf(call).hides(consumer)) continue;
+      const { name, pending, seenAtMs, activeAtMs } = consumer;
       reply.map(4);
       label(call, 'name');
       reply.bulk(name);
@@ -154,13 +157,19 @@ function requireStream(call: Call): Stream {
   return found;
 }
 
+function reportsOf(call: Call): StreamReports {
+  return call.keyspace.singleton(StreamReports);
+}
+
 function label(call: Call, name: string): void {
   call.reply.text(name);
 }
 
-/** Writes the seven pairs that XINFO STREAM begins with, with FULL or without. */
-function replyHead(call: Call, found: Stream): void {
+/** Begins the map of XINFO STREAM, with FULL or without. @param more - How many pairs the caller adds. */
+function replyHead(call: Call, found: Stream, more: number): void {
   const { reply } = call;
+  const { constants } = reportsOf(call);
+  reply.map(7 + constants.length + more);
   label(call, 'length');
   reply.integer(found.length);
   label(call, 'radix-tree-keys');
@@ -175,12 +184,15 @@ function replyHead(call: Call, found: Stream): void {
   reply.integer(found.entriesAdded);
   label(call, 'recorded-first-entry-id');
   replyId(call, found.firstId);
+  for (const [name, value] of constants) {
+    label(call, name);
+    reply.integer(value);
+  }
 }
 
 function replyStream(call: Call, found: Stream): void {
   const { reply } = call;
-  reply.map(10);
-  replyHead(call, found);
+  replyHead(call, found, 3);
   label(call, 'groups');
   reply.integer(found.groups.size);
   label(call, 'first-entry');
@@ -199,8 +211,7 @@ function replyEdge(call: Call, found: Stream, isLast: boolean): void {
 function replyFull(call: Call, found: Stream, count: number): void {
   const { reply } = call;
   const { cursor } = scratchOf(call);
-  reply.map(9);
-  replyHead(call, found);
+  replyHead(call, found, 2);
   label(call, 'entries');
   const deferred = reply.defer();
   let entries = 0;
@@ -218,12 +229,17 @@ function replyFull(call: Call, found: Stream, count: number): void {
 function replyFullGroup(call: Call, found: Stream, group: ConsumerGroup, count: number): void {
   const { reply } = call;
   const { pending } = group;
-  reply.map(7);
+  const reports = reportsOf(call);
+  reply.map(reports.showsReleased ? 8 : 7);
   label(call, 'name');
   reply.bulk(group.name);
   replyProgress(call, found, group);
   label(call, 'pel-count');
   reply.integer(pending.size);
+  if (reports.showsReleased) {
+    label(call, 'nacked-count');
+    reply.integer(reports.hiddenIn(group)?.pending.size ?? 0);
+  }
   label(call, 'pending');
   reply.array(Math.min(count, pending.size));
   const place = new RecordPlace();
@@ -232,14 +248,16 @@ function replyFullGroup(call: Call, found: Stream, group: ConsumerGroup, count: 
   for (let left = Math.min(count, pending.size); left > 0; left--) {
     reply.array(4);
     replyId(call, pending.readId(place, id));
-    reply.bulk(group.consumerAt(place).name);
+    reports.replyName(reply, group.consumerAt(place));
     reply.integer(group.deliveredAtMs(place));
     reply.integer(group.deliveries(place));
     pending.next(place);
   }
   label(call, 'consumers');
-  reply.array(group.consumers.size);
-  for (const consumer of group.consumers) replyFullConsumer(call, group, consumer, count);
+  reply.array(reports.consumerCount(group));
+  for (const consumer of group.consumers) {
+    if (!reports.hides(consumer)) replyFullConsumer(call, group, consumer, count);
+  }
 }
 
 function replyFullConsumer(

@@ -9,6 +9,7 @@ import { command } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
+import { StreamReports } from './released.js';
 import { readEnd, readStart, readStream, replyId, scratchOf } from './shared.js';
 
 export const xpending = command(
@@ -97,8 +98,9 @@ function replySummary(call: Call, group: ConsumerGroup): void {
   replyId(call, pending.readId(place, id));
   const deferred = reply.defer();
   let consumers = 0;
-  for (const { name, pending: own } of group.consumers) {
-    if (own.size === 0) continue;
+  for (const consumer of group.consumers) {
+    const { name, pending: own } = consumer;
+    if (own.size === 0 || call.keyspace.singleton(StreamReports).hides(consumer)) continue;
     reply.array(2);
     reply.bulk(name);
     reply.bulkInteger(own.size);
@@ -118,6 +120,7 @@ function replyPending(
   const { pendingPlace: place, id } = scratchOf(call);
   const index = consumer?.pending ?? group.pending;
   const nowMs = call.clock.now();
+  const reports = call.keyspace.singleton(StreamReports);
   const walk = consumer === null ? place : { ...place };
   const deferred = reply.defer();
   let entries = 0;
@@ -127,13 +130,15 @@ function replyPending(
     if (id.compare(range.end) > 0) break;
     if (consumer !== null) group.pending.seek(id, place);
     const idleMs = minus(nowMs, group.deliveredAtMs(place));
-    if (range.minIdleMs !== 0 && idleMs < range.minIdleMs) continue;
+    const isReleased = reports.showsReleased && reports.hides(group.consumerAt(place));
+    if (!isReleased && range.minIdleMs !== 0 && idleMs < range.minIdleMs) continue;
     reply.array(4);
     replyId(call, id);
-    reply.bulk(group.consumerAt(place).name);
+    reports.replyName(reply, group.consumerAt(place));
     // XCLAIM TIME and clocks set back can leave such a time.
     const isInFuture = idleMs < 0;
-    reply.integer(isInFuture ? 0 : idleMs);
+    if (isReleased) reply.integer(-1);
+    else reply.integer(isInFuture ? 0 : idleMs);
     reply.integer(group.deliveries(place));
     entries++;
   }

@@ -20,6 +20,7 @@ import { StreamId } from '../store/encodings/stream-id.js';
 import { Type } from '../store/entry.js';
 import type { Consumer } from './consumers.js';
 import {
+  type Delivery,
   deliverNew,
   isNewConsumer,
   propagateIfIdle,
@@ -33,7 +34,17 @@ import type { Stream } from './value.js';
 const [GREATER, DOLLAR, PLUS] = [0x3e, 0x24, 0x2b];
 const NO_WAIT = -1;
 
+/** Another way to deliver entries to a consumer, which an option of its own turns on: CLAIM of Redis. */
+export interface GroupReading {
+  readonly isActive: boolean;
+  /** Returns whether argument `i` is its option, which has one value. */
+  readOption(call: Call, i: number): boolean;
+  /** Returns whether it has replied for the stream. @param hasNew - Whether the group has entries to read. */
+  deliver(call: Call, keyAt: number, delivery: Delivery, hasNew: boolean): boolean;
+}
+
 interface ReadRequest {
+  readonly other: GroupReading | null;
   /** The most entries to return of each stream. */
   count: number;
   /** How long to block: 0 for ever, or NO_WAIT. */
@@ -118,8 +129,8 @@ export const xreadgroup = command(
   (call) => read(call, true),
 );
 
-function read(call: Call, forGroup: boolean): void {
-  const request = readRequest(call, forGroup);
+export function read(call: Call, forGroup: boolean, other: GroupReading | null = null): void {
+  const request = readRequest(call, forGroup, other);
   const sources: Source[] = [];
   for (let i = 0; i < request.keys; i++) sources.push(readSource(call, request, i));
   const { reply } = call;
@@ -135,8 +146,9 @@ function read(call: Call, forGroup: boolean): void {
   else waitForEntries(call, request, sources);
 }
 
-function readRequest(call: Call, forGroup: boolean): ReadRequest {
+function readRequest(call: Call, forGroup: boolean, other: GroupReading | null): ReadRequest {
   const request = {
+    other,
     count: Number.POSITIVE_INFINITY,
     timeoutMs: NO_WAIT,
     needsAck: true,
@@ -164,7 +176,8 @@ function readRequest(call: Call, forGroup: boolean): ReadRequest {
     } else if (call.is(i, 'noack')) {
       if (!forGroup) throw XREAD_NOACK;
       request.needsAck = false;
-    } else throw SYNTAX_ERROR;
+    } else if (more > 0 && other?.readOption(call, i)) i++;
+    else throw SYNTAX_ERROR;
   }
   if (request.keysAt === 0) throw SYNTAX_ERROR;
   if (forGroup && request.groupAt === 0) throw MISSING_GROUP;
@@ -280,16 +293,18 @@ function serveConsumer(
     if (delivered > 0) call.changedWithoutEvent(source.keyAt, 0);
     return true;
   }
-  const isNew = group.lastId.compare(stream.edgeId(true, after)) < 0;
-  if (stream.length === 0 || !isNew) return false;
+  const hasNew = group.lastId.compare(stream.edgeId(true, after)) < 0 && stream.length > 0;
+  const { count, needsAck, other } = request;
+  const delivery = { stream, group, consumer, count, needsAck };
+  if (other?.isActive) return other.deliver(call, source.keyAt, delivery, hasNew);
+  if (!hasNew) return false;
   replyKey(call, source.keyAt);
-  const { count, needsAck } = request;
-  deliverNew(call, call.bytes(source.keyAt), { stream, group, consumer, count, needsAck });
+  deliverNew(call, call.bytes(source.keyAt), delivery);
   call.changedWithoutEvent(source.keyAt, 0);
   return true;
 }
 
-function replyKey(call: Call, keyAt: number): void {
+export function replyKey(call: Call, keyAt: number): void {
   if (call.reply.resp === 2) call.reply.array(2);
   call.reply.bulk(call.buffer, call.start(keyAt), call.end(keyAt));
 }

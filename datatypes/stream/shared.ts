@@ -98,10 +98,14 @@ export function replyId(call: Call, id: StreamId): void {
   call.reply.bulk(idText, 0, id.writeText(idText, 0));
 }
 
-/** Replies with the entry at which `node` is: its ID, and an array of its fields and values. */
-export function replyEntry(call: Call, node: StreamNode): void {
+/**
+ * Replies with the entry at which `node` is: its ID, and an array of its fields and values.
+ *
+ * @param more - How many elements the caller adds.
+ */
+export function replyEntry(call: Call, node: StreamNode, more = 0): void {
   const { reply } = call;
-  reply.array(2);
+  reply.array(2 + more);
   replyId(call, node.id);
   reply.array(node.fieldCount * 2);
   node.startFields();

@@ -182,7 +182,7 @@ export const msetnx = command(
 );
 
 /** Deletes the key in argument 1, which must exist. AOF and replicas get a DEL. */
-function deleteKey(call: Call): void {
+export function deleteKey(call: Call): void {
   call.db.delete(call.buffer, call.start(1), call.end(1));
   call.changed(1, EventClass.generic, 'del');
   if (call.effects.propagates) call.effects.propagateAs(['DEL', call.bytes(1)]);

@@ -8,6 +8,7 @@ export const Corruption = {
   notANumber: 'Zset with NAN score detected',
   duplicateFields: 'Hash with dup elements',
   duplicateFieldsWithExpiry: 'Duplicate hash fields detected',
+  fieldsOfRedis: 'Hash with field TTLs integrity check failed.',
   duplicatePaths: 'Duplicate paths detected in a path hash',
   emptyPath: 'Path without fields detected in a path hash',
   duplicateConsumer: 'Duplicate stream consumer detected.',

@@ -9,8 +9,9 @@ export const RDB_VERSION = 80;
 /** That of Valkey 9.2, which adds path hashes. */
 export const NEWEST_RDB_VERSION = 81;
 
-/** RDB versions that belong to Redis. They are only read with `rdb-version-check relaxed`. */
+/** RDB versions that belong to Redis. Those after 8.8's are only read with `rdb-version-check relaxed`. */
 const FOREIGN_VERSION_MIN = 12;
+const NEWEST_FOREIGN_VERSION = 14;
 const FOREIGN_VERSION_MAX = 79;
 
 /** From this version on, Redis and Valkey use the same type bytes for different types. */
@@ -20,6 +21,11 @@ const FIRST_AMBIGUOUS_VERSION = 11;
 const FIRST_FOREIGN_TYPE = 22;
 
 const FOOTER_BYTES = 10;
+
+/** Whether Valkey refuses an RDB version because it belongs to Redis. */
+export function isForeignVersion(version: number): boolean {
+  return version >= FOREIGN_VERSION_MIN && version <= FOREIGN_VERSION_MAX;
+}
 
 /** Whether a type byte has the meaning that Redis gives it, in a file or payload of this version. */
 export function isForeignType(type: number, version: number): boolean {
@@ -33,13 +39,12 @@ export function isForeignType(type: number, version: number): boolean {
 /**
  * Whether payloads and files of an RDB version can be read.
  *
- * @param relaxed - `rdb-version-check relaxed`: also try foreign and future versions.
+ * @param relaxed - `rdb-version-check relaxed`: also try future versions.
  */
 export function canReadRdbVersion(version: number, relaxed: boolean): boolean {
   if (version < 1) return false;
   if (relaxed) return true;
-  const foreign = version >= FOREIGN_VERSION_MIN && version <= FOREIGN_VERSION_MAX;
-  return !foreign && version <= NEWEST_RDB_VERSION;
+  return version <= (isForeignVersion(version) ? NEWEST_FOREIGN_VERSION : NEWEST_RDB_VERSION);
 }
 
 /**

@@ -3,13 +3,14 @@
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { LzfCompressor } from '../../datatypes/store/encodings/lzf.js';
-import { RDB_VERSION } from '../rdb/dump-payload.js';
+import { isForeignType, isForeignVersion, RDB_VERSION } from '../rdb/dump-payload.js';
 import { RDB_MODULE_2 } from '../rdb/modules.js';
 import type { ValueFormat, ValueReader, ValueWriter } from './format.js';
 import { HASH_FORMAT } from './hash.js';
 import { LIST_FORMAT } from './list.js';
 import { ModuleFormats } from './module.js';
 import { PATH_HASH_FORMAT } from './path-hash.js';
+import { redisReader } from './redis.js';
 import { SET_FORMAT } from './set.js';
 import { SORTED_SET_FORMAT } from './sorted-set.js';
 import { STREAM_FORMAT } from './stream.js';
@@ -28,10 +29,16 @@ const FORMATS: readonly ValueFormat[] = [
 const BY_TYPE = new Map(FORMATS.map((format) => [format.type, format]));
 
 /** By type byte. */
-export const VALUE_READERS: ReadonlyMap<number, ValueReader> = new Map([
+const VALUE_READERS: ReadonlyMap<number, ValueReader> = new Map([
   ...FORMATS.flatMap(({ readers }) => readers),
   [RDB_MODULE_2, (keyspace, ...rest) => keyspace.singleton(ModuleFormats).read(keyspace, ...rest)],
 ]);
+
+/** The reader for a type byte in a file or payload of an RDB version; undefined if there is none. */
+export function readerFor(type: number, version: number): ValueReader | undefined {
+  if (!isForeignType(type, version)) return VALUE_READERS.get(type);
+  return isForeignVersion(version) ? redisReader(type) : undefined;
+}
 
 /** The format for the type of `ref`. @throws {Error} When its type has none. */
 export function formatOf(keyspace: Keyspace, ref: Ref): ValueFormat {

@@ -97,7 +97,7 @@ function packedEntry(keyspace: Keyspace, metadata: KeyMetadata, block: Ref): Ref
 }
 
 /** Builds an entry from pairs. */
-class HashBuilder {
+export class HashBuilder {
   readonly hash: HashValue;
   private readonly keyspace: Keyspace;
 

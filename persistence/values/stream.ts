@@ -8,6 +8,9 @@
  *             consumers: count, then name, seen at (8 bytes), (21) active at (8 bytes),
  *             pending entries: count, then IDs
  *
+ * Redis adds to each group (27) the pending entries without a consumer: count, then IDs; and at the end (26) what its
+ * idempotent XADD remembers.
+ *
  * Other IDs are two RDB lengths. Streams whose parts do not fit together are refused.
  */
 
@@ -22,6 +25,7 @@ import type { Consumer } from '../../datatypes/stream/consumers.js';
 import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import { addedUpTo } from '../../datatypes/stream/lag.js';
+import { releasedOf } from '../../datatypes/stream/released.js';
 import { Stream } from '../../datatypes/stream/value.js';
 import { countOf } from '../../protocol/bytes/int64.js';
 import { padded } from '../rdb/back-lengths.js';
@@ -38,6 +42,9 @@ import { streamRequests } from './stream-requests.js';
 export const RDB_STREAM = 15;
 export const RDB_STREAM_2 = 19;
 export const RDB_STREAM_3 = 21;
+/** Those of Redis 8.6 and 8.8, which are only read. */
+export const RDB_REDIS_STREAM_4 = 26;
+export const RDB_REDIS_STREAM_5 = 27;
 
 const ID_BYTES = 16;
 /** Streams with this many nodes, pending entries, groups and consumers are frozen. */
@@ -154,10 +161,13 @@ function writeRawId(writer: RdbWriter, id: StreamId): void {
 }
 
 /** Makes a reader for one of the type bytes. */
-function streamReader(type: number): ValueReader {
+export function streamReader(type: number): ValueReader {
   return (keyspace, reader, metadata) => {
     const stream = keyspace.collections.viewer(Type.stream, Stream).create();
-    if (!readStream(reader, stream, type, keyspace.clock.now())) {
+    const isValid = readStream(reader, stream, type, keyspace.clock.now());
+    if (isValid && type >= RDB_REDIS_STREAM_4 && skipProducers(reader) > 0)
+      keyspace.observer.idempotenceLost();
+    if (!isValid || reader.failed) {
       stream.free();
       return NONE;
     }
@@ -188,6 +198,18 @@ function readStream(reader: RdbReader, stream: Stream, type: number, nowMs: numb
     if (!readGroup(reader, stream, type, nowMs)) return false;
   }
   return !reader.failed;
+}
+
+/** Skips the IDs by which Redis detects a repeated XADD. Returns the number of their producers. */
+function skipProducers(reader: RdbReader): number {
+  const skipLengths = () => [reader.length64(), reader.length64()];
+  skipLengths();
+  const producers = reader.length();
+  for (let i = 0; i < producers && reader.text(); i++) {
+    for (let left = reader.length(); left > 0 && reader.text(); left--) skipLengths();
+  }
+  skipLengths();
+  return reader.failed ? 0 : producers;
 }
 
 /** Reads the nodes. Returns the number of their entries, -1 when they are invalid. */
@@ -260,6 +282,9 @@ function readGroup(reader: RdbReader, stream: Stream, type: number, nowMs: numbe
   for (let i = 0; i < consumers && !reader.failed; i++) {
     if (!readConsumer(reader, group, pending, type, nowMs)) return false;
   }
+  const released = type >= RDB_REDIS_STREAM_5 ? reader.length() : 0;
+  if (released > 0 && !readOwned(reader, group, releasedOf(group, nowMs), released, pending))
+    return false;
   // Each pending entry must belong to a consumer.
   if (pending.size > 0 && !reader.failed) return refused(reader, Corruption.missingConsumer);
   return !reader.failed;
@@ -292,7 +317,17 @@ function readConsumer(
   const consumer = group.addConsumer(name, 0, name.length, nowMs);
   consumer.seenAtMs = reader.timestamp();
   consumer.activeAtMs = type >= RDB_STREAM_3 ? reader.timestamp() : consumer.seenAtMs;
-  const count = reader.length();
+  return readOwned(reader, group, consumer, reader.length(), pending);
+}
+
+/** Reads the IDs of the pending entries that a consumer has. */
+function readOwned(
+  reader: RdbReader,
+  group: ConsumerGroup,
+  consumer: Consumer,
+  count: number,
+  pending: Deliveries,
+): boolean {
   for (let i = 0; i < count; i++) {
     const at = reader.take(ID_BYTES);
     if (reader.failed) return false;

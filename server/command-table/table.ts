@@ -214,6 +214,8 @@ export class CommandTable {
   categories: readonly string[] = ACL_CATEGORIES;
   /** Called when commands were added or removed. */
   onAdded: () => void = () => {};
+  /** Called before a request is looked up among the commands that clients do not have. It may add some. */
+  beforeObeyedOnly: ((request: Request) => void) | null = null;
   /** A hash table with open addressing: `names[i]` is the name of `slots[i]`, in lower case. */
   private slots: (CommandEntry | undefined)[] = [];
   private names: Uint8Array[] = [];
@@ -250,6 +252,23 @@ export class CommandTable {
     for (const command of commands) this.enter(command);
     this.fill();
     this.onAdded();
+  }
+
+  /** As `add`, but a command that `rename-command` has changed keeps its name, or stays off. Returns the old ones. */
+  replace(commands: readonly Command[]): Command[] {
+    const replaced = commands.flatMap((command) => {
+      const old = this.originals.get(command.spec.name);
+      if (old === undefined) this.enter(command);
+      else {
+        const entry = new CommandEntry(command);
+        this.register(entry);
+        for (const [name, one] of this.byName) if (one === old) this.byName.set(name, entry);
+      }
+      return old?.command ?? [];
+    });
+    this.fill();
+    this.onAdded();
+    return replaced;
   }
 
   addObeyedOnly(commands: readonly Command[]): void {
@@ -340,8 +359,17 @@ export class CommandTable {
     return entry.subcommands.lookup(request, 1) ?? entry;
   }
 
-  /** For a request that `resolve` does not know: the command that it has for a primary or an AOF. */
+  /** The command of a request from a primary or an AOF. @param known - The result of `resolve`. */
+  resolveObeyed(request: Request, known = this.resolve(request)): CommandEntry | undefined {
+    if (known?.arityFits(request.argc)) return known;
+    const other = this.resolveObeyedOnly(request);
+    const isRenamed = known === undefined && this.originals.has(other?.fullName ?? '');
+    return isRenamed ? undefined : (other ?? known);
+  }
+
+  /** The command of a request among those that clients do not have. */
   resolveObeyedOnly(request: Request): CommandEntry | undefined {
+    this.beforeObeyedOnly?.(request);
     return this.obeyedOnly?.resolve(request);
   }
 

@@ -20,7 +20,7 @@ const info = command(
   },
   (call: ServerCall) => {
     const names = Array.from({ length: call.argc - 1 }, (_, i) => call.text(i + 1));
-    call.reply.verbatim('txt', infoText(call.server, names));
+    call.reply.verbatim('txt', call.server.context.emulation.info(infoText(call.server, names)));
   },
 );
 

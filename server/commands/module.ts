@@ -59,13 +59,13 @@ const list = command(
 
 /** Writes the list of modules, for MODULE LIST and HELLO. */
 export function replyModules({ reply, server }: ServerCall): void {
-  const { listed } = server.context.emulation.profile;
+  const { emulation } = server.context;
   const all = [{ module: LUA_MODULE, path: null, args: [] }, ...server.modules.loaded].filter(
-    ({ module }) => listed.get(module.name) !== null,
+    ({ module }) => emulation.listed(module) !== null,
   );
   reply.array(all.length);
   for (const { module, path, args } of all) {
-    const { name, version } = listed.get(module.name) ?? module;
+    const { name, version } = emulation.listed(module) ?? module;
     reply.map(4);
     reply.text('name');
     reply.text(name);

@@ -111,6 +111,25 @@ const OBSOLETE = [
   'sanitize-dump-payload',
 ];
 
+/** Parameters of Redis 8, each with one value, for what this server lacks: accepted with a warning. */
+const OF_REDIS = [
+  'aof-load-corrupt-tail-max-size',
+  'array-slice-size',
+  'array-sparse-kmax',
+  'array-sparse-kmin',
+  'cluster-compatibility-sample-ratio',
+  'cluster-slot-migration-handoff-max-lag-bytes',
+  'cluster-slot-migration-write-pause-timeout',
+  'key-memory-histograms',
+  'lookahead',
+  'replica-full-sync-buffer-limit',
+  'slowlog-entry-max-argc',
+  'slowlog-entry-max-string-len',
+  'stream-idmp-duration',
+  'stream-idmp-maxsize',
+  'vset-force-single-threaded-execution',
+];
+
 /** @param wordCount - Words of the line, its name included. */
 function isDirective(name: string, wordCount: number): name is keyof Directives {
   if (name === 'rename-command') return wordCount === 3;
@@ -310,6 +329,10 @@ class Loader {
     const name = given.toLowerCase();
     const parameter = parameterNamed(name);
     if (parameter !== undefined) return this.loadParameter(parameter, values);
+    if (OF_REDIS.includes(name) && values.length === 1) {
+      this.warnings.push(`${name} is a parameter of Redis, and has no effect here.`);
+      return undefined;
+    }
     if (OBSOLETE.includes(name)) return values.length === 1 ? undefined : BAD_DIRECTIVE;
     if (name === 'sentinel') return this.addSentinelLine(values, line);
     if (name === 'include' && values.length === 1) return this.include(values[0] ?? '');

@@ -15,14 +15,23 @@ export interface ServerIdentity {
   readonly version: string;
 }
 
+interface Listed {
+  readonly name: string;
+  readonly version: number;
+}
+
 interface Profile {
   readonly identity: ServerIdentity;
   /** `redis_version` of INFO, and `REDIS_VERSION` in scripts. */
   readonly redisVersion: string;
   /** The built-in modules that are loaded without being asked for. */
   readonly modules: readonly ('json' | 'bloom' | 'search')[];
+  /** Whether the error of a script has its SHA-1, or the name of its function. */
+  readonly namesScripts: boolean;
+  /** The names of INFO that differ from Valkey's. An empty one leaves its line out. */
+  readonly infoNames: ReadonlyMap<string, string>;
   /** What MODULE LIST says of a module, where that differs from its declaration. Null leaves it out. */
-  readonly listed: ReadonlyMap<string, { readonly name: string; readonly version: number } | null>;
+  readonly listed: ReadonlyMap<string, Listed | null>;
 }
 
 const PROFILES: Readonly<Record<Emulated, Profile>> = {
@@ -30,12 +39,22 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
     identity: { name: 'valkey', title: 'Valkey', version: VERSION },
     redisVersion: '7.2.4',
     modules: [],
+    namesScripts: false,
+    infoNames: new Map(),
     listed: new Map(),
   },
   redis: {
     identity: { name: 'redis', title: 'Redis', version: '8.8.0' },
     redisVersion: '8.8.0',
     modules: ['json', 'bloom', 'search'],
+    namesScripts: true,
+    infoNames: new Map([
+      ['server_name', ''],
+      ['valkey_version', ''],
+      ['valkey_release_stage', ''],
+      ['expired_fields', 'expired_subkeys'],
+      ['keys_with_volatile_items', 'subexpiry'],
+    ]),
     listed: new Map([
       ['lua', null],
       ['json', { name: 'ReJSON', version: 80800 }],
@@ -65,6 +84,24 @@ export class Emulation {
     const { identity, redisVersion } = this.profile;
     if (!this.values.extendedRedisCompatibility) return identity;
     return { name: 'redis', title: 'Redis', version: redisVersion };
+  }
+
+  /** A module as MODULE LIST and INFO show it; null if they do not. */
+  listed(module: Listed): Listed | null {
+    const listed = this.profile.listed.get(module.name);
+    return listed === undefined ? module : listed;
+  }
+
+  /** The text of INFO, with the names of the emulated server. */
+  info(text: string): string {
+    let renamed = text;
+    for (const [name, other] of this.profile.infoNames) {
+      renamed =
+        other === ''
+          ? renamed.replace(new RegExp(`^${name}:.*\r\n`, 'm'), '')
+          : renamed.replace(new RegExp(`(?<=^|,)${name}(?=[:=])`, 'gm'), other);
+    }
+    return renamed;
   }
 
   /** Tells the operator of the parameter, once. @param sign - What a client did: `sent XNACK`. */

@@ -34,6 +34,7 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
+import type { OtherCommands } from '../redis/other-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import type { Replication } from '../replication/replication.js';
@@ -59,6 +60,7 @@ const REDIRECTION_CODES: ReadonlySet<string> = new Set([
 
 export interface ExecutorParts {
   readonly commands: CommandTable;
+  readonly otherCommands: Pick<OtherCommands, 'refused' | 'reworded'>;
   readonly clients: Clients;
   readonly replies: Pick<Replies, 'outputOf' | 'error'>;
   readonly pushes: Pick<PushQueue, 'isWaiting' | 'release'>;
@@ -164,8 +166,7 @@ export class Executor implements CommandRunner {
     refused: Refusal | null = null,
   ): void {
     const { call } = this;
-    const entry =
-      known ?? (client.mustObey ? this.parts.commands.resolveObeyedOnly(request) : undefined);
+    const entry = client.mustObey ? this.parts.commands.resolveObeyed(request, known) : known;
     call.reply = this.clients.reply;
     if (entry?.takesFastPath && refused === null && this.maySkipGate(client, request, entry)) {
       const { transaction } = client;
@@ -323,7 +324,12 @@ export class Executor implements CommandRunner {
     }
     const refused = faulty ?? gate.refuse(client, entry, request);
     if (refused !== null || entry === undefined) {
-      this.refuse(client, request, entry, refused ?? INTERNAL_ERROR);
+      this.refuse(
+        client,
+        request,
+        entry,
+        this.parts.otherCommands.reworded(refused ?? INTERNAL_ERROR),
+      );
     } else if (pause.scope !== null && pause.holds(client, entry, request)) return;
     else if (client.transaction?.isOpen && !entry.runsInMulti) {
       enqueue(client.transaction, client, reply, request, entry);
@@ -540,7 +546,12 @@ export class Executor implements CommandRunner {
   private failed(call: ClientCall, entry: CommandEntry, error: unknown, replyStart: number): void {
     if (error instanceof Refusal) {
       if (error === HEAP_FULL) call.reply.truncate(replyStart);
-      call.reply.error(error);
+      try {
+        const refused = this.parts.otherCommands.refused(call, entry, error);
+        if (refused !== null) call.reply.error(refused);
+      } catch (fault) {
+        this.failed(call, entry, fault, replyStart);
+      }
       return;
     }
     call.reply.truncate(replyStart);

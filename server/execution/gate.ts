@@ -26,6 +26,7 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { Monitors } from '../pubsub/monitor.js';
+import type { OtherCommands } from '../redis/other-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { Access } from './access.js';
 
@@ -35,6 +36,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
   readonly commands: CommandTable;
+  readonly otherCommands: Pick<OtherCommands, 'unknown'>;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -81,8 +83,10 @@ export class Gate {
     const { context, parts } = this;
     if (entry === undefined) return this.refuseUnknown(client, request);
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
-    if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
-    if (!entry.arityFits(request.argc)) return wrongArity(entry.fullName);
+    if (entry.subcommands !== null && request.argc > 1)
+      return parts.otherCommands.unknown(request) ?? unknownSubcommandOf(request);
+    if (!entry.arityFits(request.argc))
+      return parts.otherCommands.unknown(request) ?? wrongArity(entry.fullName);
     if (!fitsHeap(context.keyspace.heap, entry.heapDemand, request)) return HEAP_FULL;
     if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
@@ -190,9 +194,7 @@ export class Gate {
     }
     if (!client.limits.authenticated) return NOAUTH;
     this.moduleHints.note(request, this.parts.commands, this.context.log);
-    const ofRedis = this.parts.commands.resolveObeyedOnly(request);
-    if (ofRedis) this.context.emulation.expectsRedis(`sent ${ofRedis.fullName.toUpperCase()}`);
-    return unknownCommandOf(request);
+    return this.parts.otherCommands.unknown(request) ?? unknownCommandOf(request);
   }
 
   /** Whether the setting that guards a command lets this client run it. */

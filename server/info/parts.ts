@@ -11,8 +11,9 @@ export const MODULES: InfoSection = {
   name: 'modules',
   title: 'Modules',
   shown: 'default',
-  lines: ({ modules }) =>
+  lines: ({ context, modules }) =>
     [LUA_MODULE, ...modules.loaded.map(({ module }) => module)]
+      .flatMap((module) => context.emulation.listed(module) ?? [])
       .map(
         ({ name, version }) =>
           `module:name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]\r\n`,

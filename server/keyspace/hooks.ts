@@ -21,6 +21,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   private readonly context: ServerContext;
   private readonly parts: KeyspaceHooksParts;
   private readonly fieldExpiry: ActiveFieldExpiry;
+  private hasLostIdempotence = false;
 
   constructor(context: ServerContext, parts: KeyspaceHooksParts) {
     this.context = context;
@@ -107,6 +108,14 @@ export class KeyspaceHooks implements KeyspaceObserver {
 
   payloadRefused(message: string): void {
     this.context.log.verbose(message);
+  }
+
+  idempotenceLost(): void {
+    if (this.hasLostIdempotence) return;
+    this.hasLostIdempotence = true;
+    this.context.log.warning(
+      "Redis' idempotent XADD is not supported: the entries of its streams are kept, but not the IDs by which it detects a repeated XADD",
+    );
   }
 
   private propagateDeletion(database: Database, key: Uint8Array): void {

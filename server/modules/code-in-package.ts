@@ -4,6 +4,7 @@
  * another file does that.
  */
 import { createRequire } from 'node:module';
+import type { RedisFor } from '../redis/commands/redis.js';
 import type { AnyModule, BuiltInModuleName } from './names.js';
 
 /** What some sources export, by their paths. */
@@ -14,12 +15,16 @@ declare function homeExports(): SourceExports;
 
 const besideThis = (file: string) => createRequire(import.meta.url)(`./${file}`);
 
-function exportsOf(home: BuiltInModuleName | 'core'): SourceExports {
+function exportsOf(home: string): SourceExports {
   return home === 'core' ? homeExports() : besideThis(`module-${home}.cjs`)(exportsOf);
 }
 
 export function builtInModule(name: BuiltInModuleName): AnyModule {
   return exportsOf(name)[`modules/${name}/module.ts`]?.[name] as AnyModule;
+}
+
+export function redisCode(): RedisFor {
+  return exportsOf('redis')['server/redis/commands/redis.ts']?.redisFor as RedisFor;
 }
 
 export function importFile(url: string): Promise<unknown> {

@@ -2,10 +2,15 @@
 import { bloom } from '../../modules/bloom/module.js';
 import { json } from '../../modules/json/module.js';
 import { search } from '../../modules/search/module.js';
+import { type RedisFor, redisFor } from '../redis/commands/redis.js';
 import type { AnyModule, BuiltInModuleName } from './names.js';
 
 export function builtInModule(name: BuiltInModuleName): AnyModule {
   return { json, bloom, search }[name];
+}
+
+export function redisCode(): RedisFor {
+  return redisFor;
 }
 
 export function importFile(url: string): Promise<unknown> {

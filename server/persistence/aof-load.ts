@@ -27,6 +27,7 @@ import type { CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
+import { leftOutError, type OtherCommands } from '../redis/other-commands.js';
 import type { Aof } from './aof.js';
 import { LoadFailure, type Loading } from './loading.js';
 
@@ -42,6 +43,7 @@ export type SlicedWork<T> = Generator<number, T>;
 export interface AofLoaderParts {
   readonly clients: Clients;
   readonly commands: CommandTable;
+  readonly otherCommands: Pick<OtherCommands, 'refused'>;
   readonly loading: Loading;
   readonly makeCall: CallMaker;
   /** `resumeLoading` runs a slice of a suspended script. */
@@ -312,7 +314,8 @@ export class AofLoader {
       if (!(error instanceof Refusal)) throw error;
       // Further requests would go to the wrong database.
       if (error === DB_OUT_OF_RANGE) throw this.tooFewDatabases(name);
-      reply.error(error);
+      const refused = this.parts.otherCommands.refused(call, entry, error);
+      if (refused !== null) reply.error(refused);
     }
     if (this.context.busy === null) this.finish(call, entry.fullName);
   }
@@ -328,10 +331,9 @@ export class AofLoader {
   /** Returns the command of a request. @throws {LoadFailure} When it is unknown, or has the wrong arity. */
   private check(request: Request, name: string) {
     const { log } = this.context;
-    const { commands } = this.parts;
-    const entry = commands.resolve(request) ?? commands.resolveObeyedOnly(request);
+    const entry = this.parts.commands.resolveObeyed(request);
     let refusal: Refusal | null = null;
-    if (entry === undefined) refusal = unknownCommandOf(request);
+    if (entry === undefined) refusal = leftOutError(request) ?? unknownCommandOf(request);
     else if (entry.subcommands !== null && request.argc > 1) refusal = unknownSubcommandOf(request);
     else if (!entry.arityFits(request.argc)) refusal = wrongArity(entry.fullName);
     if (entry !== undefined && refusal === null) return entry;

@@ -36,6 +36,7 @@ import type { ServerContext } from '../context/context.js';
 import type { Access } from '../execution/access.js';
 import type { Executor } from '../execution/executor.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
+import type { OtherCommands } from '../redis/other-commands.js';
 import { ScriptFlag } from './script-flags.js';
 import type { ScriptLimits } from './script-limits.js';
 import type { ScriptRun } from './script-run.js';
@@ -65,6 +66,7 @@ function numberArgument(value: number): string {
 
 export interface ScriptCallsParts {
   readonly commands: CommandTable;
+  readonly otherCommands: Pick<OtherCommands, 'reworded'>;
   readonly executor: Executor;
   readonly maxmemory: Maxmemory;
   readonly access: Access;
@@ -145,13 +147,21 @@ export class ScriptCalls {
     const watcher = run.watcher?.wantsCalls ? run.watcher : null;
     if (malformed !== null) {
       watcher?.callMalformed(malformed);
-      return this.fail(thread, tagged('err', malformed.message), raises);
+      return this.fail(
+        thread,
+        tagged('err', this.parts.otherCommands.reworded(malformed).message),
+        raises,
+      );
     }
     const refused = this.perform(run);
     watcher?.called(this.request, refused);
     if (refused !== null) {
       this.context.stats.countError(refused);
-      return this.fail(thread, errorTable(refused.message), raises);
+      return this.fail(
+        thread,
+        errorTable(this.parts.otherCommands.reworded(refused).message),
+        raises,
+      );
     }
     return run.isWaiting ? this.answerLater(run, thread, raises) : this.answer(thread, raises);
   }

@@ -24,8 +24,8 @@ export interface ScriptFailure {
   readonly isCounted: boolean;
 }
 
-/** Returns the reply to a script that failed: the error's text with its line. */
-export function scriptFailure({ value, place }: LuaError): ScriptFailure {
+/** Returns the reply to a script that failed: the error's text with its line. @param script - Its name, if it is shown. */
+export function scriptFailure({ value, place }: LuaError, script?: string): ScriptFailure {
   let text = '';
   let isCounted = false;
   if (value instanceof Table) {
@@ -35,6 +35,7 @@ export function scriptFailure({ value, place }: LuaError): ScriptFailure {
     isCounted = value.getString('ignore_error_stats_update') === true;
   } else text = showError(value);
   text = untilZero(text);
-  if (place !== null) text += ` script: on @${place.chunk}:${place.line}.`;
+  if (place !== null)
+    text += ` script: ${script === undefined ? '' : `${script}, `}on @${place.chunk}:${place.line}.`;
   return { refusal: scriptError(text), isCounted };
 }

@@ -47,7 +47,7 @@ import {
   type LuaStateParts,
   openEvalEngine,
 } from './lua-states.js';
-import { ScriptCalls } from './redis-call.js';
+import { ScriptCalls, type ScriptCallsParts } from './redis-call.js';
 import { makeScript, type Script, ScriptCache } from './script-cache.js';
 import { ScriptDemands } from './script-demands.js';
 import { scriptFailure } from './script-errors.js';
@@ -78,6 +78,7 @@ export interface Runnable {
 
 export interface ScriptsParts extends ScriptLimitsParts {
   readonly commands: CommandTable;
+  readonly otherCommands: ScriptCallsParts['otherCommands'];
   readonly clients: Clients;
   readonly replies: Replies;
   readonly executor: Executor;
@@ -391,7 +392,13 @@ export class Scripts implements ScriptHost {
     } catch (thrown) {
       this.end(run);
       if (!(thrown instanceof LuaError)) throw thrown;
-      this.writeReply(run, (reply) => writeFailure(reply, thrown));
+      this.writeReply(run, (reply) =>
+        writeFailure(
+          reply,
+          thrown,
+          this.context.emulation.profile.namesScripts ? run.name : undefined,
+        ),
+      );
       return true;
     }
     const hasBooleans = run.resp === 3;
@@ -479,8 +486,8 @@ export class Scripts implements ScriptHost {
 }
 
 /** Writes the error reply of a script. Returns 1 if the error is already counted, otherwise 0. */
-function writeFailure(reply: ReplyWriter, error: LuaError): number {
-  const { refusal, isCounted } = scriptFailure(error);
+function writeFailure(reply: ReplyWriter, error: LuaError, script?: string): number {
+  const { refusal, isCounted } = scriptFailure(error, script);
   if (isCounted) reply.raw(refusal.bytes);
   else reply.error(refusal);
   return isCounted ? 1 : 0;

@@ -1,5 +1,5 @@
 /**
- * Sends random requests of every command to Valkey and to ours, and compares the replies, the keyspace events
+ * Sends random requests of every command to Valkey and to ours, and to Redis and to ours under `emulate redis`, and compares the replies, the keyspace events
  * and the data.
  *
  * A new command is tested automatically, with the weight of its group. The tables below have the exceptions: other
@@ -7,14 +7,15 @@
  * `COUNT` select another run.
  */
 
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
-import { storedFacts } from '../helpers/command-facts.js';
+import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
-import { needReference } from '../helpers/reference.js';
+import { REDIS } from '../helpers/redis-differences.js';
+import { needReference, type RunningReference } from '../helpers/reference.js';
 import {
   type Comparison,
   clientLines,
@@ -55,8 +56,6 @@ const COUNT = Number(process.env.COUNT ?? runSize(3000, 20_000));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
-
-const FACTS = storedFacts();
 
 /** The weights of commands, by their group: how often they are sent. */
 const GROUP_WEIGHTS: Readonly<Record<string, number>> = {
@@ -379,16 +378,19 @@ function difference(words: Words, ours: string, real: string): string | null {
 }
 
 /** The weights of the commands in `names`, without containers such as CONFIG. */
-function weightsOf(names: readonly string[]): Map<string, number> {
+function weightsOf(
+  names: readonly string[],
+  facts: ReadonlyMap<string, CommandFacts>,
+): Map<string, number> {
   const containers = new Set(
     names
       .map((name) => name.split('|')[0])
       .filter((name) => names.some((one) => one.startsWith(`${name}|`))),
   );
-  const known = names.filter((name) => FACTS.has(name) && !containers.has(name));
+  const known = names.filter((name) => facts.has(name) && !containers.has(name));
   return new Map(
     known.map((name) => {
-      const group = String(FACTS.get(name)?.docs.group);
+      const group = String(facts.get(name)?.docs.group);
       return [name, WEIGHTS[name] ?? GROUP_WEIGHTS[group] ?? OTHER_WEIGHT];
     }),
   );
@@ -402,7 +404,7 @@ async function ask(wire: WireConnection, requests: readonly Words[]): Promise<st
 }
 
 /** The keys of all databases, each with its value, encoding, expiry and digest. */
-async function stored(wire: WireConnection): Promise<Map<string, string[]>> {
+async function stored(wire: WireConnection, peer: Peer): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
   await ask(wire, [['RESET']]);
   for (let database = 0; database < 16; database++) {
@@ -412,11 +414,9 @@ async function stored(wire: WireConnection): Promise<Map<string, string[]>> {
     ]);
     for (const key of bulks(keys)) {
       const [infos = ''] = await ask(wire, [['XINFO', 'GROUPS', key]]);
-      // DUMP of a stream with groups includes times, which differ between the servers.
       const hasGroups = infos.startsWith('*') && infos !== '*0\r\n';
       const about = [
-        hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['DUMP', key],
-        ['OBJECT', 'ENCODING', key],
+        ...peer.describe(key, hasGroups),
         ['PEXPIRETIME', key],
         ['DEBUG', 'DIGEST-VALUE', key],
       ];
@@ -562,11 +562,56 @@ function eventDifference(ours: readonly string[], real: readonly string[]): stri
 /** Settings with which `needReference` always starts Valkey. */
 const OURS = { bind: '127.0.0.1', save: '' };
 
-t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async (t) => {
-  const settings = Object.entries(SETTINGS).flatMap(([name, value]) => [`--${name}`, value]);
-  const reference = await needReference(t, settings);
+/** A server to compare with. */
+interface Peer {
+  readonly name: 'Valkey' | 'Redis';
+  readonly settings: Readonly<Record<string, string>>;
+  readonly pools: Readonly<Record<string, Pool>>;
+  readonly templates: typeof TEMPLATES;
+  start(t: Test, args: readonly string[]): Promise<RunningReference | null>;
+  facts(port: number): Promise<ReadonlyMap<string, CommandFacts>>;
+  /** Whether a request is not sent, as the data would differ afterwards. */
+  leavesOut(words: Words): boolean;
+  /** Whether two replies are not compared. */
+  excuses(words: Words, ours: string, theirs: string): boolean;
+  /** The events that are compared. */
+  events(all: readonly string[]): readonly string[];
+  /** The requests that show a key's value and its encoding. */
+  describe(key: string, hasGroups: boolean): Words[];
+}
+
+const VALKEY: Peer = {
+  name: 'Valkey',
+  settings: SETTINGS,
+  pools: {},
+  templates: [],
+  start: needReference,
+  facts: async () => storedFacts(),
+  leavesOut: (words) => meetsKnownFault(words) || usesNewerSyntax(words),
+  excuses: () => false,
+  events: (all) => all,
+  describe: (key, hasGroups) => [
+    // DUMP of a stream with groups includes times, which differ between the servers.
+    hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['DUMP', key],
+    ['OBJECT', 'ENCODING', key],
+  ],
+};
+
+for (const peer of [VALKEY, REDIS]) {
+  t.test(`${COUNT} random requests get the replies of ${peer.name}, SEED=${SEED}`, (t) =>
+    compare(t, peer),
+  );
+}
+
+async function compare(t: Test, peer: Peer): Promise<void> {
+  const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
+  const reference = await peer.start(t, settings);
   if (reference === null) return;
-  const server = await createServer({ seed: 1, config: { ...SETTINGS, ...OURS } });
+  const facts = await peer.facts(reference.port);
+  const server = await createServer({
+    seed: 1,
+    config: { ...peer.settings, ...OURS, emulate: peer.name.toLowerCase() },
+  });
   t.teardown(() => server.close());
   const ours = await connect(server.port);
   t.teardown(() => ours.close());
@@ -587,10 +632,10 @@ t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async
   const generator = new RequestGenerator({
     ...{
       random,
-      facts: FACTS,
-      pools: POOLS,
-      weights: weightsOf([...names]),
-      templates: TEMPLATES,
+      facts,
+      pools: { ...POOLS, ...peer.pools },
+      weights: weightsOf([...names], facts),
+      templates: [...TEMPLATES, ...peer.templates],
     },
     oddities,
     mutateOneIn: 4,
@@ -598,10 +643,9 @@ t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async
   const next = (): Words => {
     for (;;) {
       const words = generator.next();
-      if (waitsLong(words) || isLeftOut(words) || meetsKnownFault(words) || usesNewerSyntax(words))
-        continue;
+      if (waitsLong(words) || isLeftOut(words) || peer.leavesOut(words)) continue;
       // A mutated request may name a command that our server does not have yet.
-      if (!FACTS.has((words[0] ?? '').toLowerCase()) || names.has((words[0] ?? '').toLowerCase()))
+      if (!facts.has((words[0] ?? '').toLowerCase()) || names.has((words[0] ?? '').toLowerCase()))
         return words;
     }
   };
@@ -614,6 +658,7 @@ t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
       const [mine, real] = await Promise.all([ask(ours, requests), ask(reference.wire, requests)]);
       for (const [at, words] of requests.entries()) {
+        if (peer.excuses(words, mine[at] ?? '', real[at] ?? '')) continue;
         const shown = difference(words, mine[at] ?? '', real[at] ?? '');
         if (shown !== null) differences.push(`${i + at} ${shown}`);
       }
@@ -628,12 +673,12 @@ t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async
           .map((word) => `changed ${word}`),
       );
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
-      const shown = eventDifference(expected, realEvents);
+      const shown = eventDifference(peer.events(expected), peer.events(realEvents));
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }
   t.same(differences.slice(0, MAX_REPORTED), []);
-  const [mine, real] = [await stored(ours), await stored(reference.wire)];
+  const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer)];
   t.same([...mine.keys()].sort(), [...real.keys()].sort());
   const wrong = [...mine].filter(([key, [dump = '', encoding, moment = '', digest]]) => {
     const other = real.get(key);
@@ -647,4 +692,4 @@ t.test(`${COUNT} random requests get the replies of Valkey, SEED=${SEED}`, async
   for (const database of server.engine.context.keyspace.databases) database.clear();
   server.engine.context.keyspace.lazyFree.drain();
   t.equal(server.engine.context.arena.liveBlocks, 0, 'no blocks are leaked');
-});
+}

@@ -152,3 +152,18 @@ export async function needReference(
   t.plan(0, 'SKIPPED: Valkey is not on this machine: set VALKEY_REFERENCE to its folder');
   return null;
 }
+
+/** Starts a version of Redis from `$REDIS_SERVERS`, which has paths separated by colons, or skips the test. */
+export async function needRedis(
+  t: Test,
+  version: '7.4' | '8.8',
+  args: readonly string[] = [],
+): Promise<RunningReference | null> {
+  const programs = (process.env.REDIS_SERVERS ?? '').split(':').filter(isExecutable);
+  const program = programs.find((one) =>
+    execFileSync(one, ['--version']).includes(`v=${version}.`),
+  );
+  if (program !== undefined) return startReference(t, args, program);
+  t.plan(0, `SKIPPED: Redis ${version} is not on this machine: set REDIS_SERVERS to its program`);
+  return null;
+}

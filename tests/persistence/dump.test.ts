@@ -253,7 +253,7 @@ t.test('payloads of strings are identical to those of Valkey', async (t) => {
   t.equal(replies.length, 2 * values.length);
 });
 
-t.test('checkDumpPayload accepts the same versions as RESTORE of Valkey', async (t) => {
+t.test('checkDumpPayload accepts the versions that Valkey does, and those of Redis', async (t) => {
   const reference = await needReference(t);
   if (!reference) return;
   const { wire } = reference;
@@ -268,7 +268,8 @@ t.test('checkDumpPayload accepts the same versions as RESTORE of Valkey', async 
       const reply = `${await wire.send(['RESTORE', 'k', '0', payload, 'REPLACE'])}`;
       const taken = checkDumpPayload(payload, { relaxed: mode === 'relaxed' }) !== -1;
       const refusal = '-ERR DUMP payload version or checksum are wrong\r\n';
-      t.equal(reply, taken ? '+OK\r\n' : refusal, `${mode} ${version}`);
+      const isOfRedis = mode === 'strict' && version >= 12 && version <= 14;
+      t.equal(reply, taken !== isOfRedis ? '+OK\r\n' : refusal, `${mode} ${version}`);
     }
   }
 });

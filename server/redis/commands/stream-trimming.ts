@@ -1,0 +1,239 @@
+/**
+ * KEEPREF, DELREF and ACKED: what becomes of the pending entries of groups when XADD, XTRIM, XDELEX and XACKDEL remove
+ * entries. The effects are propagated, as XACK, XTRIM and XDEL.
+ */
+import { type Call, EventClass } from '../../../datatypes/command/call.js';
+import type { Command } from '../../../datatypes/command/command.js';
+import { StreamId } from '../../../datatypes/store/encodings/stream-id.js';
+import { RecordPlace } from '../../../datatypes/store/records/record-list.js';
+import { xadd } from '../../../datatypes/stream/add.js';
+import { StreamCursor } from '../../../datatypes/stream/cursor.js';
+import {
+  deleteEntries,
+  deleteEntry,
+  MODES,
+  type Mode,
+  xackdel,
+  xdelex,
+} from '../../../datatypes/stream/delete.js';
+import { writeStream } from '../../../datatypes/stream/shared.js';
+import {
+  finishTrimOptions,
+  noTrimming,
+  readTrimOption,
+  Strategy,
+  type TrimOptions,
+  trimStream,
+  xtrim,
+} from '../../../datatypes/stream/trim.js';
+import type { Stream } from '../../../datatypes/stream/value.js';
+import { SYNTAX_ERROR } from '../../../protocol/refusals/common.js';
+import { oneOf, word } from '../../../protocol/spec.js';
+import {
+  ID_COUNT_DIFFERS,
+  ID_COUNT_NOT_POSITIVE,
+  IDS_MISSING,
+  NO_IDEMPOTENCE,
+} from './refusals.js';
+import { argsWith, runAs, usedRedisSyntax, variant, type Words, wordsOf } from './variant.js';
+
+const modeAt = (call: Call, i: number) => MODES.find((one) => call.is(i, one));
+
+interface Options {
+  mode: Mode | null;
+  isIdempotent: boolean;
+  readonly trim: TrimOptions;
+  /** The words of the options for trimming, and NOMKSTREAM. */
+  readonly trimWords: Words;
+  readonly otherWords: Words;
+  /** The index of the first argument that is no option. */
+  end: number;
+}
+
+function readOptions(call: Call, isAdd: boolean): Options {
+  const options: Options = {
+    mode: null,
+    isIdempotent: false,
+    trim: noTrimming(),
+    trimWords: [],
+    otherWords: [],
+    end: 2,
+  };
+  for (let i = 2; i < call.argc; options.end = ++i) {
+    const mode = options.mode === null ? modeAt(call, i) : undefined;
+    if (mode !== undefined) options.mode = mode;
+    else if (isAdd && call.is(i, 'nomkstream')) options.otherWords.push(call.bytes(i));
+    else if (isAdd && (call.is(i, 'idmp') || call.is(i, 'idmpauto'))) {
+      if (!call.mustObey) throw NO_IDEMPOTENCE;
+      options.isIdempotent = true;
+      i += call.is(i, 'idmp') ? 2 : 1;
+    } else {
+      const last = readTrimOption(call, i, options.trim);
+      if (last === 0) break;
+      options.trimWords.push(...wordsOf(call, i, last + 1));
+      i = last;
+    }
+  }
+  return options;
+}
+
+/** One trim with DELREF or ACKED. */
+class Trim {
+  private readonly call: Call;
+  private readonly stream: Stream;
+  private readonly place = new RecordPlace();
+  /** Entries at the beginning that are to go, and are still there. */
+  private leading = 0;
+
+  constructor(call: Call, stream: Stream) {
+    this.call = call;
+    this.stream = stream;
+  }
+
+  /** Returns the number of entries that it has removed. */
+  run(mode: Mode, options: TrimOptions): number {
+    const { stream } = this;
+    const { length } = stream;
+    const isByLength = options.strategy === Strategy.maxLength;
+    const [id, max] = [new StreamId(), new StreamId().toMax()];
+    let left = options.approximate ? this.entriesOfWholeNodes(options) : length;
+    let hasKept = false;
+    const cursor = new StreamCursor(stream.node).begin(stream, id, max, false);
+    while (left-- > 0 && cursor.next()) {
+      id.copy(cursor.node.id);
+      if (
+        isByLength
+          ? stream.length - this.leading <= options.maxLength
+          : id.compare(options.minId) >= 0
+      )
+        break;
+      if (mode === 'delref') this.acknowledge(id);
+      else if (isUnread(stream, id)) break;
+      if (mode === 'acked' && this.isPending(id)) hasKept = true;
+      else if (!hasKept) this.leading++;
+      else {
+        deleteEntry(stream, id);
+        this.propagate('XDEL', id.toString());
+        cursor.begin(stream, id, max, false);
+      }
+    }
+    if (this.leading > 0) {
+      const maxLength = stream.length - this.leading;
+      trimStream(stream, { ...noTrimming(), strategy: Strategy.maxLength, maxLength, limit: 0 });
+      this.propagate('XTRIM', 'MAXLEN', String(maxLength));
+    }
+    return length - stream.length;
+  }
+
+  /** How many entries `~` would remove with KEEPREF. Only those are candidates. */
+  private entriesOfWholeNodes({ limit, maxLength, minId, strategy }: TrimOptions): number {
+    const { length, node, nodes } = this.stream;
+    let count = 0;
+    for (let more = nodes.toFirst(this.place); more; more = nodes.next(this.place)) {
+      nodes.readId(this.place, node.base);
+      node.open(nodes.word(this.place, 0));
+      const next = count + node.count;
+      const isWhole =
+        strategy === Strategy.maxLength
+          ? length - next >= maxLength
+          : node.last() && node.id.compare(minId) < 0;
+      if (!isWhole || (limit !== 0 && next > limit)) break;
+      count = next;
+    }
+    return count;
+  }
+
+  private isPending(id: StreamId): boolean {
+    for (const { pending } of this.stream.groups) if (pending.seek(id, this.place)) return true;
+    return false;
+  }
+
+  private acknowledge(id: StreamId): void {
+    for (const group of this.stream.groups) {
+      if (!group.pending.seek(id, this.place)) continue;
+      group.drop(this.place, id);
+      this.propagate('XACK', group.name, id.toString());
+    }
+  }
+
+  private propagate(name: string, ...rest: Words): void {
+    this.call.effects.propagateAs([name, this.call.bytes(1), ...rest]);
+  }
+}
+
+/** Whether a group has yet to come to an ID. */
+function isUnread(stream: Stream, id: StreamId): boolean {
+  for (const { lastId } of stream.groups) if (id.compare(lastId) > 0) return true;
+  return false;
+}
+
+/** Whether Valkey's command can trim: the groups stay as they are, and have no say. */
+function isPlain({ mode, trim }: Options): boolean {
+  return mode === null || mode === 'keepref' || trim.strategy === Strategy.none;
+}
+
+function trim(call: Call, { mode, trim: options }: Options): number {
+  const stream = writeStream(call, 1);
+  call.effects.propagateNothing();
+  return stream === null ? 0 : new Trim(call, stream).run(mode as Mode, options);
+}
+
+function trimOfRedis(call: Call): void {
+  const options = readOptions(call, false);
+  if (options.mode === null) return xtrim.run(call);
+  if (options.end < call.argc) throw SYNTAX_ERROR;
+  usedRedisSyntax(call);
+  if (isPlain(options)) return runAs(call, xtrim, [...wordsOf(call, 0, 2), ...options.trimWords]);
+  finishTrimOptions(call, options.trim);
+  const removed = trim(call, options);
+  if (removed > 0) call.changed(1, EventClass.stream, 'xtrim', removed);
+  call.reply.integer(removed);
+}
+
+/** @param idempotenceLost - Called when a primary has sent IDMP, which is passed over. */
+function addOfRedis(call: Call, idempotenceLost: () => void): void {
+  // Most requests have their ID here.
+  if (!/^[A-Za-z]/.test(call.word(2))) return xadd.run(call);
+  const options = readOptions(call, true);
+  if (options.mode === null && !options.isIdempotent) return xadd.run(call);
+  if (options.isIdempotent) idempotenceLost();
+  const trims = !isPlain(options);
+  if (trims) finishTrimOptions(call, options.trim);
+  usedRedisSyntax(call);
+  const head = [...wordsOf(call, 0, 2), ...options.otherWords, ...(trims ? [] : options.trimWords)];
+  const rest = wordsOf(call, Math.min(options.end, call.argc));
+  runAs(call, xadd, head.concat(rest));
+  if (trims && trim(call, options) > 0) call.countAndNotify(1, EventClass.stream, 'xtrim');
+}
+
+/** Reads the mode and the IDs of XDELEX and XACKDEL, in either order. */
+function readDeletion(call: Call, from: number) {
+  let [mode, firstIdAt, endAt] = [null as Mode | null, 0, 0];
+  for (let i = from; i < call.argc; i++) {
+    const found: Mode | undefined = mode === null ? modeAt(call, i) : undefined;
+    if (found !== undefined) mode = found;
+    else if (call.is(i, 'ids') && i + 1 < call.argc) {
+      const count = Number(call.bigint(i + 1, ID_COUNT_NOT_POSITIVE));
+      if (count < 1) throw ID_COUNT_NOT_POSITIVE;
+      [firstIdAt, endAt] = [i + 2, i + 2 + count];
+      if (endAt > call.argc) throw ID_COUNT_DIFFERS;
+      i = endAt - 1;
+    } else throw SYNTAX_ERROR;
+  }
+  if (firstIdAt === 0) throw IDS_MISSING;
+  return { mode: mode ?? 'keepref', firstIdAt, endAt, awaitsMissing: true };
+}
+
+export function trimmingCommands(idempotenceLost: () => void): Command[] {
+  const mode = oneOf(
+    'mode',
+    MODES.map((one) => word(one.toUpperCase())),
+    { optional: true },
+  );
+  return [
+    variant(xadd, (call) => addOfRedis(call, idempotenceLost), argsWith(xadd, 'trim', mode)),
+    variant(xtrim, trimOfRedis, { args: [...(xtrim.spec.args ?? []), mode] }),
+    variant(xdelex, (call) => deleteEntries(call, 0, readDeletion)),
+    variant(xackdel, (call) => deleteEntries(call, 2, readDeletion)),
+  ].map((one) => ({ ...one, hasBoundedTime: false }));
+}

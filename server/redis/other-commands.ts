@@ -1,0 +1,135 @@
+/**
+ * Gives a server the commands of the mode that `emulate` names, and keeps those of the other mode for a primary and an
+ * AOF: what they send is always understood. In the default mode, Redis' commands are loaded when such a request comes.
+ */
+import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { leftOut } from '../../protocol/refusals/redis.js';
+import { Refusal } from '../../protocol/refusals/refusal.js';
+import type { Request } from '../../protocol/request.js';
+import type { ClientCall } from '../clients/call.js';
+import type { CommandEntry, CommandTable } from '../command-table/table.js';
+import type { ServerContext } from '../context/context.js';
+import type { RedisCore, RedisFor } from './commands/redis.js';
+
+/** The commands that Redis has otherwise, or alone, with the words that only its clients use. */
+const DIFFERENT = new Map([
+  ...withWords('set', 'ifdeq ifdne'),
+  ...withWords('delex', 'ifdeq ifdne'),
+  ...withWords('bitop', 'diff diff1 andor one'),
+  ...withWords('zunion zinter zunionstore zinterstore', 'count'),
+  ...withWords('xadd xtrim', 'keepref delref acked idmp idmpauto'),
+  ...withWords('xreadgroup', 'claim'),
+  ...withWords('xdelex xackdel hsetex hgetex hexpire hpexpire hexpireat hpexpireat'),
+  ...withWords('digest xnack xcfgset xidmprecord'),
+]);
+
+/** What Redis 8 has and this server lacks in both modes, by the names of its commands. */
+const LEFT_OUT: readonly (readonly [names: RegExp, feature: string])[] = [
+  [/^ar(count|del|get|grep|info|insert|lastitems|len|mget|mset|next|op|ring|scan|se)/, 'arrays'],
+  [
+    /^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)\|/,
+    'vector sets',
+  ],
+  [/^(xcfgset|xidmprecord)\|/, 'idempotent XADD'],
+  [/^(trimslots\||cluster\|migration$)/, "Redis' slot migration (it has CLUSTER MIGRATESLOTS)"],
+  [/^hotkeys\|(start|stop)$/, "Redis' HOTKEYS (it has that of Valkey)"],
+  [/^cf\./, 'cuckoo filters'],
+  [/^cms\./, 'count-min sketches'],
+  [/^topk\./, 'Top-K'],
+  [/^tdigest\./, 't-digests'],
+  [/^ts\./, 'time series'],
+  [/^bf\.(scandump|loadchunk)\|/, "RedisBloom's format of filters"],
+];
+
+const MAX_WORD_BYTES = 32;
+
+function withWords(names: string, words = ''): [string, string[]][] {
+  return names.split(' ').map((name) => [name, words === '' ? [] : words.split(' ')]);
+}
+
+/** The beginning of argument `i`, in lower case. */
+function wordOf({ argc, bytes, starts, ends }: Request, i: number): string {
+  if (i >= argc) return '';
+  const start = starts[i] as number;
+  return toLatin1(bytes, start, Math.min(ends[i] as number, start + MAX_WORD_BYTES)).toLowerCase();
+}
+
+/** The error for a request about a feature of Redis that this server lacks; null for other requests. */
+export function leftOutError(request: Request): Refusal | null {
+  const name = wordOf(request, 0);
+  const [, feature] = LEFT_OUT.find(([names]) => names.test(`${name}|${wordOf(request, 1)}`)) ?? [];
+  return feature === undefined ? null : leftOut(name, feature);
+}
+
+export class OtherCommands {
+  private readonly context: ServerContext;
+  private readonly commands: CommandTable;
+  /** Null in the default mode. */
+  private readonly redis: RedisCore | null = null;
+
+  /** @param load - Reads the code of Redis' commands. */
+  constructor(context: ServerContext, commands: CommandTable, load: () => RedisFor) {
+    this.context = context;
+    this.commands = commands;
+    // A Sentinel has no data, and no such commands.
+    if (!commands.originals.has('set')) return;
+    if (context.emulation.name === 'redis') {
+      this.redis = load()(context);
+      this.redis.offer(commands);
+      return;
+    }
+    commands.beforeObeyedOnly = (request) => {
+      if (!DIFFERENT.has(wordOf(request, 0))) return;
+      commands.beforeObeyedOnly = null;
+      commands.addObeyedOnly(load()(context).obeyed);
+    };
+  }
+
+  /**
+   * A command has refused a request, and so changed nothing. One from a primary or an AOF is run as the command of the
+   * other mode.
+   *
+   * @returns The error to reply with; null if the request has been run.
+   */
+  refused(call: ClientCall, entry: CommandEntry, refusal: Refusal): Refusal | null {
+    const words = DIFFERENT.get(entry.fullName);
+    if (words === undefined || refusal.code !== 'ERR') return this.reworded(refusal);
+    if (call.mustObey) return this.obey(call, entry, refusal);
+    if (this.redis !== null) return this.reworded(refusal);
+    for (let i = 1; i < call.argc; i++) {
+      if (!words.some((word) => call.is(i, word))) continue;
+      const [name, option] = [entry.fullName, call.word(i)].map((word) => word.toUpperCase());
+      this.context.emulation.expectsRedis(`sent ${name} with ${option}`);
+    }
+    return refusal;
+  }
+
+  /** An error in the words of the emulated server. */
+  reworded(refusal: Refusal): Refusal {
+    return this.redis?.textFor(refusal) ?? refusal;
+  }
+
+  /** A request names no command, or has too few or many words. Returns a better error than the usual one, or null. */
+  unknown(request: Request): Refusal | null {
+    if (this.redis !== null) return leftOutError(request);
+    const { commands, context } = this;
+    const other = commands.resolveObeyedOnly(request);
+    const own = other && commands.originals.get(other.fullName.toLowerCase());
+    if (other?.arityFits(request.argc) && !own?.arityFits(request.argc)) {
+      context.emulation.expectsRedis(`sent ${other.fullName.toUpperCase()} as Redis has it`);
+    }
+    return null;
+  }
+
+  private obey(call: ClientCall, entry: CommandEntry, refusal: Refusal): Refusal | null {
+    const other = this.commands.resolveObeyedOnly(call.request);
+    if (other === undefined || other === entry || !other.arityFits(call.argc)) return refusal;
+    try {
+      other.run(call);
+      return null;
+    } catch (error) {
+      if (error instanceof Refusal) return refusal;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,104 @@
+/** How `emulate redis` differs from Redis 8.8, as far as random requests find it. docs/redis.md has the same list. */
+import { Redis } from 'ioredis';
+import { commandFacts } from './command-facts.js';
+import { needRedis } from './reference.js';
+import type { Words } from './request-generator.js';
+import { oneOf } from './request-pools.js';
+
+/** Requests that are not sent, by the reason. Each gets the words in lower case, joined by blanks. */
+const LEFT_OUT: Readonly<Record<string, RegExp>> = {
+  'features that are left out': /^(hotkeys|cluster|xadd .* idmp)/,
+  'they describe the server itself':
+    /^(acl|client|command|config|debug|info|latency|memory|slowlog|module|function stats|role|pfselftest)/,
+  "payloads are in Valkey's format, which Redis refuses": /^(dump|restore|function (dump|restore))/,
+  'what only Valkey has stays available':
+    /^(delifeq|readonly|readwrite|(move|sismember) \S* \S* |increx .* [nx]x|geosearch.* bypolygon|zscan .* noscores|script show)/,
+  'Redis replies twice to GET with an invalid digest': /^set(?=.* get)(?=.* ifd)/,
+  'XNACK forgets a pending entry that was deleted': /^xnack (?!released)/,
+  'Redis may not reply to a wrong password in a pipeline': /^(auth|hello .* auth)/,
+  'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
+  'Redis gives hash fields no TTL beyond the year 4199':
+    /^h\w*(expire|ex)\w* (?!.*4102444800000).*\d{11}/,
+  'Redis lowers ENTRIESREAD to the number of entries that were added': / entries(read|added)/,
+  'Redis takes an empty score bound for 0': /^z\w*(score|count|range\w*) .*( |\()( |$)/,
+};
+
+/** Replies that may differ, by the reason. Each gets the request, our reply and that of Redis, joined by line feeds. */
+const EXCUSED: Readonly<Record<string, RegExp>> = {
+  'HELLO lists other modules': /^hello[^\n]*\n[*%]/,
+  'short strings, and hashes with TTLs, have other encodings':
+    /\n(embstr|raw|hashtable)\r\n\n\$\d+\r\n(embstr|raw|listpackex|listpack)\r\n$/,
+  'the help is in our own words': /^\w+ help\n/,
+  'the lag of a group is unknown in other cases': /^xinfo .*\n.*lag\r\n(\$-1|_)/s,
+  'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
+  'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,
+  'of two mistakes in a request, the other one is reported':
+    /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set) [^\n]*\n-[^\n]*\n\n-/,
+};
+
+const matches = (patterns: Readonly<Record<string, RegExp>>, text: string) =>
+  Object.values(patterns).some((pattern) => pattern.test(text));
+const lineOf = (words: Words) => words.join(' ').toLowerCase().replaceAll('\n', ' ');
+
+export const REDIS = {
+  name: 'Redis',
+  settings: {
+    'proto-max-bulk-len': '1mb',
+    'enable-debug-command': 'yes',
+    'notify-keyspace-events': 'KEg$lshzxetn',
+  },
+  pools: {
+    digest: oneOf('e6c632b61e964e1f', '2d06800538d394c2', '0000000000000000'),
+    'bit-operation': oneOf('diff', 'diff1', 'andor', 'one'),
+    condition: oneOf('nx', 'xx', 'gt', 'lt'),
+    mode: oneOf('keepref', 'delref', 'acked'),
+    'nack-mode': oneOf('silent', 'fail', 'fatal'),
+  },
+  templates: [
+    [6, 'digest {key}'],
+    [4, 'set {key} {string} ifdeq {digest}'],
+    [4, 'set {key} {string} ifdne {digest}'],
+    [4, 'delex {key} ifdeq {digest}'],
+    [6, 'bitop {bit-operation} {key} {key} {key} {key}'],
+    [6, 'zunionstore {key} 2 {key} {key} weights {few} 0.5 aggregate count'],
+    [4, 'zinter 2 {key} {key} aggregate count withscores'],
+    [4, 'hpexpireat {key} 4102444800000 fields 1 {field} {condition}'],
+    [4, 'hsetex {key} fields 1 {field} {string} keepttl'],
+    [8, 'xtrim {stream} maxlen {few} {mode}'],
+    [6, 'xadd {stream} {mode} minid {entry} {new-id} f v'],
+    [6, 'xdelex {stream} ids 2 {entry} {entry} {mode}'],
+    [6, 'xackdel {stream} {group} {mode} ids 2 {entry} {entry}'],
+    // No entry of this stream is deleted.
+    [10, 'xadd released {few} f v'],
+    [3, 'xgroup create released g 0'],
+    [5, 'xreadgroup group g {consumer} count 2 streams released >'],
+    [10, 'xnack released g {nack-mode} ids 2 {few} {few}'],
+    [4, 'xnack released g {nack-mode} force ids 1 {few} retrycount {few}'],
+    [4, 'xautoclaim released g {consumer} 100000 0 count 1'],
+    [4, 'xpending released g'],
+    [4, 'xpending released g - + 10'],
+    [4, 'xinfo stream released full'],
+    [2, 'xinfo consumers released g'],
+  ],
+  start: (t, args) => needRedis(t, '8.8', args),
+  async facts(port: number) {
+    const client = new Redis({ port, host: '127.0.0.1', protocol: 2 });
+    const facts = commandFacts(await client.call('COMMAND'), await client.call('COMMAND', 'DOCS'));
+    client.disconnect();
+    return facts;
+  },
+  leavesOut: (words: Words) => matches(LEFT_OUT, lineOf(words)),
+  excuses: (words: Words, ours: string, theirs: string) =>
+    matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')),
+  // A time in the past has the events `expired` and `hexpired` here, and `del` and `hdel` there.
+  // MSETEX sends its two events in the other order. XNACK tells WATCH and client-side caching here.
+  events: (all: readonly string[]) =>
+    all
+      .filter((event) => event !== 'changed released')
+      .map((event) => event.replace(/([ :]h?)expired/, '$1del'))
+      .sort(),
+  describe: (key: string, hasGroups: boolean) => [
+    hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['TYPE', key],
+    ['TYPE', key],
+  ],
+};

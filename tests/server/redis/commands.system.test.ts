@@ -1,0 +1,153 @@
+/** Redis' core commands and payloads, without a Redis. At the end of each test, a default server replays the effects. */
+import t, { type Test } from 'tap';
+import { propagatedBy } from '../../helpers/modules.js';
+import { startServer } from '../../helpers/server.js';
+
+async function start(t: Test, emulate: 'valkey' | 'redis' = 'redis') {
+  const started = await startServer(t, { emulate });
+  const run = async (lines: string) => {
+    let last: unknown;
+    for (const line of lines.split('; ')) last = await started.call(...line.split(' '));
+    return last;
+  };
+  return { ...started, run, propagated: propagatedBy(started.server) };
+}
+
+/** What DUMP gave in Redis 8.8, and for `olderStream` in 8.6. */
+const PAYLOADS = {
+  olderStream:
+    'GgEQAAAAAAAAAAEAAAAAAAAAATExAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgH0hpzttaIBAAAJ3/8CgXcCBAH/AoEAAAGite2chwABAQAAAgEBZwEBAQEAAAAAAAAAAQAAAAAAAAABhZzttaIBAAABAQFjhZzttaIBAACFnO21ogEAAAEAAAAAAAAAAQAAAAAAAAABQGRAZAEBcAEBaYEAAAGite2chwABAA0AR64vtU7gcxM=',
+  stream:
+    'GwEQAAAAAAAAAAEAAAAAAAAAASgoAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEBAQABgXcCBAH/AgIBAQEAAAIBAWcCAQICAAAAAAAAAAEAAAAAAAAAAZKc7bWiAQAAAQAAAAAAAAACAAAAAAAAAAEAAAAAAAAAAAEBAWOSnO21ogEAAJKc7bWiAQAAAQAAAAAAAAABAAAAAAAAAAEBAAAAAAAAAAIAAAAAAAAAAUBkQGQAAAAOAOiW25WBOVI4',
+  listpack: 'GQDYwyy7AwAAICAAAAAGAIFhAgEB9ADYwyy7AwAACYFiAoN0d28EAAH/DgBfZzaXE8LKiw==',
+  table: 'GADYwyy7AwAAAgABYgN0d28BAWHAAQ4ASPQwFrJ0PnE=',
+  array: 'HAEAAAMBYQ4AMCjnx6W8u/g=',
+};
+const payload = (name: keyof typeof PAYLOADS) => Buffer.from(PAYLOADS[name], 'base64');
+
+t.test('DIGEST is XXH3, in each of its ranges of lengths', async (t) => {
+  const { call } = await start(t);
+  const recorded = {
+    '0': '2d06800538d394c2',
+    '2': '34d16538bbe53ca9',
+    '7': '9de7f74840b64a79',
+    '16': '27a59f14dc0f32c8',
+    '100': 'b67d8adb35cddc5a',
+    '200': 'cf625db5cbbeffe0',
+    '1024': '6f5461002d9b81d5',
+    '5000': '902d177d96f86c64',
+  };
+  for (const [length, digest] of Object.entries(recorded)) {
+    await call('SET', 'k', Buffer.from(Array.from({ length }, (_, i) => 33 + ((i * 7) % 90))));
+    t.equal(await call('DIGEST', 'k'), digest, `${length} bytes`);
+  }
+});
+
+t.test("Redis' writes are propagated as Valkey's", async (t) => {
+  const { propagated, run } = await start(t);
+  const effectsOf = async (line: string) => {
+    propagated();
+    await run(line);
+    return propagated().filter((request) => request !== 'MULTI' && request !== 'EXEC');
+  };
+  await run('SET a hello; SET b d; ZADD z 7 m 8 n; SADD s n; HSET h f v');
+  t.same(await effectsOf('SET a x IFDNE 9555e8555c62dcfd'), []);
+  t.same(await effectsOf('SET a gg IFDEQ 9555E8555C62DCFD KEEPTTL'), ['SET a gg KEEPTTL']);
+  t.same(await effectsOf('BITOP ONE c a b'), ['SET c \x03g']);
+  t.same(await effectsOf('DELEX c'), ['DEL c']);
+  t.same(await effectsOf('ZUNIONSTORE z 2 z s WEIGHTS 1 2 AGGREGATE COUNT'), [
+    'DEL z',
+    'ZADD z 1 m 3 n',
+  ]);
+  t.same(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
+  await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
+  await run('XREADGROUP GROUP g c COUNT 3 STREAMS x >; XACK x g 1 3');
+  t.same(await effectsOf('XTRIM x MAXLEN 0 ACKED'), ['XDEL x 3-0', 'XTRIM x MAXLEN 2']);
+  t.same(await effectsOf('XADD x DELREF MAXLEN 1 5-* f v'), [
+    'XADD x 5-0 f v',
+    'XACK x g 2-0',
+    'XTRIM x MAXLEN 1',
+  ]);
+});
+
+t.test('CLAIM delivers released entries, then idle ones, then new ones', async (t) => {
+  const { clock, run } = await start(t);
+  await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
+  await run('XREADGROUP GROUP g c COUNT 2 STREAMS x >');
+  await clock.advance(500);
+  await run('XREADGROUP GROUP g c COUNT 1 STREAMS x >; XNACK x g SILENT IDS 1 2');
+  t.same(await run('XPENDING x g 2 2 1'), [['2-0', '', -1, 0]]);
+  t.equal((await run('XINFO CONSUMERS x g')).length, 1);
+  const entry = (id: number, ...rest: number[]) => [`${id}-0`, ['f', 'v'], ...rest];
+  t.same(await run('XREADGROUP GROUP g d CLAIM 500 STREAMS x >'), [
+    ['x', [entry(2, clock.now(), 0), entry(1, 500, 1), entry(4, 0, 0)]],
+  ]);
+});
+
+t.test('a blocked CLAIM gets an entry when it has become idle, or is released', async (t) => {
+  const { clock, run, server } = await start(t);
+  await run('XADD x 1 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >');
+  const waiter = await server.client();
+  const claim = () =>
+    waiter.call(...'XREADGROUP GROUP g d BLOCK 9000 CLAIM 5000 STREAMS x >'.split(' '));
+  const first = claim();
+  await clock.advance(5100);
+  t.match(await first, [['x', [['1-0', ['f', 'v'], Number, 1]]]]);
+  const second = claim();
+  await run('XNACK x g FATAL IDS 1 1');
+  t.equal(String((await second)[0][1][0][3]), '9223372036854775807');
+});
+
+for (const emulate of ['valkey', 'redis'] as const) {
+  t.test(`emulate ${emulate}: RESTORE takes the payloads of Redis`, async (t) => {
+    const { call, propagated, run, server } = await start(t, emulate);
+    for (const name of ['listpack', 'table', 'stream', 'olderStream'] as const) {
+      await call('RESTORE', name, 0, payload(name));
+    }
+    for (const key of ['listpack', 'table']) {
+      t.same(await run(`HMGET ${key} a b`), ['1', 'two']);
+      t.same(await run(`HPEXPIRETIME ${key} FIELDS 2 a b`), [4102444800000, -1]);
+    }
+    const owners = (await run('XPENDING stream g - + 9')).map(([, owner]) => owner);
+    t.same(owners, ['c', emulate === 'redis' ? '' : '__released__']);
+    t.equal(await run('XLEN olderStream'), 2);
+    t.match(server.warnings.last, /idempotent XADD is not supported/);
+    t.ok(
+      propagated().every((request) => request.at(-10) === 'P'),
+      'as payloads of RDB 80',
+    );
+    await t.rejects(
+      call('RESTORE', 'k', 0, payload('array')),
+      /does not support Redis' type array/,
+    );
+  });
+}
+
+t.test('what is left out gets an error that says so', async (t) => {
+  const { run } = await start(t);
+  for (const line of [
+    'ARSET k 0 a',
+    'VSIM k ELE a',
+    'CF.ADD k a',
+    'TS.ADD k * 1',
+    'HOTKEYS START',
+    'XCFGSET k',
+    'XADD k IDMPAUTO p * f v',
+  ]) {
+    await t.rejects(run(line), /valkey-ts does not support/, line);
+  }
+});
+
+t.test('the default mode refuses what only Redis has, and names the parameter', async (t) => {
+  for (const line of ['DIGEST k', 'DELEX k', 'BITOP DIFF a b c', 'XADD k DELREF * f v']) {
+    const { run, server } = await start(t, 'valkey');
+    await t.rejects(run(line), /^ERR/);
+    t.match(server.warnings.last, /emulate redis/, line);
+  }
+});
+
+t.test("INFO has Redis' names", async (t) => {
+  const info = await (await start(t)).run('SET k v; INFO');
+  t.match(info, /\nexpired_subkeys:0\r[\s\S]*name=ReJSON,[\s\S]*,subexpiry=0\r/);
+  t.notMatch(info, /valkey_version|server_name/);
+});
