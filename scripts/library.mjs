@@ -92,7 +92,7 @@ export async function bundleLibrary() {
     entryNames: 'library-[hash]',
     plugins: [keepClassNames, builtIn.plugin],
   });
-  writeLicenses(FOLDER, Object.keys(core.metafile.inputs));
+  writeLicenses(FOLDER, [...Object.keys(core.metafile.inputs), ...builtIn.sources]);
   writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
   wrapDropIn();
   writeReexports();

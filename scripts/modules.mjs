@@ -11,6 +11,8 @@ import { COMMON_JS } from './options.mjs';
 const ENTRIES = {
   search: 'modules/search/module.ts',
   bloom: 'modules/bloom/module.ts',
+  regex: 'modules/json/regex/regex.ts',
+  redisjson: 'modules/json/redis/dialect.ts',
   json: 'modules/json/module.ts',
   redis: 'server/redis/commands/redis.ts',
 };
@@ -53,12 +55,17 @@ export async function bundleModules(build, folder) {
     const { metafile } = await build({
       ...COMMON_JS,
       ...WRAPPER,
+      packages: 'bundle',
       stdin: { contents: `export ${homeExports(name, shared)}`, resolveDir: process.cwd() },
       outfile: `${folder}/module-${name}.cjs`,
       plugins: [importFromElsewhere(name, share)],
       metafile: true,
     });
-    sources.push(...Object.keys(metafile.inputs).filter((input) => homeOf(input) === name));
+    sources.push(
+      ...Object.keys(metafile.inputs).filter(
+        (input) => homeOf(input) === name || input.includes('node_modules/'),
+      ),
+    );
   }
   writeFileSync(`${folder}/module-import.cjs`, 'module.exports = (url) => import(url);\n');
   return { sources: [...sources, 'scripts/modules.mjs'], plugin: modulesApart(shared) };

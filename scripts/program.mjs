@@ -73,7 +73,7 @@ export async function bundleProgram() {
   const builds = [program, start, await bundleHttpPackages(build)];
   const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
-  writeLicenses(FOLDER, inputs);
+  writeLicenses(FOLDER, [...inputs, ...modules.sources]);
   writeStamp(FOLDER, [...inputs, ...modules.sources, 'scripts/program.mjs']);
 }
 

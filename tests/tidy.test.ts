@@ -51,6 +51,8 @@ const FLOORS = [
   'modules/json/path',
   'modules/json',
   'modules/json/commands',
+  'modules/json/regex',
+  'modules/json/redis',
   'modules/json/module.ts',
   'modules/search/syntax',
   'modules/search/text',

@@ -20,16 +20,15 @@ import {
   readValue,
   writeValue,
 } from '../module.js';
+import { DIALECTS } from './dialects.js';
 import { BloomFilter } from './filter.js';
 import { BLOOM_TYPE, decodeFilter } from './format.js';
 import { ItemHash, SEED_BYTES } from './hash.js';
-import { replyInfo } from './info.js';
 import {
   type BloomSettings,
   type CreationOptions,
   defaultOptions,
   readInsertOptions,
-  readReserveOptions,
 } from './options.js';
 import {
   FILTER_FULL,
@@ -75,7 +74,11 @@ function bloomCommand(
   const keys = [key(1, ['RW', 'access', 'update'])];
   const checkedRun = (call: Call, host: Host) => {
     if (call.argc < fewest || call.argc > most) throw wrongArity(name);
-    run(call, host);
+    try {
+      run(call, host);
+    } catch (error) {
+      throw DIALECTS[host.emulate].texts.get(error) ?? error;
+    }
   };
   return command({ name, arity: -1, keys, ...kind }, checkedRun, { takesFastPath: true });
 }
@@ -91,8 +94,8 @@ export const BLOOM_COMMANDS = [
     insert(call, host, options.itemsAt, options, true);
   }),
 
-  bloomCommand('BF.RESERVE', WRITES, [4, 6], (call, host) => {
-    const options = readReserveOptions(call, host.settings);
+  bloomCommand('BF.RESERVE', WRITES, [4, 7], (call, host) => {
+    const options = DIALECTS[host.emulate].readReserveOptions(call, host.settings);
     if (writeValue(call, 1, BLOOM_TYPE) !== null) throw ITEM_EXISTS;
     propagateCreation(call, create(call, host, options), 0, 0);
     call.changed(1, EventClass.generic, 'bloom.reserve');
@@ -111,14 +114,14 @@ export const BLOOM_COMMANDS = [
     call.reply.ok();
   }),
 
-  bloomCommand('BF.EXISTS', READS, [3, 3], (call) => {
-    replyExists(call, readValue(call, 1, BLOOM_TYPE), 2);
+  bloomCommand('BF.EXISTS', READS, [3, 3], (call, host) => {
+    replyExists(call, host, readValue(call, 1, BLOOM_TYPE), 2);
   }),
 
-  bloomCommand('BF.MEXISTS', READS, [3, Infinity], (call) => {
+  bloomCommand('BF.MEXISTS', READS, [3, Infinity], (call, host) => {
     const filter = readValue(call, 1, BLOOM_TYPE);
     call.reply.array(call.argc - 2);
-    for (let i = 2; i < call.argc; i++) replyExists(call, filter, i);
+    for (let i = 2; i < call.argc; i++) replyExists(call, host, filter, i);
   }),
 
   bloomCommand('BF.CARD', READS, [2, 2], (call) => {
@@ -128,7 +131,7 @@ export const BLOOM_COMMANDS = [
   bloomCommand('BF.INFO', READS, [2, 3], (call, host) => {
     const filter = readValue(call, 1, BLOOM_TYPE);
     if (filter === null) throw NOT_FOUND;
-    replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
+    DIALECTS[host.emulate].replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
   }),
 ];
 
@@ -136,8 +139,8 @@ function itemAt(call: Call, i: number): ItemHash {
   return call.keyspace.singleton(ItemHash).of(call.buffer, call.start(i), call.end(i));
 }
 
-function replyExists(call: Call, filter: BloomFilter | null, i: number): void {
-  call.reply.integer(filter?.mayContain(itemAt(call, i)) ? 1 : 0);
+function replyExists(call: Call, { emulate }: Host, filter: BloomFilter | null, i: number): void {
+  DIALECTS[emulate].replyFlag(call.reply, filter?.mayContain(itemAt(call, i)) === true);
 }
 
 function limitOf(call: Call, { settings }: Host): number {
@@ -182,6 +185,7 @@ function insert(
   repliesArray: boolean,
 ): void {
   const { reply } = call;
+  const { replyFlag } = DIALECTS[host.emulate];
   const existing = writeValue(call, 1, BLOOM_TYPE);
   const filter = existing ?? create(call, host, options ?? defaultOptions(host.settings));
   const array = repliesArray ? reply.defer() : null;
@@ -197,7 +201,7 @@ function insert(
       filter.add(item);
       added++;
     }
-    reply.integer(isNew ? 1 : 0);
+    replyFlag(reply, isNew);
   }
   if (refused !== null) reply.error(refused);
   if (array !== null) reply.resolveArray(array, end - itemsAt + (refused === null ? 0 : 1));

@@ -14,6 +14,7 @@ import {
   CAPACITY_ZERO,
   ERROR_RATE_RANGE,
   INVALID_SEED,
+  NONSCALING_EXPANDS,
   TIGHTENING_RANGE,
   UNKNOWN_ARGUMENT,
 } from './refusals.js';
@@ -80,12 +81,30 @@ export function defaultOptions(settings: BloomSettings): CreationOptions {
 
 /** Reads `error capacity [EXPANSION n | NONSCALING]` from argument 2 on. */
 export function readReserveOptions(call: Call, settings: BloomSettings): CreationOptions {
+  if (call.argc > 6) throw wrongArity('BF.RESERVE');
   const options = defaultOptions(settings);
   options.errorRate = readRate(call, 2, BAD_ERROR_RATE, ERROR_RATE_RANGE);
   options.capacity = readCapacity(call, 3);
   if (call.argc === 5 && call.is(4, 'nonscaling')) options.expansion = 0;
   else if (call.argc === 6 && call.is(4, 'expansion')) options.expansion = readExpansion(call, 5);
   else if (call.argc > 4) throw BAD_OPTION;
+  return options;
+}
+
+/** As RedisBloom, which takes both options, in any order, and `EXPANSION 0` for NONSCALING. */
+export function readRedisReserveOptions(call: Call, settings: BloomSettings): CreationOptions {
+  const options = defaultOptions(settings);
+  options.errorRate = readRate(call, 2, BAD_ERROR_RATE, ERROR_RATE_RANGE);
+  options.capacity = readCapacity(call, 3);
+  let [expansion, isNonscaling] = [null as number | null, false];
+  for (let i = 4; i < call.argc; i++) {
+    if (call.is(i, 'nonscaling')) isNonscaling = true;
+    else if (!call.is(i, 'expansion')) throw UNKNOWN_ARGUMENT;
+    else if (++i === call.argc) throw BAD_EXPANSION;
+    else expansion = call.is(i, '0') ? 0 : readExpansion(call, i);
+  }
+  if (isNonscaling && expansion) throw NONSCALING_EXPANDS;
+  options.expansion = isNonscaling ? 0 : (expansion ?? options.expansion);
   return options;
 }
 

@@ -14,6 +14,7 @@ export const TIGHTENING_RANGE = refusal('ERR', '(0 < tightening ratio range < 1)
 export const BAD_CAPACITY = refusal('ERR', 'bad capacity');
 export const CAPACITY_ZERO = refusal('ERR', '(capacity should be larger than 0)');
 export const BAD_EXPANSION = refusal('ERR', 'bad expansion');
+export const NONSCALING_EXPANDS = refusal('Nonscaling', 'filters cannot expand');
 export const INVALID_SEED = refusal('ERR', 'invalid seed');
 
 export const FILTER_FULL = refusal('ERR', 'non scaling filter is full');

@@ -71,6 +71,8 @@ export class Emulation {
   private readonly values: ConfigValues;
   private readonly log: LogWriter;
   private hasHinted = false;
+  /** The value of `replicaof` when the last RDB was loaded, if Redis had written it. */
+  private redisPrimary: string | null = null;
 
   constructor(values: ConfigValues, log: LogWriter) {
     this.name = values.emulate;
@@ -84,6 +86,15 @@ export class Emulation {
     const { identity, redisVersion } = this.profile;
     if (!this.values.extendedRedisCompatibility) return identity;
     return { name: 'redis', title: 'Redis', version: redisVersion };
+  }
+
+  /** Whether the primary is a Redis since 7.4, as far as its data shows. */
+  get followsRedis(): boolean {
+    return this.redisPrimary === this.values.replicaof;
+  }
+
+  rdbLoadStarted(isOfRedis: boolean): void {
+    this.redisPrimary = isOfRedis ? this.values.replicaof : null;
   }
 
   /** A module as MODULE LIST and INFO show it; null if they do not. */

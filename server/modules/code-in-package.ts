@@ -4,8 +4,7 @@
  * another file does that.
  */
 import { createRequire } from 'node:module';
-import type { RedisFor } from '../redis/commands/redis.js';
-import type { AnyModule, BuiltInModuleName } from './names.js';
+import type { AnyModule, BuiltInModuleName, LateCode } from './names.js';
 
 /** What some sources export, by their paths. */
 type SourceExports = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -23,8 +22,15 @@ export function builtInModule(name: BuiltInModuleName): AnyModule {
   return exportsOf(name)[`modules/${name}/module.ts`]?.[name] as AnyModule;
 }
 
-export function redisCode(): RedisFor {
-  return exportsOf('redis')['server/redis/commands/redis.ts']?.redisFor as RedisFor;
+const LATE_SOURCES = {
+  redisFor: ['redis', 'server/redis/commands/redis.ts'],
+  redisDialect: ['redisjson', 'modules/json/redis/dialect.ts'],
+  compileRegex: ['regex', 'modules/json/regex/regex.ts'],
+} as const;
+
+export function lateCode<Name extends keyof LateCode>(name: Name): LateCode[Name] {
+  const [home, source] = LATE_SOURCES[name];
+  return exportsOf(home)[source]?.[name] as LateCode[Name];
 }
 
 export function importFile(url: string): Promise<unknown> {

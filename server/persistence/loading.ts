@@ -274,7 +274,8 @@ export class Loading {
     const { tempData } = rules;
     let emptyKeys = 0;
     return {
-      started: () => {
+      started: (isOfRedis) => {
+        this.context.emulation.rdbLoadStarted(isOfRedis);
         if (rules.empties || tempData !== undefined) lifecycle.beforeRdbLoaded();
         if (!rules.empties) return;
         log.notice('RDB signature and version check passed. Flushing old data');

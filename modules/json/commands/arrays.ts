@@ -9,12 +9,12 @@ import {
   OUT_OF_BOUNDS,
   VALUE_NOT_INTEGER,
 } from '../tree/refusals.js';
-import { isEqual } from '../tree/scalars.js';
 import { lengthCommand } from './get.js';
 import {
   jsonCommand,
   reads,
   replyIntegers,
+  replyWritten,
   resultsOf,
   type Session,
   type Wanted,
@@ -66,7 +66,7 @@ function insert(
     return count + values.length;
   });
   session.commit(call, event);
-  replyIntegers(call, path, lengths);
+  replyWritten(call, session, path, lengths);
 }
 
 const arrpop = jsonCommand(
@@ -90,7 +90,7 @@ const arrpop = jsonCommand(
     });
     session.commit(call, 'json.arrpop');
     if (path.isJsonPath) reply.array(texts.length);
-    for (const text of path.isJsonPath ? texts : [texts.find((one) => one !== null)]) {
+    for (const text of path.isJsonPath ? texts : [session.dialect.replied(texts)]) {
       if (text) reply.bulk(writer.bytes, text.start, text.end);
       else reply.nil();
     }
@@ -98,38 +98,37 @@ const arrpop = jsonCommand(
   4,
 );
 
-/** A negative index does not count from the end here: as the first it is 0, and as the last it empties the array. */
 const arrtrim = jsonCommand(writes('JSON.ARRTRIM', 5, ['delete']), (call, session) => {
-  const [first, last] = [Math.max(readIndex(call, 3, 0), 0), readIndex(call, 4, 0)];
+  const [first, last] = [readIndex(call, 3, 0), readIndex(call, 4, 0)];
   const root = session.existing(call);
   const path = session.path(call, 2);
   const { places } = session.selectWanted(root, path, ARRAYS);
   const lengths = resultsOf(places, ARRAYS, (array) => {
     const count = session.blocks.countOf(array);
-    const start = Math.min(first, count);
-    const end = Math.max(start, Math.min(last + 1, count));
+    const [start, end] = session.dialect.trimmed(first, last, count);
     if (start > 0) session.editor.splice(array, 0, start);
     if (end < count) session.editor.splice(array, end, count - end);
     return end - start;
   });
   session.commit(call, 'json.arrtrim');
-  replyIntegers(call, path, lengths);
+  replyWritten(call, session, path, lengths);
 });
 
 const arrindex = jsonCommand(
   reads('JSON.ARRINDEX', -4),
   (call, session) => {
-    const [start, stop] = [Math.max(readIndex(call, 4, 0), 0), readIndex(call, 5, 0)];
-    const end = stop === 0 || stop === -1 ? Infinity : stop;
+    const { blocks, dialect } = session;
+    const [first, stop] = [readIndex(call, 4, 0), readIndex(call, 5, 0)];
     const root = session.read(call);
     if (root === null) throw NO_SUCH_DOCUMENT;
     const path = session.path(call, 2);
     const { matches } = session.lookUp(root, path, ARRAYS);
     const value = shortened(session.value(call, 3));
     const indexIn = (array: Place) => {
+      const [start, end] = dialect.searched(first, stop, blocks.countOf(array));
       const elements = session.children(array);
       for (let has = elements.seek(start); has && elements.index < end; has = elements.next()) {
-        if (isEqual(session.blocks, elements, value)) return elements.index;
+        if (dialect.isSame(blocks, elements, value)) return elements.index;
       }
       return -1;
     };

@@ -4,7 +4,7 @@ import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { KeyFlag } from '../../../protocol/spec.js';
 import { type Call, container, type Database, key, refusal } from '../../module.js';
-import type { Path } from '../path/parser.js';
+import type { PathFacts } from '../path/matches.js';
 import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
 import { isContainer, isObject, type Node } from '../tree/nodes.js';
 import { isLackOfMemory } from '../tree/refusals.js';
@@ -46,7 +46,10 @@ function subcommand(
 }
 
 /** A subcommand that replies with a figure for each match. */
-function figures(name: string, figureOf: (session: Session, node: Node, path: Path) => number) {
+function figures(
+  name: string,
+  figureOf: (session: Session, node: Node, path: PathFacts) => number,
+) {
   const run = (call: Call, session: Session) => {
     const root = session.read(call, 2);
     if (root === null) return session.replyMissing(call, 3);

@@ -1,7 +1,7 @@
 /** The commands that read values of any kind: JSON.GET, MGET, TYPE, RESP, and those for objects. */
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { type Call, key, type ReplyWriter } from '../../module.js';
-import type { Path } from '../path/parser.js';
+import type { PathFacts } from '../path/matches.js';
 import { isContainer, isObject, kindOf, type Node } from '../tree/nodes.js';
 import { formatShortDouble, numberOf } from '../tree/numbers.js';
 import { COMMAND_SYNTAX, INVALID_PATH, NO_SUCH_PATH, NOT_AN_OBJECT } from '../tree/refusals.js';
@@ -18,7 +18,7 @@ import {
   type Wanted,
 } from './session.js';
 
-const OBJECTS: Wanted = { fits: isObject, otherwise: NOT_AN_OBJECT };
+export const OBJECTS: Wanted = { fits: isObject, otherwise: NOT_AN_OBJECT };
 const DOLLAR = 0x24;
 const LAYOUT_OPTIONS = ['indent', 'newline', 'space'] as const;
 
@@ -55,7 +55,7 @@ export function writeMatches(
   session: Session,
   out: TextSink,
   root: Node,
-  path: Path,
+  path: PathFacts,
   level = 0,
   isJsonPath = path.isJsonPath,
 ): void {
@@ -89,7 +89,7 @@ function writePaths(call: Call, session: Session, out: TextSink, root: Node, pat
 }
 
 /** The result of `work`; null if it finds that a legacy path, which is well-formed, does not fit the document. */
-export function unlessPathMisses<T>(path: Path, work: () => T): T | null {
+export function unlessPathMisses<T>(path: PathFacts, work: () => T): T | null {
   try {
     return work();
   } catch (error) {
@@ -132,7 +132,7 @@ const mget = jsonCommand(
 /** Replies with an array of one reply for each match of a JSONPath, and for the first match of a legacy path. */
 export function replyEach(
   call: Call,
-  path: Path,
+  path: PathFacts,
   nodes: readonly Node[],
   write: (node: Node) => void,
 ) {

@@ -4,12 +4,12 @@
  */
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
-import { type Call, EventClass, key } from '../../module.js';
+import { type Call, key } from '../../module.js';
+import type { Matches } from '../path/matches.js';
 import type { Place } from '../path/place.js';
-import type { Selection } from '../path/walker.js';
 import { JsonDocument } from '../tree/document.js';
 import type { Node } from '../tree/nodes.js';
-import { COMMAND_SYNTAX, isLackOfMemory } from '../tree/refusals.js';
+import { COMMAND_SYNTAX, isLackOfMemory, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
 import { jsonCommand, type Session, writes } from './session.js';
 import { checkedValue, planSet } from './set.js';
@@ -32,7 +32,7 @@ export const mset = jsonCommand(
     } finally {
       for (const draft of drafts.values()) draft.document?.free();
     }
-    for (let i = 1; i < call.argc; i += 3) call.changed(i, EventClass.generic, 'json.mset');
+    for (let i = 1; i < call.argc; i += 3) call.changed(i, session.dialect.eventClass, 'json.mset');
     call.reply.ok();
   },
 );
@@ -42,10 +42,10 @@ function check(call: Call, session: Session, i: number): void {
   const root = session.write(call, i);
   const path = session.path(call, i + 1);
   if (path.isRoot) checkedValue(call, session, i + 2);
-  else if (root === null) throw COMMAND_SYNTAX;
+  else if (root === null) throw session.dialect.isValkey ? COMMAND_SYNTAX : NEW_KEY_NOT_ROOT;
   else checkedValue(call, session, i + 2, root, session.select(root, path, 'set'));
   // Whether a later walk differs from valkey-json's must be known before the first change is written.
-  if (path.steps.some(({ kind }) => kind === 'filter')) session.propagateEffects();
+  if (!path.isPlain && call.text(i + 1).includes('!=')) session.propagateEffects();
   session.workspace.reset();
 }
 
@@ -88,13 +88,7 @@ class Draft {
     const { call, keyAt, session } = this;
     const document = this.document as JsonDocument;
     if (this.replacesKey) session.replaceKey(call, keyAt, document);
-    else {
-      const { entries } = call.keyspace;
-      const entry = session.entryOf(call, keyAt);
-      const old = entries.value(entry);
-      entries.setValue(entry, document.head);
-      document.open(old).free();
-    }
+    else session.exchange(call, keyAt, document);
     this.document = null;
   }
 
@@ -130,7 +124,7 @@ class Draft {
     }
   }
 
-  private isIndependent(selection: Selection): boolean {
+  private isIndependent(selection: Matches): boolean {
     const holder = selection.vacancies[0]?.object ?? selection.matches[0]?.parent;
     if (selection.error !== null || !holder || this.session.editor.replaces(holder)) return false;
     return !membersAddedBy(selection).some((member) => this.added?.has(member));
@@ -144,7 +138,7 @@ class Draft {
   }
 }
 
-function membersAddedBy({ vacancies }: Selection): string[] {
+function membersAddedBy({ vacancies }: Matches): string[] {
   const position = ({ parent, index }: Place): string =>
     parent === null ? '' : `${position(parent)}${index},`;
   return vacancies.map(({ object, name }) => `${position(object)}.${stringOf(name)}`);

@@ -24,6 +24,7 @@ import {
 } from '../tree/numbers.js';
 import {
   ADDITION_OVERFLOW,
+  COMMAND_SYNTAX,
   isLackOfMemory,
   MULTIPLICATION_OVERFLOW,
   NOT_A_BOOLEAN,
@@ -45,7 +46,7 @@ import {
 } from './session.js';
 import { outermost } from './set.js';
 
-const NUMBERS: Wanted = { fits: isNumber, otherwise: NOT_A_NUMBER };
+export const NUMBERS: Wanted = { fits: isNumber, otherwise: NOT_A_NUMBER };
 const STRINGS: Wanted = { fits: isString, otherwise: NOT_A_STRING };
 const BOOLEANS: Wanted = { fits: (node) => kindOf(node) === 'boolean', otherwise: NOT_A_BOOLEAN };
 
@@ -103,6 +104,10 @@ function multiply(number: Node, _isInteger: boolean, operand: Node): Node {
   return isWhole ? integerNode(BigInt(product)) : doubleNode(product);
 }
 
+function refuse(): never {
+  throw COMMAND_SYNTAX;
+}
+
 function arithmeticCommand(name: string, operation: Operation) {
   const event = name.toLowerCase();
   return jsonCommand(writes(name, 4, ['access', 'update']), (call, session) => {
@@ -130,7 +135,7 @@ function productOf(one: Node, other: Node): number {
   return Number(numberOf(one)) * Number(numberOf(other));
 }
 
-function readOperand(call: Call, session: Session): Node {
+export function readOperand(call: Call, session: Session): Node {
   try {
     const operand = session.value(call, 3);
     if (isNumber(operand)) return shortened(operand);
@@ -175,7 +180,7 @@ const toggle = jsonCommand(
     });
     session.commit(call, 'json.toggle');
     if (path.isJsonPath) replyIntegers(call, path, results);
-    else call.reply.latin1(String(results.find((result) => result !== null) === 1));
+    else call.reply.latin1(String(session.dialect.replied(results) === 1));
   },
   3,
 );
@@ -187,7 +192,7 @@ const clear = jsonCommand(
     const { places } = session.select(root, session.path(call, 2), 'read');
     const cleared = outermost(
       call,
-      places.filter((place) => !isEmpty(session, place)),
+      places.filter((place) => session.dialect.clears(place) && !isEmpty(session, place)),
     );
     for (const place of cleared) {
       if (isContainer(place)) session.editor.splice(place, 0, session.blocks.countOf(place));
@@ -213,6 +218,8 @@ function emptyScalar(call: Call, session: Session, place: Place): Node {
 export const SCALAR_COMMANDS = [
   arithmeticCommand('JSON.NUMINCRBY', add),
   arithmeticCommand('JSON.NUMMULTBY', multiply),
+  // Its work is in the dialect of Redis.
+  { ...arithmeticCommand('JSON.NUMPOWBY', refuse), only: 'redis' as const },
   strlen,
   strappend,
   toggle,

@@ -2,12 +2,11 @@
 import { NONE } from '../../../datatypes/store/arena.js';
 import { Encoding, type Type } from '../../../datatypes/store/entry.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
-import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { KeyFlag } from '../../../protocol/spec.js';
 import {
   type Call,
   command,
-  EventClass,
   key,
   type ModuleCommand,
   type ModuleCommandSpec,
@@ -19,9 +18,8 @@ import { typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
 import { Effects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
 import { JSON_TYPE, MAX_DEPTH } from '../format.js';
-import type { Path } from '../path/parser.js';
+import type { Matches, PathFacts, Purpose, WalkOptions } from '../path/matches.js';
 import type { Place } from '../path/place.js';
-import { type Purpose, Selection, type WalkOptions } from '../path/walker.js';
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
 import { JsonDocument, newHead, rootOf } from '../tree/document.js';
@@ -39,6 +37,7 @@ import {
 } from '../tree/refusals.js';
 import type { JsonWriter, TextSink } from '../tree/writer.js';
 import { type Workspace, workspaceOf } from '../workspace.js';
+import { type Dialect, valkeyDialect } from './dialect.js';
 
 export interface JsonSettings {
   readonly 'max-document-size': number;
@@ -48,6 +47,8 @@ export interface JsonSettings {
 const MAX_PATH_BYTES = 128 * 1024;
 /** Whatever `json.max-document-size` says, so that the text of a document fits one buffer. */
 const MAX_DOCUMENT_BYTES = 2 ** 30;
+
+type DialectMaker = (workspace: Workspace, compiler: () => unknown) => Dialect<Session>;
 
 const FOR_CLIENT: WalkOptions = { isObeyed: false };
 const FOR_OBEYED: WalkOptions = { isObeyed: true };
@@ -66,20 +67,28 @@ export class Session implements ModuleState {
   readonly workspace: Workspace;
   readonly type: Type;
   private readonly settings: JsonSettings;
-  private readonly legacyRoot: Path;
+  /** That of the running command. */
+  dialect: Dialect<Session>;
+  private readonly host: ModuleHost<JsonSettings>;
+  private readonly dialects: { readonly valkey: Dialect<Session>; redis?: Dialect<Session> };
+  /** The text of the path that the running command has read last. */
+  private pathText = '.';
   private walkOptions = FOR_CLIENT;
   /** Whether the running command is propagated as its effects, since valkey-json might do something else for it. */
   private isOwn = false;
   private effects: Effects | null = null;
 
-  constructor({ keyspace, settings }: ModuleHost<JsonSettings>) {
+  constructor(host: ModuleHost<JsonSettings>) {
+    const { keyspace, settings } = host;
+    this.host = host;
     this.workspace = workspaceOf(keyspace);
     this.blocks = this.workspace.blocks;
     this.editor = this.workspace.editor;
     this.writer = this.workspace.writer;
     this.type = typeCode(keyspace, JSON_TYPE);
     this.settings = settings;
-    this.legacyRoot = this.workspace.path('.');
+    this.dialect = valkeyDialect(this.workspace);
+    this.dialects = { valkey: this.dialect };
   }
 
   info() {
@@ -88,19 +97,38 @@ export class Session implements ModuleState {
   }
 
   /** Runs a command, and then propagates its effects if it has noted any. */
-  run(call: Call, run: (call: Call, session: Session) => void): void {
+  run(call: Call, name: string, run: (call: Call, session: Session) => void): void {
+    const dialect = this.dialectOf(call);
+    const own = dialect.commands.get(name);
+    this.dialect = dialect;
+    this.isOwn = !dialect.isValkey;
     this.walkOptions = call.mustObey ? FOR_OBEYED : FOR_CLIENT;
     this.blocks.indexes.beginCommand();
     try {
-      run(call, this);
+      if (own === undefined) run(call, this);
+      else own(call, this, () => run(call, this));
       if (this.isOwn) call.effects.propagateNothing();
       for (const request of this.effects?.requests ?? []) call.effects.propagateAs(request);
+    } catch (error) {
+      throw error instanceof Refusal ? dialect.reworded(error, this.pathText) : error;
     } finally {
-      this.isOwn = false;
+      this.pathText = '.';
       this.effects = null;
       this.blocks.indexes.endCommand();
       this.workspace.reset();
     }
+  }
+
+  /** A primary and an AOF speak as valkey-json does in both modes, unless the primary is a Redis. */
+  private dialectOf(call: Call): Dialect<Session> {
+    const { dialects, host } = this;
+    const isOfRedis = call.mustObey ? host.isFromRedis(call) : host.emulate === 'redis';
+    if (!isOfRedis) return dialects.valkey;
+    if (call.mustObey) call.effects.usedNewerSyntax('translated');
+    dialects.redis ??= (host.lateCode('redisDialect') as DialectMaker)(this.workspace, () =>
+      host.lateCode('compileRegex'),
+    );
+    return dialects.redis;
   }
 
   /** Has the changes that are written from now on propagated in place of the request. */
@@ -139,17 +167,17 @@ export class Session implements ModuleState {
   }
 
   /** As `path`, where it is not walked. @throws {Refusal} If it cannot be parsed. */
-  validPath(call: Call, i: number): Path {
+  validPath(call: Call, i: number): PathFacts {
     const path = this.path(call, i);
     if (path.error !== null && !call.mustObey) throw path.error;
     return path;
   }
 
   /** The path in argument `i`; `.` if the request ends before it. */
-  path(call: Call, i: number): Path {
-    if (i >= call.argc) return this.legacyRoot;
-    if (call.length(i) > MAX_PATH_BYTES && !call.mustObey) throw PATH_TOO_LONG;
-    return this.workspace.path(call.text(i));
+  path(call: Call, i: number): PathFacts {
+    if (i < call.argc && call.length(i) > MAX_PATH_BYTES && !call.mustObey) throw PATH_TOO_LONG;
+    this.pathText = i < call.argc ? call.text(i) : '.';
+    return this.dialect.path(this.pathText);
   }
 
   /** Parses argument `i`. @param depth - Where in a document the value is to go. */
@@ -198,15 +226,15 @@ export class Session implements ModuleState {
     return bytes;
   }
 
-  /** Selects, and leaves `Selection.error` to the caller. */
-  walk(root: Node, path: Path, purpose: Purpose, options = this.walkOptions): Selection {
-    const selection = new Selection(this.blocks, root, path, purpose, options);
+  /** Selects, and leaves `Matches.error` to the caller. */
+  walk(root: Node, path: PathFacts, purpose: Purpose, options = this.walkOptions): Matches {
+    const selection = this.dialect.select(root, path, purpose, options);
     if (selection.differsFromValkey) this.propagateEffects();
     return selection;
   }
 
   /** Selects for a command that reads: with `$`, a step that does not fit the document just selects nothing. */
-  lookUp(root: Node, path: Path, wanted?: Wanted, options = this.walkOptions): Selection {
+  lookUp(root: Node, path: PathFacts, wanted?: Wanted, options = this.walkOptions): Matches {
     const selection = this.walk(root, path, 'read', options);
     const { error, isJsonPath } = selection;
     if (error !== null && (!isJsonPath || isFatal(error))) throw error;
@@ -214,19 +242,19 @@ export class Session implements ModuleState {
   }
 
   /** Selects for a command that writes: any error of the walk refuses it. */
-  select(root: Node, path: Path, purpose: Purpose): Selection {
+  select(root: Node, path: PathFacts, purpose: Purpose): Matches {
     const selection = this.walk(root, path, purpose);
     if (selection.error !== null) throw selection.error;
     return this.parsed(selection, path);
   }
 
   /** As `select`, for a command that changes values of one kind. */
-  selectWanted(root: Node, path: Path, wanted: Wanted): Selection {
+  selectWanted(root: Node, path: PathFacts, wanted: Wanted): Matches {
     return checked(this.select(root, path, 'read'), wanted);
   }
 
   /** Refuses a mistake in the path that the walk did not come to. */
-  private parsed(selection: Selection, { error }: Path): Selection {
+  private parsed(selection: Matches, { error }: PathFacts): Matches {
     if (error !== null && !this.walkOptions.isObeyed) throw error;
     return selection;
   }
@@ -235,8 +263,21 @@ export class Session implements ModuleState {
     return new Children(this.blocks, container);
   }
 
-  entryOf(call: Call, i: number): Ref {
+  private entryOf(call: Call, i: number): Ref {
     return call.db.entryOf(call.buffer, call.start(i), call.end(i));
+  }
+
+  /** Without a keyspace hit or miss. */
+  exists(call: Call, i: number): boolean {
+    const entry = this.entryOf(call, i);
+    return entry !== NONE && !call.db.isExpired(entry);
+  }
+
+  /** Deletes the key in argument 1, and reports the command. */
+  deleteKey(call: Call): void {
+    this.noted(call)?.requests.push(['JSON.DEL', call.bytes(1)]);
+    call.db.delete(call.buffer, call.start(1), call.end(1));
+    call.changed(1, this.dialect.eventClass, 'json.del');
   }
 
   /** Applies what the editor has planned to the document at the key in argument 1, and reports the command. */
@@ -246,7 +287,7 @@ export class Session implements ModuleState {
       const entry = this.entryOf(call, 1);
       entries.setValue(entry, this.rewrite(call, 1, entries.value(entry)));
     }
-    call.changed(1, EventClass.generic, event);
+    call.changed(1, this.dialect.eventClass, event);
   }
 
   /** Applies what the editor has planned to a document of the key in argument `i`. Returns its new head. */
@@ -266,21 +307,37 @@ export class Session implements ModuleState {
     return rewritten;
   }
 
-  /** Sets the key in argument 1 to a new document, without a TTL, and reports the command. */
+  /** Sets the key in argument 1 to a new document, and reports the command. */
   store(call: Call, event: string, root: Node): void {
     this.replaceKey(call, 1, this.newDocument(call, 1, root));
-    call.changed(1, EventClass.generic, event);
+    call.changed(1, this.dialect.eventClass, event);
   }
 
   /** A document that is to replace the key in argument `i`. */
   newDocument(call: Call, i: number, root: Node): JsonDocument {
-    this.noted(call)?.set(call.bytes(i), '$', root);
+    this.noted(call)?.set(call.bytes(i), this.keepsTtl(call, i) ? ROOT_IN_PLACE : '$', root);
     const document = new JsonDocument(call.keyspace).fill(root);
     this.workspace.transaction.commit();
     return document;
   }
 
-  replaceKey(call: Call, i: number, { head }: JsonDocument): void {
+  /** Gives the key in argument `i`, which exists, another document. Its TTL stays. */
+  exchange(call: Call, i: number, document: JsonDocument): void {
+    const { entries } = call.keyspace;
+    const entry = this.entryOf(call, i);
+    const old = entries.value(entry);
+    entries.setValue(entry, document.head);
+    document.open(old).free();
+  }
+
+  private keepsTtl(call: Call, i: number): boolean {
+    const entry = this.dialect.keepsTtl ? this.entryOf(call, i) : NONE;
+    return entry !== NONE && call.keyspace.entries.hasExpiry(entry);
+  }
+
+  replaceKey(call: Call, i: number, document: JsonDocument): void {
+    if (this.keepsTtl(call, i)) return this.exchange(call, i, document);
+    const { head } = document;
     const [start, end, previous] = [call.start(i), call.end(i), this.entryOf(call, i)];
     call.db.addCollection(call.buffer, start, end, this.type, Encoding.module, head, previous);
   }
@@ -312,7 +369,7 @@ export class Session implements ModuleState {
   }
 }
 
-function checked(selection: Selection, wanted: Wanted | undefined): Selection {
+function checked(selection: Matches, wanted: Wanted | undefined): Matches {
   const { count, isJsonPath, matches } = selection;
   if (isJsonPath) return selection;
   if (count === 0) throw NO_SUCH_PATH;
@@ -330,7 +387,11 @@ export function resultsOf<T>(
 }
 
 /** Replies with all results for a JSONPath, and with the first that is not null for a legacy path. */
-export function replyIntegers(call: Call, path: Path, results: readonly (number | null)[]): void {
+export function replyIntegers(
+  call: Call,
+  path: PathFacts,
+  results: readonly (number | null)[],
+): void {
   const { reply } = call;
   if (!path.isJsonPath) return reply.integer(results.find((result) => result !== null) ?? 0);
   reply.array(results.length);
@@ -342,6 +403,16 @@ export function replyIntegers(call: Call, path: Path, results: readonly (number 
 
 export type JsonCommand = ModuleCommand<JsonSettings, Session>;
 
+/** As `replyIntegers`, for a command that writes. */
+export function replyWritten(
+  call: Call,
+  { dialect }: Session,
+  path: PathFacts,
+  results: readonly (number | null)[],
+): void {
+  replyIntegers(call, path, path.isJsonPath ? results : [dialect.replied(results) ?? 0]);
+}
+
 /** @param maxArgc - For a command whose arity allows any number of arguments, though it takes only so many. */
 export function jsonCommand(
   spec: ModuleCommandSpec,
@@ -350,7 +421,7 @@ export function jsonCommand(
 ): JsonCommand {
   const checkedRun: JsonCommand['run'] = (call, _host, session) => {
     if (call.argc > maxArgc) throw wrongArity(spec.name);
-    session.run(call, run);
+    session.run(call, spec.name, run);
   };
   return command(spec, checkedRun, { takesFastPath: true });
 }

@@ -1,34 +1,32 @@
 /** The commands that set and delete values of any kind: JSON.SET, MERGE, DEL and FORGET. */
-import { type Call, EventClass } from '../../module.js';
+import { wrongArity } from '../../../protocol/refusals/common.js';
+import type { Call } from '../../module.js';
+import type { Matches } from '../path/matches.js';
 import { PLACE_BYTES, Place } from '../path/place.js';
-import type { Selection } from '../path/walker.js';
 import { initialCapacity } from '../tree/memory.js';
 import { isObject, kindOf, type Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { unlessPathMisses } from './get.js';
 import { jsonCommand, type Session, writes } from './session.js';
 
-const set = jsonCommand(
-  writes('JSON.SET', -4, ['update'], ['denyoom']),
-  (call, session) => {
-    const condition = call.argc === 4 ? null : readCondition(call);
-    const root = session.write(call);
-    const path = session.path(call, 2);
-    if (path.isRoot) {
-      if (condition === (root === null ? 'xx' : 'nx')) return call.reply.nil();
-      session.store(call, 'json.set', checkedValue(call, session, 3));
-      return call.reply.ok();
-    }
-    if (root === null) throw NEW_KEY_NOT_ROOT;
-    const selection = session.select(root, path, 'set');
-    const obstacles = condition === 'nx' ? selection.matches : selection.vacancies;
-    if (condition !== null && obstacles.length > 0) return call.reply.nil();
-    planSet(session, selection, checkedValue(call, session, 3, root, selection));
-    session.commit(call, 'json.set');
-    call.reply.ok();
-  },
-  5,
-);
+const set = jsonCommand(writes('JSON.SET', -4, ['update'], ['denyoom']), (call, session) => {
+  if (call.argc > 5) throw wrongArity('JSON.SET');
+  const condition = call.argc === 4 ? null : readCondition(call);
+  const root = session.write(call);
+  const path = session.path(call, 2);
+  if (path.isRoot) {
+    if (condition === (root === null ? 'xx' : 'nx')) return call.reply.nil();
+    session.store(call, 'json.set', checkedValue(call, session, 3));
+    return call.reply.ok();
+  }
+  if (root === null) throw NEW_KEY_NOT_ROOT;
+  const selection = session.select(root, path, 'set');
+  const obstacles = condition === 'nx' ? selection.matches : selection.vacancies;
+  if (condition !== null && obstacles.length > 0) return call.reply.nil();
+  planSet(session, selection, checkedValue(call, session, 3, root, selection));
+  session.commit(call, 'json.set');
+  call.reply.ok();
+});
 
 function readCondition(call: Call): 'nx' | 'xx' {
   if (call.is(4, 'nx')) return 'nx';
@@ -42,7 +40,7 @@ export function checkedValue(
   session: Session,
   i: number,
   root: Node | null = null,
-  selection?: Selection,
+  selection?: Matches,
 ): Node {
   const value = session.value(call, i, selection?.depth);
   const copies = selection === undefined ? 1 : selection.count + selection.vacancies.length;
@@ -50,12 +48,12 @@ export function checkedValue(
   return value;
 }
 
-export function planSet(session: Session, selection: Selection, value: Node): void {
+export function planSet(session: Session, selection: Matches, value: Node): void {
   for (const place of selection.matches) session.editor.replace(place, value);
   addMembers(session, selection, value);
 }
 
-function addMembers({ editor }: Session, selection: Selection, value: Node): void {
+function addMembers({ editor }: Session, selection: Matches, value: Node): void {
   const [first] = selection.vacancies;
   if (first === undefined) return;
   for (const object of selection.vacantObjects) editor.addMember(object, first.name, value);
@@ -133,13 +131,13 @@ function deleteValues(call: Call, session: Session): void {
   const path = session.validPath(call, 2);
   if (root === null) return reply.integer(0);
   if (path.isRoot) {
-    call.db.delete(call.buffer, call.start(1), call.end(1));
-    call.changed(1, EventClass.generic, 'json.del');
+    session.deleteKey(call);
     return reply.integer(1);
   }
   const selection = unlessPathMisses(path, () => session.select(root, path, 'delete'));
   if (selection === null || (selection.count === 0 && !path.isJsonPath)) return reply.integer(0);
-  const places = selection.places.filter(({ parent }) => parent !== null);
+  const all = selection.places.filter(({ parent }) => parent !== null);
+  const places = session.dialect.countsNested ? all : outermost(call, all);
   for (const place of places) session.editor.remove(place);
   session.commit(call, 'json.del');
   reply.integer(places.length);

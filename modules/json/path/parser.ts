@@ -22,21 +22,12 @@ import {
 } from '../tree/refusals.js';
 import { type Scalar, scalarOf } from '../tree/scalars.js';
 import { stringNode, stringOf } from '../tree/strings.js';
+import type { PathFacts } from './matches.js';
 
-export interface Path {
-  /** Whether it begins with `$`. Commands then answer for every match. */
-  readonly isJsonPath: boolean;
-  /** Whether it is `$` or `.`, the only spellings that can create or delete a key. */
-  readonly isRoot: boolean;
+export interface Path extends PathFacts {
   /** How many `..` it has. */
   readonly descents: number;
-  /** Whether it has only single names and indexes, and so selects one place at most. */
-  readonly isPlain: boolean;
-  /** Whether it can come to a place by several ways. */
-  readonly mayRepeat: boolean;
   readonly steps: readonly Step[];
-  /** Its first mistake, also within a filter. */
-  readonly error: Refusal | null;
 }
 
 export type Step =

@@ -18,20 +18,9 @@ import {
 import { type Scalar, scalarOf } from '../tree/scalars.js';
 import { elementsAt, sliceOf } from './elements.js';
 import { Filter, type FilterScope } from './filter.js';
+import { Matches, type Purpose, type WalkOptions } from './matches.js';
 import type { Path, Step } from './parser.js';
-import { PLACE_BYTES, Place } from './place.js';
-
-/**
- * What the matches are for. For `delete` and `set`, a name below a value that is no object is an error. For `set`, so is
- * a missing member, unless it is the last step.
- */
-export type Purpose = 'read' | 'delete' | 'set';
-
-/** A member that JSON.SET is to add. */
-export interface Vacancy {
-  readonly object: Place;
-  readonly name: Node;
-}
+import { Place } from './place.js';
 
 /** How often unions such as `[0,0]` may repeat a value. Each one in a row multiplies the matches. */
 const MAX_REPEATS = 4096;
@@ -40,34 +29,10 @@ type Outcome = Refusal | null;
 
 const NO_OPTIONS: WalkOptions = {};
 
-export interface WalkOptions {
-  /** Default: whether the path begins with `$`. */
-  readonly isJsonPath?: boolean;
-  /** Whether `!= null` selects nothing, as in valkey-json: for a request from a primary or an AOF. */
-  readonly isObeyed?: boolean;
-  /** Gets the matches one by one, and `matches` stays empty. */
-  readonly visit?: (place: Place) => void;
-}
-
-export class Selection implements FilterScope {
-  /** In the order of the path. A union can select a place twice. */
-  readonly matches: Place[] = [];
-  readonly vacancies: Vacancy[] = [];
-  /** The number of matches, also of those that were only visited. */
-  count = 0;
-  /** The depth of the deepest value that the walk came to. */
-  depth = 0;
-  /** What ended the walk. Matches that were found before are kept. */
-  readonly error: Outcome;
-  readonly isJsonPath: boolean;
-  /** Whether valkey-json may select other places. */
-  differsFromValkey = false;
-
-  private readonly blocks: Blocks;
+export class Selection extends Matches implements FilterScope {
   private readonly root: Place;
   private readonly path: Path;
   private readonly purpose: Purpose;
-  private readonly options: WalkOptions;
   private repeats = 1;
   /** With several `..`: by step, the places below which it has searched. Without this the work would be exponential. */
   private readonly searched: Set<Place>[] | null;
@@ -77,44 +42,13 @@ export class Selection implements FilterScope {
   private operands: Map<Path, Scalar> | null = null;
 
   constructor(blocks: Blocks, root: Node, path: Path, purpose: Purpose, options = NO_OPTIONS) {
-    this.blocks = blocks;
+    super(blocks, path, options);
     this.root = new Place(root);
     this.path = path;
     this.purpose = purpose;
-    this.options = options;
-    this.isJsonPath = options.isJsonPath ?? path.isJsonPath;
     this.searched = path.descents > 1 ? [] : null;
     this.selected = path.descents > 0 && path.mayRepeat ? new Set() : null;
     this.error = this.follow(this.root, 0);
-  }
-
-  /** The matches, each place once. */
-  get places(): Place[] {
-    return this.distinct(this.matches);
-  }
-
-  /** The objects that have a vacancy, each once. */
-  get vacantObjects(): Place[] {
-    return this.distinct(this.vacancies.map(({ object }) => object));
-  }
-
-  private distinct(places: Place[]): Place[] {
-    if (!this.path.mayRepeat) return places;
-    const seen = new Set<Place>();
-    return places.filter((place) => this.isNewIn(seen, place));
-  }
-
-  private isNewIn(seen: Set<Place>, place: Place): boolean {
-    this.blocks.heap.reserve(2 * PLACE_BYTES * place.depth);
-    return seen.size < seen.add(place.identity).size;
-  }
-
-  private add(place: Place): void {
-    if (this.selected !== null && !this.isNewIn(this.selected, place)) return;
-    this.count++;
-    if (this.options.visit !== undefined) return this.options.visit(place);
-    this.blocks.heap.reserve(PLACE_BYTES * place.depth);
-    this.matches.push(place);
   }
 
   /** Applies the steps from `first` on. */
@@ -139,16 +73,14 @@ export class Selection implements FilterScope {
         place = place.child(elements);
       } else return this.branch(place, step, i + 1);
     }
-    this.add(place);
+    if (this.selected === null || this.isNewIn(this.selected, place)) this.add(place);
     return null;
   }
 
   private missing(object: Place, { name, isLast }: Step & { kind: 'member' }, i: number): Outcome {
     if (this.purpose !== 'set') return null;
     if (!isLast) return this.path.steps.slice(0, i).some(isDescent) ? null : NO_SUCH_PATH;
-    this.blocks.heap.reserve(PLACE_BYTES * (1 + object.depth));
-    this.vacancies.push({ object, name });
-    this.depth = Math.max(this.depth, object.depth + 1);
+    this.addVacancy(object, name);
     return null;
   }
 

@@ -1,0 +1,66 @@
+/** What differs between valkey-json and RedisJSON. That of RedisJSON is in ../redis/, and is loaded when it is needed. */
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { type Call, EventClass } from '../../module.js';
+import type { Matches, PathFacts, Purpose, WalkOptions } from '../path/matches.js';
+import type { Path } from '../path/parser.js';
+import { Selection } from '../path/walker.js';
+import type { Blocks } from '../tree/blocks.js';
+import type { Node } from '../tree/nodes.js';
+import { isEqual } from '../tree/scalars.js';
+import type { Workspace } from '../workspace.js';
+
+/** The indexes from `start` up to, not including, `end`. */
+export type Range = readonly [start: number, end: number];
+
+/** @typeParam S - The session. */
+export interface Dialect<S> {
+  /** @param text - One character per byte. */
+  path(text: string): PathFacts;
+  select(root: Node, path: PathFacts, purpose: Purpose, options: WalkOptions): Matches;
+  /** Whether valkey-json would do the same for a request. If not, the effects of each write are propagated. */
+  readonly isValkey: boolean;
+  /** Whether a write to the root leaves the key's TTL. */
+  readonly keepsTtl: boolean;
+  readonly eventClass: EventClass;
+  /** The commands that it has otherwise, by name. Each gets that of valkey-json. */
+  readonly commands: ReadonlyMap<string, (call: Call, session: S, usual: () => void) => void>;
+  /** Of the results of a write with a legacy path, the one to reply with. */
+  replied<T>(results: readonly (T | null)[]): T | undefined;
+  /** What JSON.ARRTRIM keeps of `count` elements. */
+  trimmed(first: number, last: number, count: number): Range;
+  /** Where JSON.ARRINDEX searches, and how it compares. */
+  searched(start: number, stop: number, count: number): Range;
+  isSame(blocks: Blocks, one: Node, other: Node): boolean;
+  /** Whether JSON.CLEAR applies to a value. */
+  clears(node: Node): boolean;
+  /** Whether JSON.DEL counts the matches below other matches. */
+  readonly countsNested: boolean;
+  /** An error in its own words. @param path - The text of the path that was read last. */
+  reworded(error: Refusal, path: string): Refusal;
+}
+
+export function valkeyDialect<S>(workspace: Workspace): Dialect<S> {
+  return {
+    path: (text) => workspace.path(text),
+    select: (root, path, purpose, options) =>
+      new Selection(workspace.blocks, root, path as Path, purpose, options),
+    isValkey: true,
+    keepsTtl: false,
+    eventClass: EventClass.generic,
+    commands: new Map(),
+    replied: (results) => results.find((result) => result !== null) ?? undefined,
+    // A negative index does not count from the end: as the first it is 0, and as the last it empties the array.
+    trimmed(first, last, count) {
+      const start = Math.min(Math.max(first, 0), count);
+      return [start, Math.max(start, Math.min(last + 1, count))];
+    },
+    searched: (start, stop, count) => [
+      Math.max(start, 0),
+      stop === 0 || stop === -1 ? count : stop,
+    ],
+    isSame: isEqual,
+    clears: () => true,
+    countsNested: true,
+    reworded: (error) => error,
+  };
+}
