@@ -9,9 +9,9 @@ export interface Measure {
   readonly digits: number;
 }
 
-export function title(text: string): void {
+export function title(text: string, other = 'Valkey'): void {
   console.log(`\n${text}`);
-  console.log(row('', ['valkey-ts', 'Valkey', 'ratio'], 'spread of the ratio'));
+  console.log(row('', ['valkey-ts', other, 'ratio'], 'spread of the ratio'));
 }
 
 /** The ratios ours/real, one for each round. */

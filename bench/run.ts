@@ -26,6 +26,7 @@ import { readOptions } from './options.js';
 import { pipelined } from './pipelined.js';
 import { publishing } from './publishing.js';
 import { replication } from './replication.js';
+import { rest } from './rest.js';
 import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
 import { searchText, searchVectors } from './search.js';
@@ -63,6 +64,7 @@ const BENCHMARKS = {
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,
   modules,
+  rest,
   'search-vectors': searchVectors,
   'search-text': searchText,
 } as const;

@@ -26,6 +26,7 @@ import {
   SERVER_OPTIONS,
   type SentinelOptions,
   type ServerOptions,
+  withRest,
 } from './in-process/options.js';
 import { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
 import { ValkeyServer } from './in-process/valkey-server.js';
@@ -64,7 +65,12 @@ export type {
   RouteOptions,
   ServerInNetwork,
 } from './in-process/network/local-network.js';
-export type { ClusterOptions, SentinelOptions, ServerOptions } from './in-process/options.js';
+export type {
+  ClusterOptions,
+  RestOptions,
+  SentinelOptions,
+  ServerOptions,
+} from './in-process/options.js';
 export {
   Expiring,
   expiring,
@@ -93,6 +99,7 @@ export {
   type SyncOptions,
   ValkeyServer,
 } from './in-process/valkey-server.js';
+export type { RestAccess } from './in-process/web-ports.js';
 
 /**
  * Starts a server in this process. Several servers can run side by side and share no data.
@@ -136,7 +143,15 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
     options.emulate ??
     givenValue(options.config, 'emulate')?.toString() ??
     replicaOf?.engine.context.emulation.name;
-  const server = new ValkeyServer({ ...options, clock, commands, emulate, modules, network });
+  const server = new ValkeyServer({
+    ...options,
+    ...withRest(options),
+    clock,
+    commands,
+    emulate,
+    modules,
+    network,
+  });
   return { server, ready: server.begin() };
 }
 

@@ -111,6 +111,7 @@ const FLOORS = [
   'server/info',
   'server/http',
   'server/http/metrics',
+  'server/http/rest',
   'server/http/http-port.ts',
   'server/in-process/connection',
   'server/in-process/network',

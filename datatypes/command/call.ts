@@ -108,6 +108,11 @@ export abstract class Call extends RequestArguments {
     return this.mustObey ? Number.POSITIVE_INFINITY : this.keyspace.settings.protoMaxBulkLen;
   }
 
+  /** Whether the request came by the REST API, where Upstash's additions to the syntax are accepted. */
+  get isRest(): boolean {
+    return false;
+  }
+
   /** Whether the client's user may read every key. SORT asks: it finds keys by patterns, not by its arguments. */
   get mayReadAllKeys(): boolean {
     return true;

@@ -39,6 +39,8 @@ export interface ScanOptions {
   slot: number;
   /** Whether to omit the values of fields or the scores of members. */
   namesOnly: boolean;
+  /** Upstash's WITHTYPE: each key is followed by its type. */
+  withType: boolean;
 }
 
 const DEFAULT_COUNT = 10;
@@ -58,6 +60,7 @@ export function readScanOptions(call: Call, from: number, family: ScanFamily): S
     type: -1,
     slot: -1,
     namesOnly: false,
+    withType: false,
   };
   for (let i = from; i < call.argc; i++) {
     if (call.is(i, 'novalues')) {
@@ -66,6 +69,8 @@ export function readScanOptions(call: Call, from: number, family: ScanFamily): S
     } else if (call.is(i, 'noscores')) {
       if (family !== 'zset') throw NOSCORES_NOT_ZSCAN;
       options.namesOnly = true;
+    } else if (family === 'keys' && call.is(i, 'withtype') && call.isRest) {
+      options.withType = true;
     } else if (++i < call.argc) {
       readScanOption(call, i, family, options);
     } else {
@@ -176,8 +181,12 @@ export function replyKeys(
   });
   call.reply.array(2);
   call.reply.text(next);
-  call.reply.array(found.length);
-  for (const ref of found) replyKey(call, ref);
+  const { entries, typeNames } = call.keyspace;
+  call.reply.array(found.length * (options.withType ? 2 : 1));
+  for (const ref of found) {
+    replyKey(call, ref);
+    if (options.withType) call.reply.text(typeNames[entries.type(ref)] as string);
+  }
   if (call.keyspace.onExpiry !== OnExpiry.remove || expired.length === 0) return;
   call.effects.propagateSeparately();
   for (const ref of expired) call.db.expire(call.db.hashOf(ref), ref);

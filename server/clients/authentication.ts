@@ -42,7 +42,8 @@ export class Authentication {
   authenticate(client: Client, name: string, password: string, command: Uint8Array): void {
     const { acl, denials } = this.parts;
     const user = acl.users.get(name);
-    if (user?.accepts(password)) {
+    // A token must not lead to more rights without a password, as it would with a default user that needs none.
+    if (user?.accepts(password) && !(client.isRest && user.needsNoPassword)) {
       this.logIn(client, user);
       return;
     }

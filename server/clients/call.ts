@@ -32,6 +32,10 @@ export class ClientCall extends Call {
     return !this.client.options.noTouch;
   }
 
+  override get isRest(): boolean {
+    return this.client.origin.isRest;
+  }
+
   /** The request as the client sent it. */
   get originalRequest(): Request {
     return this.blocked?.originalRequest ?? this.request;

@@ -111,7 +111,7 @@ function readEval(call: ServerCall): { keyCount: number; script: Script } {
   const keyCount = readKeyCount(call, NOT_AN_INTEGER);
   const script =
     scripts.cache.findByBodyIn(call.buffer, call.start(1), call.end(1)) ??
-    scripts.findOrCompile(scripts.args.text(call.request, 1), false);
+    scripts.findOrCompile(scripts.args.text(call.request, 1), false, call.isRest);
   return { keyCount, script };
 }
 

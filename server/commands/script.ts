@@ -29,7 +29,7 @@ const load = command(
   },
   (call: ServerCall) => {
     const { scripts } = call.server;
-    const script = scripts.findOrCompile(scripts.args.text(call.request, 2), true);
+    const script = scripts.findOrCompile(scripts.args.text(call.request, 2), true, call.isRest);
     call.reply.text(script.sha);
   },
 );

@@ -56,6 +56,26 @@ export interface Network {
   connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket;
 }
 
+/**
+ * Binds before it returns, in a runtime that can. Otherwise `server` emits `listening` or `error` later.
+ *
+ * @throws {Error} With the `code` of the system's error.
+ */
+export function listenAtOnce(server: net.Server, { host, port }: Endpoint, backlog: number): void {
+    const family = host.includes(':') ? 6 : 4;
+    const flags = family === 6 ? IPV6_ONLY : 0;
+    const handle = (net as unknown as WithBind)._createServerHandle?.(
+      host,
+      port,
+      family,
+      undefined,
+      flags,
+    );
+    if (typeof handle === 'number') throw systemError(getSystemErrorName(handle));
+    if (handle) server.listen(handle, backlog);
+    else server.listen({ port, host, backlog, ipv6Only: true, exclusive: true });
+}
+
 /** The network of the operating system. */
 export class SystemNetwork implements Network {
   readonly tls: Tls;
@@ -76,18 +96,7 @@ export class SystemNetwork implements Network {
     server.on('connection', accept);
     // The caller sees whether it listens.
     server.on('error', () => {});
-    const family = host.includes(':') ? 6 : 4;
-    const flags = family === 6 ? IPV6_ONLY : 0;
-    const handle = (net as unknown as WithBind)._createServerHandle?.(
-      host,
-      port,
-      family,
-      undefined,
-      flags,
-    );
-    if (typeof handle === 'number') throw systemError(getSystemErrorName(handle));
-    if (handle) server.listen(handle, backlog);
-    else server.listen({ port, host, backlog, ipv6Only: true, exclusive: true });
+    listenAtOnce(server, { host, port }, backlog);
     return server;
   }
 

@@ -81,6 +81,8 @@ export class Gate {
   /** Why the request must not run; null when it may. */
   refuse(client: Client, entry: CommandEntry | undefined, request: Request): Refusal | null {
     const { context, parts } = this;
+    const overRest = client.transport?.refuseOverRest?.(entry, request);
+    if (overRest) return overRest;
     if (entry === undefined) return this.refuseUnknown(client, request);
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
     if (entry.subcommands !== null && request.argc > 1)

@@ -1,8 +1,10 @@
 /**
  * The sockets of the HTTP port: accepts them, does TLS, and limits what they may hold.
  *
- * A connection serves one request and has a deadline, so no peer can keep anything for long.
+ * A connection has a deadline and serves one request, so no peer can keep anything for long. Only one that has shown a
+ * token of the REST API stays open.
  */
+import { listenAtOnce } from '../context/network.js';
 import { once } from 'node:events';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import net from 'node:net';
@@ -20,10 +22,19 @@ const RESPONSE_TIMEOUT_MS = 30_000;
 const MAX_RENEWALS = 2;
 /** Beyond this the oldest connection is closed, so that idle peers cannot lock out a probe. */
 const MAX_CONNECTIONS = 128;
+/** The same for the REST API, whose clients open a connection for each request that is under way. */
+const MAX_REST_CONNECTIONS = 1024;
+/** For a connection that stays open. */
+const IDLE_TIMEOUT_MS = 60_000;
+const BACKLOG = 511;
 
 export interface HttpHandler {
   /** Null for HTTP without TLS. */
   tls(): AcceptingTls | null;
+  /** Whether the REST API is on. */
+  readonly servesRest: boolean;
+  /** Returns false if the request is not for the REST API, and so is left to `answer`. */
+  answerRest(request: IncomingMessage, response: ServerResponse): boolean;
   answer(request: IncomingMessage): Promise<HttpResponse>;
   /** Takes over the socket of a request for a WebSocket, or returns the refusal. */
   upgrade(request: IncomingMessage, head: Buffer): HttpResponse | null;
@@ -36,13 +47,24 @@ export class HttpListener {
   private readonly http: HttpServer;
   /** What cancels the deadline of each connection, the oldest first. */
   private readonly deadlines = new Map<net.Socket, () => void>();
+  /** Connections without a deadline. */
+  private readonly kept = new Set<net.Socket>();
+  /** Connections that close after their answer: further requests on them are ignored. */
+  private readonly closing = new WeakSet<net.Socket>();
+  private keepsAlive = true;
   private secure: { readonly tls: AcceptingTls; readonly acceptor: Acceptor } | null = null;
 
   constructor(handler: HttpHandler) {
     this.handler = handler;
     this.http = loadHttp().createServer({ maxHeaderSize: MAX_HEADER_BYTES });
-    this.http.maxRequestsPerSocket = 1;
-    this.http.on('request', (request, response) => void this.respond(request, response));
+    this.http.keepAliveTimeout = IDLE_TIMEOUT_MS;
+    // With a listener of its own, `Expect: 100-continue` is not granted before the token is checked.
+    for (const event of ['request', 'checkContinue']) {
+      this.http.on(event, (request: IncomingMessage, response: ServerResponse) => {
+        if (this.closing.has(request.socket) || handler.answerRest(request, response)) return;
+        void this.respond(request, response);
+      });
+    }
     this.http.on('upgrade', (request, _, head) => void this.upgrade(request, head));
   }
 
@@ -51,23 +73,47 @@ export class HttpListener {
     await once(this.tcp.listen({ host, port }), 'listening');
     // Later errors are those of single accepts, such as EMFILE.
     this.tcp.on('error', () => {});
-    return (this.tcp.address() as net.AddressInfo).port;
+    return this.port;
+  }
+
+  /** As `listen`, but in Node the port is known before it returns. */
+  async listenAtOnce(host: string, port: number): Promise<void> {
+    listenAtOnce(this.tcp, { host, port }, BACKLOG);
+    if (!this.tcp.listening) await once(this.tcp, 'listening');
+    this.tcp.on('error', () => {});
+  }
+
+  /** 0 while it does not listen. */
+  get port(): number {
+    return (this.tcp.address() as net.AddressInfo | null)?.port ?? 0;
+  }
+
+  /** Lets a connection stay open while it is used, or gives it a deadline again. */
+  keep(socket: net.Socket, isKept: boolean): void {
+    if (!isKept) {
+      if (this.kept.delete(socket)) this.limit(socket, REQUEST_TIMEOUT_MS);
+    } else if (this.release(socket) && !socket.destroyed) {
+      this.kept.add(socket);
+      if (!this.keepsAlive) socket.unref();
+    }
   }
 
   /** Lets the process end although the port is open. */
   unref(): void {
+    this.keepsAlive = false;
     this.tcp.unref();
   }
 
   /** Stops listening, and closes all connections that have not been upgraded. */
   close(): void {
     this.tcp.close();
-    for (const socket of this.deadlines.keys()) socket.destroy();
+    for (const socket of [...this.deadlines.keys(), ...this.kept]) socket.destroy();
   }
 
   private accept(socket: net.Socket): void {
     const [oldest] = this.deadlines.keys();
-    if (oldest !== undefined && this.deadlines.size >= MAX_CONNECTIONS) {
+    const most = this.handler.servesRest ? MAX_REST_CONNECTIONS : MAX_CONNECTIONS;
+    if (oldest !== undefined && this.deadlines.size >= most) {
       this.release(oldest);
       oldest.destroy();
     }
@@ -99,7 +145,9 @@ export class HttpListener {
   /** A deadline that passes while this thread is busy begins anew: a TLS handshake needs several round trips. */
   private limit(socket: net.Socket, ms: number, renewals = MAX_RENEWALS): void {
     if (socket.destroyed) return;
-    if (!this.release(socket)) socket.once('close', () => this.release(socket));
+    if (!this.release(socket)) {
+      socket.once('close', () => this.release(socket) || this.kept.delete(socket));
+    }
     const expire = (wasBusy: boolean) => {
       if (wasBusy && renewals > 0) this.limit(socket, ms, renewals - 1);
       else socket.destroy();
@@ -113,6 +161,8 @@ export class HttpListener {
   }
 
   private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.closing.add(request.socket);
+    this.kept.delete(request.socket);
     this.limit(request.socket, RESPONSE_TIMEOUT_MS);
     const answer = await this.handler.answer(request);
     response.writeHead(answer.status, headersOf(answer)).end(answer.body);

@@ -1,5 +1,6 @@
-/** The HTTP port: health, readiness, metrics and the console. */
-import type { IncomingMessage } from 'node:http';
+/** The HTTP port: health, readiness, metrics, the console and the REST API. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Server } from '../server.js';
@@ -10,16 +11,27 @@ import { METRICS_TYPE, Scraper } from './metrics/scrape.js';
 import { refuseScraper } from './metrics-auth.js';
 import { whyNotReady } from './readiness.js';
 import { type HttpResponse, plain } from './response.js';
+import { type RestPort, serveRest } from './rest/api.js';
+import { errorBody, respond } from './rest/transport.js';
 
 export interface HttpPortOptions {
   /** A restart of an in-process server replaces it. */
   readonly server: () => Server;
   /** Whether the server is a program of its own. */
   readonly ownsProcess: boolean;
-  /** For `server.console()`, which has a port of its own, and no TLS. */
+  /** For `server.console()` and `server.rest`, which have ports of their own, and no TLS. */
   readonly test?: ConsoleOptions;
+  /** Whether a test has taken the server off the network. */
+  readonly isUnreachable?: () => boolean;
 }
 
+const OWN_PATHS: readonly (string | undefined)[] = [
+  '/healthz',
+  '/readyz',
+  '/metrics',
+  '/resp',
+  '/favicon.ico',
+];
 const NOT_FOUND = plain(404, 'Not found. There are /, /healthz, /readyz and /metrics');
 const NO_CERTIFICATE = plain(403, 'A client certificate is needed: see tls-auth-clients');
 
@@ -28,6 +40,7 @@ export class HttpPort implements HttpHandler {
   private readonly options: HttpPortOptions;
   private readonly scraper: Scraper;
   private readonly console: ConsoleRoutes;
+  private readonly rest: RestPort;
   private readonly upgraded = new Set<Socket>();
 
   constructor(options: HttpPortOptions) {
@@ -35,6 +48,31 @@ export class HttpPort implements HttpHandler {
     this.scraper = new Scraper(options.ownsProcess);
     const origins = options.server().context.config.values.httpOrigins;
     this.console = new ConsoleRoutes(options.test ?? { origins });
+    this.rest = { origins, keep: ({ socket }, isKept) => this.listener.keep(socket, isKept) };
+  }
+
+  get servesRest(): boolean {
+    return this.options.server().context.config.values.restToken.length > 0;
+  }
+
+  answerRest(request: IncomingMessage, response: ServerResponse): boolean {
+    if (!this.servesRest) return false;
+    const path = pathOf(request);
+    const isPage = path === '/' && (request.method === 'GET' || request.method === 'HEAD');
+    if (isPage || OWN_PATHS.includes(path)) return false;
+    const server = this.options.server();
+    const fail = (status: number, text: string) =>
+      respond(response, status, errorBody(`ERR ${text.trim()}`), { Connection: 'close' });
+    const refusal = refuseWithoutCertificate(server, request);
+    if (this.options.isUnreachable?.()) response.destroy();
+    else if (refusal !== null) fail(refusal.status, refusal.body);
+    else {
+      serveRest(server, request, response, this.rest).catch((error: unknown) => {
+        server.context.unexpected('in a REST request', error);
+        if (!response.headersSent) fail(500, 'the server failed, as its log tells');
+      });
+    }
+    return true;
   }
 
   tls(): AcceptingTls | null {

@@ -6,8 +6,7 @@ import type { TLSSocket } from 'node:tls';
 import { RequestWriter } from '../../protocol/request-writer.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';
 import { isLoopback } from '../clients/is-local.js';
-import type { DenialReason } from '../metrics/stats.js';
-import { addressText } from '../network/socket-transport.js';
+import { noteDenial } from './denials.js';
 import type { Server } from '../server.js';
 import { userNamesIn } from '../tls/user-names.js';
 import { UNKNOWN_HOST } from './console-routes.js';
@@ -35,7 +34,7 @@ export function refuseScraper(
   const given = credentialsIn(headers.authorization ?? '');
   const user = given === null ? implicitUser(server, socket) : acl.users.get(given.name);
   if (given !== null && !user?.accepts(given.password)) {
-    noteDenial(server, socket, 'auth', given.name);
+    noteDenial(server, socket, { via: '/metrics', reason: 'auth', username: given.name });
     return LOG_IN;
   }
   if (user === undefined) return LOG_IN;
@@ -44,7 +43,7 @@ export function refuseScraper(
   const info = commands.originals.get('info');
   const request = new RequestWriter().write(['info']);
   if (info && acl.permissions.findDenial(user, info, request, 0) === null) return null;
-  noteDenial(server, socket, 'command', user.name);
+  noteDenial(server, socket, { via: '/metrics', reason: 'command', username: user.name });
   return plain(403, 'This user may not run INFO');
 }
 
@@ -63,16 +62,4 @@ function implicitUser({ acl: { users }, context }: Server, socket: Socket): User
   const names = hasNames ? userNamesIn((socket as TLSSocket).getPeerCertificate(), field) : [];
   const named = names.map((name) => users.get(name)).find((user) => user?.isOn);
   return named ?? (users.default.isOn && users.default.needsNoPassword ? users.default : undefined);
-}
-
-function noteDenial(server: Server, socket: Socket, reason: DenialReason, username: string): void {
-  const address = addressText(socket.remoteAddress, socket.remotePort);
-  server.context.stats.countDenial(reason);
-  server.acl.log.add({
-    reason,
-    username,
-    context: 'toplevel',
-    object: Buffer.from(reason === 'auth' ? 'AUTH' : 'info'),
-    clientInfo: Buffer.from(`addr=${address} name=/metrics`),
-  });
 }

@@ -1,12 +1,15 @@
 /** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
 
+import { SystemRandom } from '../../datatypes/random.js';
 import type { Clock } from '../../datatypes/clock.js';
 import {
   A_NUMBER,
   A_STRING,
   AN_ARRAY,
   AN_OBJECT,
+  checkOptions,
   eitherOf,
+  type Requirement,
   isPlainObject,
   type Requirements,
   TRUE_OR_FALSE,
@@ -71,10 +74,19 @@ export interface ServerOptions {
    * `replicaOf`.
    */
   readonly emulate?: 'valkey' | 'redis';
+  /** Serves Upstash's REST API on a port of its own: see `server.rest`. Default: false. */
+  readonly rest?: boolean | RestOptions;
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */
   readonly recordCommands?: boolean;
+}
+
+export interface RestOptions {
+  /** TCP port on 127.0.0.1. Default: a free one. */
+  readonly port?: number;
+  /** The token of the user `default`. Default: a random one. The parameter `rest-token` adds others. */
+  readonly token?: string;
 }
 
 type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | 'recordCommands'>;
@@ -150,8 +162,25 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
     fits: (value) => value === 'valkey' || value === 'redis',
     type: 'string',
   },
+  rest: eitherOf(TRUE_OR_FALSE, AN_OBJECT),
   data: AN_OBJECT,
   recordCommands: TRUE_OR_FALSE,
+};
+
+/** What the option `rest` comes to: the settings of its port, and the parameters with its token among them. @internal */
+export function withRest({ config, rest }: ServerOptions) {
+  if (!rest) return { rest: undefined };
+  const given = rest === true ? {} : rest;
+  checkOptions('start server', given, { port: SERVER_OPTIONS.port, token: A_TOKEN });
+  const { port = 0, token = new SystemRandom().hex(32) } = given;
+  const tokens = `${token} default ${config?.['rest-token'] ?? ''}`.trim();
+  return { rest: { port, token }, config: { ...config, 'rest-token': tokens } };
+}
+
+const A_TOKEN: Requirement = {
+  what: 'a string without blanks',
+  fits: (value) => typeof value === 'string' && /^\S+$/.test(value),
+  type: 'string',
 };
 
 const { addresses, clock, config, data, recordCommands, seed, tls, users } = SERVER_OPTIONS;

@@ -42,7 +42,7 @@ import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } fro
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
-import { WebPorts } from './web-ports.js';
+import { type RestAccess, WebPorts } from './web-ports.js';
 
 export interface DataOptions {
   /** The number of the database. Default: 0. */
@@ -71,6 +71,7 @@ export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, Por
   readonly data?: PlainData | undefined;
   readonly recordCommands?: boolean | undefined;
   readonly replicaOf?: ValkeyServer | undefined;
+  readonly rest?: { readonly port: number; readonly token: string } | undefined;
   readonly seed?: number | undefined;
 }
 
@@ -165,6 +166,9 @@ export class ValkeyServer<C extends Clock = Clock> {
     const { addresses = [], config, data = {}, recordCommands, replicaOf } = setup;
     try {
       this.listenAt(...[addresses].flat());
+      const openingRest = setup.rest && this.web.openRest(setup.rest.port);
+      // Its error is thrown below.
+      openingRest?.catch(() => {});
       const hasFolder = givenValue(config, 'dir') !== undefined;
       if (hasFolder || engine.context.config.values.appendonly)
         await engine.lifecycle.startFromDisk();
@@ -174,6 +178,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       engine.primaryLink.start();
       load(this.internalClient, data);
       if (recordCommands) this.commands.clear();
+      if (openingRest !== undefined) await openingRest;
       if (this.web.isConfigured) await this.web.openConfigured();
       if (replicaOf === undefined) return;
       if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
@@ -318,6 +323,18 @@ export class ValkeyServer<C extends Clock = Clock> {
     return this.urlOf('rediss', this.tlsPort);
   }
 
+  /**
+   * The URL and the token of Upstash's REST API: `new Redis(server.rest)`.
+   *
+   * @throws {Error} Without the option `rest`.
+   */
+  get rest(): RestAccess {
+    const { rest } = this.setup;
+    if (rest === undefined) throw new Error('Cannot give a REST URL: the option rest is not set');
+    if (this.web.restPort === 0) throw new Error('Cannot give a REST URL: the server does not listen yet');
+    return { url: `http://${LOOPBACK_ADDRESS}:${this.web.restPort}`, token: rest.token };
+  }
+
   private urlOf(scheme: string, port: number): string {
     const password = textOfSetting(this.engine.context.config.values.requirepass);
     const login = password === '' ? '' : `:${encodeURIComponent(password)}@`;
@@ -402,6 +419,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       else if (!(appendonly && hadAof)) this.replaceData(data);
       engine.resetStats();
       await this.ports.reopen();
+      if (this.setup.rest !== undefined) await this.web.openRest(this.setup.rest.port);
       if (this.web.isConfigured) await this.web.openConfigured();
       checkWanted();
     } catch (error) {
@@ -588,6 +606,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   async close(): Promise<void> {
     this.closes++;
     this.ports.release();
+    this.web.closeRest();
     await this.stopEngine();
     for (const one of this.web.consoles) one.closeIfAllDown();
   }

@@ -190,9 +190,14 @@ export class Connections {
   }
 
   private get isFull(): boolean {
+    return this.isFullWith(this.count);
+  }
+
+  /** Whether no client may come beside so many. */
+  isFullWith(count: number): boolean {
     const { config, keyspace } = this.context;
     // Not `retain`: whatever others have made the server remember, an operator must get in.
-    return this.count >= config.values.maxclients || !keyspace.heap.mayReserve(CONNECTION_BYTES);
+    return count >= config.values.maxclients || !keyspace.heap.mayReserve(CONNECTION_BYTES);
   }
 
   /** Returns the error for a client that is not let in, otherwise null. */

@@ -253,7 +253,11 @@ async function open(server: Server): Promise<void> {
     if (server.sentinel === null) await useIoThreads(server);
     else server.lifecycle.start();
     const kinds = await openPorts(server.context, server.listener);
-    if (server.context.config.values.httpPort !== 0) await openHttpPort(server);
+    const { httpPort, restToken } = server.context.config.values;
+    if (httpPort !== 0) await openHttpPort(server);
+    else if (restToken.length > 0) {
+      server.context.log.warning('rest-token is set, but the REST API needs http-port too');
+    }
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');
     if (server.cluster !== null) loadCluster(server.context, server.cluster);

@@ -157,13 +157,13 @@ export class Scripts implements ScriptHost {
   }
 
   /** Returns the cached script for `body`, compiling it if necessary. @param isPinned - True for SCRIPT LOAD. */
-  findOrCompile(body: string, isPinned: boolean): Script {
+  findOrCompile(body: string, isPinned: boolean, isRest: boolean): Script {
     const cached = this.cache.findByBody(body);
     if (cached !== undefined) {
       if (isPinned) this.cache.pin(cached);
       return cached;
     }
-    const { code, flags } = readScript(body);
+    const { code, flags } = readScript(body, isRest);
     const closure = this.compiled(() => this.evalEngine.compile(code, 'user_script'));
     const script = makeScript(body, closure, flags, isPinned);
     // EVAL runs its script even if there is no room to cache it.
@@ -212,7 +212,7 @@ export class Scripts implements ScriptHost {
     isReadOnly: boolean,
     begin: (engine: LuaEngine, script: Closure) => ScriptWatcher,
   ): void {
-    const { code } = readScript(body);
+    const { code } = readScript(body, false);
     const callee = this.compiled(() => this.evalEngine.compileUnshared(code, 'user_script'));
     const watcher = begin(this.evalEngine, callee);
     const runnable = { kind: 'eval', name, callee, args: [], flags, watcher } as const;

@@ -12,6 +12,8 @@ import { scriptFlag } from './script-flags.js';
 
 const MARK = '#!';
 const FLAGS = 'flags=';
+/** Lets Upstash lock only the keys of a script. Here scripts run one at a time, which is all that it promises. */
+const UPSTASH_FLAG = 'allow-key-locking';
 
 export interface ScriptSource {
   /** The code to compile. A shebang line is replaced by an empty line, so that line numbers in errors are correct. */
@@ -24,17 +26,17 @@ function hasShebang(body: string): boolean {
   return body.startsWith(MARK);
 }
 
-/** Reads a script for EVAL. @throws {Refusal} When the shebang is invalid. */
-export function readScript(body: string): ScriptSource {
+/** Reads a script for EVAL. @param isRest - Whether it came by the REST API. @throws {Refusal} When the shebang is invalid. */
+export function readScript(body: string, isRest: boolean): ScriptSource {
   if (!hasShebang(body)) return { code: body, flags: null };
-  const { engine, flags, end } = readShebang(body);
+  const { engine, flags, end } = readShebang(body, isRest);
   if (engine.toLowerCase() !== 'lua') throw noSuchScriptEngine(engine);
   return { code: body.slice(end), flags };
 }
 
 /** Returns the flags of a script in any language. @throws {Refusal} When the shebang is invalid. */
 export function flagsOfScript(body: string): number | null {
-  return hasShebang(body) ? readShebang(body).flags : null;
+  return hasShebang(body) ? readShebang(body, true).flags : null;
 }
 
 interface Shebang {
@@ -52,7 +54,7 @@ export function wordsOfShebang(line: string): string[] | null {
   return splitWords(line.slice(0, MAX_LINE));
 }
 
-function readShebang(body: string): Shebang {
+function readShebang(body: string, isRest: boolean): Shebang {
   const end = untilZero(body).indexOf('\n');
   if (end < 0) throw INVALID_SHEBANG;
   const words = wordsOfShebang(body.slice(0, end));
@@ -61,17 +63,17 @@ function readShebang(body: string): Shebang {
   let flags = 0;
   for (const option of options) {
     if (!option.startsWith(FLAGS)) throw unknownShebangOption(option);
-    flags |= readFlags(option.slice(FLAGS.length));
+    flags |= readFlags(option.slice(FLAGS.length), isRest);
   }
   return { engine: first.slice(MARK.length), flags, end };
 }
 
-function readFlags(list: string): number {
+function readFlags(list: string, isRest: boolean): number {
   if (list === '') return 0;
   let flags = 0;
   for (const name of list.split(',')) {
     const flag = scriptFlag(name);
-    if (flag === 0) throw unexpectedScriptFlag(name);
+    if (flag === 0 && !(isRest && name === UPSTASH_FLAG)) throw unexpectedScriptFlag(name);
     flags |= flag;
   }
   return flags;

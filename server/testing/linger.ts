@@ -27,6 +27,7 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
     const { listener } = server.engine;
     server.leaveAddresses();
     server.web.close();
+    if (server.setup.rest?.port) server.web.closeRest();
     if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
   }
   forgetVacated();
@@ -38,6 +39,7 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
     timer.cancel();
     for (const server of servers) {
       releaseAddresses(server);
+      server.web.closeRest();
       void server.engine.stop();
     }
   };

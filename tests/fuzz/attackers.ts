@@ -7,6 +7,7 @@ import { moduleAttacker } from './attackers/modules.js';
 import { payloadAttacker } from './attackers/payloads.js';
 import { protocolAttacker } from './attackers/protocol.js';
 import { requestAttacker } from './attackers/requests.js';
+import { restAttacker } from './attackers/rest.js';
 import { scriptAttacker } from './attackers/scripts.js';
 import { searchAttacker } from './attackers/search.js';
 import { settingAttacker } from './attackers/settings.js';
@@ -44,5 +45,6 @@ export function makeAttackers(means: Means): readonly Attacker[] {
     fileAttacker(means),
     moduleAttacker(means),
     searchAttacker(means),
+    restAttacker(means),
   ];
 }

@@ -8,7 +8,14 @@ import { temporaryFolder } from './program.js';
 
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-const CLIENTS = ['ioredis', 'redis', 'bullmq', '@valkey/valkey-glide'];
+const CLIENTS = [
+  'ioredis',
+  'redis',
+  'bullmq',
+  '@valkey/valkey-glide',
+  '@upstash/redis',
+  '@upstash/ratelimit',
+];
 /** Even a slow machine installs a few hundred packages in this time. */
 const HANGS_AFTER_MS = 600_000;
 

@@ -104,6 +104,11 @@ export class Client {
     return this.blocked || this.paused || this.input.end > 0 || this.closing || this.closed;
   }
 
+  /** Whether it stands for a request of the REST API. */
+  get isRest(): boolean {
+    return this.transport?.refuseOverRest !== undefined;
+  }
+
   get kind(): ClientKind {
     if (this.isPrimary) return 'primary';
     if (this.isReplica) return 'replica';

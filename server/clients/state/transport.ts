@@ -1,4 +1,7 @@
 /** What connects a client to its peer: a socket, or code inside the process. */
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Request } from '../../../protocol/request.js';
+import type { CommandEntry } from '../../command-table/table.js';
 import type { ReplySink } from '../../../protocol/reply-buffer.js';
 
 export interface Transport extends ReplySink {
@@ -13,6 +16,8 @@ export interface Transport extends ReplySink {
   readonly isUnixSocket: boolean;
   /** Whether the peer is a web page. */
   readonly isWebSocket?: boolean;
+  /** Only a request of the REST API has this: why it cannot carry a command. */
+  refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
   /** Whether it is encrypted. */
   readonly isSecure: boolean;
   /** The peer's address without its port; empty for a Unix socket. */

@@ -252,6 +252,31 @@ export function origins(): Parameter<readonly string[]> {
   };
 }
 
+export interface RestToken {
+  readonly token: string;
+  readonly user: string;
+}
+
+/** Tokens, each followed by its user. The last may go without, and is then that of `default`. */
+export function restTokens(): Parameter<readonly RestToken[]> {
+  const line = ({ token, user }: RestToken) => `${token} ${user}`;
+  return {
+    default: '',
+    manyWords: true,
+    accumulates: true,
+    sensitive: true,
+    read(given) {
+      const words = withoutEmptyText(given);
+      if (words.some((word) => !/^[!#-&(-[\]-~]+$/.test(word))) {
+        throw new InvalidSetting('tokens and users must be printable ASCII without quotes and backslashes');
+      }
+      const value = words.flatMap((token, i) => i % 2 === 0 ? { token, user: words[i + 1] ?? 'default' } : []);
+      return { value, text: value.map(line).join(' ') };
+    },
+    lines: ({ value }) => value.map(line),
+  };
+}
+
 /** Options of SHUTDOWN, and of `shutdown-on-sigint` and `shutdown-on-sigterm`. */
 export const SHUTDOWN_OPTIONS = ['save', 'nosave', 'now', 'force', 'safe', 'failover'] as const;
 export type ShutdownOption = (typeof SHUTDOWN_OPTIONS)[number];

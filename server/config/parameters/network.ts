@@ -1,6 +1,6 @@
 /** Parameters of connections: addresses to listen on, TLS, authentication, limits for clients. */
 
-import { addresses, origins, outputBufferLimits } from './composite.js';
+import { addresses, origins, outputBufferLimits, restTokens } from './composite.js';
 import { INT_MAX, LONG_MAX, since, UINT_MAX, withoutEffect } from './parameter.js';
 import {
   bool,
@@ -38,6 +38,7 @@ export const network = {
       host === '' ? 'argument must be an address, or * for all' : undefined,
     ),
     'http-origins': { ...origins(), immutable: true },
+    'rest-token': restTokens(),
   }),
 
   'tls-port': integer(0, 65535, 0),

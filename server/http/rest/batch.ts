@@ -1,0 +1,88 @@
+/** Runs one command, a pipeline or a transaction, and answers when all replies are there. */
+import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import { JsonAnswer } from './json-answer.js';
+import { Kind, ReplyScanner, type ReplyVisitor } from './reply-scanner.js';
+import type { Commands } from './request.js';
+import { type Exchange, errorBody, RestTransport } from './transport.js';
+
+export type BatchKind = 'command' | 'pipeline' | 'transaction';
+export type AnswerFormat = 'json' | 'base64' | 'resp2';
+
+const MULTI = encodeRequest(['MULTI']);
+const EXEC = encodeRequest(['EXEC']);
+
+export class RestBatch extends RestTransport implements ReplyVisitor {
+  private readonly kind: BatchKind;
+  private readonly commands: Commands;
+  private readonly scanner = new ReplyScanner(this);
+  /** Null for an answer in RESP2. */
+  private readonly json: JsonAnswer | null;
+  private readonly out: GrowingBytes;
+  /** How many replies are due so far. */
+  private expected = 0;
+  /** The first reply that is an error. */
+  private error: string | null = null;
+
+  constructor(exchange: Exchange, kind: BatchKind, format: AnswerFormat, commands: Commands) {
+    super(exchange);
+    this.kind = kind;
+    this.commands = commands;
+    const isTransaction = kind === 'transaction';
+    const isJson = format !== 'resp2' || isTransaction;
+    this.json = isJson ? new JsonAnswer(format === 'base64', Number(isTransaction)) : null;
+    this.out = this.json?.out ?? new GrowingBytes(256);
+    if (isJson && kind !== 'command') this.out.text('[');
+  }
+
+  /** The commands of a transaction wait for the reply to MULTI: were that refused, they would run one by one. */
+  start(): void {
+    if (this.kind !== 'transaction') return this.runCommands();
+    this.expected = 1;
+    this.run(MULTI);
+  }
+
+  private runCommands(): void {
+    const { count, resp } = this.commands;
+    const isTransaction = this.kind === 'transaction';
+    if (isTransaction) resp.copy(EXEC, 0, EXEC.length);
+    this.expected += count + Number(isTransaction);
+    this.run(resp.bytes, resp.used);
+  }
+
+  override get unsentBytes(): number {
+    return this.out?.used ?? 0;
+  }
+
+  send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    if (this.json === null) this.out.copy(bytes, start, end);
+    this.scanner.add(bytes, start, end);
+    if (this.scanner.count === this.expected) this.afterwards(() => this.proceed());
+    return true;
+  }
+
+  begin(kind: number, text: Buffer, depth: number, index: number): void {
+    if (kind === Kind.error && depth === 0)
+      this.error ??= text.toString('utf8', 0, MAX_ERROR_BYTES);
+    this.json?.begin(kind, text, depth, index);
+  }
+
+  finish(kind: number, depth: number): void {
+    this.json?.finish(kind, depth);
+  }
+
+  private proceed(): void {
+    const { error, json, kind, out } = this;
+    if (kind === 'transaction') {
+      // The cause, where EXECABORT would only say that there was one.
+      if (error !== null) return this.answer(400, errorBody(error));
+      if (this.expected === 1) return this.runCommands();
+    }
+    if (json !== null && kind !== 'command') out.text(']');
+    const status = kind === 'command' && error !== null ? 400 : 200;
+    const body = out.bytes.subarray(0, out.used);
+    this.answer(status, body, json === null ? 'application/octet-stream' : undefined);
+  }
+}
+
+const MAX_ERROR_BYTES = 64 * 1024;

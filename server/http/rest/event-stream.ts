@@ -1,0 +1,93 @@
+/** `/subscribe`, `/psubscribe` and `/monitor`: all that the client is sent goes out as server-sent events. */
+import { startTimer } from '../../../datatypes/true-timers.js';
+import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
+import { Kind, ReplyScanner, type ReplyVisitor } from './reply-scanner.js';
+import type { Commands } from './request.js';
+import { errorBody, RestTransport } from './transport.js';
+
+/** Proxies and `fetch` give up on a response that is silent for minutes. */
+const HEARTBEAT_MS = 15_000;
+const [LF, CR] = [0x0a, 0x0d];
+
+export class EventStream extends RestTransport implements ReplyVisitor {
+  private readonly scanner = new ReplyScanner(this);
+  /** Events that wait for the peer to read those before them. */
+  private out = new GrowingBytes(256);
+  private error: string | null = null;
+
+  start({ resp }: Commands): void {
+    this.exchange.response.on('drain', () => this.flush());
+    this.run(resp.bytes, resp.used);
+  }
+
+  override refuseOverRest(): null {
+    return null;
+  }
+
+  override get unsentBytes(): number {
+    return (this.out?.used ?? 0) + this.exchange.response.writableLength;
+  }
+
+  send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    const { response } = this.exchange;
+    this.scanner.add(bytes, start, end);
+    const { error } = this;
+    if (response.headersSent) this.flush();
+    else if (error === null) this.open();
+    else this.afterwards(() => this.answer(400, errorBody(error)));
+    return true;
+  }
+
+  private open(): void {
+    const { headers, response } = this.exchange;
+    response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' });
+    let cancel = () => {};
+    const beat = () => {
+      if (this.unsentBytes === 0) response.write(':\n\n');
+      cancel = startTimer(beat, HEARTBEAT_MS, false);
+    };
+    cancel = startTimer(beat, HEARTBEAT_MS, false);
+    response.once('close', () => cancel());
+    this.flush();
+  }
+
+  private flush(): void {
+    const { response } = this.exchange;
+    const { out } = this;
+    if (out.used === 0 || response.writableNeedDrain) return;
+    this.out = new GrowingBytes(256);
+    response.write(out.bytes.subarray(0, out.used));
+  }
+
+  /** An event has the words of a message with commas between them, or a line of MONITOR. */
+  begin(kind: number, text: Buffer, depth: number, index: number): void {
+    const { out } = this;
+    if (kind === Kind.error) this.error = text.toString();
+    if (depth === 0) out.text('data: ');
+    else if (index > 0) out.text(',');
+    if (kind === Kind.status && this.scanner.count === 0) out.text(`"${text}"`);
+    else this.addLines(text);
+  }
+
+  finish(_kind: number, depth: number): void {
+    if (depth === 0) this.out.text('\n\n');
+  }
+
+  /**
+   * Each line of a message is a field of the same event, so no message can forge another. Upstash's client takes every
+   * line that begins with `data: ` for a message, hence the further ones have no blank.
+   */
+  private addLines(text: Buffer): void {
+    const { out } = this;
+    let start = 0;
+    for (let at = 0; at < text.length; at++) {
+      if (text[at] !== LF && text[at] !== CR) continue;
+      out.copy(text, start, at);
+      if (text[at] === CR && text[at + 1] === LF) at++;
+      start = at + 1;
+      // A reader of events drops one blank after the colon.
+      out.text(text[start] === 0x20 ? '\ndata: ' : '\ndata:');
+    }
+    out.copy(text, start, text.length);
+  }
+}
