@@ -10,9 +10,10 @@ import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from '.
 import { clusterInfo, primaryInfo } from './cluster/info.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { deleteDocuments } from './index/deletion.js';
+import { checkPaths } from './index/document-readers.js';
 import { countsOf, type IndexCounts } from './index/info.js';
 import { checkAccess } from './index/rights.js';
-import { isSameWords, schemaWords } from './index/schema.js';
+import { type Field, isSameWords, type Schema, schemaWords } from './index/schema.js';
 import type { SearchIndex } from './index/search-index.js';
 import { parseStoredDefinition } from './redis/create.js';
 import type { SearchHost, SearchState } from './state.js';
@@ -44,6 +45,23 @@ export function define(
   call.reply.ok();
 }
 
+/** Tells a client of fields that would not do what it has asked for. */
+export function checkNewFields(
+  call: Call,
+  host: SearchHost,
+  schema: Schema,
+  fields: readonly Field[],
+): void {
+  if (call.mustObey) return;
+  checkPaths(call.keyspace, schema, fields);
+  for (const { alias } of fields.filter((field) => 'phonetic' in field)) {
+    host.log(
+      'warning',
+      `PHONETIC of the field ${JSON.stringify(alias)} has no effect: words are matched by their spelling`,
+    );
+  }
+}
+
 const create = searchCommand(
   'FT.CREATE',
   ['write', 'denyoom', 'fast'],
@@ -56,6 +74,7 @@ const create = searchCommand(
       ? parseStoredDefinition(words)
       : parseCreate(words, limits, dialect.grammar);
     checkAccess(host.callerOf(call), schema);
+    checkNewFields(call, host, schema, schema.fields);
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {
       throw failure(

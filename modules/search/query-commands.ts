@@ -14,7 +14,6 @@ import {
   splitStatistics,
 } from './cluster/split-query.js';
 import type { IndexUse } from './dialects/dialect.js';
-import { explain } from './query/explain.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
 import type { Query } from './query/query.js';
@@ -213,7 +212,8 @@ function explainer(
   return searchCommand(name, ['readonly'], ['read', 'slow'], (call, host, state) => {
     if (call.argc < 3) throw wrongArity(name);
     const scope = scopeOf(call, host, state, 'explanation');
-    write(call.reply, explain(state.dialect.parseSearch(scope, wordsFrom(call, 2)).query));
+    const { dialect } = state;
+    write(call.reply, dialect.explain(dialect.parseSearch(scope, wordsFrom(call, 2)).query));
   });
 }
 

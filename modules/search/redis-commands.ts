@@ -1,4 +1,5 @@
 /** The commands that only `emulate redis` has. */
+
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Steps } from '../module.js';
@@ -6,7 +7,7 @@ import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from '.
 import { splitTagValues } from './cluster/split-query.js';
 import { WIDEST_LIMITS } from './index/create.js';
 import { schemaWords } from './index/schema.js';
-import { define } from './index-commands.js';
+import { checkNewFields, define } from './index-commands.js';
 import { listReply } from './query/list-reply.js';
 import { tagValues } from './query/tag-values.js';
 import { scopeOf, TIMED_OUT, targetOf } from './query-commands.js';
@@ -28,6 +29,7 @@ const alter = searchCommand(
       wordsFrom(call, 2),
       call.mustObey ? WIDEST_LIMITS : host.settings,
     );
+    checkNewFields(call, host, schema, schema.fields.slice(index.schema.fields.length));
     const requests = [
       ['FT.DROPINDEX', schema.name],
       ['FT.CREATE', ...schemaWords(schema)],

@@ -3,7 +3,7 @@ import type { Random } from '../../datatypes/random.js';
 import { oneOf } from './seeded.js';
 
 const KEYWORDS =
-  'as sortable unf weight nostem separator casesensitive withsuffixtrie nosuffixtrie text tag numeric vector schema noindex phonetic geo';
+  'as sortable unf weight nostem separator casesensitive withsuffixtrie nosuffixtrie text tag numeric vector schema noindex indexmissing phonetic geo';
 export const AWKWARD_NAMES = [
   ...KEYWORDS.split(' '),
   ...KEYWORDS.toUpperCase().split(' '),
@@ -24,7 +24,7 @@ export const REDIS_TYPES = [
   ...TYPES,
   'GEO',
   'GEO NOINDEX',
-  'TAG WITHSUFFIXTRIE',
+  'TAG WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING',
   'TEXT WEIGHT 0.5 PHONETIC dm:en',
 ];
 

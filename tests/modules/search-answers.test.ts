@@ -74,6 +74,7 @@ t.test('each element of a JSON array counts by itself', async (t) => {
   t.same([await keys('sky @n:[300 400]'), await keys('@n:[100 150]')], ['many', '']);
   t.same([await keys('"blue sea"'), await keys('"sky blue"')], ['many', '']);
   t.equal(await keys('@t:{null}'), '');
+  await t.rejects(run('FT.CREATE j ON JSON SCHEMA $.a[ AS a TAG'), /Invalid JSONPath/);
   await run('JSON.SET many $.n [1,2]');
   await run('JSON.SET one $.n [5,310,6,7]');
   t.same([await keys('@n:[300 400]'), await keys('@n:[2 2]')], ['one', 'many']);

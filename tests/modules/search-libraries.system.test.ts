@@ -159,7 +159,7 @@ for (const dataStructure of ['JSON', 'HASH']) {
       [where('artist').eq('Mushroom, Head'), [2014]],
       [where('title').match('righteous butterflies'), [2014]],
       [where('title').not.match('righteous butterfly'), [1984]],
-      [where('title').match('*tterf*').sortAscending('title'), [1984, 2014]],
+      [where('title').match('*tterf*').sortAscending('release-year'), [1984, 2014]],
       [where('title').matchExact('a butterfly net'), [1984]],
       [
         where('release-year').lt(2000).or('genres').contain('rock').sortDescending('release-year'),

@@ -43,6 +43,7 @@ t.test('the syntax of queries', async (t) => {
     '@at:[13 52.5 30 km]': 'a',
     '-@at:[2 49 100 mi]': 'ac',
     '@body:(rain running)=>{$slop: 0; $inorder: true}': '',
+    "w'r?n*g' -@kind:{w'c*t'}": 'b',
     shoes: 'b',
     the: '',
   })) {
@@ -136,6 +137,18 @@ t.test(
     t.same(await run('FT.SEARCH i * RETURN 1 at DIALECT 3'), [1, 'k', ['at', '["1,1","50,50"]']]);
   },
 );
+
+t.test('fields that are missing or empty', async (t) => {
+  const { keys } = await start(t, [
+    'FT.CREATE i SCHEMA t TAG INDEXMISSING INDEXEMPTY x TEXT INDEXEMPTY',
+    "HSET a x ''",
+    "HSET b t 'red, ' x text",
+    'HSET c t blue',
+  ]);
+  t.same([await keys('ismissing(@t)'), await keys('-ismissing(@t)')], ['a', 'bc']);
+  t.same([await keys('@t:{""|blue}'), await keys('@x:""')], ['bc', 'a']);
+  await t.rejects(keys('ismissing(@x)'), /lacks INDEXMISSING/);
+});
 
 t.test('VECTOR_RANGE, and the attributes of KNN', async (t) => {
   const { call } = await start(t, [

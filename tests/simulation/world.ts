@@ -87,7 +87,11 @@ export class World implements Site {
       new Machine(
         this,
         name,
-        { ...drawSettings(random, this.drawn), ...more },
+        {
+          ...drawSettings(random, this.drawn),
+          ...(seed % 8 === 7 && { emulate: 'redis' }),
+          ...more,
+        },
         oneOf(random, [0, 0, -300, 3000]),
       );
     this.machines = Array.from({ length: count }, (_, i) =>

@@ -2,6 +2,7 @@
  * The one place that knows how `emulate valkey` and `emulate redis` differ in Search: syntax, shapes of replies, and
  * texts. A dialect parses into the same schemas and plans, so indexes and their evaluation know nothing of it.
  */
+
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Database, Emulated, ReplyWriter } from '../../module.js';
 import { type AggregatePlan, parseAggregate } from '../aggregate/parser.js';
@@ -11,8 +12,10 @@ import { type CreateGrammar, VALKEY_GRAMMAR } from '../index/create.js';
 import { type IndexCounts, infoForNodeRedis4, infoOf } from '../index/info.js';
 import { indexExists } from '../index/registry.js';
 import { noSuchIndex, type SearchIndex } from '../index/search-index.js';
+import { explain } from '../query/explain.js';
 import type { ReplyTarget } from '../query/list-reply.js';
 import type { QueryScope } from '../query/matches.js';
+import type { Query } from '../query/query.js';
 import { parseSearch, type SearchPlan, type SearchResult, searchReply } from '../query/search.js';
 import { RedisAggregateParser } from '../redis/aggregate.js';
 import { REDIS_GRAMMAR } from '../redis/create.js';
@@ -44,6 +47,7 @@ export interface Dialect {
     rows: readonly AggregateRow[],
   ): CpuSteps<PendingReply>;
   profileReply(results: PendingReply, figures: Readonly<Record<string, number>>): PendingReply;
+  explain(query: Query): string[];
   /** Whether FT.INFO on a node counts the documents of the whole cluster. */
   readonly sumsShards: boolean;
   writeInfo(reply: ReplyWriter, parts: InfoParts): void;
@@ -72,6 +76,7 @@ const VALKEY: Dialect = {
       reply.double(value);
     }
   },
+  explain: (query) => explain(query, '*'),
   sumsShards: false,
   writeInfo: (reply, { index, library }) =>
     writeInfo(reply, (NODE_REDIS_4.test(library) ? infoForNodeRedis4 : infoOf)(index)),
@@ -90,6 +95,7 @@ const REDIS: Dialect = {
   searchReply: redisSearchReply,
   rowsReply: redisRowsReply,
   profileReply: redisProfileReply,
+  explain: (query) => explain(query, '<WILDCARD>'),
   sumsShards: true,
   writeInfo: (reply, { counts, cursors, index }) =>
     writeRedisInfo(reply, index.schema, counts, cursors),

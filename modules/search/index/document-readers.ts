@@ -12,8 +12,9 @@ import { JsonWriter } from '../../json/tree/writer.js';
 import { type Workspace, workspaceOf } from '../../json/workspace.js';
 import type { Keyspace, Ref } from '../../module.js';
 import { NameBuffer } from '../store/names.js';
-import { trimBlanks } from '../syntax/arguments.js';
+import { failure, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
+import type { Field, Schema } from './schema.js';
 
 /** The methods by which a reply can show a field. They differ for a JSON path with several matches. */
 export type ValueForm = 'value' | 'firstValue' | 'allValues';
@@ -106,6 +107,18 @@ export class HashDocumentReader implements DocumentReader {
       pairs.push(textOf(this.keyspace, field), textOf(this.keyspace, value));
     });
     return pairs;
+  }
+}
+
+/** A path that cannot be parsed would leave its field empty in silence. @throws {Refusal} */
+export function checkPaths(
+  keyspace: Keyspace,
+  { keyType }: Schema,
+  fields: readonly Field[],
+): void {
+  for (const { identifier } of keyType === 'JSON' ? fields : []) {
+    const { error } = workspaceOf(keyspace).path(identifier);
+    if (error !== null) throw failure(`Invalid JSONPath \`${identifier}\`: ${error.message}`);
   }
 }
 

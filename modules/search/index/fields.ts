@@ -55,6 +55,20 @@ export function foldTag(field: TagField, tag: string): string {
   return field.isCaseSensitive ? tag : lowerAscii(tag);
 }
 
+/** The parts of a value between its separators, one by one: there may be millions. */
+function* partsOf({ separator }: TagField, value: string): Generator<string, void> {
+  for (let start = 0, end = 0; start <= value.length; start = end + 1) {
+    end = value.indexOf(separator, start);
+    if (end < 0) end = value.length;
+    yield trimBlanks(value.slice(start, end));
+  }
+}
+
+export function hasEmptyTag(field: TagField, value: string): boolean {
+  for (const part of partsOf(field, value)) if (part === '') return true;
+  return false;
+}
+
 export class TagFieldIndex implements FieldIndex {
   readonly terms: InvertedIndex;
   private readonly field: TagField;
@@ -78,12 +92,7 @@ export class TagFieldIndex implements FieldIndex {
   private *tagsOf(values: readonly string[]): Generator<string, void> {
     const { field } = this;
     for (const value of values) {
-      for (let start = 0, end = 0; start < value.length; start = end + 1) {
-        end = value.indexOf(field.separator, start);
-        if (end < 0) end = value.length;
-        const tag = trimBlanks(value.slice(start, end));
-        if (tag !== '') yield foldTag(field, tag);
-      }
+      for (const tag of partsOf(field, value)) if (tag !== '') yield foldTag(field, tag);
     }
   }
 

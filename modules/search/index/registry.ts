@@ -3,7 +3,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
-import { type Schema, schemaWords, textFields } from './schema.js';
+import { type Schema, schemaWords } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
 
 /** The objects of an index, or of one of its fields, on the heap. */
@@ -86,12 +86,6 @@ export class Registry {
   }
 
   private newIndex(database: Database, schema: Schema, needsBackfill: boolean): SearchIndex {
-    for (const field of textFields(schema).filter(({ phonetic }) => phonetic !== undefined)) {
-      this.host.log(
-        'warning',
-        `PHONETIC of the field ${JSON.stringify(field.alias)} has no effect: words are matched by their spelling`,
-      );
-    }
     const { keyspace } = database;
     const words = schemaWords(schema);
     const wordBytes = words.reduce((sum, { length }) => sum + retainedFor(length), 0);

@@ -11,7 +11,14 @@ interface Named {
   readonly flags?: readonly FieldFlag[];
 }
 
-export const FIELD_FLAGS = ['WITHSUFFIXTRIE', 'SORTABLE', 'UNF', 'NOINDEX'] as const;
+export const FIELD_FLAGS = [
+  'WITHSUFFIXTRIE',
+  'INDEXEMPTY',
+  'INDEXMISSING',
+  'SORTABLE',
+  'UNF',
+  'NOINDEX',
+] as const;
 export type FieldFlag = (typeof FIELD_FLAGS)[number];
 
 /** The property `flags` of a field, which is left out if there are none. */

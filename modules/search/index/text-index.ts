@@ -1,5 +1,6 @@
 /** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
 import { NONE } from '../../../datatypes/store/arena.js';
+import { globMatch, latin1 } from '../../../protocol/bytes/bytes.js';
 import type { Arena, Keyspace } from '../../module.js';
 import { InvertedIndex, type TermListener } from '../store/inverted-index.js';
 import { newName, TermList } from '../store/names.js';
@@ -20,10 +21,12 @@ interface Expansion {
   readonly distance: number;
 }
 
-/** Whether a word or a tag has a text as its `prefix`, `suffix` or `infix`. For any other form it must be that text. */
+/** Whether a word or a tag has a text as its `prefix`, `suffix` or `infix`, or fits it as a `pattern`. For any other form it must be that text. */
 export function fitsAffix(form: string, text: string, word: string): boolean {
   if (form === 'prefix') return word.startsWith(text);
   if (form === 'suffix') return word.endsWith(text);
+  if (form === 'pattern')
+    return globMatch(latin1(text), 0, text.length, latin1(word), 0, word.length, false);
   return form === 'infix' ? word.includes(text) : word === text;
 }
 

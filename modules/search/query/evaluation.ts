@@ -15,6 +15,8 @@ import { stemOf } from '../text/analyzer.js';
 import { type AndNode, operandsOf, type QueryNode, type TagNode, type TermNode } from './filter.js';
 import { type DocumentMatcher, searchedFields } from './matcher.js';
 
+/** Conditions without an index. */
+const SCANNED: ReadonlySet<QueryNode['kind']> = new Set(['vectors', 'keys', 'absence']);
 const THE_ONLY_FIELD = [true];
 const BYTES_PER_LOOKUP = 80;
 
@@ -59,7 +61,7 @@ export class QueryEvaluator {
       const range = filter.kind === 'geo' ? bandOf(filter.circle) : filter.range;
       cost = index.field<NumericFieldIndex>(filter.field).numbers.estimate(range);
       if (filter.kind === 'geo') cost *= Cost.document;
-    } else if (filter.kind === 'vectors' || filter.kind === 'keys') {
+    } else if (SCANNED.has(filter.kind)) {
       // Each document is asked, so a conjunction does that only for those that its other operands leave.
       cost = (index.documents.size + 1) * Cost.document;
     } else if (filter.kind === 'word' || filter.kind === 'tags') {
@@ -129,7 +131,7 @@ export class QueryEvaluator {
 
   private *setOf(filter: QueryNode): CpuSteps<DocumentSet> {
     if (filter.kind === 'and') return yield* this.intersection(filter);
-    if (filter.kind === 'geo' || filter.kind === 'vectors' || filter.kind === 'keys') {
+    if (filter.kind === 'geo' || SCANNED.has(filter.kind)) {
       return yield* this.judged(filter);
     }
     const { documents } = this.index;

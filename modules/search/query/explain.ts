@@ -4,7 +4,9 @@ import { stemOf } from '../text/analyzer.js';
 import { type AndNode, operandsOf, type QueryNode, type TermNode } from './filter.js';
 import type { Query } from './query.js';
 
-export function explain({ filter, knn }: Query): string[] {
+/** @param all - The line for a query of all documents. */
+export function explain({ filter, knn }: Query, all: string): string[] {
+  if (knn === null && filter.kind === 'all') return [all];
   const lines: string[] = [];
   if (knn === null) describe(filter, '', lines);
   else {
@@ -31,6 +33,7 @@ function headOf(filter: QueryNode): string[] {
   if (filter.kind === 'tags') {
     return ['TAG', filter.field, ...filter.patterns.map(({ form, text }) => starred(form, text))];
   }
+  if (filter.kind === 'absence') return [filter.flag.replace('INDEX', ''), filter.field];
   if (filter.kind === 'keys') return ['KEYS', ...filter.keys];
   if (filter.kind === 'vectors') return ['VECTOR_RANGE', filter.field, formatDouble(filter.radius)];
   if (filter.kind === 'geo') {
@@ -46,6 +49,7 @@ function headOf(filter: QueryNode): string[] {
 }
 
 function starred(form: string, text: string): string {
+  if (form === 'pattern') return `w'${text}'`;
   const star = (...forms: string[]) => (forms.includes(form) ? '*' : '');
   return star('suffix', 'infix') + text + star('prefix', 'infix');
 }

@@ -5,7 +5,7 @@ import type { NumberRange } from '../store/number-index.js';
 export interface TermNode {
   readonly kind: 'word';
   /** In fields that are stemmed, `root` also finds the word's stem, and `stemmed` all words with that stem. */
-  readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'infix' | 'fuzzy';
+  readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'infix' | 'pattern' | 'fuzzy';
   /** With its case folded. */
   readonly text: string;
   /** For `fuzzy`: the most edits. */
@@ -15,7 +15,7 @@ export interface TermNode {
 }
 
 export interface TagPattern {
-  readonly form: 'exact' | 'prefix' | 'suffix' | 'infix';
+  readonly form: 'exact' | 'prefix' | 'suffix' | 'infix' | 'pattern';
   readonly text: string;
 }
 
@@ -39,6 +39,13 @@ export interface AndNode {
   readonly proximity: Proximity | null;
 }
 
+/** Documents that lack a field, or in which it is empty. The index has nothing of those, so their keys are read. */
+export interface AbsenceNode {
+  readonly kind: 'absence';
+  readonly field: string;
+  readonly flag: 'INDEXMISSING' | 'INDEXEMPTY';
+}
+
 /** VECTOR_RANGE. */
 export interface VectorRangeNode {
   readonly kind: 'vectors';
@@ -58,6 +65,7 @@ type Condition =
   | { readonly kind: 'all' }
   | { readonly kind: 'keys'; readonly keys: ReadonlySet<string> }
   | { readonly kind: 'geo'; readonly field: string; readonly circle: Circle }
+  | AbsenceNode
   | VectorRangeNode
   | { readonly kind: 'range'; readonly field: string; readonly range: NumberRange }
   | TagNode

@@ -1,8 +1,14 @@
 /** Tells whether a single document matches a filter, from the values and lists of terms that the index has of it. */
 
 import type { Ref } from '../../module.js';
-import type { NumericFieldIndex, TagFieldIndex, VectorFieldIndex } from '../index/fields.js';
+import {
+  hasEmptyTag,
+  type NumericFieldIndex,
+  type TagFieldIndex,
+  type VectorFieldIndex,
+} from '../index/fields.js';
 import { isInCircle } from '../index/geo.js';
+import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { fitsAffix, type TextIndex } from '../index/text-index.js';
 import { GAP } from '../store/inverted-index.js';
@@ -11,7 +17,14 @@ import { Cost } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import { stemOf } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
-import type { AndNode, QueryNode, TagNode, TermNode, VectorRangeNode } from './filter.js';
+import type {
+  AbsenceNode,
+  AndNode,
+  QueryNode,
+  TagNode,
+  TermNode,
+  VectorRangeNode,
+} from './filter.js';
 import { FIELD_STRIDE, nearSpans, type PositionRange } from './proximity.js';
 
 /** One document is judged in one step, and `nearSpans` looks at every operand for each position. */
@@ -45,7 +58,7 @@ export function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: stri
 
 /** The bytes that a fitting word can begin with; null for any. A stem keeps the first, unless that is an apostrophe. */
 function initialsOf({ form, text }: TermNode): number[] | null {
-  if (form === 'suffix' || form === 'infix' || form === 'fuzzy') return null;
+  if (['suffix', 'infix', 'pattern', 'fuzzy'].includes(form)) return null;
   return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
 }
 
@@ -66,13 +79,13 @@ class WordMatcher {
     this.test = wordTest(textIndex, filter);
   }
 
-  spans(document: number, matcher: { work: number }, needsAll: boolean): PositionRange[] {
-    const { fields, heap, terms } = this.textIndex;
+  /** Visits the positions of the term's words in a document, until `visit` returns false. */
+  visit(document: number, matcher: { work: number }, visit: (position: number) => boolean): void {
+    const { fields, terms } = this.textIndex;
     const { form, text } = this.filter;
     if (this.removals !== terms.removals || this.cache.size > MAX_CACHED_TERMS) this.cache.clear();
     this.removals = terms.removals;
     const itself = terms.find(text);
-    const spans: PositionRange[] = [];
     for (const [number, field] of fields.entries()) {
       if (!this.fields[number]) continue;
       const isExact =
@@ -82,13 +95,10 @@ class WordMatcher {
       for (let i = 0, first = number * FIELD_STRIDE; i < list.length; i++) {
         if (list[i] === GAP) first += GAP_POSITIONS - 1;
         else if (isExact ? list[i] === itself : this.fits(list[i] as Ref)) {
-          heap.reserve(BYTES_PER_RANGE);
-          spans.push([first + i, first + i]);
-          if (!needsAll) return spans;
+          if (!visit(first + i)) return;
         }
       }
     }
-    return spans;
   }
 
   private fits(term: Ref): boolean {
@@ -146,6 +156,8 @@ export class DocumentMatcher {
       case 'vectors':
         this.work += filter.vector.length / 4;
         return (this.distance(filter, this.document) ?? NaN) <= filter.radius;
+      case 'absence':
+        return this.lacks(filter);
       case 'keys':
         return filter.keys.has(this.index.documents.keyOf(this.document));
       case 'tags':
@@ -159,6 +171,19 @@ export class DocumentMatcher {
       case 'or':
         return this.or(filter.operands);
     }
+  }
+
+  private lacks({ field: alias, flag }: AbsenceNode): boolean {
+    const { document, index } = this;
+    const field = fieldNamed(index.schema, alias);
+    if (!index.open(document)) return false;
+    const values = index.source.values(field.identifier);
+    this.work += Cost.document + values.reduce((sum, { length }) => sum + length, 0) * Cost.byte;
+    if (flag === 'INDEXMISSING')
+      return values.length === 0 && index.source.firstValue(field.identifier) === undefined;
+    return values.some(
+      (value) => value === '' || (field.type === 'TAG' && hasEmptyTag(field, value)),
+    );
   }
 
   private hasTag({ field, patterns }: TagNode): boolean {
@@ -175,15 +200,21 @@ export class DocumentMatcher {
     return this.index.field<VectorFieldIndex>(field).vectors.distanceTo(document, vector);
   }
 
-  /** Where the words of a term stand in a document. @param needsAll - Without it, only the first is returned. */
-  positions(term: TermNode, document: number, needsAll = true): PositionRange[] {
+  /** See `WordMatcher.visit`. */
+  visitPositions(term: TermNode, document: number, visit: (position: number) => boolean): void {
     const matcher = this.words.get(term) ?? new WordMatcher(this.index.textIndex, term);
     this.words.set(term, matcher);
-    return matcher.spans(document, this, needsAll);
+    matcher.visit(document, this, visit);
   }
 
+  /** Unless positions matter, the first one will do. */
   private word(filter: TermNode): Outcome {
-    const spans = this.positions(filter, this.document, this.proximities > 0);
+    const spans: PositionRange[] = [];
+    this.visitPositions(filter, this.document, (position) => {
+      this.index.keyspace.heap.reserve(BYTES_PER_RANGE);
+      spans.push([position, position]);
+      return this.proximities > 0;
+    });
     return spans.length > 0 && spans;
   }
 

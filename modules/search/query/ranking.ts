@@ -121,9 +121,10 @@ export class Ranking {
   private ofTerm(term: TermNode, document: number): number {
     const { fields } = this.index.textIndex;
     let frequency = 0;
-    for (const [position] of this.matcher.positions(term, document)) {
+    this.matcher.visitPositions(term, document, (position) => {
       frequency += fields[Math.floor(position / FIELD_STRIDE)]?.weight ?? 1;
-    }
+      return true;
+    });
     if (frequency === 0) return 0;
     // The document may have come after the statistics were taken.
     const documentFrequency = this.documentFrequencies.get(term) || 1;

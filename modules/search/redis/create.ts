@@ -11,7 +11,7 @@ import {
   readVector,
   WIDEST_LIMITS,
 } from '../index/create.js';
-import { FIELD_FLAGS, type Field, flagsOf, type Schema } from '../index/schema.js';
+import { type Field, flagsOf, type Schema } from '../index/schema.js';
 import { ArgumentReader, failure, unlessRefused, upperAscii } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
@@ -21,6 +21,15 @@ import { leftOut, readLanguage, refuseOptions } from './left-out.js';
 export const NO_SEPARATOR = '\0';
 /** These save Redis memory by giving up features, which stay here. */
 const ECONOMIES = ['MAXTEXTFIELDS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
+const COMMON_FLAGS = ['INDEXMISSING', 'SORTABLE', 'UNF', 'NOINDEX'];
+/** By the type of a field: its options without a value, and those with one. */
+const OPTIONS: Readonly<Record<string, { flags: string[]; valued: string[] }>> = {
+  TAG: { flags: ['CASESENSITIVE', 'WITHSUFFIXTRIE', 'INDEXEMPTY'], valued: ['SEPARATOR'] },
+  TEXT: {
+    flags: ['NOSTEM', 'WITHSUFFIXTRIE', 'NOSUFFIXTRIE', 'INDEXEMPTY'],
+    valued: ['WEIGHT', 'PHONETIC'],
+  },
+};
 const PHONETIC_MATCHER = /^dm:(en|fr|pt|es)$/;
 
 export const REDIS_GRAMMAR: CreateGrammar = {
@@ -75,21 +84,16 @@ function readField(
   refuseOptions(words, ['GEOSHAPE']);
   const type = words.choice(FIELD_TYPES);
   const options = new Map<string, string>();
-  const flags =
-    type === 'TAG'
-      ? [...FIELD_FLAGS, 'CASESENSITIVE']
-      : FIELD_FLAGS.filter((one) => one !== 'WITHSUFFIXTRIE');
-  if (type === 'TEXT') flags.push('NOSTEM', 'WITHSUFFIXTRIE', 'NOSUFFIXTRIE');
-  const valued = { TAG: ['SEPARATOR'], TEXT: ['WEIGHT', 'PHONETIC'] }[type as string] ?? [];
+  const { flags, valued } = OPTIONS[type] ?? { flags: [], valued: [] };
   const vector = type === 'VECTOR' && readVector(vectorWords(words), limits);
   for (;;) {
-    const option = [...flags, ...valued, 'INDEXEMPTY', 'INDEXMISSING'].find((one) =>
-      words.acceptOption(one),
-    );
+    const option = [...COMMON_FLAGS, ...flags, ...valued].find((one) => words.acceptOption(one));
     if (option === undefined) break;
-    if (option.startsWith('INDEX')) throw leftOut(option);
+
     options.set(option, valued.includes(option) ? words.next() : '');
   }
+  // Redis normalizes only the texts and tags of hashes.
+  if (options.has('SORTABLE') && (keyType === 'JSON' || type === 'NUMERIC')) options.set('UNF', '');
   const hasSuffixes = type === 'TEXT' && options.delete('WITHSUFFIXTRIE');
   const common = { ...names, ...flagsOf([...options.keys()]) };
   if (vector) return { ...common, type: 'VECTOR', ...vector };

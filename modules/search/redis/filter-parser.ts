@@ -1,24 +1,30 @@
 /**
- * What the query syntax of Redis adds to that of valkey-search: parameters, infixes, `~optional`, `@a|b:`, comparisons,
+ * What the query syntax of Redis adds to that of valkey-search: parameters, infixes, patterns, `~optional`, `@a|b:`, comparisons,
  * circles, ranges of vectors, and attributes such as `=>{$weight: 2}`.
  *
  * In DIALECT 1, which is the default, a field or a minus applies to all plain words that follow it, and `|` binds closer
  * than the blank between two operands.
  */
 import { latin1 } from '../../../protocol/bytes/bytes.js';
-import { Refusal } from '../../../protocol/refusals/refusal.js';
 import { foldTag } from '../index/fields.js';
 import { isOnMap } from '../index/geo.js';
 import { findField, type TagField, textFields } from '../index/schema.js';
-import { ALL, NOTHING, type QueryNode, type TagPattern } from '../query/filter.js';
+import {
+  type AbsenceNode,
+  ALL,
+  NOTHING,
+  type QueryNode,
+  type TagPattern,
+} from '../query/filter.js';
 import { type FilterContext, FilterParser, unescaped } from '../query/filter-parser.js';
-import { failure, lowerAscii, parseCount, trimBlanks } from '../syntax/arguments.js';
+import { failure, isSyntaxError, lowerAscii, parseCount, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import { foldCase } from '../text/analyzer.js';
 import { leftOut } from './left-out.js';
 
 const NAME = /(?:\\.|[^\\\s:|=!<>])*/sy;
 const COMPARISON = /-?\s*@(?:\\.|[^\\\s:|=!<>])+\s*(?:[=!]=|[<>])/sy;
+const PATTERN = /w'(?:\\.|[^\\'])*'/sy;
 const PARAMETER = /\$\w+/y;
 /** A word of a range, a circle or a comparison. */
 const ARGUMENT = /[^\s,\])|]*/y;
@@ -43,6 +49,8 @@ export function attributesIn(text: string): [name: string, value: string][] {
 
 export class RedisFilterParser extends FilterParser {
   private readonly dialect: number;
+  /** Whether the list of tags that is being read has `""`. */
+  private hasEmptyTag = false;
 
   /** @param inFields - From INFIELDS: where words without `@` are looked for. */
   constructor(
@@ -65,7 +73,7 @@ export class RedisFilterParser extends FilterParser {
     try {
       return super.parse();
     } catch (error) {
-      if (!(error instanceof Refusal) || error.code === 'ERR' || error.code === 'OOM') throw error;
+      if (!isSyntaxError(error)) throw error;
       const near = /[\w\x80-\xff]{1,32}(?=\W{0,8}$)/.exec(
         this.text.slice(Math.max(this.at - 40, 0), this.at),
       );
@@ -166,9 +174,37 @@ export class RedisFilterParser extends FilterParser {
   protected override value(): QueryNode[] {
     this.skipBlanks();
     if (this.fields === null && this.take(/\*(?=[\s)|]|$)/y) !== undefined) return [ALL];
-    if (this.match(/ismissing\(\s*@/y) !== undefined) throw leftOut('ismissing');
-    if (this.match(/w'/y) !== undefined) throw leftOut("The pattern w'...'");
-    return super.value();
+    if (this.take(/ismissing\(\s*@/y) !== undefined) {
+      const field = unescaped(this.take(/(?:\\.|[^\\\s)])*/sy) ?? '');
+      if (!this.accept(')')) throw this.unexpected();
+      return [this.absence(field, 'INDEXMISSING')];
+    }
+    if (this.fields !== null && this.take(/""|''/y) !== undefined) {
+      this.checkTextFields();
+      return [
+        { kind: 'or', operands: this.fields.map((field) => this.absence(field, 'INDEXEMPTY')) },
+      ];
+    }
+    const pattern = this.take(PATTERN);
+    if (pattern === undefined) return super.value();
+    this.checkTextFields();
+    return [this.node('pattern', foldCase(this.glob(pattern)))];
+  }
+
+  /** The glob of `w'pattern'`, in which only `*` and `?` are special. */
+  private glob(written: string): string {
+    const pattern = written.slice(2, -1);
+    return (/^\$\w+$/.test(pattern) ? this.resolved(pattern) : pattern).replace(
+      /\\.|\[/gs,
+      (one) => (one === '[' ? '\\[' : one),
+    );
+  }
+
+  /** As in Redis, the field must have been made for this. */
+  private absence(field: string, flag: AbsenceNode['flag']): QueryNode {
+    if (findField(this.context.schema, field)?.flags?.includes(flag))
+      return this.counted({ kind: 'absence', field, flag });
+    throw failure(`The field \`${field}\` lacks ${flag}`);
   }
 
   protected override checkTextFields(): void {
@@ -183,11 +219,11 @@ export class RedisFilterParser extends FilterParser {
     const words = () => {
       const isPlain = this.dialect === 1 && this.char !== '"';
       const nodes = super.textOperand();
-      while (isPlain && this.take(/\s+(?=[\w\x80-\xff\\$%]|\*\w)/y))
+      while (isPlain && this.take(/\s+(?!w'|ismissing\()(?=[\w\x80-\xff\\$%]|\*\w)/y))
         nodes.push(...super.textOperand());
       return nodes;
     };
-    return this.alternatives(words, /\s*\|\s*(?=[\w\x80-\xff\\$%"])/y);
+    return this.alternatives(words, /\s*\|\s*(?!w'|ismissing\()(?=[\w\x80-\xff\\$%"])/y);
   }
 
   protected override termText(): string {
@@ -200,7 +236,13 @@ export class RedisFilterParser extends FilterParser {
   }
 
   protected override tags(alias: string): QueryNode {
-    if (!this.isUnknown(alias)) return super.tags(alias);
+    if (!this.isUnknown(alias)) {
+      this.hasEmptyTag = false;
+      const node = super.tags(alias);
+      return this.hasEmptyTag
+        ? { kind: 'or', operands: [node, this.absence(alias, 'INDEXEMPTY')] }
+        : node;
+    }
     if (this.take(/(?:\\.|[^\\}])*\}/sy) === undefined) throw this.unexpected();
     return NOTHING;
   }
@@ -211,10 +253,13 @@ export class RedisFilterParser extends FilterParser {
 
   protected override tag(field: TagField, written: string, untrimmed: string): TagPattern {
     const fold = (text: string) => foldTag(field, trimBlanks(text));
-    if (written === '""') throw leftOut('A search for empty tags');
+    if (written === '""' || written === "''") {
+      this.hasEmptyTag = true;
+      return { form: 'exact', text: '' };
+    }
     if (/^".*"$/s.test(written))
       return { form: 'exact', text: fold(unescaped(written.slice(1, -1))) };
-    if (written.startsWith("w'")) throw leftOut("The pattern w'...'");
+    if (/^w'.*'$/s.test(written)) return { form: 'pattern', text: fold(this.glob(written)) };
     const isSuffix = written.startsWith('*');
     const isPrefix = written.replace(/\\./gs, '_').endsWith('*');
     const inner =

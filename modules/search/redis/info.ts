@@ -8,6 +8,8 @@ import { NO_SEPARATOR } from './create.js';
 import { MAX_CURSORS } from './cursors.js';
 import { mapOf, type ReplyTree, writeTree } from './replies.js';
 
+const GC_FIGURES =
+  'bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms gc_numeric_trees_missed gc_blocks_denied';
 const MEGABYTE = 1024 * 1024;
 
 const zeros = (names: string) =>
@@ -106,11 +108,7 @@ export function writeRedisInfo(
         1,
       ),
       percent_indexed: { double: Math.max(1 - unscanned, 0) },
-      gc_stats: mapOf(
-        zeros(
-          'bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms gc_numeric_trees_missed gc_blocks_denied',
-        ),
-      ),
+      gc_stats: mapOf(zeros(GC_FIGURES)),
       cursor_stats: mapOf({
         global_idle: cursors,
         global_total: cursors,
@@ -118,6 +116,10 @@ export function writeRedisInfo(
         index_total: cursors,
       }),
       ...(hasOwnStopWords && { stopwords_list: schema.stopWords }),
+      total_index_memory_sz_mb: { double: ofFields(({ bytes }) => bytes) / MEGABYTE },
+      ...zeros('tag_overhead_sz_mb text_overhead_sz_mb geoshapes_sz_mb total_indexing_time'),
+      number_of_uses: 0,
+      cleaning: 0,
       'Index Errors': mapOf({ 'indexing failures': failures }),
     }),
   );

@@ -145,6 +145,8 @@ export function redisProfileReply(
   const shard = mapOf({
     'Total profile time': { double: parsing + running },
     'Parsing time': { double: parsing },
+    'Pipeline creation time': { double: 0 },
+    Warning: 'None',
     'Iterators profile': mapOf({ Time: { double: running }, Counter: matches }),
   });
   return (reply) => {

@@ -9,12 +9,17 @@ export function failure(message: string): Refusal {
     : refusal(message.slice(0, blank), message.slice(blank + 1));
 }
 
+/** Not one with a code of its own, which is about the server and not about a place in the request. */
+export function isSyntaxError(error: unknown): error is Refusal {
+  return error instanceof Refusal && error.code !== 'ERR' && error.code !== 'OOM';
+}
+
 /** Runs `read`, and puts texts around the message of its refusal. */
 export function explained<T>(before: string, read: () => T, after = ''): T {
   try {
     return read();
   } catch (error) {
-    throw error instanceof Refusal ? failure(before + error.message + after) : error;
+    throw isSyntaxError(error) ? failure(before + error.message + after) : error;
   }
 }
 

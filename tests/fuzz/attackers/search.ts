@@ -1,9 +1,11 @@
 /** Requests of the search module, often with a damaged schema, query or expression, and writes to its documents. */
+
 import { damaged } from '../../helpers/damage.js';
 import { randomExpression, randomFields, randomQuery, SCHEMA } from '../../helpers/search-model.js';
 import { oneOf } from '../../helpers/seeded.js';
 import type { Attacker, Means } from '../attackers.js';
-import { ask, type Words } from '../step.js';
+import { CONFIG_FILE, CONFIGURATION } from '../stage.js';
+import { ask, event, type Words } from '../step.js';
 
 const PIECES = [
   ...'()[]{}"\'\\|-*%@$:,! \0\xff',
@@ -21,6 +23,8 @@ const STAGES = ['LOAD *', 'LOAD 2 @a __key', 'GROUPBY 2 @t @n REDUCE STDDEV 1 @n
 /** Under `emulate redis` these reach its parsers. */
 const REDIS_QUERIES = [
   '~*un*',
+  "w'r*n?'",
+  'ismissing(@g)',
   '@a|b:$p',
   '@n>=$p',
   '@g:[1 2 300 km]',
@@ -96,7 +100,7 @@ export function searchAttacker({ random, client }: Means): Attacker {
         ['FT.ALIASUPDATE', 'j', 'i'],
         ['FT.DROPINDEX', index(), ...few(['DD'])],
         ['FT.INFO', index()],
-        ['FT.ALTER', index(), 'SCHEMA', 'ADD', 'g', 'GEO'],
+        ['FT.ALTER', index(), 'SCHEMA', 'ADD', 'g', 'GEO', 'INDEXMISSING'],
         ['HSET', key(), 'g', sometimesMalformed('1.5,2')],
         ['FT.TAGVALS', index(), 't'],
         ['FT.CURSOR', 'READ', index(), '1'],
@@ -110,6 +114,11 @@ export function searchAttacker({ random, client }: Means): Attacker {
     return words.map((word, i) => (i > 1 && random.int(40) === 0 ? malformed(word) : word));
   };
   return {
-    next: () => [ask(client(), ['FT.CREATE', 'i', ...SCHEMA], request(), request(), request())],
+    next: () => [
+      ...(random.int(25) === 0
+        ? [event('write', CONFIG_FILE, `${CONFIGURATION}emulate redis`), event('restart')]
+        : []),
+      ask(client(), ['FT.CREATE', 'i', ...SCHEMA], request(), request(), request()),
+    ],
   };
 }

@@ -1,0 +1,41 @@
+/** Large documents and results on a small heap get an answer or OOM, and the server goes on. */
+import { Redis } from 'ioredis';
+import t from 'tap';
+import { kept } from '../helpers/library.js';
+import { freePort } from '../helpers/ports.js';
+import { startProgram, temporaryFolder } from '../helpers/program.js';
+
+t.test('Search keeps within a heap of 96 MB', async (t) => {
+  const port = await freePort();
+  const args = [
+    '--port',
+    `${port}`,
+    '--emulate',
+    'redis',
+    '--save',
+    '',
+    '--dir',
+    temporaryFolder(t),
+  ];
+  await startProgram(t, args, '', ['--max-old-space-size=96']).says('Ready to accept');
+  const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
+  const run = (line: string, ...more) => redis.call(...line.split(' '), ...more);
+  const isFull = (reply) => t.rejects(reply, /^OOM/);
+  await run('FT.CREATE i SCHEMA a TEXT t TAG');
+  await run('FT.CREATE tags SCHEMA t TAG');
+
+  await run('HSET k t x a', 'run '.repeat(1_500_000));
+  t.same(await run('FT.SEARCH i @a:run NOCONTENT SORTBY t'), [1, 'k']);
+  t.same(await run('FT.SEARCH i @a:run NOCONTENT'), [1, 'k'], 'ranked');
+  await isFull(run('FT.SEARCH i', '"run run"'));
+  await isFull(run('FT.SEARCH i run HIGHLIGHT'));
+
+  await run('HSET k t y a', 'ä'.repeat(5_000_000));
+  await isFull(run('FT.SEARCH i * NOCONTENT'));
+  t.same(await run('FT.SEARCH tags @t:{y} NOCONTENT'), [1, 'k'], 'the next index has the write');
+  await run('DEL k');
+
+  for (let i = 0; i < 200; i++) await run(`HSET ${i} t`, 'x'.repeat(20_000));
+  await isFull(run(`FT.AGGREGATE i * APPLY upper(concat(${Array(45).fill('@t')})) AS u`));
+  t.same(await run('FT.SEARCH i * LIMIT 0 0'), [200]);
+});
