@@ -116,6 +116,7 @@ t.test('errors have the texts that libraries match, or name what is left out', a
     'FT.SEARCH i @note:shoes': /has NOINDEX/,
     'FT.SEARCH i @kind:{$k}': /No such parameter `k`/,
     'FT.AGGREGATE i * GROUPBY 1 @kind FILTER @price': /`price` not loaded/,
+    [`FT.SEARCH i ${'('.repeat(990)}`]: /too complex/,
     'FT.HYBRID i': /FT.HYBRID is not supported by valkey-ts/,
     'FT.CREATE x SCHEMA a GEOSHAPE': /GEOSHAPE is not supported by/,
     'FT.CREATE x LANGUAGE german SCHEMA a TEXT': /`german` is not supported by/,

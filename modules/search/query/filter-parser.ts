@@ -68,12 +68,14 @@ export class FilterParser {
   protected defaultFields: readonly string[] | null = null;
   /** The last one that was dropped. An error about a missing operand names it. */
   protected stopWord: string | null = null;
+  protected maxDepth: number;
   private depth = 0;
   private terms = 0;
 
   constructor(text: string, context: FilterContext) {
     this.text = text;
     this.context = context;
+    this.maxDepth = context.settings['query-string-depth'];
   }
 
   /** @throws {Refusal} */
@@ -230,7 +232,7 @@ export class FilterParser {
 
   /** After the opening parenthesis. */
   private group(): QueryNode[] {
-    if (++this.depth >= this.context.settings['query-string-depth']) throw failure(TOO_COMPLEX);
+    if (++this.depth >= this.maxDepth) throw failure(TOO_COMPLEX);
     const isFirst = this.terms === 0;
     const filter = this.or();
     this.depth--;

@@ -31,6 +31,8 @@ const ARGUMENT = /[^\s,\])|]*/y;
 const ATTRIBUTES = /\s*=>\s*\{[^}]*\}/y;
 /** The longest vector. A query can name a parameter many times, and each makes a copy. */
 const MAX_PARAMETER_BYTES = 256 * 1024;
+/** A group takes twice as many frames of the stack as in the base class. */
+const MAX_DEPTH = 256;
 const HEAP_PER_BYTE = 16;
 const METRES: Readonly<Record<string, number>> = { m: 1, km: 1000, ft: 0.3048, mi: 1609.34 };
 
@@ -61,6 +63,7 @@ export class RedisFilterParser extends FilterParser {
   ) {
     super(text, context);
     this.dialect = dialect;
+    this.maxDepth = Math.min(this.maxDepth, MAX_DEPTH);
     const all = textFields(context.schema);
     const indexed = all
       .filter(({ flags }) => !flags?.includes('NOINDEX'))
