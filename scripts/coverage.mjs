@@ -14,7 +14,7 @@ const sources = Object.entries(ENTRIES).map(([name, source]) => [
 ]);
 const hook = `const sources = new Map(${JSON.stringify(sources)});
 export const resolve = (name, context, next) =>
-  next((/\\/dist\\/tests\\/(server|helpers)\\//.test(context.parentURL) && sources.get(name)) || name, context);`;
+  next((/\\/dist\\/tests\\/(?!package)/.test(context.parentURL) && sources.get(name)) || name, context);`;
 const register = `import { register } from 'node:module'; register(${JSON.stringify(moduleOf(hook))});`;
 
 const folders = JSON.parse(
