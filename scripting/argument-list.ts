@@ -4,7 +4,7 @@ import type { Request } from '../protocol/request.js';
 import { Table } from './machine/table.js';
 
 /** Reads arguments. The Buffer over a request's bytes is cached, as requests of one connection share them. */
-export class ArgumentReader {
+export class ScriptArgumentReader {
   private bytes: Uint8Array = Buffer.alloc(0);
   private buffer: Buffer = Buffer.alloc(0);
 

@@ -1,10 +1,10 @@
 /** One WebSocket to a server, logged in. It hands over replies as they come, without matching them to requests. */
 import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
-import { encodeRequest, type Request } from '../data/replies.js';
+import { type CommandWords, encodeRequest } from '../data/replies.js';
 import { arrayOfBytes } from '../data/text.js';
 
 /** Byte strings. */
-export interface Login {
+export interface ConsoleLogin {
   readonly user: string;
   readonly password: string;
 }
@@ -13,7 +13,7 @@ export interface Target {
   /** The origin of a node's console. */
   readonly origin: string;
   /** Null to be the default user, or that of a client certificate. */
-  readonly login: Login | null;
+  readonly login: ConsoleLogin | null;
 }
 
 export interface ChannelListener {
@@ -71,7 +71,7 @@ export class Channel {
     }).finally(() => clearTimeout(timer));
   }
 
-  send(requests: readonly Request[]): void {
+  send(requests: readonly CommandWords[]): void {
     const bytes = arrayOfBytes(requests.map(encodeRequest).join(''));
     for (let at = 0; at < bytes.length; at += MAX_MESSAGE_BYTES) {
       this.socket.send(bytes.subarray(at, at + MAX_MESSAGE_BYTES));

@@ -1,6 +1,6 @@
 /** Requests and their replies. A connection opens when it is needed, also again after it was lost. */
 import { Push, ReplyError } from '../../protocol/reply-decoder.js';
-import { plainReply, type Reply, type Request, withoutErrors } from '../data/replies.js';
+import { type CommandWords, plainReply, type Reply, withoutErrors } from '../data/replies.js';
 import type { Reading } from '../data/values.js';
 import { Channel, MAX_REPLY_BYTES, NO_ANSWER, type Target } from './channel.js';
 
@@ -24,12 +24,12 @@ export class Connection {
   }
 
   /** @throws {Error} Also for an error reply. */
-  async call(...request: Request): Promise<Reply> {
+  async call(...request: CommandWords): Promise<Reply> {
     return withoutErrors(await this.batch([request]))[0] ?? null;
   }
 
   /** Errors are among the replies. @param db - Default: any. */
-  batch(requests: Request[], db?: number): Promise<Reply[]> {
+  batch(requests: CommandWords[], db?: number): Promise<Reply[]> {
     return this.inTurn(db, () => this.exchange(requests));
   }
 
@@ -79,7 +79,7 @@ export class Connection {
     await this.exchange([['CLIENT', 'NO-TOUCH', 'ON']]);
   }
 
-  private exchange(requests: readonly Request[]): Promise<Reply[]> {
+  private exchange(requests: readonly CommandWords[]): Promise<Reply[]> {
     const { channel } = this;
     if (requests.length === 0) return Promise.resolve([]);
     if (channel === null) return Promise.reject(new Error('The connection was lost.'));

@@ -1,6 +1,6 @@
 /** Where the Keys page gets its data: from servers, or from the recording of a test. */
-import type { Reply, Request } from '../data/replies.js';
-import type { Rights } from '../data/rights.js';
+import type { CommandWords, Reply } from '../data/replies.js';
+import type { AllowedActions } from '../data/rights.js';
 import type { KeyFacts, Reading, Value } from '../data/values.js';
 
 export interface KeyQuery {
@@ -46,11 +46,11 @@ export interface LiveSource extends KeySource {
   askEach(
     db: number,
     keys: readonly string[],
-    ask: (key: string) => Request,
+    ask: (key: string) => CommandWords,
   ): Promise<(Reply | undefined)[]>;
   /** Waits a moment if the node of a key is busy with other clients. */
   pace(key: string): Promise<unknown>;
-  rightsOfKey(db: number, key: string, type: string): Promise<Rights>;
+  rightsOfKey(db: number, key: string, type: string): Promise<AllowedActions>;
   /** Whether keys can be created and deleted. @param sample - Any key of the database. */
-  rightsOfDatabase(db: number, sample: string): Promise<Rights>;
+  rightsOfDatabase(db: number, sample: string): Promise<AllowedActions>;
 }

@@ -5,10 +5,10 @@ import { ReplyError } from '../../protocol/reply-decoder.js';
 import { ownerOf } from '../data/cluster-nodes.js';
 import { counted } from '../data/format.js';
 import {
+  type CommandWords,
   isRedirect,
   listOf,
   type Reply,
-  type Request,
   stringsOf,
   withoutErrors,
 } from '../data/replies.js';
@@ -16,12 +16,12 @@ import { RightsReader } from '../data/rights.js';
 import { arrayOfBytes } from '../data/text.js';
 import { type Reading, readFacts, readValue } from '../data/values.js';
 import type { Databases, KeyQuery, LiveSource, ScanStep } from './key-source.js';
-import { type Node, SCAN_COUNT, type Session } from './session.js';
+import { SCAN_COUNT, type ServerNode, type Session } from './session.js';
 
 /** For a user who may not run INFO: the default of `databases`. */
 const USUAL_DATABASES = 16;
 const MAX_REDIRECTS = 3;
-const ASKING: Request = ['ASKING'];
+const ASKING: CommandWords = ['ASKING'];
 
 export class LiveKeys implements LiveSource {
   readonly live = this;
@@ -41,7 +41,7 @@ export class LiveKeys implements LiveSource {
   }
 
   /** The console of each primary; undefined for one that has none. */
-  private get shards(): { address: string; node: Node | undefined }[] {
+  private get shards(): { address: string; node: ServerNode | undefined }[] {
     const { home, members } = this.session;
     if (members.length === 0) return [{ address: '', node: home }];
     // A primary without slots has keys while it imports its first one.
@@ -53,7 +53,7 @@ export class LiveKeys implements LiveSource {
     return primaries.map(({ address, id }) => ({ address, node: this.session.nodeOf(id) }));
   }
 
-  private nodeFor(key: string): Node | undefined {
+  private nodeFor(key: string): ServerNode | undefined {
     const { home, members } = this.session;
     if (members.length === 0) return home;
     return this.session.nodeOf(ownerOf(members, keySlot(arrayOfBytes(key)))?.id);
@@ -100,7 +100,7 @@ export class LiveKeys implements LiveSource {
     return replies.map((reply) => (typeof reply === 'string' ? reply : null));
   }
 
-  async askEach(db: number, keys: readonly string[], ask: (key: string) => Request) {
+  async askEach(db: number, keys: readonly string[], ask: (key: string) => CommandWords) {
     const nodes = keys.map((key) => this.nodeFor(key));
     const replies = new Map<string, Reply | undefined>();
     for (const node of new Set(nodes)) {
@@ -157,7 +157,7 @@ export class LiveKeys implements LiveSource {
   }
 }
 
-function* readOne(request: Request): Reading<Reply | undefined> {
+function* readOne(request: CommandWords): Reading<Reply | undefined> {
   return withoutErrors(yield [request])[0];
 }
 

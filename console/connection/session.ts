@@ -1,9 +1,9 @@
 /** The servers that the page is signed in to: the one that served it, and the nodes of its cluster that have a console. */
 import { infoFields } from '../../protocol/info-fields.js';
-import { type ClusterNode, readClusterNodes } from '../data/cluster-nodes.js';
+import { type ClusterNodeInfo, readClusterNodes } from '../data/cluster-nodes.js';
 import { fieldsOf, withoutErrors } from '../data/replies.js';
 import { Samples } from '../data/samples.js';
-import type { Login, Target } from './channel.js';
+import type { ConsoleLogin, Target } from './channel.js';
 import { Connection } from './connection.js';
 
 /** Above this many requests per second, scans leave the server time for them. */
@@ -14,9 +14,9 @@ export const SCAN_COUNT = 1000;
 /** Fewer round trips, for a server where nobody waits. */
 const QUIET_SCAN_COUNT = 5000;
 
-export class Node implements Target {
+export class ServerNode implements Target {
   readonly origin: string;
-  readonly login: Login | null;
+  readonly login: ConsoleLogin | null;
   /** CLUSTER MYID; empty outside a cluster, and until the node has answered. */
   id = '';
   /** For statistics and scans. */
@@ -28,7 +28,7 @@ export class Node implements Target {
   readonly samples = new Samples();
   private polledAtMs = 0;
 
-  constructor(origin: string, login: Login | null) {
+  constructor(origin: string, login: ConsoleLogin | null) {
     this.origin = origin;
     this.login = login;
   }
@@ -64,24 +64,24 @@ export class Node implements Target {
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export class Session {
-  readonly home: Node;
+  readonly home: ServerNode;
   /** The name of the user. */
   user: string;
   mode: 'standalone' | 'cluster' | 'sentinel' = 'standalone';
   /** CLUSTER NODES, as last read. */
-  members: readonly ClusterNode[] = [];
-  private readonly nodes: readonly Node[];
+  members: readonly ClusterNodeInfo[] = [];
+  private readonly nodes: readonly ServerNode[];
   private identifying: Promise<unknown> | null = null;
 
-  private constructor(origins: readonly string[], login: Login | null) {
-    this.home = new Node(location.origin, login);
+  private constructor(origins: readonly string[], login: ConsoleLogin | null) {
+    this.home = new ServerNode(location.origin, login);
     const others = [...new Set(origins)].filter((origin) => origin !== location.origin);
-    this.nodes = [this.home, ...others.map((origin) => new Node(origin, login))];
+    this.nodes = [this.home, ...others.map((origin) => new ServerNode(origin, login))];
     this.user = login?.user ?? 'default';
   }
 
   /** @throws {Error} When the server cannot be reached, or refuses the login. */
-  static async open(origins: readonly string[], login: Login | null): Promise<Session> {
+  static async open(origins: readonly string[], login: ConsoleLogin | null): Promise<Session> {
     const session = new Session(origins, login);
     const { main } = session.home;
     const [user] = await main.batch([['ACL', 'WHOAMI']]);
@@ -93,8 +93,8 @@ export class Session {
   }
 
   /** Reads CLUSTER NODES, from another node if this page's own is down, and looks for the consoles of the members. */
-  async readMembers(): Promise<readonly ClusterNode[]> {
-    const ask = ({ main }: Node) => main.call('CLUSTER', 'NODES');
+  async readMembers(): Promise<readonly ClusterNodeInfo[]> {
+    const ask = ({ main }: ServerNode) => main.call('CLUSTER', 'NODES');
     const text = await ask(this.home).catch((error) =>
       Promise.any(this.nodes.slice(1).map(ask)).catch(() => Promise.reject(error)),
     );
@@ -117,24 +117,24 @@ export class Session {
   }
 
   /** The console of a member of the cluster, if it has one that this page knows. */
-  nodeOf(id: string | undefined): Node | undefined {
+  nodeOf(id: string | undefined): ServerNode | undefined {
     return this.nodes.find((node) => node.id === id);
   }
 
   /** The console of the member that a redirect names. */
-  async nodeAt(address: string | undefined): Promise<Node | undefined> {
+  async nodeAt(address: string | undefined): Promise<ServerNode | undefined> {
     const find = () => this.nodeOf(this.members.find((one) => one.address === address)?.id);
     if (find() === undefined) await this.readMembers().catch(() => {});
     return find();
   }
 
   /** The member whose console has this origin; otherwise the page's own. */
-  nodeWith(origin: string | undefined): Node {
+  nodeWith(origin: string | undefined): ServerNode {
     return this.nodes.find((node) => node.origin === origin && node.id !== '') ?? this.home;
   }
 
   /** Where clients reach a node; the address of its console if that is not known. */
-  addressOf({ id, origin, samples }: Node): string {
+  addressOf({ id, origin, samples }: ServerNode): string {
     const { host, hostname } = new URL(origin);
     const port = Number(samples.info?.get('tcp_port'));
     const member = this.members.find((one) => one.id === id);

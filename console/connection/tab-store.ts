@@ -6,10 +6,10 @@
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha';
 import { arrayOfBytes, bytesOfText, stringOfBytes } from '../data/text.js';
-import type { Login } from './channel.js';
+import type { ConsoleLogin } from './channel.js';
 
 export interface Kept {
-  readonly login?: Login | null;
+  readonly login?: ConsoleLogin | null;
   /** The lines of the command line. */
   readonly history?: readonly string[];
   readonly db?: number;

@@ -1,13 +1,13 @@
 /** A connection of the command line to one node. It has one request under way at a time, and may get messages besides. */
 import { Push, type ReplyValue } from '../../protocol/reply-decoder.js';
-import type { Request } from '../data/replies.js';
+import type { CommandWords } from '../data/replies.js';
 import { Channel, type Target } from './channel.js';
 
 /** Their reply is a push message. */
 const SUBSCRIBING = /^[ps]?(un)?subscribe$/i;
 const MONITORED = /^\d+\.\d{6} \[/;
 
-export interface LinkListener {
+export interface TerminalLinkListener {
   /** Of Pub/Sub, MONITOR or tracking. */
   message(value: ReplyValue | Push): void;
   lost(reason: Error): void;
@@ -19,7 +19,7 @@ export class TerminalLink {
   private readonly channel: Channel;
   private awaited: { isPush: boolean; resolve(value: ReplyValue | Push): void } | null = null;
 
-  constructor(target: Target, { lost, message }: LinkListener) {
+  constructor(target: Target, { lost, message }: TerminalLinkListener) {
     const received = (value: ReplyValue | Push) => {
       const { awaited } = this;
       const isMonitored = typeof value === 'string' && MONITORED.test(value);
@@ -35,7 +35,7 @@ export class TerminalLink {
   }
 
   /** Never settles if the link is lost or closed first, so that nothing follows the request. */
-  ask(request: Request): Promise<ReplyValue | Push> {
+  ask(request: CommandWords): Promise<ReplyValue | Push> {
     return new Promise((resolve) => {
       this.awaited = { isPush: SUBSCRIBING.test(`${request[0]}`), resolve };
       this.channel.opened.then(

@@ -11,7 +11,7 @@ import { consequenceOf } from '../data/dangers.js';
 import { counted, Limits, replyText } from '../data/format.js';
 import { isRedirect } from '../data/replies.js';
 import { commandText } from '../data/text.js';
-import type { Node, Session } from './session.js';
+import type { ServerNode, Session } from './session.js';
 import { TerminalLink } from './terminal-link.js';
 
 export interface TerminalLine {
@@ -41,7 +41,7 @@ const nameOf = (words: Words) => words[0]?.split('\0', 1)[0]?.toLowerCase() ?? '
 export class Terminal {
   lines: readonly TerminalLine[] = [];
   db: number;
-  node: Node;
+  node: ServerNode;
   /** The command that waits for its reply. */
   running: Words | null = null;
   /** The command that waits for the user's consent. */
@@ -55,13 +55,13 @@ export class Terminal {
   cutReply: { readonly id: number; readonly value: ReplyValue | Push } | null = null;
   private readonly session: Session;
   private readonly listener: TerminalListener;
-  private readonly links = new Map<Node, TerminalLink>();
+  private readonly links = new Map<ServerNode, TerminalLink>();
   /** Typed while another command was running. */
   private ahead: Words[] = [];
   private isWatching = false;
   private nextId = 0;
 
-  constructor(session: Session, node: Node, db: number, listener: TerminalListener) {
+  constructor(session: Session, node: ServerNode, db: number, listener: TerminalListener) {
     this.session = session;
     this.node = node;
     this.db = db;
@@ -89,7 +89,7 @@ export class Terminal {
   }
 
   /** The user has chosen another database or node in the pages. What was typed for the old one does not run there. */
-  moveTo(db: number, node: Node): void {
+  moveTo(db: number, node: ServerNode): void {
     if (db === this.db && node === this.node) return;
     const isBusy = this.running !== null || this.queued !== null || this.isWatching;
     const isEnded = isBusy || (node !== this.node && this.isStreaming);
@@ -184,7 +184,11 @@ export class Terminal {
     this.goOn();
   }
 
-  private async send(node: Node, words: Words, isAsking: boolean): Promise<ReplyValue | Push> {
+  private async send(
+    node: ServerNode,
+    words: Words,
+    isAsking: boolean,
+  ): Promise<ReplyValue | Push> {
     const link: TerminalLink =
       this.links.get(node) ??
       new TerminalLink(node, {

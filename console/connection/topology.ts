@@ -1,10 +1,10 @@
 /** The primaries and their replicas, as a cluster, a Sentinel or a single server knows them. */
 import { type InfoFields, infoFields, infoRecords } from '../../protocol/info-fields.js';
-import type { ClusterNode } from '../data/cluster-nodes.js';
+import type { ClusterNodeInfo } from '../data/cluster-nodes.js';
 import { count, counted, short, size } from '../data/format.js';
 import { fieldsOf, listOf, type Reply, withoutErrors } from '../data/replies.js';
 import { textOf } from '../data/text.js';
-import type { Node, Session } from './session.js';
+import type { ServerNode, Session } from './session.js';
 
 export interface Member {
   readonly address: string;
@@ -14,23 +14,23 @@ export interface Member {
   /** Short phrases. */
   readonly details: readonly string[];
   /** Its console, if the page can reach it. */
-  readonly node?: Node | undefined;
+  readonly node?: ServerNode | undefined;
 }
 
-export interface Group {
+export interface NodeGroup {
   readonly title: string;
   readonly note: string;
-  readonly slots: ClusterNode['slots'];
+  readonly slots: ClusterNodeInfo['slots'];
   /** The primary first. */
   readonly members: readonly Member[];
 }
 
-export function readTopology(session: Session): Promise<Group[]> {
+export function readTopology(session: Session): Promise<NodeGroup[]> {
   if (session.mode === 'cluster') return ofCluster(session);
   return session.mode === 'sentinel' ? ofSentinel(session.home) : ofServer(session.home);
 }
 
-async function infoOf({ main }: Node): Promise<InfoFields> {
+async function infoOf({ main }: ServerNode): Promise<InfoFields> {
   const sections = ['server', 'memory', 'stats', 'replication', 'keyspace'];
   return infoFields(`${await main.call('INFO', ...sections)}`);
 }
@@ -43,7 +43,7 @@ function loadOf(info: InfoFields): string[] {
 
 const lagText = (bytes: number) => `lag ${size(Math.max(0, bytes))}`;
 
-async function ofServer(node: Node): Promise<Group[]> {
+async function ofServer(node: ServerNode): Promise<NodeGroup[]> {
   const info = await infoOf(node);
   const isReplica = info.has('master_host');
   const isLinked = info.get('master_link_status') === 'up';
@@ -83,16 +83,16 @@ async function ofServer(node: Node): Promise<Group[]> {
 /** A node that hangs must not hold up the picture of the others. */
 const PATIENCE_MS = 1500;
 
-async function ofCluster(session: Session): Promise<Group[]> {
+async function ofCluster(session: Session): Promise<NodeGroup[]> {
   const nodes = await session.readMembers();
   const late = new Promise<null>((resolve) => setTimeout(resolve, PATIENCE_MS, null));
-  const ask = async ({ flags, id }: ClusterNode) => {
+  const ask = async ({ flags, id }: ClusterNodeInfo) => {
     const node = flags.includes('fail') ? undefined : session.nodeOf(id);
     return [id, node && (await Promise.race([infoOf(node).catch(() => null), late]))] as const;
   };
   const infos = new Map(await Promise.all(nodes.map(ask)));
   const offsetOf = (id: string | null) => Number(infos.get(id ?? '')?.get('master_repl_offset'));
-  const memberOf = ({ address, flags, id, primaryId }: ClusterNode): Member => {
+  const memberOf = ({ address, flags, id, primaryId }: ClusterNodeInfo): Member => {
     const info = infos.get(id);
     const lag = offsetOf(primaryId) - offsetOf(id);
     const [state, health] = stateOf(flags, info?.get('master_link_status') === 'down');
@@ -130,7 +130,7 @@ function stateOf(flags: readonly string[], hasNoLink: boolean): [string, Member[
   return hasNoLink ? ['no link', 'warn'] : ['up', 'good'];
 }
 
-async function ofSentinel({ main }: Node): Promise<Group[]> {
+async function ofSentinel({ main }: ServerNode): Promise<NodeGroup[]> {
   const memberOf = (role: Member['role'], instance: Reply): Member => {
     const fields = fieldsOf(instance);
     const [state, health] = stateOf(
@@ -140,7 +140,7 @@ async function ofSentinel({ main }: Node): Promise<Group[]> {
     const details = [`last reply ${count(Number(fields['last-ok-ping-reply']))} ms ago`];
     return { address: `${fields.ip}:${fields.port}`, role, state, health, details };
   };
-  const groupOf = async (primary: Reply): Promise<Group> => {
+  const groupOf = async (primary: Reply): Promise<NodeGroup> => {
     const { flags, name, quorum } = fieldsOf(primary);
     const lists = ['REPLICAS', 'SENTINELS'].map((list) => ['SENTINEL', list, `${name}`]);
     const [replicas, sentinels] = withoutErrors(await main.batch(lists)).map(listOf);

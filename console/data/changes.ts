@@ -5,14 +5,14 @@
  * instead, which is atomic too but needs other rights.
  */
 import { ReplyError } from '../../protocol/reply-decoder.js';
-import { listOf, type Reply, type Request, withoutErrors } from './replies.js';
+import { type CommandWords, listOf, type Reply, withoutErrors } from './replies.js';
 import { type Reading, scoreText } from './values.js';
 
 export interface Change {
   readonly key: string;
   /** Several run as a transaction. */
-  readonly requests: readonly Request[];
-  readonly guard?: Guard;
+  readonly requests: readonly CommandWords[];
+  readonly guard?: Precondition;
   /** The error when the last reply is null or 0. Without it, those replies are fine. */
   readonly conflict?: string;
   /** For a request that drops the key's time to live, which is then set again. */
@@ -20,11 +20,11 @@ export interface Change {
 }
 
 /** A request, and the reply that it must still get. */
-export type Check = readonly [request: Request, reply: string];
+export type ExpectedReply = readonly [request: CommandWords, reply: string];
 
 /** What must still hold: checks, or whatever a reader says. */
-export type Guard = { readonly conflict: string } & (
-  | { readonly checks: readonly Check[] }
+export type Precondition = { readonly conflict: string } & (
+  | { readonly checks: readonly ExpectedReply[] }
   | { holds(): Reading<boolean> }
 );
 
@@ -40,7 +40,7 @@ const MAX_ATTEMPTS = 20;
 
 const isForbidden = (error: unknown) => error instanceof ReplyError && error.code === 'NOPERM';
 
-function* guarded(change: Change, guard: Guard): Reading<Reply[]> {
+function* guarded(change: Change, guard: Precondition): Reading<Reply[]> {
   let refusal: unknown = null;
   try {
     const replies = yield* watched(change, guard);
@@ -62,7 +62,10 @@ function* guarded(change: Change, guard: Guard): Reading<Reply[]> {
 }
 
 /** Returns null if the key was written to between the check and the requests. */
-function* watched({ key, requests, restoresTtl }: Change, guard: Guard): Reading<Reply[] | null> {
+function* watched(
+  { key, requests, restoresTtl }: Change,
+  guard: Precondition,
+): Reading<Reply[] | null> {
   const checks = 'checks' in guard ? guard.checks : [];
   const expiry = restoresTtl ? [['PEXPIRETIME', key]] : [];
   const replies = withoutErrors(
@@ -107,7 +110,10 @@ for i = checks + 1, #requests do replies[i - checks] = redis.call(unpack(request
 if expiry >= 0 then redis.call('PEXPIREAT', KEYS[1], string.format('%.0f', expiry)) end
 return replies`;
 
-function scriptOf({ key, requests, restoresTtl }: Change, checks: readonly Check[]): Request {
+function scriptOf(
+  { key, requests, restoresTtl }: Change,
+  checks: readonly ExpectedReply[],
+): CommandWords {
   const all = [...checks.map(([request]) => request), ...requests];
   const head = [restoresTtl ? 1 : 0, checks.length, ...checks.map(([, reply]) => reply)];
   return [

@@ -1,6 +1,6 @@
 /** Reads the text of CLUSTER NODES. */
 
-export interface ClusterNode {
+export interface ClusterNodeInfo {
   readonly id: string;
   /** `ip:port` for clients. */
   readonly address: string;
@@ -13,11 +13,11 @@ export interface ClusterNode {
 }
 
 /** Primaries are in the order of their slots. */
-export function readClusterNodes(text: string): ClusterNode[] {
+export function readClusterNodes(text: string): ClusterNodeInfo[] {
   const nodes = text
     .trim()
     .split('\n')
-    .map((line): ClusterNode => {
+    .map((line): ClusterNodeInfo => {
       const [id = '', address = '', flags = '', primary = '-', , , , , ...slots] = line.split(' ');
       const ranges = slots.filter((word) => !word.startsWith('['));
       return {
@@ -32,10 +32,13 @@ export function readClusterNodes(text: string): ClusterNode[] {
         openSlots: slots.length - ranges.length,
       };
     });
-  const firstSlot = ({ slots }: ClusterNode) => slots[0]?.[0] ?? Number.MAX_SAFE_INTEGER;
+  const firstSlot = ({ slots }: ClusterNodeInfo) => slots[0]?.[0] ?? Number.MAX_SAFE_INTEGER;
   return nodes.sort((a, b) => firstSlot(a) - firstSlot(b) || a.address.localeCompare(b.address));
 }
 
-export function ownerOf(nodes: readonly ClusterNode[], slot: number): ClusterNode | undefined {
+export function ownerOf(
+  nodes: readonly ClusterNodeInfo[],
+  slot: number,
+): ClusterNodeInfo | undefined {
   return nodes.find(({ slots }) => slots.some(([first, last]) => first <= slot && slot <= last));
 }

@@ -1,11 +1,11 @@
 /** What each type of value is called, and the requests that change it. */
 import type { Change } from './changes.js';
 import { memberChanges } from './json-edits.js';
-import type { Request } from './replies.js';
+import type { CommandWords } from './replies.js';
 import { textOf, wordsOf } from './text.js';
 import { BLOOM_TYPE, isUnchanged, JSON_TYPE, type Row, type Shown } from './values.js';
 
-export interface Kind {
+export interface KeyKind {
   readonly label: string;
   /** What `Value.length` counts. */
   readonly unit: string;
@@ -29,13 +29,18 @@ const GONE = 'The key has expired or was deleted, so nothing was added.';
 /** A list has no command that removes by index: the element is replaced by this, which is then removed. */
 const REMOVED = '\0removed in the console\0';
 
-const one = (key: string, ...request: Request): Change => ({ key, requests: [request] });
-const guarded = (change: Change, request: Request, reply: string, conflict = CHANGED): Change => ({
+const one = (key: string, ...request: CommandWords): Change => ({ key, requests: [request] });
+const guarded = (
+  change: Change,
+  request: CommandWords,
+  reply: string,
+  conflict = CHANGED,
+): Change => ({
   ...change,
   guard: { checks: [[request, reply]], conflict },
 });
 
-const STRING: Kind = {
+const STRING: KeyKind = {
   label: 'string',
   unit: 'byte',
   columns: [],
@@ -47,7 +52,7 @@ const STRING: Kind = {
   }),
 };
 
-const HASH: Kind = {
+const HASH: KeyKind = {
   label: 'hash',
   unit: 'field',
   columns: ['Field', 'Value'],
@@ -66,7 +71,7 @@ const HASH: Kind = {
       : guarded(one(key, 'HDEL', key, field), ['HGET', key, field], old),
 };
 
-const LIST: Kind = {
+const LIST: KeyKind = {
   label: 'list',
   unit: 'element',
   columns: ['Index', 'Value'],
@@ -84,7 +89,7 @@ const LIST: Kind = {
   },
 };
 
-const SET: Kind = {
+const SET: KeyKind = {
   label: 'set',
   unit: 'member',
   columns: ['Member'],
@@ -100,7 +105,7 @@ const SET: Kind = {
   remove: (key, { cells }) => one(key, 'SREM', key, ...cells),
 };
 
-const SORTED_SET: Kind = {
+const SORTED_SET: KeyKind = {
   label: 'zset',
   unit: 'member',
   columns: ['Score', 'Member'],
@@ -117,7 +122,7 @@ const SORTED_SET: Kind = {
     guarded(one(key, 'ZREM', key, member), ['ZSCORE', key, member], old),
 };
 
-const STREAM: Kind = {
+const STREAM: KeyKind = {
   label: 'stream',
   unit: 'entry',
   columns: ['ID', 'Fields'],
@@ -130,7 +135,7 @@ const STREAM: Kind = {
   remove: (key, { cells: [id = ''] }) => one(key, 'XDEL', key, id),
 };
 
-const PATH_HASH: Kind = {
+const PATH_HASH: KeyKind = {
   label: 'pathhash',
   unit: 'path',
   columns: ['Path', 'Field', 'Value'],
@@ -150,7 +155,7 @@ const PATH_HASH: Kind = {
     guarded(one(key, 'PHDEL', key, path, field), ['PHGET', key, path, field], old),
 };
 
-const DOCUMENT: Kind = {
+const DOCUMENT: KeyKind = {
   label: 'JSON',
   unit: 'byte',
   columns: [],
@@ -164,7 +169,7 @@ const DOCUMENT: Kind = {
   },
 };
 
-const BLOOM: Kind = {
+const BLOOM: KeyKind = {
   label: 'bloom',
   unit: 'item',
   columns: [],
@@ -173,7 +178,7 @@ const BLOOM: Kind = {
 };
 
 /** By the names of TYPE. */
-export const KINDS: ReadonlyMap<string, Kind> = new Map([
+export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
   ['string', STRING],
   ['hash', HASH],
   ['list', LIST],
@@ -185,13 +190,13 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map([
   [BLOOM_TYPE, BLOOM],
 ]);
 
-export function createKey(key: string, kind: Kind, inputs: readonly string[]): Change {
+export function createKey(key: string, kind: KeyKind, inputs: readonly string[]): Change {
   return guarded(kind.add(key, inputs), ['EXISTS', key], '0', 'That key exists.');
 }
 
 /** Adds an element, but does not bring back a key that has expired or was deleted. */
 export function addElement(key: string, type: string, inputs: readonly string[]): Change {
-  return guarded((KINDS.get(type) as Kind).add(key, inputs), ['TYPE', key], type, GONE);
+  return guarded((KINDS.get(type) as KeyKind).add(key, inputs), ['TYPE', key], type, GONE);
 }
 
 /** @param shown - What the key must still be. */

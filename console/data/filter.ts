@@ -2,7 +2,7 @@
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { arrayOfBytes, bytesOfText, literalGlob, runsWithEdges, unescaped } from './text.js';
 
-export interface Filter {
+export interface ScanFilter {
   /** For MATCH. It may let more through than `test`. */
   readonly match: string;
   test(name: string): boolean;
@@ -10,7 +10,7 @@ export interface Filter {
   isExactly(name: string): boolean;
 }
 
-export const ALL: Filter = { match: '*', test: () => true, isExactly: () => false };
+export const ALL: ScanFilter = { match: '*', test: () => true, isExactly: () => false };
 
 export function globTest(pattern: string): (name: string) => boolean {
   const glob = arrayOfBytes(pattern);
@@ -29,7 +29,7 @@ export function globOf(text: string): string {
  * Nobody can tell whether `items[0]` is a pattern or a part of a name, so a name may match in either way. It also
  * matches as the page shows it, with `\xNN`.
  */
-export function filterOf(text: string): Filter {
+export function filterOf(text: string): ScanFilter {
   if (text === '') return ALL;
   const [raw, bytes] = [bytesOfText(text), unescaped(text)];
   const isShownAs = (name: string, test: (shown: string) => boolean) =>

@@ -34,7 +34,7 @@ export interface Hit {
   readonly fields: readonly (readonly [name: string, value: string])[];
 }
 
-export interface Answer {
+export interface SearchResults {
   readonly total: number;
   readonly hits: readonly Hit[];
   /** Of FT.EXPLAIN, or its error. */
@@ -101,7 +101,7 @@ export function* runQuery(
   query: string,
   options: readonly string[],
   first: number,
-): Reading<Answer> {
+): Reading<SearchResults> {
   const limit = hasLimit(options) ? [] : ['LIMIT', first, PAGE_HITS];
   const [found = null, explanation] = yield [
     ['FT.SEARCH', index, query, ...options, ...limit],

@@ -1,6 +1,6 @@
 /** Turns the edit of a JSON document into changes of its members, so that other clients may change the rest. */
-import type { Check } from './changes.js';
-import type { Request } from './replies.js';
+import type { ExpectedReply } from './changes.js';
+import type { CommandWords } from './replies.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 /** A name with other characters would need escapes in a path, which the dialects do not agree on. */
@@ -25,8 +25,8 @@ function membersOf(json: string): Map<string, string> | null {
 }
 
 interface Step {
-  readonly request: Request;
-  readonly checks: readonly Check[];
+  readonly request: CommandWords;
+  readonly checks: readonly ExpectedReply[];
 }
 
 function stepsAt(
@@ -45,7 +45,7 @@ function stepsAt(
   if (!keepsOrder || !arePlain || changed.length > MAX_CHANGES) return null;
   return changed.flatMap((name) => {
     const [at, was, is] = [`${path}[${name}]`, before.get(name), after.get(name)];
-    const checks: Check[] = [[['JSON.GET', key, at], `[${was ?? ''}]`]];
+    const checks: ExpectedReply[] = [[['JSON.GET', key, at], `[${was ?? ''}]`]];
     if (was === undefined) checks.push([['JSON.TYPE', key, path], 'object']);
     const request = is === undefined ? ['JSON.DEL', key, at] : ['JSON.SET', key, at, is];
     return (was && is && stepsAt(key, at, was, is, depth + 1)) || [{ request, checks }];

@@ -2,7 +2,7 @@
 import { ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { bytesOfText, stringOfBytes } from './text.js';
 
-export type Request = readonly (string | number)[];
+export type CommandWords = readonly (string | number)[];
 export type Reply = string | number | boolean | null | ReplyError | Reply[];
 
 /** Maps become flat lists of names and values, as in RESP2, so that one reader serves both protocols. */
@@ -40,7 +40,7 @@ export function isRedirect(reply: unknown): reply is ReplyError {
   return reply instanceof ReplyError && (reply.code === 'MOVED' || reply.code === 'ASK');
 }
 
-export function encodeRequest(request: Request): string {
+export function encodeRequest(request: CommandWords): string {
   const words = request.map(String).map((word) => `$${word.length}\r\n${word}\r\n`);
   return `*${request.length}\r\n${words.join('')}`;
 }

@@ -5,11 +5,11 @@
  */
 import { ReplyError } from '../../protocol/reply-decoder.js';
 import { deleteKey, expireKey, KINDS, renameKey } from './edits.js';
-import { isRedirect, type Reply, type Request, withoutErrors } from './replies.js';
+import { type CommandWords, isRedirect, type Reply, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
 export type Action = 'add' | 'edit' | 'remove' | 'expire' | 'rename' | 'delete';
-export type Rights = ReadonlySet<Action>;
+export type AllowedActions = ReadonlySet<Action>;
 
 const ROW = { cells: ['0', '0', '0'] };
 
@@ -21,7 +21,7 @@ export class RightsReader {
   private readonly forbidden = new Set<unknown>();
   private hasWritableKey = false;
 
-  *ofKey(key: string, type: string): Reading<Rights> {
+  *ofKey(key: string, type: string): Reading<AllowedActions> {
     const kind = KINDS.get(type);
     const changes = {
       add: kind?.add(
@@ -51,7 +51,7 @@ export class RightsReader {
    * Whether the user may create (`add`) or delete any keys at all. One who may read `sample` but not change it counts as
    * a reader, until a key turns out to be writable.
    */
-  *ofDatabase(sample: string): Reading<Rights> {
+  *ofDatabase(sample: string): Reading<AllowedActions> {
     const adds = [...KINDS.values()].flatMap(
       (kind) =>
         kind.add(
@@ -70,7 +70,7 @@ export class RightsReader {
     return mayAdd.includes(true) ? rights.add('add') : rights;
   }
 
-  private *allowed(key: string, probes: readonly Request[]): Reading<boolean[]> {
+  private *allowed(key: string, probes: readonly CommandWords[]): Reading<boolean[]> {
     const open = probes.filter(([name]) => !this.forbidden.has(name));
     if (open.length === 0) return probes.map(() => false);
     // On its own: the probes must never be sent without it.
@@ -86,7 +86,11 @@ export class RightsReader {
   }
 
   /** A SET with a wrong option stands for all writes: ACL is checked before the options. */
-  private *allowedWithoutMulti(key: string, probes: readonly Request[], multi: Reply | undefined) {
+  private *allowedWithoutMulti(
+    key: string,
+    probes: readonly CommandWords[],
+    multi: Reply | undefined,
+  ) {
     this.note('MULTI', multi);
     const replies: Reply[] = this.forbidden.has('SET') ? [] : yield [['SET', key, '', 'NX', 'XX']];
     withoutErrors(replies.filter(isRedirect));

@@ -2,7 +2,7 @@
 import { fieldsOf, listOf, type Reply, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
-export interface Group {
+export interface GroupInfo {
   readonly name: string;
   readonly consumers: number;
   readonly pending: number;
@@ -11,7 +11,7 @@ export interface Group {
   readonly lastId: string;
 }
 
-export interface Consumer {
+export interface ConsumerInfo {
   readonly name: string;
   readonly pending: number;
   /** Since its last attempt to read, and since the last that got an entry, which is negative if none did. */
@@ -19,7 +19,7 @@ export interface Consumer {
   readonly inactiveMs: number;
 }
 
-export interface PendingEntry {
+export interface PendingEntryInfo {
   readonly id: string;
   readonly consumer: string;
   readonly idleMs: number;
@@ -28,7 +28,7 @@ export interface PendingEntry {
 
 const mapsOf = (reply: Reply | undefined) => listOf(reply).map(fieldsOf);
 
-export function groupsOf(reply: Reply | undefined): Group[] {
+export function groupsOf(reply: Reply | undefined): GroupInfo[] {
   return mapsOf(reply).map((group) => ({
     name: `${group.name}`,
     consumers: Number(group.consumers),
@@ -38,7 +38,7 @@ export function groupsOf(reply: Reply | undefined): Group[] {
   }));
 }
 
-export function* readGroups(key: string): Reading<Group[]> {
+export function* readGroups(key: string): Reading<GroupInfo[]> {
   return groupsOf(withoutErrors(yield [['XINFO', 'GROUPS', key]])[0]);
 }
 
@@ -48,7 +48,7 @@ export function* readGroup(
   group: string,
   count: number,
   consumer: string | null,
-): Reading<{ consumers: Consumer[]; pending: PendingEntry[] }> {
+): Reading<{ consumers: ConsumerInfo[]; pending: PendingEntryInfo[] }> {
   const [consumers, pending] = withoutErrors(
     yield [
       ['XINFO', 'CONSUMERS', key, group],

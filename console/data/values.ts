@@ -4,18 +4,18 @@
  * A reader is a generator that yields requests and is given their replies. So the page can run it over a connection,
  * and the server, for the report of a test, without one.
  */
-import { ALL, type Filter } from './filter.js';
+import { ALL, type ScanFilter } from './filter.js';
 import {
+  type CommandWords,
   fieldsOf,
   listOf,
   pairsOf,
   type Reply,
-  type Request,
   stringsOf,
   withoutErrors,
 } from './replies.js';
 
-export type Reading<T> = Generator<Request[], T, Reply[]>;
+export type Reading<T> = Generator<CommandWords[], T, Reply[]>;
 
 export interface KeyFacts {
   /** As TYPE names it; `none` if there is no such key. */
@@ -58,12 +58,12 @@ const ROWS_BYTES = 4_000_000;
 const MAX_JSON_BYTES = 4 * 1024 * 1024;
 const EMPTY: Value = { length: 0, text: null, rows: [], notes: [], next: null };
 
-function* ask(...requests: Request[]): Reading<Reply[]> {
+function* ask(...requests: CommandWords[]): Reading<Reply[]> {
   return requests.length === 0 ? [] : withoutErrors(yield requests);
 }
 
 /** The default of 5 samples often misses the one large field of a hash. */
-export const memoryUsage = (key: string): Request => ['MEMORY', 'USAGE', key, 'SAMPLES', 100];
+export const memoryUsage = (key: string): CommandWords => ['MEMORY', 'USAGE', key, 'SAMPLES', 100];
 
 export function* readFacts(key: string): Reading<KeyFacts> {
   const replies = yield [['TYPE', key], ['PTTL', key], ['PEXPIRETIME', key], memoryUsage(key)];
@@ -89,7 +89,7 @@ export function* readValue(
 export function* readPages(
   key: string,
   type: string,
-  filter: Filter,
+  filter: ScanFilter,
   count: number,
   before: Value | null = null,
 ): Reading<Value> {
@@ -132,7 +132,7 @@ export function joinPages(before: Value, page: Value): Value {
   return { ...page, text, rows: [...before.rows, ...page.rows] };
 }
 
-type Reader = (key: string, cursor: string, filter: Filter) => Reading<Partial<Value>>;
+type Reader = (key: string, cursor: string, filter: ScanFilter) => Reading<Partial<Value>>;
 
 const scanCursor = (reply: Reply | undefined) => (reply === '0' ? null : `${reply}`);
 const offsetAfter = (end: number, length: number) => (end < length ? `${end}` : null);
@@ -149,7 +149,7 @@ function* measure(command: string, key: string): Reading<[length: number, rows: 
 const [FILTER_STEPS, FILTER_COUNT] = [200, 1000];
 
 /** One step of HSCAN, SSCAN or ZSCAN; with a filter, steps until there is a page. Returns the elements and the cursor. */
-function* scan(command: string, key: string, cursor: string, count: number, filter: Filter) {
+function* scan(command: string, key: string, cursor: string, count: number, filter: ScanFilter) {
   const options = [
     ...(filter === ALL ? ['COUNT', count] : ['COUNT', count < PAGE_ROWS ? count : FILTER_COUNT]),
     ...['MATCH', filter.match, ...(command === 'HSCAN' ? ['NOVALUES'] : [])],
@@ -174,7 +174,7 @@ function* readString(key: string, cursor: string): Reading<Partial<Value>> {
 }
 
 /** Sizes are asked for first, because a hash often has one huge field among small ones. */
-function* readHash(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
+function* readHash(key: string, cursor: string, filter: ScanFilter): Reading<Partial<Value>> {
   const [length] = yield* ask(['HLEN', key]);
   const { names: fields, next } = yield* scan('HSCAN', key, cursor, PAGE_ROWS, filter);
   const sizes = (yield* ask(...fields.map((field) => ['HSTRLEN', key, field]))).map(Number);
@@ -199,7 +199,7 @@ function* readList(key: string, cursor: string): Reading<Partial<Value>> {
   return { length, rows, next: offsetAfter(end, length) };
 }
 
-function* readSet(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
+function* readSet(key: string, cursor: string, filter: ScanFilter): Reading<Partial<Value>> {
   const [length, count] = yield* measure('SCARD', key);
   const { names, next } = yield* scan('SSCAN', key, cursor, count, filter);
   return { length, rows: names.map((member) => ({ cells: [member] })), next };
@@ -208,7 +208,7 @@ function* readSet(key: string, cursor: string, filter: Filter): Reading<Partial<
 /** The same text for a double of RESP3 and a string of RESP2. */
 export const scoreText = (score: Reply | undefined) => `${score}`.replace('Infinity', 'inf');
 
-function* readSortedSet(key: string, cursor: string, filter: Filter): Reading<Partial<Value>> {
+function* readSortedSet(key: string, cursor: string, filter: ScanFilter): Reading<Partial<Value>> {
   const [length, count] = yield* measure('ZCARD', key);
   if (filter !== ALL) {
     const { found, names, next } = yield* scan('ZSCAN', key, cursor, count, filter);

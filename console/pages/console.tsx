@@ -1,9 +1,9 @@
 /** The console of a running server: sign-in, and then its pages. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Login } from '../connection/channel.js';
+import type { ConsoleLogin } from '../connection/channel.js';
 import { hasCode } from '../connection/connection.js';
 import { LiveKeys } from '../connection/live-keys.js';
-import { type Node, Session } from '../connection/session.js';
+import { type ServerNode, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { textOf } from '../data/text.js';
 import { Badge, Tabs } from '../parts/basics.js';
@@ -21,7 +21,7 @@ import { useTerminal } from './use-terminal.js';
 
 export function Console({ origins, store }: { origins: readonly string[]; store: TabStore }) {
   const [state, setState] = useState<{ session?: Session; error?: Error | undefined } | null>(null);
-  const signIn = (login: Login | null) =>
+  const signIn = (login: ConsoleLogin | null) =>
     Session.open(origins, login).then(
       (session) => {
         store.update({ login });
@@ -58,7 +58,7 @@ function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Err
   const [wanted, ...route] = useRoute();
   const { revision, terminal } = useTerminal(session, store);
   const { db, node } = terminal;
-  const setNode = (other: Node) => terminal.moveTo(terminal.db, other);
+  const setNode = (other: ServerNode) => terminal.moveTo(terminal.db, other);
   // For a moment after SELECT, the address is still that of the old database.
   const place = { db, revision, selected: Number(route[0]) === db ? route[1] : undefined };
   const keys = useMemo(() => new LiveKeys(session), [session]);
@@ -72,7 +72,7 @@ function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Err
   useEffect(() => {
     document.title = `${PAGES[page as keyof typeof PAGES]} · ${location.host} · valkey-ts`;
   }, [page]);
-  const showNode = (other: Node) => {
+  const showNode = (other: ServerNode) => {
     setNode(other);
     location.hash = linkTo('overview');
   };
@@ -104,7 +104,7 @@ function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Err
 }
 
 /** For a user who may not run INFO, only the connection is watched. */
-function usePolling(node: Node) {
+function usePolling(node: ServerNode) {
   const { error } = useLoad(() => node.poll(), [node], 1000);
   const isDenied = hasCode(error, 'NOPERM');
   const connection = useLoad(
@@ -115,7 +115,7 @@ function usePolling(node: Node) {
   return { error: (isDenied ? connection.error : undefined) ?? error };
 }
 
-function State({ error, node: { samples } }: { error: Error | undefined; node: Node }) {
+function State({ error, node: { samples } }: { error: Error | undefined; node: ServerNode }) {
   if (hasCode(error, 'NOPERM')) return <Badge tone="good">connected</Badge>;
   if (hasCode(error, 'BUSY')) return <Badge tone="warn">busy</Badge>;
   if (error !== undefined) return <Badge tone="bad">reconnecting</Badge>;
@@ -128,7 +128,11 @@ function State({ error, node: { samples } }: { error: Error | undefined; node: N
   );
 }
 
-function NodeChoice(props: { session: Session; node: Node; onChange(node: Node): void }) {
+function NodeChoice(props: {
+  session: Session;
+  node: ServerNode;
+  onChange(node: ServerNode): void;
+}) {
   const { node, onChange, session } = props;
   const members = session.members.filter(({ id }) => session.nodeOf(id) !== undefined);
   const { info } = node.samples;

@@ -1,7 +1,7 @@
 /** The Nodes page: primaries with their replicas, and the slots of a cluster. */
 import { SLOT_COUNT } from '../../datatypes/store/slots/slots.js';
-import type { Node, Session } from '../connection/session.js';
-import { type Group, type Member, readTopology } from '../connection/topology.js';
+import type { ServerNode, Session } from '../connection/session.js';
+import { type Member, type NodeGroup, readTopology } from '../connection/topology.js';
 import { count } from '../data/format.js';
 import { textOf } from '../data/text.js';
 import { Badge, Card, Empty, Problem } from '../parts/basics.js';
@@ -9,7 +9,13 @@ import { useLoad } from '../parts/hooks.js';
 
 const COLOURS = 6;
 
-export function Nodes({ onSelect, session }: { session: Session; onSelect(node: Node): void }) {
+export function Nodes({
+  onSelect,
+  session,
+}: {
+  session: Session;
+  onSelect(node: ServerNode): void;
+}) {
   const { error, value: groups } = useLoad(() => readTopology(session), [session], 1000);
   const isCluster = session.mode === 'cluster';
   return (
@@ -49,7 +55,7 @@ export function Nodes({ onSelect, session }: { session: Session; onSelect(node: 
   );
 }
 
-function MemberRow({ member, onSelect }: { member: Member; onSelect(node: Node): void }) {
+function MemberRow({ member, onSelect }: { member: Member; onSelect(node: ServerNode): void }) {
   const { address, details, health, node, role, state } = member;
   return (
     <li class={role}>
@@ -74,7 +80,7 @@ function MemberRow({ member, onSelect }: { member: Member; onSelect(node: Node):
   );
 }
 
-function Slots({ groups }: { groups: readonly Group[] }) {
+function Slots({ groups }: { groups: readonly NodeGroup[] }) {
   const ranges = groups.flatMap(({ members: [primary], slots, title }, i) =>
     slots.map(([first, last]) => {
       const isLost = primary?.health === 'bad';

@@ -1,6 +1,6 @@
 /** Asks for a user and a password. */
 import { useEffect, useRef } from 'preact/hooks';
-import type { Login } from '../connection/channel.js';
+import type { ConsoleLogin } from '../connection/channel.js';
 import { bytesOfText } from '../data/text.js';
 import { Problem } from '../parts/basics.js';
 import { TopBar } from '../parts/frame.js';
@@ -8,7 +8,7 @@ import { TopBar } from '../parts/frame.js';
 interface SignInProps {
   readonly error: Error | undefined;
   /** @param login - Null when both fields are empty. */
-  readonly onSubmit: (login: Login | null) => void;
+  readonly onSubmit: (login: ConsoleLogin | null) => void;
 }
 
 export function SignIn({ error, onSubmit }: SignInProps) {

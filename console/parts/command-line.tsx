@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { passwordsIn } from '../../protocol/passwords.js';
-import type { Node, Session } from '../connection/session.js';
+import type { ServerNode, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import type { Terminal } from '../connection/terminal.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../data/command-docs.js';
@@ -92,7 +92,7 @@ function Output({ terminal: { cutReply, lines } }: { terminal: Terminal }) {
 }
 
 interface PromptProps {
-  readonly node: Node;
+  readonly node: ServerNode;
   /** The node, the database and the state of a transaction. */
   readonly place: string;
   readonly history: History;
@@ -164,7 +164,7 @@ function useFocusKey(input: { readonly current: HTMLInputElement | null }): void
 }
 
 /** The docs of all commands at once would hold up the server for some ten milliseconds. */
-function Syntax({ name, node }: { name: string; node: Node }) {
+function Syntax({ name, node }: { name: string; node: ServerNode }) {
   const read = () => node.main.call('COMMAND', 'DOCS', name.replace(' ', '|')).then(readCommandDoc);
   const { value } = useLoad(read, [node, name]);
   return (

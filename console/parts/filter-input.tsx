@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type Filter, filterOf } from '../data/filter.js';
+import { filterOf, type ScanFilter } from '../data/filter.js';
 
 const TYPING_PAUSE_MS = 250;
 
@@ -7,7 +7,7 @@ const TYPING_PAUSE_MS = 250;
 export function FilterInput(props: {
   label: string;
   placeholder: string;
-  onChange(filter: Filter, text: string): void;
+  onChange(filter: ScanFilter, text: string): void;
 }) {
   const [text, setText] = useState<string | null>(null);
   useEffect(() => {

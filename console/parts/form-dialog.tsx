@@ -1,7 +1,7 @@
 /** Asks for the values of a change, shows the commands that it will run, and runs them. */
 import type { ComponentChildren as Children } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Request } from '../data/replies.js';
+import type { CommandWords } from '../data/replies.js';
 import {
   briefCommandText,
   bytesOfText,
@@ -12,7 +12,7 @@ import {
 } from '../data/text.js';
 import { Problem } from './basics.js';
 
-export interface Input {
+export interface FormInput {
   readonly label: string;
   /** A byte string. */
   readonly value?: string;
@@ -21,9 +21,9 @@ export interface Input {
   readonly isNumber?: boolean;
 }
 
-export interface Form<Plan extends { readonly requests: readonly Request[] }> {
+export interface Form<Plan extends { readonly requests: readonly CommandWords[] }> {
   readonly title: string;
-  readonly inputs: readonly Input[];
+  readonly inputs: readonly FormInput[];
   /** The text of the button. */
   readonly action: string;
   readonly isDestructive?: boolean;
@@ -34,14 +34,14 @@ export interface Form<Plan extends { readonly requests: readonly Request[] }> {
   run(plan: Plan): Promise<unknown>;
 }
 
-interface FormDialogProps<Plan extends { readonly requests: readonly Request[] }> {
+interface FormDialogProps<Plan extends { readonly requests: readonly CommandWords[] }> {
   readonly form: Form<Plan>;
   readonly onClose: () => void;
   /** Controls above the inputs. */
   readonly children?: Children;
 }
 
-export function FormDialog<Plan extends { readonly requests: readonly Request[] }>(
+export function FormDialog<Plan extends { readonly requests: readonly CommandWords[] }>(
   props: FormDialogProps<Plan>,
 ) {
   const { children, form, onClose } = props;
@@ -100,8 +100,8 @@ export function FormDialog<Plan extends { readonly requests: readonly Request[] 
 }
 
 /** The texts of the inputs. Escapes are on from the start where a value needs them, and only then. */
-function useValues(inputs: readonly Input[]) {
-  const needsEscapes = ({ isMultiline, value = '' }: Input) => !isReadable(value, isMultiline);
+function useValues(inputs: readonly FormInput[]) {
+  const needsEscapes = ({ isMultiline, value = '' }: FormInput) => !isReadable(value, isMultiline);
   const [hasEscapes, setEscapes] = useState(() => inputs.some(needsEscapes));
   const [texts, setTexts] = useState<Readonly<Record<string, string>>>(() => {
     const show = hasEscapes ? escaped : textOf;
@@ -112,13 +112,17 @@ function useValues(inputs: readonly Input[]) {
   return {
     hasEscapes,
     bytes: inputs.map(({ label }) => (hasEscapes ? unescaped : bytesOfText)(texts[label] ?? '')),
-    textOf: ({ label }: Input) => texts[label] ?? '',
+    textOf: ({ label }: FormInput) => texts[label] ?? '',
     set: (label: string, text: string) => setTexts((old) => ({ ...old, [label]: text })),
     toggleEscapes: () => setEscapes(!hasEscapes),
   };
 }
 
-function Field(props: { input: Input; text: string; onInput(label: string, text: string): void }) {
+function Field(props: {
+  input: FormInput;
+  text: string;
+  onInput(label: string, text: string): void;
+}) {
   const { input, text } = props;
   const common = {
     id: `input-${input.label.replaceAll(' ', '-')}`,
@@ -145,7 +149,7 @@ function Field(props: { input: Input; text: string; onInput(label: string, text:
   );
 }
 
-function previewOf(requests: () => readonly Request[]): string {
+function previewOf(requests: () => readonly CommandWords[]): string {
   try {
     return requests().map(briefCommandText).join('\n');
   } catch (error) {

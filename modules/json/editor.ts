@@ -18,7 +18,7 @@ import {
   type Node,
   nodeEnd,
 } from './tree/nodes.js';
-import { Packer, type Transaction } from './tree/packer.js';
+import { Packer, type TreeTransaction } from './tree/packer.js';
 
 /** At `index`, removes `removed` children and inserts `nodes`: in an object, a name and a value for each member. */
 interface Splice {
@@ -28,36 +28,36 @@ interface Splice {
 }
 
 /** What happens to the child `index` of its parent. */
-export class Change {
+export class ChildChange {
   readonly index: number;
   replacement: Node | null = null;
   readonly splices: Splice[] = [];
-  private children: Map<number, Change> | null = null;
+  private children: Map<number, ChildChange> | null = null;
   /** Most commands change one child, which needs no map. */
-  private first: Change | null = null;
+  private first: ChildChange | null = null;
 
   constructor(index: number) {
     this.index = index;
   }
 
-  child(index: number): Change {
-    this.first ??= new Change(index);
+  child(index: number): ChildChange {
+    this.first ??= new ChildChange(index);
     if (this.first.index === index) return this.first;
     this.children ??= new Map();
-    if (!this.children.has(index)) this.children.set(index, new Change(index));
-    return this.children.get(index) as Change;
+    if (!this.children.has(index)) this.children.set(index, new ChildChange(index));
+    return this.children.get(index) as ChildChange;
   }
 
-  get changedChildren(): Change[] {
+  get changedChildren(): ChildChange[] {
     return this.first === null ? [] : [this.first, ...(this.children?.values() ?? [])];
   }
 
-  changedChild(index: number): Change | undefined {
+  changedChild(index: number): ChildChange | undefined {
     return this.first?.index === index ? this.first : this.children?.get(index);
   }
 
   /** By index. A splice comes before the change of the child at its index. */
-  get inOrder(): (Splice | Change)[] {
+  get inOrder(): (Splice | ChildChange)[] {
     const { children, first, splices } = this;
     if (first !== null && children === null && splices.length === 0) return [first];
     return [...splices, ...this.changedChildren].sort((a, b) => a.index - b.index);
@@ -67,7 +67,7 @@ export class Change {
 /** The state of the pass over the children of one container. */
 interface Pass {
   readonly hasNames: boolean;
-  readonly changes: readonly (Splice | Change)[];
+  readonly changes: readonly (Splice | ChildChange)[];
   /** Whether the container's blocks have another owner, who keeps them as they are. */
   isShared: boolean;
   nextChange: number;
@@ -84,12 +84,12 @@ const CHANGE_BYTES = 500;
 export class Editor {
   readonly packer: Packer;
   /** The change of the root. */
-  planned: Change | null = null;
+  planned: ChildChange | null = null;
   /** How many replacements and splices are planned. */
   count = 0;
-  private readonly transaction: Transaction;
+  private readonly transaction: TreeTransaction;
 
-  constructor(transaction: Transaction) {
+  constructor(transaction: TreeTransaction) {
     this.transaction = transaction;
     this.packer = new Packer(transaction);
   }
@@ -104,7 +104,7 @@ export class Editor {
 
   /** Whether a place, or one above it, is to be replaced. */
   replaces(place: Place): boolean {
-    const walk = ({ parent, index }: Place): Change | undefined => {
+    const walk = ({ parent, index }: Place): ChildChange | undefined => {
       if (parent === null) return this.planned ?? undefined;
       const above = walk(parent);
       return above?.replacement ? above : above?.changedChild(index);
@@ -130,7 +130,7 @@ export class Editor {
   /** Writes the changed document. The new root takes over the old one's reference to its directory. */
   rewrite(root: Node): Node {
     const at = this.packer.used;
-    this.write(root, this.planned as Change, false);
+    this.write(root, this.planned as ChildChange, false);
     return this.packer.nodeAt(at);
   }
 
@@ -140,19 +140,19 @@ export class Editor {
     this.packer.empty();
   }
 
-  private plan(place: Place): Change {
+  private plan(place: Place): ChildChange {
     this.transaction.blocks.heap.reserve(CHANGE_BYTES * (1 + place.depth));
     this.count++;
     return this.changeOf(place);
   }
 
-  private changeOf({ parent, index }: Place): Change {
+  private changeOf({ parent, index }: Place): ChildChange {
     if (parent !== null) return this.changeOf(parent).child(index);
-    this.planned ??= new Change(0);
+    this.planned ??= new ChildChange(0);
     return this.planned;
   }
 
-  private write(node: Node, change: Change, isShared: boolean): void {
+  private write(node: Node, change: ChildChange, isShared: boolean): void {
     const { packer, transaction } = this;
     if (change.replacement !== null) {
       if (isLarge(node)) transaction.dropped.push(directoryOf(node));
@@ -241,7 +241,7 @@ export class Editor {
       for (; pass.index < change.index; pass.index++) {
         at = nodeEnd(bytes, hasNames ? nodeEnd(bytes, at) : at);
       }
-      if (!(change instanceof Change)) {
+      if (!(change instanceof ChildChange)) {
         packer.copy(bytes, keptFrom, at);
         for (const node of change.nodes) packer.node(node);
         pass.count += change.nodes.length / (hasNames ? 2 : 1);

@@ -3,13 +3,13 @@
  * request whose meaning depends on the server that runs it.
  */
 import { copied, toLatin1 } from '../../protocol/bytes/bytes.js';
-import type { Change } from './editor.js';
+import type { ChildChange } from './editor.js';
 import type { Blocks } from './tree/blocks.js';
 import { Children } from './tree/children.js';
 import { isObject, type Node, textOf } from './tree/nodes.js';
 import type { JsonWriter } from './tree/writer.js';
 
-export type Request = (string | Uint8Array)[];
+export type EffectRequest = (string | Uint8Array)[];
 
 /** Beyond so many changes, the whole document is sent: a replica would rewrite a segment for each. */
 export const MAX_SINGLE_EFFECTS = 100;
@@ -17,8 +17,8 @@ export const MAX_SINGLE_EFFECTS = 100;
 /** The root, as a path that does not replace the key. `$` would drop its TTL. */
 export const ROOT_IN_PLACE = '';
 
-export class Effects {
-  readonly requests: Request[] = [];
+export class JsonEffects {
+  readonly requests: EffectRequest[] = [];
   private readonly blocks: Blocks;
   private readonly writer: JsonWriter;
 
@@ -32,7 +32,7 @@ export class Effects {
   }
 
   /** @param node - The value at `path` before the change. */
-  change(key: Uint8Array, path: string, node: Node, change: Change): void {
+  change(key: Uint8Array, path: string, node: Node, change: ChildChange): void {
     const own = path === '$' ? ROOT_IN_PLACE : path;
     if (change.replacement !== null) return this.set(key, own, change.replacement);
     const count = this.blocks.countOf(node);
@@ -51,7 +51,12 @@ export class Effects {
     else this.spliceArray(key, path, change);
   }
 
-  private spliceObject(key: Uint8Array, path: string, object: Node, { splices }: Change): void {
+  private spliceObject(
+    key: Uint8Array,
+    path: string,
+    object: Node,
+    { splices }: ChildChange,
+  ): void {
     for (const { index, removed, nodes } of splices) {
       const [name, value] = nodes;
       if (removed > 0) this.add('JSON.DEL', key, path + stepTo(this.childAt(object, index).name));
@@ -59,7 +64,7 @@ export class Effects {
     }
   }
 
-  private spliceArray(key: Uint8Array, path: string, { splices }: Change): void {
+  private spliceArray(key: Uint8Array, path: string, { splices }: ChildChange): void {
     for (const { index, removed, nodes } of splices.toSorted((a, b) => b.index - a.index)) {
       if (removed > 0) this.add('JSON.DEL', key, `${path}[${index}:${index + removed}]`);
       if (nodes.length === 0) continue;
@@ -69,7 +74,7 @@ export class Effects {
     }
   }
 
-  private add(name: string, key: Uint8Array, path: string, ...rest: Request): void {
+  private add(name: string, key: Uint8Array, path: string, ...rest: EffectRequest): void {
     this.blocks.heap.reserve(500);
     this.requests.push([name, key, bytesOf(path), ...rest]);
   }

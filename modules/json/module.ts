@@ -5,11 +5,11 @@ import { DEBUG_COMMAND } from './commands/debug.js';
 import { GET_COMMANDS } from './commands/get.js';
 import { mset } from './commands/mset.js';
 import { SCALAR_COMMANDS } from './commands/scalars.js';
-import { type JsonSettings, Session } from './commands/session.js';
+import { JsonSession, type JsonSettings } from './commands/session.js';
 import { SET_COMMANDS } from './commands/set.js';
 import { JSON_TYPE } from './format.js';
 
-export const json: Module<JsonSettings, Session> = {
+export const json: Module<JsonSettings, JsonSession> = {
   name: 'json',
   version: 10002,
   aclCategory: 'json',
@@ -26,5 +26,5 @@ export const json: Module<JsonSettings, Session> = {
     DEBUG_COMMAND,
   ],
   types: [JSON_TYPE],
-  attach: (host) => new Session(host),
+  attach: (host) => new JsonSession(host),
 };

@@ -4,13 +4,13 @@ import { Editor } from './editor.js';
 import { PathCache } from './path/cache.js';
 import { type Path, parsePath } from './path/parser.js';
 import { type Blocks, blocksOf } from './tree/blocks.js';
-import { Transaction } from './tree/packer.js';
+import { TreeTransaction } from './tree/packer.js';
 import { JsonReader } from './tree/reader.js';
 import { JsonWriter } from './tree/writer.js';
 
 export class Workspace {
   readonly blocks: Blocks;
-  readonly transaction: Transaction;
+  readonly transaction: TreeTransaction;
   readonly reader: JsonReader;
   readonly editor: Editor;
   readonly writer: JsonWriter;
@@ -20,7 +20,7 @@ export class Workspace {
 
   constructor(keyspace: Keyspace) {
     this.blocks = blocksOf(keyspace);
-    this.transaction = new Transaction(this.blocks);
+    this.transaction = new TreeTransaction(this.blocks);
     this.reader = new JsonReader(this.transaction);
     this.editor = new Editor(this.transaction);
     this.writer = new JsonWriter(this.blocks);

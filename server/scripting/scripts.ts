@@ -20,7 +20,7 @@ import {
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import { RequestWriter } from '../../protocol/request-writer.js';
-import { ArgumentReader } from '../../scripting/argument-list.js';
+import { ScriptArgumentReader } from '../../scripting/argument-list.js';
 import { LuaError, type ScriptHost, ScriptSyntaxError } from '../../scripting/engine.js';
 import { ScriptRandom } from '../../scripting/library/script-random.js';
 import type { LuaEngine } from '../../scripting/lua-engine.js';
@@ -95,7 +95,7 @@ export interface ScriptsParts extends ScriptLimitsParts {
 
 export class Scripts implements ScriptHost {
   readonly cache = new ScriptCache();
-  readonly args = new ArgumentReader();
+  readonly args = new ScriptArgumentReader();
   readonly functions: Functions;
 
   /** Whether scripts may call commands with the flag `noscript`: DEBUG SET-DISABLE-DENY-SCRIPTS. */

@@ -1,6 +1,6 @@
 /** The Activity page: what keeps a server busy. */
 import type { LiveKeys } from '../../connection/live-keys.js';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { Tabs } from '../../parts/basics.js';
 import { Clients } from './clients.js';
 import { CommandLog } from './command-log.js';
@@ -16,7 +16,11 @@ const TABS = {
   live: 'Live',
 };
 
-export function ActivityPage(props: { route: readonly string[]; node: Node; keys: LiveKeys }) {
+export function ActivityPage(props: {
+  route: readonly string[];
+  node: ServerNode;
+  keys: LiveKeys;
+}) {
   const { keys, node, route } = props;
   const tab = Object.keys(TABS).find((id) => id === route[0]) ?? 'hot';
   return (

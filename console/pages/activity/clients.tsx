@@ -1,8 +1,8 @@
 /** The connected clients, by CLIENT LIST. */
 import { useState } from 'preact/hooks';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { count, counted, duration, size } from '../../data/format.js';
-import type { Request } from '../../data/replies.js';
+import type { CommandWords } from '../../data/replies.js';
 import { textOf } from '../../data/text.js';
 import { Card, Empty, Problem, Table } from '../../parts/basics.js';
 import { FormDialog } from '../../parts/form-dialog.js';
@@ -41,7 +41,7 @@ function clientOf(line: string): Client {
   );
 }
 
-export function Clients({ node }: { node: Node }) {
+export function Clients({ node }: { node: ServerNode }) {
   const read = async () => `${await node.main.call('CLIENT', 'LIST')}`.trim().split('\n');
   const { error, reload, value: lines = [] } = useLoad(read, [node], 3000);
   const [filter, setFilter] = useState('');
@@ -65,7 +65,7 @@ export function Clients({ node }: { node: Node }) {
     action: 'Disconnect',
     isDestructive: true,
     plan: () => ({ requests: [['CLIENT', 'KILL', 'ID', `${victim}`, 'SKIPME', 'no']] }),
-    run: ({ requests: [request = []] }: { requests: Request[] }) =>
+    run: ({ requests: [request = []] }: { requests: CommandWords[] }) =>
       node.main.call(...request).then(reload),
   };
   return (

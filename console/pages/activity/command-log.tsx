@@ -1,5 +1,5 @@
 /** Slow commands, large requests and large replies, by COMMANDLOG. */
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { micros, size } from '../../data/format.js';
 import { fieldsOf, listOf, stringsOf, withoutErrors } from '../../data/replies.js';
 import { briefCommandText, textOf } from '../../data/text.js';
@@ -31,13 +31,13 @@ const LOGS = [
   },
 ];
 
-async function readLogs({ main }: Node) {
+async function readLogs({ main }: ServerNode) {
   const requests = LOGS.map(({ kind }) => ['COMMANDLOG', 'GET', ENTRIES, kind]);
   const [config, ...logs] = await main.batch([['CONFIG', 'GET', 'commandlog-*'], ...requests]);
   return { settings: fieldsOf(config), logs: withoutErrors(logs).map(listOf) };
 }
 
-export function CommandLog({ node }: { node: Node }) {
+export function CommandLog({ node }: { node: ServerNode }) {
   const { error, value } = useLoad(() => readLogs(node), [node], 2000);
   return (
     <>

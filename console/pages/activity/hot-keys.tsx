@@ -1,6 +1,6 @@
 /** The keys that are used most, by HOTKEYS. */
 import { useState } from 'preact/hooks';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { count } from '../../data/format.js';
 import { fieldsOf, listOf, withoutErrors } from '../../data/replies.js';
 import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../parts/basics.js';
@@ -8,7 +8,7 @@ import { useLoad } from '../../parts/hooks.js';
 
 const TOP_K = 16;
 
-async function readHotKeys({ main }: Node) {
+async function readHotKeys({ main }: ServerNode) {
   const [keys = null, config] = await main.batch([
     ['HOTKEYS', 'GET'],
     ['CONFIG', 'GET', 'hotkeys-*'],
@@ -16,7 +16,7 @@ async function readHotKeys({ main }: Node) {
   return { keys: listOf(withoutErrors([keys])[0]).map(fieldsOf), settings: fieldsOf(config) };
 }
 
-export function HotKeys({ node }: { node: Node }) {
+export function HotKeys({ node }: { node: ServerNode }) {
   const { error, reload, value } = useLoad(() => readHotKeys(node), [node], 1000);
   const [refusal, setRefusal] = useState<Error>();
   const setTopK = (k: number) =>

@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { Channel } from '../../connection/channel.js';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { counted } from '../../data/format.js';
 import { briefCommandText, wordsOf } from '../../data/text.js';
 import { Card, Empty, Problem, Table } from '../../parts/basics.js';
@@ -26,7 +26,7 @@ class Capture {
     this.changed = changed;
   }
 
-  start(node: Node): void {
+  start(node: ServerNode): void {
     const lines: string[] = [];
     const received = (value: unknown) => {
       if (value instanceof ReplyError) return this.stop(value);
@@ -50,7 +50,7 @@ class Capture {
   }
 }
 
-export function Live({ node }: { node: Node }) {
+export function Live({ node }: { node: ServerNode }) {
   const redraw = useRedraw(100);
   const capture = useMemo(() => new Capture(redraw), [node]);
   useEffect(() => () => capture.stop(), [capture]);

@@ -5,24 +5,24 @@ import {
   createKey,
   deleteKey,
   expireKey,
-  type Kind,
+  type KeyKind,
   renameKey,
 } from '../../data/edits.js';
 import { indentedJson } from '../../data/text.js';
 import type { KeyFacts, Row, Shown } from '../../data/values.js';
-import type { Input } from '../../parts/form-dialog.js';
+import type { FormInput } from '../../parts/form-dialog.js';
 
 /** A form, without the way to run it. */
 export interface KeyForm {
   readonly title: string;
-  readonly inputs: readonly Input[];
+  readonly inputs: readonly FormInput[];
   readonly action: string;
   readonly isDestructive?: boolean;
   readonly fallback?: { readonly action: string; readonly plan: Change };
   plan(values: string[]): Change;
 }
 
-function inputOf(label: string, value = ''): Input {
+function inputOf(label: string, value = ''): FormInput {
   return {
     label,
     value,
@@ -31,7 +31,7 @@ function inputOf(label: string, value = ''): Input {
   };
 }
 
-export const newKeyForm = (kind: Kind): KeyForm => ({
+export const newKeyForm = (kind: KeyKind): KeyForm => ({
   title: 'New key',
   inputs: ['Key', ...kind.inputs].map((label) => inputOf(label)),
   action: 'Create',
@@ -67,7 +67,7 @@ export const expiryForm = (key: string, { expiresAtMs, ttlMs }: KeyFacts): KeyFo
   plan: ([seconds = '']) => expireKey(key, seconds, expiresAtMs ?? -1),
 });
 
-export const addForm = (key: string, type: string, kind: Kind): KeyForm => ({
+export const addForm = (key: string, type: string, kind: KeyKind): KeyForm => ({
   title: `Add ${kind.unit}`,
   inputs: kind.inputs.map((label) => inputOf(label)),
   action: 'Add',
@@ -75,7 +75,7 @@ export const addForm = (key: string, type: string, kind: Kind): KeyForm => ({
 });
 
 /** Null for a type whose elements cannot be changed. */
-export function editForm(key: string, kind: Kind, row: Row): KeyForm | null {
+export function editForm(key: string, kind: KeyKind, row: Row): KeyForm | null {
   const { edit, editedCell = 0 } = kind;
   if (edit === undefined) return null;
   const label = kind.columns[editedCell] ?? kind.inputs[0] ?? '';
@@ -88,7 +88,7 @@ export function editForm(key: string, kind: Kind, row: Row): KeyForm | null {
   };
 }
 
-export function removeForm(key: string, { remove }: Kind, row: Row): KeyForm | null {
+export function removeForm(key: string, { remove }: KeyKind, row: Row): KeyForm | null {
   if (remove === undefined) return null;
   const plan = () => remove(key, row);
   return { title: 'Remove this?', inputs: [], action: 'Remove', isDestructive: true, plan };

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { LiveSource } from '../../connection/key-source.js';
 import { count, duration } from '../../data/format.js';
-import { dateOfId, type Group, readGroup, readGroups } from '../../data/streams.js';
+import { dateOfId, type GroupInfo, readGroup, readGroups } from '../../data/streams.js';
 import { Bytes, Problem, Table } from '../../parts/basics.js';
 import { useLoad } from '../../parts/hooks.js';
 
@@ -66,7 +66,7 @@ function NameCell(props: { name: string; isChosen: boolean; onClick(): void }) {
   );
 }
 
-function GroupView({ db, group, live, name, revision }: GroupsProps & { group: Group }) {
+function GroupView({ db, group, live, name, revision }: GroupsProps & { group: GroupInfo }) {
   const [consumer, setConsumer] = useState<string | null>(null);
   const [limit, setLimit] = useState(FIRST_PENDING);
   const read = () => live.run(db, name, () => readGroup(name, group.name, limit, consumer));

@@ -6,7 +6,7 @@ import { applyChange, type Change } from '../../data/changes.js';
 import { KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
 import { counted, duration, size } from '../../data/format.js';
-import type { Rights } from '../../data/rights.js';
+import type { AllowedActions } from '../../data/rights.js';
 import { type KeyFacts, readWhole, type Shown, type Value } from '../../data/values.js';
 import { Bytes, Empty, Problem, TypeTag } from '../../parts/basics.js';
 import { LongBytes } from '../../parts/content.js';
@@ -29,7 +29,7 @@ interface KeyViewProps {
   readonly onGone: (newName?: string) => void;
 }
 
-const NO_RIGHTS: Rights = new Set();
+const NO_RIGHTS: AllowedActions = new Set();
 const MAX_TITLE_BYTES = 1000;
 
 export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
@@ -144,7 +144,12 @@ function KeyLine({
   );
 }
 
-function KeyTools(props: { name: string; shown: Shown; rights: Rights; ask(form: KeyForm): void }) {
+function KeyTools(props: {
+  name: string;
+  shown: Shown;
+  rights: AllowedActions;
+  ask(form: KeyForm): void;
+}) {
   const { ask, name, rights, shown } = props;
   const tools = [
     ['expire', 'Expiry', () => expiryForm(name, shown.facts)],

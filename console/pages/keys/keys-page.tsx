@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeySource } from '../../connection/key-source.js';
 import { applyChange, type Change } from '../../data/changes.js';
-import { KINDS, type Kind } from '../../data/edits.js';
+import { type KeyKind, KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
 import { Bar, Empty, KeyLink, Problem } from '../../parts/basics.js';
@@ -198,7 +198,7 @@ function NewKey(props: { create(change: Change): Promise<void>; onClose(): void 
   const [type, setType] = useState('string');
   return (
     <FormDialog
-      form={{ ...newKeyForm(KINDS.get(type) as Kind), run: props.create }}
+      form={{ ...newKeyForm(KINDS.get(type) as KeyKind), run: props.create }}
       onClose={props.onClose}
     >
       <div class="field">

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { KeySource } from '../../connection/key-source.js';
 import { mayBeEncoded } from '../../data/decoding.js';
-import { ALL, type Filter } from '../../data/filter.js';
+import { ALL, type ScanFilter } from '../../data/filter.js';
 import { type Reading, readPages, readWhole, type Value } from '../../data/values.js';
 import { useLoad } from '../../parts/hooks.js';
 
@@ -12,7 +12,7 @@ const MAX_ENCODED_BYTES = 4 * 1024 * 1024;
 /** @param revision - A change of it reads the key again, as many pages as were shown. */
 export function useKey(source: KeySource, db: number, name: string, revision: number) {
   const { live } = source;
-  const [filter, setFilter] = useState<Filter>(ALL);
+  const [filter, setFilter] = useState<ScanFilter>(ALL);
   /** Whether the user has asked for a value of any size. */
   const [isLarge, setLarge] = useState(false);
   const [round, setRound] = useState(0);

@@ -1,7 +1,7 @@
 /** Scans keys into a tree, to the end, and tells how far it is. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Databases, KeyQuery, KeySource } from '../../connection/key-source.js';
-import type { Filter } from '../../data/filter.js';
+import type { ScanFilter } from '../../data/filter.js';
 import { Folder } from '../../data/key-tree.js';
 import { literalGlob } from '../../data/text.js';
 import { useRedraw } from '../../parts/hooks.js';
@@ -14,14 +14,20 @@ export class Scan {
   error: Error | undefined;
   /** The key whose whole name is the filter's text. The tree may have no room for it. */
   exact: string | undefined;
-  readonly filter: Filter;
+  readonly filter: ScanFilter;
   readonly query: KeyQuery;
   readonly changed: () => void;
   private readonly source: KeySource;
   /** Counts starts and stops: a scan goes on while this is its number. */
   private number = 0;
 
-  constructor(source: KeySource, db: number, filter: Filter, type: string, changed: () => void) {
+  constructor(
+    source: KeySource,
+    db: number,
+    filter: ScanFilter,
+    type: string,
+    changed: () => void,
+  ) {
     this.filter = filter;
     this.source = source;
     this.query = { db, match: filter.match, type };
@@ -70,7 +76,7 @@ export class Scan {
 export function useScan(
   source: KeySource,
   db: number,
-  filter: Filter,
+  filter: ScanFilter,
   type: string,
   round: number,
 ): Scan {

@@ -1,10 +1,10 @@
 /** A value: text, or a table of elements. */
 import { useState } from 'preact/hooks';
 import { positionOfScore } from '../../../datatypes/geo/geohash.js';
-import type { Kind } from '../../data/edits.js';
+import type { KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
 import { pairsOf } from '../../data/replies.js';
-import type { Rights } from '../../data/rights.js';
+import type { AllowedActions } from '../../data/rights.js';
 import { dateOfId } from '../../data/streams.js';
 import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
@@ -16,9 +16,9 @@ import { addForm, editForm, type KeyForm, removeForm } from './forms.js';
 interface ValueProps {
   readonly name: string;
   readonly type: string;
-  readonly kind: Kind;
+  readonly kind: KeyKind;
   readonly value: Value;
-  readonly rights: Rights;
+  readonly rights: AllowedActions;
   /** Opens a dialog. */
   readonly ask: (form: KeyForm | null) => void;
   /** Reads the whole string or document, or the value of a field. Undefined in a report. */

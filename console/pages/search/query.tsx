@@ -1,6 +1,6 @@
 /** A query on an index, with its hits and its explanation. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { count, counted } from '../../data/format.js';
 import { hasLimit, PAGE_HITS, runQuery } from '../../data/indexes.js';
 import { bytesOfText, textOf, wordsOf } from '../../data/text.js';
@@ -15,7 +15,7 @@ interface Asked {
   readonly first: number;
 }
 
-export function Query(props: { node: Node; db: number; index: string; revision: number }) {
+export function Query(props: { node: ServerNode; db: number; index: string; revision: number }) {
   const { db, index, node, revision } = props;
   const [asked, ask] = useState<Asked | null>(null);
   const run = async () => {

@@ -1,6 +1,6 @@
 /** The Search page: the indexes of a database beside one of them. */
 import type { LiveKeys } from '../../connection/live-keys.js';
-import type { Node } from '../../connection/session.js';
+import type { ServerNode } from '../../connection/session.js';
 import { count, percent, size } from '../../data/format.js';
 import { type Index, readIndex, readIndexNames } from '../../data/indexes.js';
 import { textOf } from '../../data/text.js';
@@ -11,7 +11,7 @@ import { Icon, IconButton } from '../../parts/icons.js';
 import { Query } from './query.js';
 
 interface SearchProps {
-  readonly node: Node;
+  readonly node: ServerNode;
   readonly keys: LiveKeys;
   readonly isCluster: boolean;
   readonly db: number;

@@ -11,12 +11,12 @@ import {
 } from '../tree/refusals.js';
 import { lengthCommand } from './get.js';
 import {
+  type JsonSession,
   jsonCommand,
   reads,
   replyIntegers,
   replyWritten,
   resultsOf,
-  type Session,
   type Wanted,
   writes,
 } from './session.js';
@@ -49,7 +49,7 @@ const arrinsert = jsonCommand(
 /** Inserts the arguments from `first` on. @param indexIn - Where, in an array of so many elements. */
 function insert(
   call: Call,
-  session: Session,
+  session: JsonSession,
   first: number,
   event: string,
   indexIn: (count: number) => number,

@@ -10,7 +10,7 @@ import { isContainer, isObject, type Node } from '../tree/nodes.js';
 import { isLackOfMemory } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
 import { replyEach, writeMatches } from './get.js';
-import { type JsonCommand, jsonCommand, type Session } from './session.js';
+import { type JsonCommand, type JsonSession, jsonCommand } from './session.js';
 
 const UNKNOWN_KEY = refusal('Unknown', 'key');
 const INVALID_SHARED_PATH = refusal('Invalid', 'Path');
@@ -34,7 +34,7 @@ function subcommand(
   name: string,
   arity: number,
   keyFlags: readonly KeyFlag[] | null,
-  run: (call: Call, session: Session) => void,
+  run: (call: Call, session: JsonSession) => void,
   maxArgc?: number,
 ): JsonCommand {
   const keys = keyFlags === null ? {} : { keys: [key(2, keyFlags)] };
@@ -48,9 +48,9 @@ function subcommand(
 /** A subcommand that replies with a figure for each match. */
 function figures(
   name: string,
-  figureOf: (session: Session, node: Node, path: PathFacts) => number,
+  figureOf: (session: JsonSession, node: Node, path: PathFacts) => number,
 ) {
-  const run = (call: Call, session: Session) => {
+  const run = (call: Call, session: JsonSession) => {
     const root = session.read(call, 2);
     if (root === null) return session.replyMissing(call, 3);
     const path = session.path(call, 3);
@@ -60,13 +60,13 @@ function figures(
   return subcommand(name, -3, ['RO', 'access'], run, 4);
 }
 
-function documentSize({ blocks }: Session, root: Node): number {
+function documentSize({ blocks }: JsonSession, root: Node): number {
   return DOCUMENT_BYTES + modelSize(blocks, root);
 }
 
 /** Visits the values below `node`. */
 function visitBelow(
-  session: Session,
+  session: JsonSession,
   node: Node,
   visit: (depth: number, name: Node | null) => void,
   depth = 1,
@@ -78,13 +78,13 @@ function visitBelow(
   }
 }
 
-function fieldCount(session: Session, node: Node): number {
+function fieldCount(session: JsonSession, node: Node): number {
   let count = isContainer(node) ? 0 : 1;
   visitBelow(session, node, () => count++);
   return count;
 }
 
-function depthOf(session: Session, root: Node): number {
+function depthOf(session: JsonSession, root: Node): number {
   let deepest = 0;
   visitBelow(session, root, (depth) => {
     deepest = Math.max(deepest, depth);
@@ -94,7 +94,7 @@ function depthOf(session: Session, root: Node): number {
 
 function visitDocuments(
   call: Call,
-  session: Session,
+  session: JsonSession,
   database: Database,
   visit: (root: Node, key: Uint8Array) => void,
 ): void {
@@ -106,7 +106,7 @@ function visitDocuments(
 }
 
 /** A subcommand that replies with the highest figure of any document, and the key of that one. */
-function record(name: string, figureOf: (session: Session, root: Node) => number): JsonCommand {
+function record(name: string, figureOf: (session: JsonSession, root: Node) => number): JsonCommand {
   return subcommand(name, 2, null, (call, session) => {
     let best = { figure: 0, name: '' };
     visitDocuments(call, session, call.db, (root, bytes) => {
@@ -119,7 +119,7 @@ function record(name: string, figureOf: (session: Session, root: Node) => number
   });
 }
 
-function countNames(call: Call, session: Session): void {
+function countNames(call: Call, session: JsonSession): void {
   const names = new Set<string>();
   let members = 0;
   const note = (_depth: number, name: Node | null) => {
@@ -137,7 +137,7 @@ function countNames(call: Call, session: Session): void {
   call.reply.integer(names.size);
 }
 
-function getForModules(call: Call, session: Session): void {
+function getForModules(call: Call, session: JsonSession): void {
   if (call.argc !== 4) throw wrongArity('JSON.DEBUG|TEST-SHARED-API');
   const root = session.read(call, 2);
   if (root === null) throw UNKNOWN_KEY;

@@ -1,7 +1,7 @@
 /** What differs between valkey-json and RedisJSON. That of RedisJSON is in ../redis/, and is loaded when it is needed. */
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { type Call, EventClass } from '../../module.js';
-import type { Matches, PathFacts, Purpose, WalkOptions } from '../path/matches.js';
+import type { PathFacts, PathMatches, Purpose, WalkOptions } from '../path/matches.js';
 import type { Path } from '../path/parser.js';
 import { Selection } from '../path/walker.js';
 import type { Blocks } from '../tree/blocks.js';
@@ -13,10 +13,10 @@ import type { Workspace } from '../workspace.js';
 export type Range = readonly [start: number, end: number];
 
 /** @typeParam S - The session. */
-export interface Dialect<S> {
+export interface JsonDialect<S> {
   /** @param text - One character per byte. */
   path(text: string): PathFacts;
-  select(root: Node, path: PathFacts, purpose: Purpose, options: WalkOptions): Matches;
+  select(root: Node, path: PathFacts, purpose: Purpose, options: WalkOptions): PathMatches;
   /** Whether valkey-json would do the same for a request. If not, the effects of each write are propagated. */
   readonly isValkey: boolean;
   /** Whether a write to the root leaves the key's TTL. */
@@ -39,7 +39,7 @@ export interface Dialect<S> {
   reworded(error: Refusal, path: string): Refusal;
 }
 
-export function valkeyDialect<S>(workspace: Workspace): Dialect<S> {
+export function valkeyDialect<S>(workspace: Workspace): JsonDialect<S> {
   return {
     path: (text) => workspace.path(text),
     select: (root, path, purpose, options) =>

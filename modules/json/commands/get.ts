@@ -10,11 +10,11 @@ import { contentsOf, stringNode } from '../tree/strings.js';
 import type { TextSink } from '../tree/writer.js';
 import {
   type JsonCommand,
+  type JsonSession,
   jsonCommand,
   reads,
   replyIntegers,
   resultsOf,
-  type Session,
   type Wanted,
 } from './session.js';
 
@@ -37,7 +37,7 @@ const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
 });
 
 /** Sets the writer's layout. Returns the indexes of the arguments that are paths. */
-function readGetOptions(call: Call, { writer }: Session): number[] {
+function readGetOptions(call: Call, { writer }: JsonSession): number[] {
   const pathsAt: number[] = [];
   for (let i = 2; i < call.argc; i++) {
     const option = LAYOUT_OPTIONS.find((name) => call.is(i, name));
@@ -52,7 +52,7 @@ function readGetOptions(call: Call, { writer }: Session): number[] {
 
 /** Writes an array of all matches for a JSONPath, and the first match for a legacy path. */
 export function writeMatches(
-  session: Session,
+  session: JsonSession,
   out: TextSink,
   root: Node,
   path: PathFacts,
@@ -75,7 +75,13 @@ export function writeMatches(
 }
 
 /** Writes an object with a member for each path. If one is a JSONPath, all are treated as such. */
-function writePaths(call: Call, session: Session, out: TextSink, root: Node, pathsAt: number[]) {
+function writePaths(
+  call: Call,
+  session: JsonSession,
+  out: TextSink,
+  root: Node,
+  pathsAt: number[],
+) {
   const isJsonPath = pathsAt.some((i) => call.bytes(i)[0] === DOLLAR);
   out.text('{');
   for (const [index, i] of pathsAt.entries()) {
@@ -167,7 +173,7 @@ const resp = jsonCommand(
   3,
 );
 
-function replyResp(reply: ReplyWriter, session: Session, node: Node): void {
+function replyResp(reply: ReplyWriter, session: JsonSession, node: Node): void {
   if (!isContainer(node)) return replyScalar(reply, node);
   const hasNames = isObject(node);
   reply.array(1 + session.blocks.countOf(node));
@@ -194,9 +200,9 @@ function replyScalar(reply: ReplyWriter, node: Node): void {
 export function lengthCommand(
   name: string,
   wanted: Wanted,
-  lengthOf: (node: Node, session: Session) => number,
+  lengthOf: (node: Node, session: JsonSession) => number,
 ): JsonCommand {
-  const run = (call: Call, session: Session) => {
+  const run = (call: Call, session: JsonSession) => {
     const root = session.read(call);
     if (root === null) return session.replyMissing(call, 2);
     const path = session.path(call, 2);

@@ -5,13 +5,13 @@
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import { type Call, key } from '../../module.js';
-import type { Matches } from '../path/matches.js';
+import type { PathMatches } from '../path/matches.js';
 import type { Place } from '../path/place.js';
 import { JsonDocument } from '../tree/document.js';
 import type { Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, isLackOfMemory, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
-import { jsonCommand, type Session, writes } from './session.js';
+import { type JsonSession, jsonCommand, writes } from './session.js';
 import { checkedValue, planSet } from './set.js';
 
 export const mset = jsonCommand(
@@ -38,7 +38,7 @@ export const mset = jsonCommand(
 );
 
 /** As in valkey-json, a triple must also be valid for the document as it was before the command. */
-function check(call: Call, session: Session, i: number): void {
+function check(call: Call, session: JsonSession, i: number): void {
   const root = session.write(call, i);
   const path = session.path(call, i + 1);
   if (path.isRoot) checkedValue(call, session, i + 2);
@@ -56,13 +56,13 @@ class Draft {
   document: JsonDocument | null = null;
 
   private readonly call: Call;
-  private readonly session: Session;
+  private readonly session: JsonSession;
   private readonly keyAt: number;
   private replacesKey = false;
   /** The members that the planned changes add. */
   private added: Set<string> | null = null;
 
-  constructor(call: Call, session: Session, keyAt: number) {
+  constructor(call: Call, session: JsonSession, keyAt: number) {
     this.call = call;
     this.session = session;
     this.keyAt = keyAt;
@@ -124,7 +124,7 @@ class Draft {
     }
   }
 
-  private isIndependent(selection: Matches): boolean {
+  private isIndependent(selection: PathMatches): boolean {
     const holder = selection.vacancies[0]?.object ?? selection.matches[0]?.parent;
     if (selection.error !== null || !holder || this.session.editor.replaces(holder)) return false;
     return !membersAddedBy(selection).some((member) => this.added?.has(member));
@@ -138,7 +138,7 @@ class Draft {
   }
 }
 
-function membersAddedBy({ vacancies }: Matches): string[] {
+function membersAddedBy({ vacancies }: PathMatches): string[] {
   const position = ({ parent, index }: Place): string =>
     parent === null ? '' : `${position(parent)}${index},`;
   return vacancies.map(({ object, name }) => `${position(object)}.${stringOf(name)}`);

@@ -37,10 +37,10 @@ import { isTrue } from '../tree/scalars.js';
 import { contentsOf } from '../tree/strings.js';
 import { lengthCommand } from './get.js';
 import {
+  type JsonSession,
   jsonCommand,
   replyIntegers,
   resultsOf,
-  type Session,
   type Wanted,
   writes,
 } from './session.js';
@@ -66,7 +66,7 @@ const TWO_63 = 2 ** 63;
  */
 function resultFor(
   call: Call,
-  session: Session,
+  session: JsonSession,
   number: Node,
   compute: (isInteger: boolean) => Node,
 ) {
@@ -135,7 +135,7 @@ function productOf(one: Node, other: Node): number {
   return Number(numberOf(one)) * Number(numberOf(other));
 }
 
-export function readOperand(call: Call, session: Session): Node {
+export function readOperand(call: Call, session: JsonSession): Node {
   try {
     const operand = session.value(call, 3);
     if (isNumber(operand)) return shortened(operand);
@@ -204,13 +204,13 @@ const clear = jsonCommand(
   3,
 );
 
-function isEmpty({ blocks }: Session, node: Node): boolean {
+function isEmpty({ blocks }: JsonSession, node: Node): boolean {
   if (isContainer(node)) return blocks.countOf(node) === 0;
   if (isNumber(node)) return numberOf(node) === 0;
   return isString(node) ? textOf(node).length === 2 : !isTrue(node);
 }
 
-function emptyScalar(call: Call, session: Session, place: Place): Node {
+function emptyScalar(call: Call, session: JsonSession, place: Place): Node {
   if (!isNumber(place)) return isString(place) ? EMPTY_STRING : FALSE;
   return resultFor(call, session, place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
 }

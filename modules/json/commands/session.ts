@@ -16,9 +16,9 @@ import {
 } from '../../module.js';
 import { typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
-import { Effects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
+import { JsonEffects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
 import { JSON_TYPE, MAX_DEPTH } from '../format.js';
-import type { Matches, PathFacts, Purpose, WalkOptions } from '../path/matches.js';
+import type { PathFacts, PathMatches, Purpose, WalkOptions } from '../path/matches.js';
 import type { Place } from '../path/place.js';
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
@@ -37,7 +37,7 @@ import {
 } from '../tree/refusals.js';
 import type { JsonWriter, TextSink } from '../tree/writer.js';
 import { type Workspace, workspaceOf } from '../workspace.js';
-import { type Dialect, valkeyDialect } from './dialect.js';
+import { type JsonDialect, valkeyDialect } from './dialect.js';
 
 export interface JsonSettings {
   readonly 'max-document-size': number;
@@ -48,7 +48,7 @@ const MAX_PATH_BYTES = 128 * 1024;
 /** Whatever `json.max-document-size` says, so that the text of a document fits one buffer. */
 const MAX_DOCUMENT_BYTES = 2 ** 30;
 
-type DialectMaker = (workspace: Workspace, compiler: () => unknown) => Dialect<Session>;
+type DialectMaker = (workspace: Workspace, compiler: () => unknown) => JsonDialect<JsonSession>;
 
 const FOR_CLIENT: WalkOptions = { isObeyed: false };
 const FOR_OBEYED: WalkOptions = { isObeyed: true };
@@ -60,7 +60,7 @@ export interface Wanted {
 }
 
 /** The JSON module on one server. Commands from a primary or an AOF are obeyed whatever the limits. */
-export class Session implements ModuleState {
+export class JsonSession implements ModuleState {
   readonly blocks: Blocks;
   readonly editor: Editor;
   readonly writer: JsonWriter;
@@ -68,15 +68,18 @@ export class Session implements ModuleState {
   readonly type: Type;
   private readonly settings: JsonSettings;
   /** That of the running command. */
-  dialect: Dialect<Session>;
+  dialect: JsonDialect<JsonSession>;
   private readonly host: ModuleHost<JsonSettings>;
-  private readonly dialects: { readonly valkey: Dialect<Session>; redis?: Dialect<Session> };
+  private readonly dialects: {
+    readonly valkey: JsonDialect<JsonSession>;
+    redis?: JsonDialect<JsonSession>;
+  };
   /** The text of the path that the running command has read last. */
   private pathText = '.';
   private walkOptions = FOR_CLIENT;
   /** Whether the running command is propagated as its effects, since valkey-json might do something else for it. */
   private isOwn = false;
-  private effects: Effects | null = null;
+  private effects: JsonEffects | null = null;
 
   constructor(host: ModuleHost<JsonSettings>) {
     const { keyspace, settings } = host;
@@ -97,7 +100,7 @@ export class Session implements ModuleState {
   }
 
   /** Runs a command, and then propagates its effects if it has noted any. */
-  run(call: Call, name: string, run: (call: Call, session: Session) => void): void {
+  run(call: Call, name: string, run: (call: Call, session: JsonSession) => void): void {
     const dialect = this.dialectOf(call);
     const own = dialect.commands.get(name);
     this.dialect = dialect;
@@ -120,7 +123,7 @@ export class Session implements ModuleState {
   }
 
   /** A primary and an AOF speak as valkey-json does in both modes, unless the primary is a Redis. */
-  private dialectOf(call: Call): Dialect<Session> {
+  private dialectOf(call: Call): JsonDialect<JsonSession> {
     const { dialects, host } = this;
     const isOfRedis = call.mustObey ? host.isFromRedis(call) : host.emulate === 'redis';
     if (!isOfRedis) return dialects.valkey;
@@ -227,14 +230,14 @@ export class Session implements ModuleState {
   }
 
   /** Selects, and leaves `Matches.error` to the caller. */
-  walk(root: Node, path: PathFacts, purpose: Purpose, options = this.walkOptions): Matches {
+  walk(root: Node, path: PathFacts, purpose: Purpose, options = this.walkOptions): PathMatches {
     const selection = this.dialect.select(root, path, purpose, options);
     if (selection.differsFromValkey) this.propagateEffects();
     return selection;
   }
 
   /** Selects for a command that reads: with `$`, a step that does not fit the document just selects nothing. */
-  lookUp(root: Node, path: PathFacts, wanted?: Wanted, options = this.walkOptions): Matches {
+  lookUp(root: Node, path: PathFacts, wanted?: Wanted, options = this.walkOptions): PathMatches {
     const selection = this.walk(root, path, 'read', options);
     const { error, isJsonPath } = selection;
     if (error !== null && (!isJsonPath || isFatal(error))) throw error;
@@ -242,19 +245,19 @@ export class Session implements ModuleState {
   }
 
   /** Selects for a command that writes: any error of the walk refuses it. */
-  select(root: Node, path: PathFacts, purpose: Purpose): Matches {
+  select(root: Node, path: PathFacts, purpose: Purpose): PathMatches {
     const selection = this.walk(root, path, purpose);
     if (selection.error !== null) throw selection.error;
     return this.parsed(selection, path);
   }
 
   /** As `select`, for a command that changes values of one kind. */
-  selectWanted(root: Node, path: PathFacts, wanted: Wanted): Matches {
+  selectWanted(root: Node, path: PathFacts, wanted: Wanted): PathMatches {
     return checked(this.select(root, path, 'read'), wanted);
   }
 
   /** Refuses a mistake in the path that the walk did not come to. */
-  private parsed(selection: Matches, { error }: PathFacts): Matches {
+  private parsed(selection: PathMatches, { error }: PathFacts): PathMatches {
     if (error !== null && !this.walkOptions.isObeyed) throw error;
     return selection;
   }
@@ -343,9 +346,9 @@ export class Session implements ModuleState {
   }
 
   /** Where the effects of the running command go; null if they are not wanted. */
-  private noted(call: Call): Effects | null {
+  private noted(call: Call): JsonEffects | null {
     if (!this.isOwn || !call.effects.propagates) return null;
-    this.effects ??= new Effects(this.blocks, this.workspace.savingWriter);
+    this.effects ??= new JsonEffects(this.blocks, this.workspace.savingWriter);
     return this.effects;
   }
 
@@ -369,7 +372,7 @@ export class Session implements ModuleState {
   }
 }
 
-function checked(selection: Matches, wanted: Wanted | undefined): Matches {
+function checked(selection: PathMatches, wanted: Wanted | undefined): PathMatches {
   const { count, isJsonPath, matches } = selection;
   if (isJsonPath) return selection;
   if (count === 0) throw NO_SUCH_PATH;
@@ -401,12 +404,12 @@ export function replyIntegers(
   }
 }
 
-export type JsonCommand = ModuleCommand<JsonSettings, Session>;
+export type JsonCommand = ModuleCommand<JsonSettings, JsonSession>;
 
 /** As `replyIntegers`, for a command that writes. */
 export function replyWritten(
   call: Call,
-  { dialect }: Session,
+  { dialect }: JsonSession,
   path: PathFacts,
   results: readonly (number | null)[],
 ): void {
@@ -416,7 +419,7 @@ export function replyWritten(
 /** @param maxArgc - For a command whose arity allows any number of arguments, though it takes only so many. */
 export function jsonCommand(
   spec: ModuleCommandSpec,
-  run: (call: Call, session: Session) => void,
+  run: (call: Call, session: JsonSession) => void,
   maxArgc = Infinity,
 ): JsonCommand {
   const checkedRun: JsonCommand['run'] = (call, _host, session) => {

@@ -1,13 +1,13 @@
 /** The commands that set and delete values of any kind: JSON.SET, MERGE, DEL and FORGET. */
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import type { Call } from '../../module.js';
-import type { Matches } from '../path/matches.js';
+import type { PathMatches } from '../path/matches.js';
 import { PLACE_BYTES, Place } from '../path/place.js';
 import { initialCapacity } from '../tree/memory.js';
 import { isObject, kindOf, type Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { unlessPathMisses } from './get.js';
-import { jsonCommand, type Session, writes } from './session.js';
+import { type JsonSession, jsonCommand, writes } from './session.js';
 
 const set = jsonCommand(writes('JSON.SET', -4, ['update'], ['denyoom']), (call, session) => {
   if (call.argc > 5) throw wrongArity('JSON.SET');
@@ -37,10 +37,10 @@ function readCondition(call: Call): 'nx' | 'xx' {
 /** The value in argument `i`, if there is room for it at all selected places, or else as a new document. */
 export function checkedValue(
   call: Call,
-  session: Session,
+  session: JsonSession,
   i: number,
   root: Node | null = null,
-  selection?: Matches,
+  selection?: PathMatches,
 ): Node {
   const value = session.value(call, i, selection?.depth);
   const copies = selection === undefined ? 1 : selection.count + selection.vacancies.length;
@@ -48,12 +48,12 @@ export function checkedValue(
   return value;
 }
 
-export function planSet(session: Session, selection: Matches, value: Node): void {
+export function planSet(session: JsonSession, selection: PathMatches, value: Node): void {
   for (const place of selection.matches) session.editor.replace(place, value);
   addMembers(session, selection, value);
 }
 
-function addMembers({ editor }: Session, selection: Matches, value: Node): void {
+function addMembers({ editor }: JsonSession, selection: PathMatches, value: Node): void {
   const [first] = selection.vacancies;
   if (first === undefined) return;
   for (const object of selection.vacantObjects) editor.addMember(object, first.name, value);
@@ -90,7 +90,7 @@ export function outermost({ heap }: Call, matches: Place[]): Place[] {
   return [...all].filter((place) => !isBelow(place));
 }
 
-function mergeInto(session: Session, target: Place, patch: Node): void {
+function mergeInto(session: JsonSession, target: Place, patch: Node): void {
   const { editor } = session;
   if (kindOf(patch) === 'null' && target.parent !== null) return editor.remove(target);
   if (!isObject(patch) || !isObject(target)) {
@@ -105,7 +105,7 @@ function mergeInto(session: Session, target: Place, patch: Node): void {
 }
 
 /** What a patch makes of nothing: its objects without their null members. Arrays stay as they are. */
-function withoutNulls(session: Session, patch: Node): Node {
+function withoutNulls(session: JsonSession, patch: Node): Node {
   if (!isObject(patch)) return patch;
   const { packer } = session.workspace.reader;
   const write = (object: Node) => {
@@ -125,7 +125,7 @@ function withoutNulls(session: Session, patch: Node): Node {
   return packer.finishArgument(at);
 }
 
-function deleteValues(call: Call, session: Session): void {
+function deleteValues(call: Call, session: JsonSession): void {
   const { reply } = call;
   const root = session.write(call);
   const path = session.validPath(call, 2);

@@ -39,7 +39,7 @@ export interface WalkOptions {
   readonly visit?: (place: Place) => void;
 }
 
-export abstract class Matches {
+export abstract class PathMatches {
   /** In the order of the path. A union can select a place twice. */
   readonly matches: Place[] = [];
   readonly vacancies: Vacancy[] = [];

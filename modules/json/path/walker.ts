@@ -18,7 +18,7 @@ import {
 import { type Scalar, scalarOf } from '../tree/scalars.js';
 import { elementsAt, sliceOf } from './elements.js';
 import { Filter, type FilterScope } from './filter.js';
-import { Matches, type Purpose, type WalkOptions } from './matches.js';
+import { PathMatches, type Purpose, type WalkOptions } from './matches.js';
 import type { Path, Step } from './parser.js';
 import { Place } from './place.js';
 
@@ -29,7 +29,7 @@ type Outcome = Refusal | null;
 
 const NO_OPTIONS: WalkOptions = {};
 
-export class Selection extends Matches implements FilterScope {
+export class Selection extends PathMatches implements FilterScope {
   private readonly root: Place;
   private readonly path: Path;
   private readonly purpose: Purpose;

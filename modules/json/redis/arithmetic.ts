@@ -2,7 +2,7 @@
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import type { Call } from '../../module.js';
 import { NUMBERS, readOperand } from '../commands/scalars.js';
-import { resultsOf, type Session } from '../commands/session.js';
+import { type JsonSession, resultsOf } from '../commands/session.js';
 import { kindOf, type Node, scalarNode } from '../tree/nodes.js';
 import { formatShortDouble, integerNode, numberOf } from '../tree/numbers.js';
 import { INTEGER_OVERFLOW, NOT_FINITE } from './refusals.js';
@@ -34,7 +34,7 @@ function apply(operation: Operation, number: Node, operand: Node): Node {
   return scalarNode(latin1(formatShortDouble(result)));
 }
 
-function calculate(call: Call, session: Session, name: string, operation: Operation): void {
+function calculate(call: Call, session: JsonSession, name: string, operation: Operation): void {
   const operand = readOperand(call, session);
   const root = session.existing(call);
   const path = session.path(call, 2);
@@ -71,5 +71,8 @@ function replyNumbers({ reply }: Call, results: readonly (Node | null)[]): void 
 
 export const ARITHMETIC = Object.entries(OPERATIONS).map(
   ([name, operation]) =>
-    [name, (call: Call, session: Session) => calculate(call, session, name, operation)] as const,
+    [
+      name,
+      (call: Call, session: JsonSession) => calculate(call, session, name, operation),
+    ] as const,
 );

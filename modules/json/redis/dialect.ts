@@ -1,8 +1,8 @@
 /** JSON as RedisJSON has it: its paths, its replies, and where its commands act otherwise. */
 import { type Call, EventClass, type ReplyWriter } from '../../module.js';
-import type { Dialect } from '../commands/dialect.js';
+import type { JsonDialect } from '../commands/dialect.js';
 import { OBJECTS, replyEach, unlessPathMisses } from '../commands/get.js';
-import type { Session } from '../commands/session.js';
+import type { JsonSession } from '../commands/session.js';
 import { PathCache } from '../path/cache.js';
 import { isContainer, isNumber, isObject, kindOf, type Node } from '../tree/nodes.js';
 import { numberOf } from '../tree/numbers.js';
@@ -16,7 +16,7 @@ import type { RegexCompiler } from './patterns.js';
 import { NO_FPHA, NOT_STATIC, reworded } from './refusals.js';
 import { RedisSelection } from './walker.js';
 
-type Run = (call: Call, session: Session, usual: () => void) => void;
+type Run = (call: Call, session: JsonSession, usual: () => void) => void;
 
 const MAX_SHOWN_PATH = 256;
 
@@ -81,7 +81,7 @@ const resp: Run = (call, session) => {
 };
 
 /** The names and values of an object stand in turn. */
-function replyResp(reply: ReplyWriter, session: Session, node: Node): void {
+function replyResp(reply: ReplyWriter, session: JsonSession, node: Node): void {
   const kind = kindOf(node);
   if (kind === 'null') return reply.nil();
   if (kind === 'boolean') return reply.simple(String(isTrue(node)));
@@ -116,7 +116,7 @@ export type RedisDialect = typeof redisDialect;
 export function redisDialect(
   { blocks }: Workspace,
   compiler: () => RegexCompiler,
-): Dialect<Session> {
+): JsonDialect<JsonSession> {
   const paths = new PathCache(blocks.heap, parseRedisPath);
   return {
     path: (text) => paths.get(text),

@@ -2,17 +2,19 @@
  * Parses JSONPath by RFC 9535. As in RedisJSON, there is also `=~`, a dot may stand before a bracket, and a name after a
  * dot may have any character that ends no name, such as `-` or a leading digit.
  */
+
 import { byteString, latin1 } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { PathFacts } from '../path/matches.js';
+import type { Operator } from '../path/parser.js';
 import { type Node, scalarNode } from '../tree/nodes.js';
 import { shortened } from '../tree/numbers.js';
 import { PATH_TOO_DEEP } from '../tree/refusals.js';
 import { stringNode } from '../tree/strings.js';
 import { pathSyntax } from './refusals.js';
 
-export type Selector =
+export type PathSelector =
   | { readonly kind: 'name'; readonly name: Node }
   | { readonly kind: 'index'; readonly index: number }
   | {
@@ -25,12 +27,12 @@ export type Selector =
   | { readonly kind: 'filter'; readonly test: Test };
 
 export interface Segment {
-  readonly selectors: readonly Selector[];
+  readonly selectors: readonly PathSelector[];
   /** Whether it begins with `..`. */
   readonly descends: boolean;
 }
 
-export interface Query {
+export interface PathQuery {
   readonly kind: 'query';
   /** Whether it begins with `$`, not `@`. */
   readonly isAbsolute: boolean;
@@ -38,26 +40,24 @@ export interface Query {
 }
 
 /** What has one value, or none. */
-export type Operand =
-  | Query
+export type FilterOperand =
+  | PathQuery
   | { readonly kind: 'literal'; readonly value: Node }
-  | { readonly kind: 'length'; readonly of: Operand }
-  | { readonly kind: 'count' | 'value'; readonly of: Query };
-
-export type Operator = '==' | '!=' | '<' | '<=' | '>' | '>=';
+  | { readonly kind: 'length'; readonly of: FilterOperand }
+  | { readonly kind: 'count' | 'value'; readonly of: PathQuery };
 
 /** What is true or false. A query is true if it selects something. */
 export type Test =
-  | Query
+  | PathQuery
   | { readonly kind: 'or' | 'and'; readonly operands: readonly Test[] }
   | { readonly kind: 'not'; readonly test: Test }
-  | { readonly kind: Operator; readonly left: Operand; readonly right: Operand }
+  | { readonly kind: Operator; readonly left: FilterOperand; readonly right: FilterOperand }
   | RegexTest;
 
 export interface RegexTest {
   readonly kind: 'match' | 'search' | '=~';
-  readonly left: Operand;
-  readonly right: Operand;
+  readonly left: FilterOperand;
+  readonly right: FilterOperand;
 }
 
 export interface RedisPath extends PathFacts {
@@ -119,7 +119,7 @@ class Parser {
     return segments;
   }
 
-  private query(): Query {
+  private query(): PathQuery {
     const isAbsolute = this.take(/[$@]/y) === '$';
     const segments: Segment[] = [];
     while (this.take(/[ \t\n\r]*(?=[.[])/y) !== null) {
@@ -130,19 +130,19 @@ class Parser {
     return { kind: 'query', isAbsolute, segments };
   }
 
-  private shorthand(): Selector {
+  private shorthand(): PathSelector {
     if (this.take(/\*/y) !== null) return { kind: 'wildcard' };
     return { kind: 'name', name: stringNode(this.take(NAME) ?? this.fail('a name')) };
   }
 
-  private selectors(): Selector[] {
+  private selectors(): PathSelector[] {
     const selectors = [this.selector()];
     while (this.skip(',')) selectors.push(this.selector());
     this.expect(']');
     return selectors;
   }
 
-  private selector(): Selector {
+  private selector(): PathSelector {
     if (this.skip('*')) return { kind: 'wildcard' };
     if (this.skip('?')) return { kind: 'filter', test: this.disjunction() };
     const name = this.string();
@@ -191,7 +191,7 @@ class Parser {
     return test;
   }
 
-  private term(): Operand | RegexTest {
+  private term(): FilterOperand | RegexTest {
     this.skip('');
     if (this.take(/(?=[$@])/y) !== null) return this.query();
     const name = this.take(/[a-z][a-z\d_]*\(/y);
@@ -199,7 +199,7 @@ class Parser {
     return { kind: 'literal', value: this.string() ?? this.constant() };
   }
 
-  private call(kind: string): Operand | RegexTest {
+  private call(kind: string): FilterOperand | RegexTest {
     const first = this.term();
     const second = this.skip(',') ? this.term() : null;
     this.expect(')');
@@ -212,11 +212,11 @@ class Parser {
     return this.fail('length(value), count(query), value(query), match(a, b) or search(a, b)');
   }
 
-  private asTest(term: Operand | RegexTest): Test {
+  private asTest(term: FilterOperand | RegexTest): Test {
     return term.kind === 'query' || 'left' in term ? term : this.fail('a comparison');
   }
 
-  private asOperand(term: Operand | RegexTest): Operand {
+  private asOperand(term: FilterOperand | RegexTest): FilterOperand {
     const isValue = !('left' in term) && (term.kind !== 'query' || term.segments.every(isSingular));
     return isValue
       ? term

@@ -5,7 +5,8 @@
  * of its document.
  */
 import { elementsAt, sliceOf } from '../path/elements.js';
-import { Matches, type Purpose, type WalkOptions } from '../path/matches.js';
+import { PathMatches, type Purpose, type WalkOptions } from '../path/matches.js';
+import type { Operator } from '../path/parser.js';
 import { Place } from '../path/place.js';
 import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
@@ -22,7 +23,7 @@ import { integerNode, numberOf } from '../tree/numbers.js';
 import { NO_SUCH_PATH, OUT_OF_BOUNDS, PATH_TOO_DEEP } from '../tree/refusals.js';
 import { compareScalars, isEqual } from '../tree/scalars.js';
 import { contentsOf } from '../tree/strings.js';
-import type { Operand, Operator, Query, RedisPath, Segment, Selector, Test } from './parser.js';
+import type { FilterOperand, PathQuery, PathSelector, RedisPath, Segment, Test } from './parser.js';
 import { Patterns, type RegexCompiler } from './patterns.js';
 import { NOT_STATIC, TOO_MANY_STEPS } from './refusals.js';
 
@@ -42,14 +43,14 @@ interface Found {
   first: Node | null;
 }
 
-export class RedisSelection extends Matches {
+export class RedisSelection extends PathMatches {
   private readonly root: Place;
   private readonly compiler: () => RegexCompiler;
   private stepsLeft: number;
   private recursion = 0;
   private patterns: Patterns | null = null;
   /** The results of the queries in filters that begin with `$`. */
-  private absolute: Map<Query, Found> | null = null;
+  private absolute: Map<PathQuery, Found> | null = null;
 
   /** @throws {Refusal} For an invalid path, and at a limit. */
   constructor(
@@ -110,7 +111,7 @@ export class RedisSelection extends Matches {
     return isEnded;
   }
 
-  private selected(container: Place, selector: Selector): Iterable<Place> {
+  private selected(container: Place, selector: PathSelector): Iterable<Place> {
     const { blocks } = this;
     if (selector.kind === 'wildcard') return this.filtered(container, null);
     if (selector.kind === 'filter') return this.filtered(container, selector.test);
@@ -159,7 +160,7 @@ export class RedisSelection extends Matches {
   }
 
   /** Null for what RFC 9535 calls Nothing. */
-  private evaluate(operand: Operand, current: Place): Node | null {
+  private evaluate(operand: FilterOperand, current: Place): Node | null {
     if (operand.kind === 'literal') return operand.value;
     if (operand.kind === 'query') return this.find(operand, current, 1).first;
     if (operand.kind === 'length') return this.lengthOf(this.evaluate(operand.of, current));
@@ -182,7 +183,7 @@ export class RedisSelection extends Matches {
   }
 
   /** @param most - The walk ends when it has found so many. */
-  private find(query: Query, current: Place, most: number): Found {
+  private find(query: PathQuery, current: Place, most: number): Found {
     const known = this.absolute?.get(query);
     if (known !== undefined) return known;
     const found: Found = { count: 0, first: null };

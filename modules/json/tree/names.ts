@@ -5,7 +5,7 @@ import type { Ref } from '../../module.js';
 import { isSameScalar, type Node, nodeEnd } from './nodes.js';
 
 /** Gives each name the number with which it was first added. */
-export class NameTable {
+export class MemberNameTable {
   /** A number plus 1, or 0 for a free slot. */
   private readonly slots: Uint32Array;
   private readonly hash: HashFunction;
@@ -52,7 +52,7 @@ interface Segments {
 
 /** Where the members of one large object are. */
 export class MemberIndex {
-  readonly names: NameTable;
+  readonly names: MemberNameTable;
   /** By the index of a member: its segment, and the offset of its name in that segment's page. */
   readonly segments: Uint32Array;
   readonly offsets: Uint32Array;
@@ -67,7 +67,7 @@ export class MemberIndex {
     );
     const [segments, offsets] = [new Uint32Array(count), new Uint32Array(count)];
     const pages = runs.map(({ bytes }) => bytes);
-    this.names = new NameTable(count, blocks.hash, (index) => ({
+    this.names = new MemberNameTable(count, blocks.hash, (index) => ({
       bytes: pages[segments[index] as number] as Uint8Array,
       at: offsets[index] as number,
     }));

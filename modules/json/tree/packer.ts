@@ -22,7 +22,7 @@ import {
  * The changes of reference counts that a command plans. Until `commit` it has only allocated, so an error anywhere,
  * even a lack of memory, leaves every document as it was.
  */
-export class Transaction {
+export class TreeTransaction {
   readonly blocks: Blocks;
   /** New blocks. */
   readonly created: Ref[] = [];
@@ -67,11 +67,11 @@ const MAX_SEGMENT_BYTES = 6144;
 const MAX_INLINE_CAPACITY = 0xfffe;
 
 export class Packer extends GrowingBytes {
-  private readonly transaction: Transaction;
+  private readonly transaction: TreeTransaction;
   /** Where the latest node of a large container was written. */
   private lastLargeAt = -1;
 
-  constructor(transaction: Transaction) {
+  constructor(transaction: TreeTransaction) {
     super(FIRST_BYTES);
     this.transaction = transaction;
   }

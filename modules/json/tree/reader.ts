@@ -2,7 +2,7 @@
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
 import { initialCapacity } from './memory.js';
-import { NameTable } from './names.js';
+import { MemberNameTable } from './names.js';
 import {
   CONTAINER_HEADER,
   directoryOf,
@@ -18,7 +18,7 @@ import {
   WIDE_HEADER,
   writeUint32,
 } from './nodes.js';
-import { Packer, type Transaction } from './packer.js';
+import { Packer, type TreeTransaction } from './packer.js';
 import { INVALID_JSON, TOO_DEEP } from './refusals.js';
 import { BACKSLASH, EscapeReader } from './strings.js';
 
@@ -39,14 +39,14 @@ export class JsonReader {
   /** How many containers are nested in the value that was read last. */
   depth = 0;
 
-  private readonly transaction: Transaction;
+  private readonly transaction: TreeTransaction;
   private readonly escapes = new EscapeReader();
   private text: Uint8Array = new Uint8Array(0);
   private at = 0;
   private end = 0;
   private maxDepth = 0;
 
-  constructor(transaction: Transaction) {
+  constructor(transaction: TreeTransaction) {
     this.transaction = transaction;
     this.packer = new Packer(transaction);
   }
@@ -115,7 +115,7 @@ export class JsonReader {
     const bytes = Buffer.from(packer.bytes.subarray(start, packer.used));
     const offsets = new Uint32Array(count);
     const nameOf = (index: number) => ({ bytes, at: offsets[index] as number });
-    const names = new NameTable(count, transaction.blocks.hash, nameOf);
+    const names = new MemberNameTable(count, transaction.blocks.hash, nameOf);
     let left = 0;
     for (let at = 0; at < bytes.length; at = nextMember(bytes, at)) {
       const index = names.add({ bytes, at }, left);

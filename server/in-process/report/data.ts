@@ -1,9 +1,9 @@
 /** Reads the data of a server for a report, with the readers of the console's Keys page. */
 import {
+  type CommandWords,
   listOf,
   plainReply,
   type Reply,
-  type Request,
   stringsOf,
 } from '../../../console/data/replies.js';
 import type { RecordedKey } from '../../../console/data/setup.js';
@@ -59,13 +59,13 @@ export class DataReader {
 
 const bytesOf = (value: object) => JSON.stringify(value).length;
 
-function drive<T>(reading: Reading<T>, answer: (request: Request) => Reply): T {
+function drive<T>(reading: Reading<T>, answer: (request: CommandWords) => Reply): T {
   let step = reading.next();
   while (!step.done) step = reading.next(step.value.map(answer));
   return step.value;
 }
 
-function ask(run: RunCommand, db: number, request: Request): Reply {
+function ask(run: RunCommand, db: number, request: CommandWords): Reply {
   try {
     return plainReply(
       run(
