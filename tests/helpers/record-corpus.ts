@@ -2,7 +2,7 @@
  * Records Valkey's replies to Lua snippets, for tests/scripting/corpus.
  *
  * Usage: `node dist/tests/helpers/record-corpus.js <file.jsonl> [server options] [< snippets]`. It starts a private
- * real server: see reference.ts. Each line of the file is `{"script", "reply"}`, with the reply as a byte string. The
+ * Valkey: see reference.ts. Each line of the file is `{"script", "reply"}`, with the reply as a byte string. The
  * scripts in the file are recorded again, and those on standard input (one per line, with `<NL>` for a newline) are
  * added.
  */
