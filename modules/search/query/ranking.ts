@@ -11,6 +11,8 @@ import { operandsOf, positiveTerms, type QueryNode, type TermNode } from './filt
 import type { DocumentMatcher } from './matcher.js';
 import { FIELD_STRIDE } from './proximity.js';
 
+const BYTES_PER_COUNT = 100;
+
 /** Plain data. Those of shards are summed, so that a document has the same score in a cluster as on one server. */
 export interface CorpusStatistics {
   readonly documents: number;
@@ -157,5 +159,3 @@ export class Ranking {
     return max;
   }
 }
-
-const BYTES_PER_COUNT = 100;

@@ -5,6 +5,8 @@ import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import type { QueryScope } from './matches.js';
 
+const BYTES_PER_TAG = 128;
+
 export function tagValues(scope: QueryScope, alias: string): CpuSteps<string[]> {
   if (fieldNamed(scope.index.schema, alias).type !== 'TAG') throw failure('Not a tag field');
   return scope.index.whileOpen(collect(scope, alias));
@@ -33,5 +35,3 @@ function* collect({ accepts, index }: QueryScope, alias: string): CpuSteps<strin
   }
   return [...tags];
 }
-
-const BYTES_PER_TAG = 128;

@@ -20,6 +20,7 @@ interface Highlight {
 
 /** A piece of a highlighted text, and its place in the list. */
 const BYTES_PER_PIECE = 96;
+const MAX_CACHED_WORDS = 8192;
 const MAX_FILTERS = 1000;
 
 class SearchOptions extends RedisQueryOptions {
@@ -120,12 +121,17 @@ function highlighter(
   return (identifier, text) => {
     const own = tests.get(identifier);
     if (own === undefined) return text;
+    // A test stems its word, and a long text repeats most words.
+    const verdicts = new Map<string, boolean>();
     const pieces: string[] = [];
     let copied = 0;
     for (let start = 0, end = 0; start < text.length; start = end + 1) {
       end = analyzer.endOfWord(text, start);
       const word = analyzer.wordAt(text, start, end);
-      if (word === '' || analyzer.isStopWord(word) || !own.some((test) => test(word))) continue;
+      if (word === '' || analyzer.isStopWord(word)) continue;
+      const isMarked = verdicts.get(word) ?? own.some((test) => test(word));
+      if (verdicts.size < MAX_CACHED_WORDS) verdicts.set(word, isMarked);
+      if (!isMarked) continue;
       heap.reserve(2 * BYTES_PER_PIECE);
       pieces.push(text.slice(copied, start), open, text.slice(start, end), close);
       copied = end;
