@@ -48,7 +48,9 @@ export function randomDefinition(random: Random, types = TYPES): string[] {
 export function definitionRequest(random: Random): string[] {
   const name = () => oneOf(random, ['i', 'schema', '', 'a b', '\xff\0']);
   const kind = random.int(8);
-  if (kind < 3)
+  // Sorted by name, `weight` follows a text field, which has an option of that name.
+  if (kind === 2) return ['ft.create', name(), ...'schema weight numeric title text'.split(' ')];
+  if (kind < 2)
     return ['ft.create', name(), ...randomDefinition(random, kind === 0 ? REDIS_TYPES : TYPES)];
   if (kind === 3) return ['ft.alter', name(), 'schema', 'add', oneOf(random, AWKWARD_NAMES), 'geo'];
   if (kind < 6) return ['ft.aliasupdate', name(), name()];

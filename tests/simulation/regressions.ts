@@ -6,6 +6,9 @@
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { CanonicalReader } from '../../modules/search/index/create.js';
+import { Registry } from '../../modules/search/index/registry.js';
+import { schemaWords } from '../../modules/search/index/schema.js';
+import { parseStoredDefinition } from '../../modules/search/redis/create.js';
 import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
@@ -130,7 +133,17 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'the name of a field of an index is read as an option of the field before',
-    seed: 23,
-    putBack: () => replace(CanonicalReader, () => ({ isAtField: false })),
+    seed: ,
+    putBack: () =>
+      both(
+        replace(CanonicalReader, () => ({ isAtField: false })),
+        // RDB files were loaded by way of the words too.
+        replace(Registry, (original) => ({
+          create(database, schema, isLoaded) {
+            const read = isLoaded ? parseStoredDefinition(schemaWords(schema)) : schema;
+            return original.create.call(this, database, read, isLoaded);
+          },
+        })),
+      ),
   },
 ];
