@@ -159,9 +159,14 @@ export const WAITAOF_WITHOUT_AOF = refusal(
   'WAITAOF cannot be used when numlocal is set but appendonly is disabled.',
 );
 
-export const OF_UPSTASH_ONLY = refusal('ERR', 'this command exists only at Upstash, and this server does not have it');
+export const OF_UPSTASH_ONLY = refusal(
+  'ERR',
+  'this command exists only at Upstash, and this server does not have it',
+);
 
 export function notOverRest(command: string): Refusal {
-  const advice = /subscribe|monitor/.test(command) ? ': use /subscribe, /psubscribe or /monitor' : '';
+  const advice = /subscribe|monitor/.test(command)
+    ? ': use /subscribe, /psubscribe or /monitor'
+    : '';
   return refusal('ERR', `'${command}' needs a connection, and is not available over REST${advice}`);
 }

@@ -62,18 +62,18 @@ export interface Network {
  * @throws {Error} With the `code` of the system's error.
  */
 export function listenAtOnce(server: net.Server, { host, port }: Endpoint, backlog: number): void {
-    const family = host.includes(':') ? 6 : 4;
-    const flags = family === 6 ? IPV6_ONLY : 0;
-    const handle = (net as unknown as WithBind)._createServerHandle?.(
-      host,
-      port,
-      family,
-      undefined,
-      flags,
-    );
-    if (typeof handle === 'number') throw systemError(getSystemErrorName(handle));
-    if (handle) server.listen(handle, backlog);
-    else server.listen({ port, host, backlog, ipv6Only: true, exclusive: true });
+  const family = host.includes(':') ? 6 : 4;
+  const flags = family === 6 ? IPV6_ONLY : 0;
+  const handle = (net as unknown as WithBind)._createServerHandle?.(
+    host,
+    port,
+    family,
+    undefined,
+    flags,
+  );
+  if (typeof handle === 'number') throw systemError(getSystemErrorName(handle));
+  if (handle) server.listen(handle, backlog);
+  else server.listen({ port, host, backlog, ipv6Only: true, exclusive: true });
 }
 
 /** The network of the operating system. */

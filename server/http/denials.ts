@@ -11,7 +11,11 @@ export interface HttpDenial {
   readonly username: string;
 }
 
-export function noteDenial(server: Server, socket: Socket, { reason, username, via }: HttpDenial): void {
+export function noteDenial(
+  server: Server,
+  socket: Socket,
+  { reason, username, via }: HttpDenial,
+): void {
   const address = addressText(socket.remoteAddress, socket.remotePort);
   server.context.stats.countDenial(reason);
   server.acl.log.add({

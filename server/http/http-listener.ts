@@ -4,11 +4,12 @@
  * A connection has a deadline and serves one request, so no peer can keep anything for long. Only one that has shown a
  * token of the REST API stays open.
  */
-import { listenAtOnce } from '../context/network.js';
+
 import { once } from 'node:events';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import net from 'node:net';
 import { startTimer } from '../../datatypes/true-timers.js';
+import { listenAtOnce } from '../context/network.js';
 import { Acceptor } from '../tls/acceptor.js';
 import type { AcceptingTls } from '../tls/tls.js';
 import { loadHttp } from './files.js';

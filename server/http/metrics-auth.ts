@@ -6,10 +6,10 @@ import type { TLSSocket } from 'node:tls';
 import { RequestWriter } from '../../protocol/request-writer.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';
 import { isLoopback } from '../clients/is-local.js';
-import { noteDenial } from './denials.js';
 import type { Server } from '../server.js';
 import { userNamesIn } from '../tls/user-names.js';
 import { UNKNOWN_HOST } from './console-routes.js';
+import { noteDenial } from './denials.js';
 import { type HttpResponse, plain } from './response.js';
 
 const LOG_IN = plain(401, 'A user and password are needed', {

@@ -1,7 +1,7 @@
 /** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
 
-import { SystemRandom } from '../../datatypes/random.js';
 import type { Clock } from '../../datatypes/clock.js';
+import { SystemRandom } from '../../datatypes/random.js';
 import {
   A_NUMBER,
   A_STRING,
@@ -9,8 +9,8 @@ import {
   AN_OBJECT,
   checkOptions,
   eitherOf,
-  type Requirement,
   isPlainObject,
+  type Requirement,
   type Requirements,
   TRUE_OR_FALSE,
   wholeNumber,

@@ -331,7 +331,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   get rest(): RestAccess {
     const { rest } = this.setup;
     if (rest === undefined) throw new Error('Cannot give a REST URL: the option rest is not set');
-    if (this.web.restPort === 0) throw new Error('Cannot give a REST URL: the server does not listen yet');
+    if (this.web.restPort === 0)
+      throw new Error('Cannot give a REST URL: the server does not listen yet');
     return { url: `http://${LOOPBACK_ADDRESS}:${this.web.restPort}`, token: rest.token };
   }
 

@@ -1,9 +1,9 @@
 /** The HTTP ports of an in-process server. */
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
-import type { Address } from './connection/address.js';
 import { HttpPort } from '../http/http-port.js';
 import { bindAddress } from '../network/open-ports.js';
 import type { Server } from '../server.js';
+import type { Address } from './connection/address.js';
 import type { TestConsole } from './test-console.js';
 
 /** What `new Redis()` of `@upstash/redis` takes. */
@@ -50,9 +50,15 @@ export class WebPorts {
   async openRest(port: number): Promise<void> {
     if (this.rest !== null) return;
     const { owner } = this;
-    const isUnreachable = () => owner.refusalAt({ host: LOOPBACK_ADDRESS, port: this.restPort }) !== null;
+    const isUnreachable = () =>
+      owner.refusalAt({ host: LOOPBACK_ADDRESS, port: this.restPort }) !== null;
     const test = { origins: owner.engine.context.config.values.httpOrigins };
-    const rest = new HttpPort({ server: () => owner.engine, ownsProcess: false, test, isUnreachable });
+    const rest = new HttpPort({
+      server: () => owner.engine,
+      ownsProcess: false,
+      test,
+      isUnreachable,
+    });
     this.rest = rest;
     const listening = rest.listener.listenAtOnce(LOOPBACK_ADDRESS, this.restPort || port);
     this.restPort ||= rest.listener.port;

@@ -115,11 +115,15 @@ export class Machine {
       if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
       const isInjected = this.hasLackedMemory && /injected|OOM|EXECABORT/.test(line);
       const isExpected = this.handicap !== null && line.startsWith('== CRITICAL');
-      if (ALARMING.test(line) && !isInjected && !isExpected) site.fault(`${this.name} logs: ${line}`);
+      if (ALARMING.test(line) && !isInjected && !isExpected)
+        site.fault(`${this.name} logs: ${line}`);
     };
     this.disk = new SimulatedDisk(site.timeline, site.random);
     const server = new Server({
-      config: configOf({ ...this.settings, ...(this.handicap === 'databases' && { databases: '2' }) }),
+      config: configOf({
+        ...this.settings,
+        ...(this.handicap === 'databases' && { databases: '2' }),
+      }),
       clock: this.clock,
       disk: this.disk,
       network: this.network,
@@ -174,7 +178,8 @@ export class Machine {
     if (server === null) return;
     const { config } = server.context;
     for (const name of Object.keys(this.site.drawn)) {
-      if (this.handicap !== 'modules' || !name.includes('.')) this.settings[name] = config.text(name);
+      if (this.handicap !== 'modules' || !name.includes('.'))
+        this.settings[name] = config.text(name);
     }
     if (server.cluster === null) this.settings.replicaof = config.values.replicaof || 'no one';
     this.server = null;

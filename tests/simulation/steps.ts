@@ -99,7 +99,9 @@ export class Steps {
   }
 
   private get replica(): Machine | undefined {
-    const replicas = this.world.machines.filter((one) => one.isReady && one.isReplica && !one.handicap);
+    const replicas = this.world.machines.filter(
+      (one) => one.isReady && one.isReplica && !one.handicap,
+    );
     return replicas.length === 0 ? undefined : this.pick(replicas);
   }
 

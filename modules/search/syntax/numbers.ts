@@ -21,8 +21,6 @@ export function formatExactly(value: number): string {
   return text.replace(/e-(\d)$/, 'e-0$1');
 }
 
-
-
 /** Enough digits to tell a tie from a near one. */
 const EXACT_DIGITS = 60;
 

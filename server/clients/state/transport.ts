@@ -1,8 +1,8 @@
 /** What connects a client to its peer: a socket, or code inside the process. */
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { ReplySink } from '../../../protocol/reply-buffer.js';
 import type { Request } from '../../../protocol/request.js';
 import type { CommandEntry } from '../../command-table/table.js';
-import type { ReplySink } from '../../../protocol/reply-buffer.js';
 
 export interface Transport extends ReplySink {
   /** Bytes sent by the server that the network has not accepted yet. */

@@ -268,9 +268,13 @@ export function restTokens(): Parameter<readonly RestToken[]> {
     read(given) {
       const words = withoutEmptyText(given);
       if (words.some((word) => !/^[!#-&(-[\]-~]+$/.test(word))) {
-        throw new InvalidSetting('tokens and users must be printable ASCII without quotes and backslashes');
+        throw new InvalidSetting(
+          'tokens and users must be printable ASCII without quotes and backslashes',
+        );
       }
-      const value = words.flatMap((token, i) => i % 2 === 0 ? { token, user: words[i + 1] ?? 'default' } : []);
+      const value = words.flatMap((token, i) =>
+        i % 2 === 0 ? { token, user: words[i + 1] ?? 'default' } : [],
+      );
       return { value, text: value.map(line).join(' ') };
     },
     lines: ({ value }) => value.map(line),

@@ -14,9 +14,14 @@ const BYTES_PER_PERIOD = 64 * 1024;
  * @returns Null if the caller has gone.
  * @throws {BadRequest}
  */
-export function readBody(request: IncomingMessage, response: ServerResponse, maxBytes: number): Promise<Uint8Array | null> {
+export function readBody(
+  request: IncomingMessage,
+  response: ServerResponse,
+  maxBytes: number,
+): Promise<Uint8Array | null> {
   const limit = Math.min(MAX_BODY_BYTES, maxBytes);
-  const tooLarge = () => new BadRequest(`ERR max request size exceeded. Limit: ${limit} bytes`, 413);
+  const tooLarge = () =>
+    new BadRequest(`ERR max request size exceeded. Limit: ${limit} bytes`, 413);
   if (Number(request.headers['content-length']) > limit) return Promise.reject(tooLarge());
   if (request.headers.expect !== undefined) response.writeContinue();
   return new Promise((resolve, reject) => {

@@ -40,7 +40,11 @@ export class EventStream extends RestTransport implements ReplyVisitor {
 
   private open(): void {
     const { headers, response } = this.exchange;
-    response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' });
+    response.writeHead(200, {
+      ...headers,
+      'Content-Type': 'text/event-stream',
+      'Cache-Control': 'no-store',
+    });
     let cancel = () => {};
     const beat = () => {
       if (this.unsentBytes === 0) response.write(':\n\n');

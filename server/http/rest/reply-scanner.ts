@@ -3,7 +3,14 @@ import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import { parseSafeInteger } from '../../../protocol/bytes/numbers.js';
 
 /** The first byte of an element, and 0 for both forms of nil. */
-export const Kind = { nil: 0, bulk: 0x24, array: 0x2a, status: 0x2b, error: 0x2d, integer: 0x3a } as const;
+export const Kind = {
+  nil: 0,
+  bulk: 0x24,
+  array: 0x2a,
+  status: 0x2b,
+  error: 0x2d,
+  integer: 0x3a,
+} as const;
 
 /** `depth` is 0 for a whole reply. `index` counts the elements of the array around it, or the replies. */
 export interface ReplyVisitor {
@@ -30,7 +37,9 @@ export class ReplyScanner {
   add(bytes: Uint8Array, start: number, end: number): void {
     const { rest } = this;
     rest?.copy(bytes, start, end);
-    const all = rest?.bytes.subarray(0, rest.used) ?? Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
+    const all =
+      rest?.bytes.subarray(0, rest.used) ??
+      Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
     let at = 0;
     for (let next = this.element(all, at); next > 0; next = this.element(all, at)) at = next;
     if (at === all.length) this.rest = null;

@@ -53,7 +53,8 @@ export abstract class RestTransport extends ProcessTransport {
   }
 
   refuseOverRest(entry: CommandEntry | undefined, request: Request): Refusal | null {
-    if (entry === undefined) return printableNameOf(request).startsWith('search.') ? OF_UPSTASH_ONLY : null;
+    if (entry === undefined)
+      return printableNameOf(request).startsWith('search.') ? OF_UPSTASH_ONLY : null;
     if (entry.fullName === 'acl' && request.argc > 1) {
       return printableNameOf(request.from(1)) === 'resttoken' ? OF_UPSTASH_ONLY : null;
     }
@@ -77,7 +78,11 @@ export abstract class RestTransport extends ProcessTransport {
     server.clients.forget(this.client);
     // Clients send it back, to read their writes from a replica. One server has them all.
     const syncToken = this.client.id.toString(36);
-    respond(response, status, body, { ...headers, 'Content-Type': type, 'Upstash-Sync-Token': syncToken });
+    respond(response, status, body, {
+      ...headers,
+      'Content-Type': type,
+      'Upstash-Sync-Token': syncToken,
+    });
   }
 
   override sendAll(parts: readonly ReplyPart[]): void {
@@ -107,7 +112,12 @@ const UNREAD_TIMEOUT_MS = 30_000;
 
 export const errorBody = (message: string): string => JSON.stringify({ error: message });
 
-export function respond(response: ServerResponse, status: number, body: Uint8Array | string, headers: Headers): void {
+export function respond(
+  response: ServerResponse,
+  status: number,
+  body: Uint8Array | string,
+  headers: Headers,
+): void {
   response.writeHead(status, {
     'Content-Type': JSON_TYPE,
     'Content-Length': Buffer.byteLength(body),

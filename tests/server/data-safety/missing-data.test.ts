@@ -28,7 +28,10 @@ for (const load of ['disabled', 'flush-before-load']) {
     const replica = await emptiedReplica(scene, { 'repl-diskless-load': load, appendonly: 'yes' });
     const dump = () => readFileSync(join(replica.folder, 'dump.rdb'));
     const before = dump();
-    t.match(await infoOf(replica), /replica_lacks_data:it dropped its dataset.*\r\nslave_priority:0/);
+    t.match(
+      await infoOf(replica),
+      /replica_lacks_data:it dropped its dataset.*\r\nslave_priority:0/,
+    );
     t.match(whyNotReady(replica.server), /lacks data: it dropped/);
     t.match(await ask(replica, AS_SENTINEL, 'replicaof no one'), /only an operator/);
     for (const line of ['save', 'bgsave', 'bgrewriteaof', 'debug reload'])
@@ -38,7 +41,8 @@ for (const load of ['disabled', 'flush-before-load']) {
     void ask(replica, 'shutdown save');
     await scene.until(() => replica.server === null);
     t.ok(dump().equals(before));
-    for (const kind of ['rdb', 'aof'] as const) t.equal((await replica.readFiles(kind)).size, 1, kind);
+    for (const kind of ['rdb', 'aof'] as const)
+      t.equal((await replica.readFiles(kind)).size, 1, kind);
   });
 }
 
