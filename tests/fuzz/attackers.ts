@@ -6,6 +6,7 @@ import { modeAttacker } from './attackers/modes.js';
 import { moduleAttacker } from './attackers/modules.js';
 import { payloadAttacker } from './attackers/payloads.js';
 import { protocolAttacker } from './attackers/protocol.js';
+import { redisAttacker } from './attackers/redis.js';
 import { requestAttacker } from './attackers/requests.js';
 import { restAttacker } from './attackers/rest.js';
 import { scriptAttacker } from './attackers/scripts.js';
@@ -46,5 +47,6 @@ export function makeAttackers(means: Means): readonly Attacker[] {
     moduleAttacker(means),
     searchAttacker(means),
     restAttacker(means),
+    redisAttacker(means),
   ];
 }

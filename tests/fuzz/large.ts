@@ -67,10 +67,18 @@ class Target {
   private port = 0;
   private loggedLength = 0;
 
-  async start(): Promise<this> {
+  async start(emulate: string): Promise<this> {
     this.port = await freePort();
     const owner = { teardown: (undo) => this.undos.unshift(undo) };
-    const args = ['--port', `${this.port}`, '--bind', '127.0.0.1', ...SETTINGS];
+    const args = [
+      '--port',
+      `${this.port}`,
+      '--bind',
+      '127.0.0.1',
+      ...SETTINGS,
+      '--emulate',
+      emulate,
+    ];
     this.program = startProgram(owner, args, '', [`--max-old-space-size=${HEAP_MB}`]);
     await this.program.says('Ready to accept');
     const documents = Array.from({ length: COUNT / 20 }, (_, i) =>
@@ -143,10 +151,13 @@ export async function runLarge(
   count: number,
   onEnd: (fault: string | null) => void,
 ): Promise<void> {
-  let target = await new Target().start();
+  let programs = first;
+  const start = () =>
+    new Target().start(process.env.EMULATE ?? (programs++ % 2 ? 'redis' : 'valkey'));
+  let target = await start();
   const replace = async () => {
     await target.close();
-    target = await new Target().start();
+    target = await start();
   };
   for (let seed = first; seed < first + count; seed++) {
     const random = new Random(seed);

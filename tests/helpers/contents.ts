@@ -106,6 +106,8 @@ function describe(server: Server, database: Database, key: string, ref: number):
   return `${head} ${volatile.sort()}`;
 }
 
+const RELEASED = '__released__';
+
 const fieldsOf = (flat) =>
   Object.fromEntries(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1]]] : [])));
 
@@ -113,8 +115,14 @@ const fieldsOf = (flat) =>
 function groupsOf(server: Server, database: number, key: string): string {
   const stream = fieldsOf(peek(server, database, 'xinfo', 'stream', key, 'full', 'count', '0'));
   const groups = stream.groups.map(fieldsOf).map((group) => {
-    const consumers = group.consumers.map(fieldsOf).map(({ name }) => name);
-    const pending = group.pending.map(([id, consumer]) => `${id}:${consumer}`);
+    // Under `emulate redis`, the owner of released entries is not shown.
+    const consumers = group.consumers
+      .map(fieldsOf)
+      .map(({ name }) => name)
+      .filter((name) => name !== RELEASED);
+    const pending = group.pending.map(
+      ([id, consumer]) => `${id}:${consumer === RELEASED ? '' : consumer}`,
+    );
     return `${group.name} at ${group['last-delivered-id']} [${consumers}] [${pending}]`;
   });
   return `last ${stream['last-generated-id']} added ${stream['entries-added']} ${groups}`;

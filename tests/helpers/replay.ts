@@ -6,7 +6,9 @@ import { ManualClock } from '../../datatypes/clock.js';
 import { Destination, type PropagationSink } from '../../persistence/propagation.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { ProcessTransport } from '../../server/clients/process-transport.js';
-import type { Server } from '../../server/server.js';
+import { CommandTable } from '../../server/command-table/table.js';
+import { COMMANDS } from '../../server/commands/index.js';
+import { Server } from '../../server/server.js';
 import { contentsOf, differenceOf } from './contents.js';
 
 const YEAR_MS = 365 * 86_400_000;
@@ -83,6 +85,9 @@ async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<
   config.restore(settings.settings());
   const own = { appendonly: 'no', save: '', maxmemory: '0', replicaof: '127.1.255.255 1' };
   for (const [name, value] of Object.entries(own)) config.override(name, value);
+  // What is propagated must not depend on the mode.
+  const changesMode = original instanceof Server && settings.values.emulate === 'redis';
+  if (changesMode) config.override('emulate', 'valkey');
   const warnings: string[] = [];
   // Of the source or of the bundle, as the original is.
   const copy = new original.constructor({
@@ -90,7 +95,7 @@ async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<
     clock: new ManualClock(clock.now() + YEAR_MS),
     log: { debug() {}, verbose() {}, notice() {}, warning: (line) => warnings.push(line) },
     seed: 1,
-    commands: original.commands.copy(),
+    commands: changesMode ? new CommandTable(COMMANDS) : original.commands.copy(),
   });
   copy.modules.copyFrom(original.modules);
   copy.lifecycle.start();

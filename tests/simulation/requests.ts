@@ -4,6 +4,7 @@ import type { Command } from '../../datatypes/command/command.js';
 import type { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
 import { bloomRequest, jsonRequest, jsonText } from '../helpers/module-requests.js';
+import { redisCoreRequest, redisJsonRequest } from '../helpers/redis-requests.js';
 import { definitionRequest } from '../helpers/search-definitions.js';
 import { oneOf } from '../helpers/seeded.js';
 
@@ -47,6 +48,7 @@ export function writeSpecs(commands: readonly Command[]): CommandSpec[] {
 
 export interface Surroundings {
   readonly hasModules?: boolean;
+  readonly mixesModes?: boolean;
   /** The date, in ms since 1970. */
   now(): number;
   /** A reply of DUMP, or of FUNCTION DUMP, as a byte string. */
@@ -73,6 +75,10 @@ export class Requests {
 
   next(given?: CommandSpec): Words {
     const { random } = this;
+    if (given === undefined && this.surroundings.mixesModes && random.int(3) === 0) {
+      if (random.int(2) === 0) return redisJsonRequest(random, () => this.key('json'));
+      return redisCoreRequest(random, (group) => this.key(group));
+    }
     if (given === undefined && this.choosesModule()) {
       if (random.int(6) === 0) return definitionRequest(random);
       if (random.int(3) === 0) return bloomRequest(random, () => this.key('bloom'));

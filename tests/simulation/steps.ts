@@ -81,6 +81,7 @@ export class Steps {
     ];
     this.requests = new Requests(this.random, specs, {
       hasModules: world.hasModules,
+      mixesModes: world.mixesModes,
       now: () => this.target.clock.now(),
       payload: (ofFunctions) => {
         const { server } = this.target;

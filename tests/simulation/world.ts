@@ -73,10 +73,13 @@ export class World implements Site {
   readonly hasModules: boolean;
   /** Whether replicas may lack a command, the modules or databases: every fifth seed. */
   readonly hasHandicaps: boolean;
+  /** Whether each server has its own `emulate`, and clients also use Redis' syntax: every eighth seed. */
+  readonly mixesModes: boolean;
   readonly drawn: typeof DRAWN;
 
   constructor(seed: number) {
     this.hasModules = seed % 4 === 3;
+    this.mixesModes = seed % 8 === 3;
     this.hasHandicaps = seed % 5 === 2;
     this.drawn = this.hasModules ? DRAWN_WITH_MODULES : DRAWN;
     const random = new Random(seed);
@@ -90,6 +93,7 @@ export class World implements Site {
         {
           ...drawSettings(random, this.drawn),
           ...(seed % 8 === 7 && { emulate: 'redis' }),
+          ...(this.mixesModes && { emulate: oneOf(random, ['redis', 'redis', 'valkey']) }),
           ...more,
         },
         oneOf(random, [0, 0, -300, 3000]),

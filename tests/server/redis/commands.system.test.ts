@@ -1,6 +1,7 @@
 /** Redis' core commands and payloads, without a Redis. At the end of each test, a default server replays the effects. */
 import t, { type Test } from 'tap';
 import { propagatedBy } from '../../helpers/modules.js';
+import { REDIS_PAYLOADS } from '../../helpers/redis-requests.js';
 import { startServer } from '../../helpers/server.js';
 
 async function start(t: Test, emulate: 'valkey' | 'redis' = 'redis') {
@@ -13,17 +14,7 @@ async function start(t: Test, emulate: 'valkey' | 'redis' = 'redis') {
   return { ...started, run, propagated: propagatedBy(started.server) };
 }
 
-/** What DUMP gave in Redis 8.8, and for `olderStream` in 8.6. */
-const PAYLOADS = {
-  olderStream:
-    'GgEQAAAAAAAAAAEAAAAAAAAAATExAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgH0hpzttaIBAAAJ3/8CgXcCBAH/AoEAAAGite2chwABAQAAAgEBZwEBAQEAAAAAAAAAAQAAAAAAAAABhZzttaIBAAABAQFjhZzttaIBAACFnO21ogEAAAEAAAAAAAAAAQAAAAAAAAABQGRAZAEBcAEBaYEAAAGite2chwABAA0AR64vtU7gcxM=',
-  stream:
-    'GwEQAAAAAAAAAAEAAAAAAAAAASgoAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEBAQABgXcCBAH/AgIBAQEAAAIBAWcCAQICAAAAAAAAAAEAAAAAAAAAAZKc7bWiAQAAAQAAAAAAAAACAAAAAAAAAAEAAAAAAAAAAAEBAWOSnO21ogEAAJKc7bWiAQAAAQAAAAAAAAABAAAAAAAAAAEBAAAAAAAAAAIAAAAAAAAAAUBkQGQAAAAOAOiW25WBOVI4',
-  listpack: 'GQDYwyy7AwAAICAAAAAGAIFhAgEB9ADYwyy7AwAACYFiAoN0d28EAAH/DgBfZzaXE8LKiw==',
-  table: 'GADYwyy7AwAAAgABYgN0d28BAWHAAQ4ASPQwFrJ0PnE=',
-  array: 'HAEAAAMBYQ4AMCjnx6W8u/g=',
-};
-const payload = (name: keyof typeof PAYLOADS) => Buffer.from(PAYLOADS[name], 'base64');
+const payload = (name: keyof typeof REDIS_PAYLOADS) => Buffer.from(REDIS_PAYLOADS[name], 'base64');
 
 t.test('DIGEST is XXH3, in each of its ranges of lengths', async (t) => {
   const { call } = await start(t);

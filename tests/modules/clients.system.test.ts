@@ -1,5 +1,9 @@
 /** The helpers that client libraries have for JSON and Bloom, on a server and on a cluster. */
+import { Queue, QueueEvents, Worker } from 'bullmq';
+import { Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
+import redis4 from 'redis4';
+import redis5 from 'redis5';
 import t, { type Test } from 'tap';
 import { glide } from '../helpers/glide.js';
 import { startCluster, startServer } from '../helpers/library.js';
@@ -94,6 +98,70 @@ t.test('node-redis, on a server', async (t) => {
 t.test('node-redis, on a cluster', async (t) => {
   const { url } = await startCluster(t, options);
   await useNodeRedis(t, createCluster({ rootNodes: [{ url }], RESP: 2 }));
+});
+
+const AS_REDIS = { emulate: 'redis', clock: 'system' };
+
+for (const [version, library] of Object.entries({
+  5: redis5,
+  6: { createClient, createCluster },
+})) {
+  t.test(`node-redis ${version} at its default settings, under emulate redis`, async (t) => {
+    const { server } = await startServer(t, { ...AS_REDIS, listen: true });
+    await useNodeRedis(t, library.createClient({ url: server.url }));
+    const { url } = await startCluster(t, AS_REDIS);
+    await useNodeRedis(t, library.createCluster({ rootNodes: [{ url }] }));
+  });
+}
+
+t.test('node-redis 4 at its default settings, under emulate redis', async (t) => {
+  const { server } = await startServer(t, { ...AS_REDIS, listen: true });
+  const client = await redis4.createClient({ url: server.url }).connect();
+  const { bf, json } = client;
+  t.equal(await json.set('k', '$', DOCUMENT), 'OK');
+  t.same(await json.get('k', { path: '$[?@.city =~ "^K"]' }), [DOCUMENT.address]);
+  t.same(await json.numIncrBy('k', '$.age', 0.5), [36.5]);
+  t.same(await json.arrAppend('k', '$.tags', 'b'), [2]);
+  t.same(await json.arrPop('k', '$.tags'), ['b']);
+  t.same(await json.type('k', '$.age'), ['number']);
+  t.same(await json.mGet(['k', 'none'], '$.name'), [['Ada'], null]);
+  t.equal(await bf.reserve('f', 0.01, 50, { EXPANSION: 3 }), 'OK');
+  t.same(await bf.mAdd('f', ['x', 'x']), [true, false]);
+  t.match(await bf.info('f'), { capacity: 50, numberOfInsertedItems: 1, expansionRate: 3 });
+  await client.quit();
+});
+
+t.test('ioredis, under emulate redis', async (t) => {
+  const { server } = await startServer(t, { ...AS_REDIS, listen: true });
+  const client = new Redis(server.url);
+  client.defineCommand('release', {
+    numberOfKeys: 1,
+    lua: "return redis.call('DELEX', KEYS[1], 'IFDEQ', ARGV[1])",
+  });
+  const [, [, digest]] = await client.multi().set('lock', 'mine').call('DIGEST', 'lock').exec();
+  t.same(
+    [await client.release('lock', '0'.repeat(16)), await client.release('lock', digest)],
+    [0, 1],
+  );
+  await client.call('JSON.SET', 'k', '$', JSON.stringify(DOCUMENT));
+  t.equal(await client.call('JSON.GET', 'k', '$[?length(@) == 3]'), '["Ada"]');
+  await client.quit();
+});
+
+t.test('BullMQ, under emulate redis', async (t) => {
+  const { server } = await startServer(t, { ...AS_REDIS, listen: true });
+  const connection = { host: '127.0.0.1', port: server.port };
+  const [queue, events] = [
+    new Queue('jobs', { connection }),
+    new QueueEvents('jobs', { connection }),
+  ];
+  await events.waitUntilReady();
+  const retried = async (job) =>
+    job.attemptsMade === 0 ? Promise.reject(new Error('again')) : job.data.n + 1;
+  const worker = new Worker('jobs', retried, { connection });
+  const job = await queue.add('add', { n: 1 }, { attempts: 2, delay: 10 });
+  t.equal(await job.waitUntilFinished(events), 2);
+  await Promise.all([worker.close(), events.close(), queue.close()]);
 });
 
 t.test('GLIDE, on a server', NEEDS_GLIDE, async (t) => {
