@@ -29,10 +29,14 @@ const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
     for (const i of pathsAt) session.validPath(call, i);
     return call.reply.nil();
   }
-  session.compose((out) => {
-    if (pathsAt.length > 1) writePaths(call, session, out, root, pathsAt);
-    else writeMatches(session, out, root, session.path(call, pathsAt[0] ?? call.argc));
-  });
+  const path = pathsAt.length > 1 ? null : session.path(call, pathsAt[0] ?? call.argc);
+  if (path?.isPlain && session.writer.layout === null) writeOne(session, root, path);
+  else {
+    session.compose((out) => {
+      if (path === null) writePaths(call, session, out, root, pathsAt);
+      else writeMatches(session, out, root, path);
+    });
+  }
   session.replyText(call);
 });
 
@@ -48,6 +52,15 @@ function readGetOptions(call: Call, { writer }: JsonSession): number[] {
     } else if (!call.is(i, 'noescape')) pathsAt.push(i);
   }
   return pathsAt;
+}
+
+/** The usual request: the compact text of one value, which is never over the limit. */
+function writeOne(session: Session, root: Node, path: PathFacts): void {
+  const { writer } = session;
+  const match = path.isRoot ? root : session.lookUp(root, path).matches[0];
+  if (path.isJsonPath) writer.text('[');
+  if (match !== undefined) writer.value(match);
+  if (path.isJsonPath) writer.text(']');
 }
 
 /** Writes an array of all matches for a JSONPath, and the first match for a legacy path. */
