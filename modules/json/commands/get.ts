@@ -55,7 +55,7 @@ function readGetOptions(call: Call, { writer }: JsonSession): number[] {
 }
 
 /** The usual request: the compact text of one value, which is never over the limit. */
-function writeOne(session: Session, root: Node, path: PathFacts): void {
+function writeOne(session: JsonSession, root: Node, path: PathFacts): void {
   const { writer } = session;
   const match = path.isRoot ? root : session.lookUp(root, path).matches[0];
   if (path.isJsonPath) writer.text('[');
