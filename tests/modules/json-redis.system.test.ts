@@ -1,13 +1,17 @@
 /** JSON and Bloom under `emulate redis`. At the end of each test, a server in the default mode replays the effects. */
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
+import net from 'node:net';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
 import { runSize } from '../helpers/long-run.js';
 import { jsonText } from '../helpers/module-requests.js';
-import { ExactClient } from '../helpers/modules.js';
+import { ExactClient, requestText } from '../helpers/modules.js';
+import { temporaryFolder } from '../helpers/program.js';
 import { redisCoreRequest, redisJsonRequest } from '../helpers/redis-requests.js';
 import { seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
+import { untilReply } from '../helpers/until.js';
 
 async function start(t: Test, document: unknown) {
   const started = await startServer(t, { emulate: 'redis' });
@@ -166,6 +170,42 @@ t.test('replies have the shapes of Redis in RESP2 and RESP3', async (t) => {
     }
   }
 });
+
+t.test(
+  'a replica of Redis runs its JSON requests as RedisJSON does, in the default mode too',
+  async (t) => {
+    const writes = [
+      'JSON.SET k $ [0,1,2,3]',
+      'JSON.ARRTRIM k $ 1 -1',
+      'JSON.DEL k $[?@>2]',
+      'JSON.NUMPOWBY k $[*] 2',
+    ];
+    const emptyRdb = `REDIS0012\xff${'\0'.repeat(8)}`;
+    const stream = writes.map((line) => requestText(line.split(' '))).join('');
+    const primary = net.createServer((socket) => {
+      socket
+        .on('error', () => {})
+        .on('data', (bytes) => {
+          for (const [, name, option] of String(bytes).matchAll(
+            /\n(PING|REPLCONF|PSYNC)\r\n(?:\$\d+\r\n(ACK))?/g,
+          )) {
+            if (name === 'PSYNC')
+              socket.write(
+                `+FULLRESYNC ${'a'.repeat(40)} 0\r\n$${emptyRdb.length}\r\n${emptyRdb}${stream}`,
+                'latin1',
+              );
+            else if (option === undefined) socket.write(name === 'PING' ? '+PONG\r\n' : '+OK\r\n');
+          }
+        });
+    });
+    await once(primary.listen(0, '127.0.0.1'), 'listening');
+    const config = { replicaof: `127.0.0.1 ${primary.address().port}`, dir: temporaryFolder(t) };
+    const replica = await createServer({ modules: ['json'], config });
+    await t.resolves(untilReply(() => replica.call('JSON.GET', 'k').catch(String), /^\[1,4\]$/));
+    await replica.close();
+    primary.close();
+  },
+);
 
 t.test('random writes give a server in the default mode the same data', async (t) => {
   const random = seeded(t);
