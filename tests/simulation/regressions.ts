@@ -133,7 +133,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'the name of a field of an index is read as an option of the field before',
-    seed: 23,
+    seed: 19,
     putBack: () =>
       both(
         replace(CanonicalReader, () => ({ isAtField: false })),
