@@ -20,17 +20,19 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'Redis gives hash fields no TTL beyond the year 4199':
     /^h\w*(expire|ex)\w* (?!.*4102444800000).*\d{11}/,
   'Redis lowers ENTRIESREAD to the number of entries that were added': / entries(read|added)/,
-  'Redis takes an empty score bound for 0': /^z\w*(score|count|range\w*) .*( |\()( |$)/,
+  'Redis takes a score bound that is empty, or begins with a blank':
+    /^z\w*(score|count|range\w*) .*( |\()([ _]|$)/,
 };
 
 /** Replies that may differ, by the reason. Each gets the request, our reply and that of Redis, joined by line feeds. */
 const EXCUSED: Readonly<Record<string, RegExp>> = {
   'HELLO lists other modules': /^hello[^\n]*\n[*%]/,
   'short strings, and hashes with TTLs, have other encodings':
-    /\n(embstr|raw|hashtable)\r\n\n\$\d+\r\n(embstr|raw|listpackex|listpack)\r\n$/,
+    /\n(embstr|raw|hashtable)\r\n\n\$\d+\r\n(embstr|raw|int|listpackex|listpack)\r\n$/,
   'the help is in our own words': /^\w+ help\n/,
   'the lag of a group is unknown in other cases': /^xinfo .*\n.*lag\r\n(\$-1|_)/s,
   'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
+  'GETEX checks its time also for a missing key': /^getex [^\n]*\n-[^\n]*\n\n(\$-1|_)/,
   'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,
   'of two mistakes in a request, the other one is reported':
     /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set) [^\n]*\n-[^\n]*\n\n-/,
@@ -38,7 +40,8 @@ const EXCUSED: Readonly<Record<string, RegExp>> = {
 
 const matches = (patterns: Readonly<Record<string, RegExp>>, text: string) =>
   Object.values(patterns).some((pattern) => pattern.test(text));
-const lineOf = (words: Words) => words.join(' ').toLowerCase().replaceAll('\n', ' ');
+const lineOf = (words: Words) =>
+  words.map((word) => word.toLowerCase().replace(/\s/g, '_')).join(' ');
 
 export const REDIS = {
   name: 'Redis',
