@@ -7,10 +7,11 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, sep } from 'node:path';
-import { bundleModules } from './modules.mjs';
-import { COMMON_JS, OPTIONS, WHOLE_SERVER } from './options.mjs';
+import { COMMON_JS, OPTIONS } from './options.mjs';
+import { BUILT_IN_MODULES, bundleServer } from './parts.mjs';
 import { writeLicenses } from './program.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
+import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/package';
 const INDEX = 'server/index';
@@ -23,13 +24,37 @@ export const ENTRIES = {
   'node-test': 'server/testing/node-test',
   vitest: 'server/testing/vitest',
 };
+/** What most files of tests never use: each is a part that runs late. */
+const LATE = [
+  'persistence/values/formats.ts',
+  'persistence/values/redis.ts',
+  'persistence/snapshot.ts',
+  'persistence/rdb-load.ts',
+  'persistence/rdb-file.ts',
+  'server/persistence/aof-load.ts',
+  'scripting/lua-engine.ts',
+  'scripting/library/libraries.ts',
+  'server/scripting/debugger/session.ts',
+  'server/cluster/cluster.ts',
+  'server/cluster/redirects.ts',
+  'server/cluster/slot-migration/migrations.ts',
+  'server/commands/sentinel/table.ts',
+  'server/sentinel/service.ts',
+  'server/tls/materials.ts',
+  'server/metrics/key-sketch.ts',
+  'server/modules/membership.ts',
+  'server/modules/guarded-host.ts',
+  'server/http/http-port.ts',
+  'server/in-process/report/report.ts',
+  'server/in-process/cluster/start.ts',
+];
 /** The sources that an entry point holds itself. */
 const NEEDS_A_PEER = /^server\/testing\/ioredis/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
 /**
- * The library reads files beside it: its core, modules, the console, fengari's source. In a user's bundle they are
+ * The library reads files beside it: its core and the console. In a user's bundle they are
  * missing, so this runs before anything else.
  */
 const REFUSE_BUNDLING = "require('./unbundled.cjs');\n";
@@ -84,22 +109,18 @@ export async function bundleLibrary() {
   ]);
   const modules = [...shared].sort();
   const contents = modules.map((source) => `export * as '${source}' from './${source}.ts';`);
-  const builtIn = await bundleModules(build, FOLDER);
-  const core = await build({
-    ...commonJs,
-    ...WHOLE_SERVER,
-    stdin: { contents: contents.join('\n'), resolveDir: process.cwd(), sourcefile: 'core' },
+  const core = await bundleServer(build, contents.join('\n'), [...LATE, ...BUILT_IN_MODULES], {
+    outdir: FOLDER,
     entryNames: 'library-[hash]',
-    plugins: [keepClassNames, builtIn.plugin],
+    plugins: [await standIns(build, FOLDER), keepClassNames],
   });
-  writeLicenses(FOLDER, [...Object.keys(core.metafile.inputs), ...builtIn.sources]);
-  writeLoaders(basename(Object.keys(core.metafile.outputs)[0]), modules);
+  writeLicenses(FOLDER, [...core.sources, ...STAND_IN_SOURCES]);
+  writeLoaders(basename(core.path), modules);
   wrapDropIn();
   writeReexports();
-  const inputs = [core, ...entries].flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  inputs.push(...builtIn.sources);
+  const inputs = entries.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
-  writeStamp(FOLDER, [...inputs.filter((input) => input !== 'core'), ...tools]);
+  writeStamp(FOLDER, [...inputs, ...core.sources, ...STAND_IN_SOURCES, ...tools]);
 }
 
 /** Leaves imports of an entry point to the core, and adds them to `shared`. */

@@ -35,11 +35,9 @@ const GIVE_OR_CALL = `((body) => (typeof arguments === 'undefined' ? body : body
 export const WHOLE_SERVER = {
   ...COMMON_JS,
   packages: 'bundle',
-  // The module is the body of a function.
-  banner: { js: `${GIVE_OR_CALL}(function (${PARAMETERS}) {${COMMON_JS.banner.js}` },
-  footer: { js: '});' },
-  // V8 does not notice if compiled code is of another file with the same name and length.
-  entryNames: '[name]-[hash]',
+  // The module is the body of a function. The inner parentheses make V8 compile it at once, without a scan before.
+  banner: { js: `${GIVE_OR_CALL}((function (${PARAMETERS}) {${COMMON_JS.banner.js}` },
+  footer: { js: '}));' },
   outExtension: { '.js': '.cjs' },
   // The text stays in memory. Names are kept, for stack traces and profiles.
   minifyWhitespace: true,

@@ -1,11 +1,12 @@
 // Bundles the program, unless that was done from the same sources before: dist/bundle, what `npm start` runs.
 // It is made from TypeScript without a look at the types, in a fraction of a second.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bundleConsole } from './console.mjs';
-import { bundleModules } from './modules.mjs';
-import { COMMON_JS, WHOLE_SERVER } from './options.mjs';
+import { COMMON_JS } from './options.mjs';
+import { BUILT_IN_MODULES, bundleServer } from './parts.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
+import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/bundle';
 
@@ -47,14 +48,17 @@ export async function bundleProgram() {
   const { build } = await import('esbuild');
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, sourcemap: true, metafile: true };
-  const modules = await bundleModules(build, FOLDER);
-  const program = await build({
-    ...WHOLE_SERVER,
-    ...common,
-    entryPoints: ['server/program/run.ts'],
-    plugins: [modules.plugin],
-  });
-  const name = Object.keys(program.metafile.outputs).find((path) => path.endsWith('.cjs'));
+  mkdirSync(FOLDER, { recursive: true });
+  const program = await bundleServer(
+    build,
+    "export * from './server/program/run.ts';",
+    BUILT_IN_MODULES,
+    {
+      ...common,
+      entryNames: 'run-[hash]',
+      plugins: [await standIns(build, FOLDER)],
+    },
+  );
   const start = await build({
     ...COMMON_JS,
     ...common,
@@ -66,15 +70,16 @@ export async function bundleProgram() {
     // The supervisor of --shards logs, and pino is no dependency of the installed package.
     packages: 'bundle',
     external: ['commander'],
-    define: { ...COMMON_JS.define, PROGRAM_FILE: JSON.stringify(basename(name)) },
+    define: { ...COMMON_JS.define, PROGRAM_FILE: JSON.stringify(basename(program.path)) },
     plugins: [splitMain],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
-  const builds = [program, start, await bundleHttpPackages(build)];
+  const builds = [start, await bundleHttpPackages(build)];
   const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
-  writeLicenses(FOLDER, [...inputs, ...modules.sources]);
-  writeStamp(FOLDER, [...inputs, ...modules.sources, 'scripts/program.mjs']);
+  inputs.push(...program.sources, ...STAND_IN_SOURCES);
+  writeLicenses(FOLDER, inputs);
+  writeStamp(FOLDER, [...inputs, 'scripts/program.mjs']);
 }
 
 /** Puts the licenses of the packages in a bundle beside it. */

@@ -143,7 +143,7 @@ function replyReads(call: Call, operations: readonly Operation[]): void {
 
 /**
  * Runs one subcommand and replies. Returns whether it counts as a change: it wrote another value, or any value to a
- * string that `grew`. An overflow with OVERFLOW FAIL is no change, even if the string grew.
+ * string that `grew`. An overflow with OVERFLOW FAIL writes nothing.
  */
 function runOperation(call: Call, bits: BitString, operation: Operation, grew: boolean): boolean {
   const { kind, type, offset, operand, overflow } = operation;
@@ -172,7 +172,8 @@ function runWrites(call: Call, operations: readonly Operation[], length: number)
   for (const operation of operations) {
     if (runOperation(call, bits, operation, grows)) changes++;
   }
-  if (changes > 0) call.changed(1, EventClass.string, 'setbit', changes);
+  // Valkey propagates nothing when all operations fail, although the string has grown.
+  if (changes > 0 || grows) call.changed(1, EventClass.string, 'setbit', changes || 1);
 }
 
 const READ_ONLY: readonly KeyFlag[] = ['RO', 'access'];

@@ -13,17 +13,21 @@ export class Refusal {
   readonly code: string;
   /** The whole text, code included. */
   readonly message: string;
-  /** The reply in RESP. */
-  readonly bytes: Uint8Array;
   /** Whether the text comes from a script. */
   readonly isFromScript: boolean;
+  #bytes: Uint8Array | null = null;
 
   /** @param line - The whole text, if it comes from a script. */
   constructor(code: string, text: string, line?: string) {
     this.code = code;
     this.message = line ?? (text === '' ? code : `${code} ${text}`);
     this.isFromScript = line !== undefined;
-    this.bytes = Buffer.from(`-${this.message.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
+  }
+
+  /** The reply in RESP. Not made in advance: hundreds of refusals are declared at each start. */
+  get bytes(): Uint8Array {
+    this.#bytes ??= Buffer.from(`-${this.message.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
+    return this.#bytes;
   }
 }
 

@@ -14,10 +14,10 @@ export const BUILD = '7661656b65790901';
 /** The name of the memory allocator in INFO and `--version`. */
 export const ALLOCATOR = 'arena';
 
-/** The output of `--version`. */
+/** The output of `--version`. It begins as Valkey's does, which tools parse. */
 export function versionLine(): string {
-  return `Valkey server v=${VERSION} sha=${COMMIT}:0 malloc=${ALLOCATOR} bits=64 build=${BUILD}`;
+  return `Valkey server v=${VERSION} sha=${COMMIT}:0 malloc=${ALLOCATOR} bits=64 build=${BUILD} valkey-ts=${PACKAGE_VERSION}`;
 }
 
 /** The version of this package. Not read from package.json, which a bundle may lack; a test compares the two. */
-export const PACKAGE_VERSION = '0.1.0';
+export const PACKAGE_VERSION = '0.2.0';

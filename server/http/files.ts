@@ -19,6 +19,9 @@ export function loadHttp(): typeof import('node:http') {
   return createRequire(import.meta.url)('node:http');
 }
 
+let page: string | undefined;
+
 export function readPage(): string {
-  return readFileSync(builtFile('console.html'), 'utf8');
+  page ??= readFileSync(builtFile('console.html'), 'utf8');
+  return page;
 }

@@ -1,4 +1,4 @@
-/** Where the code of modules comes from. In the package, code-in-package.ts stands in for this file. */
+/** The code of the built-in modules. In the package each import runs when it is first read: see scripts/parts.mjs. */
 import { bloom } from '../../modules/bloom/module.js';
 import { json } from '../../modules/json/module.js';
 import { redisDialect } from '../../modules/json/redis/dialect.js';
@@ -8,13 +8,14 @@ import { redisFor } from '../redis/commands/redis.js';
 import type { AnyModule, BuiltInModuleName, LateCode } from './names.js';
 
 export function builtInModule(name: BuiltInModuleName): AnyModule {
-  return { json, bloom, search }[name];
+  return { json: () => json, bloom: () => bloom, search: () => search }[name]();
 }
 
 export function lateCode<Name extends keyof LateCode>(name: Name): LateCode[Name] {
-  return { redisFor, redisDialect, compileRegex }[name];
-}
-
-export function importFile(url: string): Promise<unknown> {
-  return import(url);
+  const code: { [One in keyof LateCode]: () => LateCode[One] } = {
+    redisFor: () => redisFor,
+    redisDialect: () => redisDialect,
+    compileRegex: () => compileRegex,
+  };
+  return code[name]();
 }

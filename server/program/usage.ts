@@ -8,10 +8,18 @@ import { Command } from 'commander';
 import { versionLine } from '../context/version.js';
 
 const SETTINGS_AND_EXAMPLES = `
-Settings:
-  --parameter value  any line of a configuration file; valkey.conf explains them all
-  --bundle           turns on the built-in modules, JSON, Bloom and Search: see docs/modules.md
-  -                  reads further lines from standard input
+Common settings (valkey.conf explains all; each is also a line of the file):
+  --port number       the TCP port; default 6379
+  --dir folder        where the data is kept; default: the working directory
+  --appendonly yes    logs each write, so that a crash loses about a second at most
+  --save ''           writes no snapshots: the data ends with the process
+  --requirepass text  the password of clients
+  --maxmemory size    a limit for the data, such as 256mb
+  --bundle            loads the built-in modules: JSON, Bloom and Search
+  --emulate redis     loads them too, and answers as Redis 8 does
+  --http-port number  serves the web console, probes and Prometheus metrics
+  --rest-token text   serves Upstash's REST API on that port
+  -                   reads further settings from standard input
 
 A cluster on this machine (also as lines of the file):
   --shards count     primaries, one process each, at the ports from --port up
@@ -36,10 +44,10 @@ export function answerSwitch(args: readonly string[]): void {
   const program = new Command('valkey-ts');
   program
     .usage('[/path/to/valkey.conf] [--parameter value ...] [-]')
-    .description('A server for strings, hashes, lists, sets, sorted sets and streams over RESP.')
+    .description('A Valkey-compatible server in TypeScript, for any client of Valkey or Redis.')
     .argument('[file]', 'configuration file')
-    .version(versionLine(), '-v, --version', 'print the version and end')
-    .helpOption('-h, --help', 'print this text and end')
+    .version(versionLine(), '-v, --version', 'print the version and exit')
+    .helpOption('-h, --help', 'print this text and exit')
     .addHelpText('after', SETTINGS_AND_EXAMPLES)
     .allowUnknownOption()
     .allowExcessArguments()

@@ -30,18 +30,6 @@ t.test('Its dependencies and peers are the packages that it loads', async (t) =>
   t.same([...new Set(loaded)].sort(), declared.sort());
 });
 
-t.test('The file of a built-in module has no source of another folder', async (t) => {
-  for (const folder of ['dist/bundle', 'dist/package']) {
-    for (const name of ['bloom', 'json', 'search']) {
-      // The bundler puts the path of each source before its code.
-      const paths = textOf(`${folder}/module-${name}.cjs`).matchAll(
-        /^\/\/ ([\w-]+\/[\w-]+).*\.ts$/gm,
-      );
-      t.same([...new Set([...paths].map(([, path]) => path))], [`modules/${name}`]);
-    }
-  }
-});
-
 t.test('Its types do not have the engine', async (t) => {
   const types = files.filter((file) => file.endsWith('.d.ts'));
   t.ok(types.includes('dist/types/server/index.d.ts'));

@@ -1,10 +1,12 @@
 /** The packed library in unusual hosts, and what it must leave alone there. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import t from 'tap';
+import { callerAt, get } from '../helpers/http.js';
 import {
   emptyProject,
   MANIFEST,
@@ -15,6 +17,7 @@ import {
   USER_ENV,
 } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
+import { until } from '../helpers/until.js';
 
 const tarball = pack(t);
 const project = projectWith(t, tarball);
@@ -46,6 +49,44 @@ t.test('The library and the program run where nothing can be written or removed'
   const port = await freePort();
   const words = [...options, 'node_modules/.bin/valkey-ts', '--port', `${port}`, '--save', ''];
   t.equal(await exitCodeAfterSigterm(t, folder, process.execPath, words), 0);
+});
+
+t.test('Parts that run late need neither the files of the package nor real timers', async (t) => {
+  const body = `
+    const { createCluster, createServer } = require('valkey-ts');
+    require('node:fs').rmSync('node_modules', { recursive: true });
+    require('node:test').mock.timers.enable();
+    const server = await createServer({ listen: false, emulate: 'redis' });
+    const cluster = await createCluster({ shards: 1, clock: 'manual' });
+    await server.call('JSON.SET', 'doc', '$', '["ab"]');
+    server.restore(server.snapshot());
+    const replies = [
+      await server.call('JSON.GET', 'doc', '$[?match(@, "a.")]'),
+      await cluster.call('EVAL', 'return cjson.encode({1})', 0),
+    ];
+    await Promise.all([server.close(), cluster.close()]);
+    return replies;`;
+  t.same(resultOf(body, [], projectWith(t, tarball)), ['["ab"]', '[1]']);
+});
+
+t.test('The program needs none of its files once it serves', async (t) => {
+  const folder = projectWith(t, tarball);
+  const [port, httpPort] = [await freePort(), await freePort()];
+  const settings = `--port ${port} --http-port ${httpPort} --enable-module-command yes`.split(' ');
+  const child = spawn(process.execPath, ['node_modules/.bin/valkey-ts', ...settings], {
+    cwd: folder,
+  });
+  t.teardown(() => child.kill('SIGKILL'));
+  let log = '';
+  child.stdout.on('data', (text) => {
+    log += text;
+  });
+  await until(() => log.includes('Ready to accept'));
+  rmSync(join(folder, 'node_modules'), { recursive: true });
+  const call = await callerAt(t, port);
+  await call('MODULE', 'LOAD', 'json');
+  t.equal(`${await call('EVAL', `return server.call('JSON.SET', 'doc', '$', '1')`, 0)}`, 'OK');
+  for (const path of ['/', '/metrics']) t.equal((await get(httpPort, path)).status, 200);
 });
 
 t.test('It listens on a Node without net._createServerHandle', async (t) => {

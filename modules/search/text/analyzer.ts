@@ -45,7 +45,7 @@ function decoded(text: string): string {
  */
 export function foldCase(word: string): string {
   if (isAscii(word) || !isValidText(word)) return lowerAscii(word);
-  const folded = decoded(word).replace(/[^ı]+/g, (run) =>
+  const folded = decoded(word).replace(/[^\u0131]+/g, (run) =>
     run.toLowerCase().toUpperCase().toLowerCase(),
   );
   return byteString(folded.replaceAll('ς', 'σ'));

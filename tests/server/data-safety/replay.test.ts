@@ -52,6 +52,12 @@ for (const [name, lines] of Object.entries(SEQUENCES)) {
   });
 }
 
+t.test('a string that a failed BITFIELD has grown is in the AOF', async (t) => {
+  const machine = await new Scene(t).server(AOF);
+  t.same(await ask(machine, 'bitfield bits overflow fail incrby i5 100 600'), [null]);
+  t.equal(await differenceToAof(machine), null);
+});
+
 t.test('an AOF with the empty HDEL of release 0.1.0 loads', async (t) => {
   const scene = new Scene(t);
   const machine = await scene.server(AOF);

@@ -10,6 +10,7 @@ import t from 'tap';
 import { backlogLimit } from '../../../server/config/startup-checks.js';
 import { createServer } from '../../../server/index.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
+import { MANIFEST } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { until } from '../../helpers/until.js';
@@ -46,7 +47,8 @@ t.test('--version prints a line in the format that tools parse', async (t) => {
   for (const option of ['-v', '--version']) {
     const { code, stdout } = await startProgram(t, [option]).ended();
     t.equal(code, 0);
-    t.match(stdout, /^Valkey server v=9\.1\.2 sha=\w{8}:0 malloc=\S+ bits=64 build=\w{16}\n$/);
+    t.match(stdout, /^Valkey server v=9\.1\.2 sha=\w{8}:0 malloc=\S+ bits=64 build=\w{16} /);
+    t.ok(stdout.endsWith(` valkey-ts=${MANIFEST.version}\n`));
   }
 });
 
