@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 import { A_DATE, A_DURATION, check } from '../protocol/checks.js';
-import { loopIterations, nextIteration } from './event-loop.js';
+import { afterNextEvent, loopIterations, nextIteration } from './event-loop.js';
 import { Quiet } from './quiet.js';
 import { startTimer } from './true-timers.js';
 
@@ -29,7 +29,7 @@ export interface Clock {
   nowMicros(): number;
   /** Milliseconds, with fractions, since an arbitrary start. Never goes back: use it for durations. */
   elapsedMs(): number;
-  /** Runs `task` once, after `delayMs`. In real time that is at least a millisecond, unless it is `NO_PAUSE`. */
+  /** Runs `task` once, after `delayMs`. In real time that is at least a millisecond, unless it is one of the negative ones below. */
   after(delayMs: number, task: () => void): Timer;
   /** Runs `task` repeatedly. `periodMs()` is called before each run and returns the time until it. */
   every(periodMs: () => number, task: () => void): Timer;
@@ -49,6 +49,8 @@ export interface Clock {
 
 /** A delay that only lets the event loop look for input. */
 export const NO_PAUSE = -1;
+/** A delay until the event loop has handled some input, or for a millisecond at most. */
+export const UNTIL_INPUT = -2;
 
 export interface Timer {
   cancel(): void;
@@ -130,14 +132,22 @@ export class SystemClock implements Clock {
   }
 
   after(delayMs: number, task: () => void): Timer {
-    if (delayMs !== NO_PAUSE) return { cancel: startTimer(task, delayMs, true) };
+    if (delayMs !== NO_PAUSE && delayMs !== UNTIL_INPUT) {
+      return { cancel: startTimer(task, delayMs, true) };
+    }
     let isWanted = true;
-    nextIteration(() => isWanted && task());
-    return {
-      cancel() {
-        isWanted = false;
-      },
+    const cancel = () => {
+      isWanted = false;
+      cancelTimer?.();
     };
+    const once = () => {
+      if (!isWanted) return;
+      cancel();
+      task();
+    };
+    const cancelTimer = delayMs === UNTIL_INPUT ? startTimer(once, 1, true) : null;
+    (delayMs === UNTIL_INPUT ? afterNextEvent : nextIteration)(once);
+    return { cancel };
   }
 
   every(periodMs: () => number, task: () => void): Timer {

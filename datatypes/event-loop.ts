@@ -12,6 +12,11 @@ export const nextIteration: (task: () => void) => void = isReal(setImmediate)
   ? (task) => void setImmediate(task)
   : nextIterationWithoutTimers;
 
+/** As `nextIteration`, but the event loop first sleeps until something else wakes it. Never runs with a fake. */
+export const afterNextEvent: (task: () => void) => void = isReal(setImmediate)
+  ? (task) => void setImmediate(task).unref()
+  : () => {};
+
 /** Only the real `setImmediate` returns an Immediate. */
 function isReal(setImmediate: typeof timers.setImmediate): boolean {
   const immediate = setImmediate(() => {});

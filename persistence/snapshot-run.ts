@@ -1,13 +1,19 @@
 /** Writes a snapshot in slices, between the commands of clients. */
-import { type Clock, NO_PAUSE, type Timer } from '../datatypes/clock.js';
+import { type Clock, NO_PAUSE, type Timer, UNTIL_INPUT } from '../datatypes/clock.js';
 import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
 import type { Snapshot } from './snapshot.js';
 
-/** A slice is half as long as the pause before it, so that a snapshot progresses under load too. The limits, in ms. */
-const MIN_SLICE_MS = 0.5;
+/**
+ * A slice runs in each turn of the event loop, and is half as long as the work since the one before: a request hardly
+ * waits, and a snapshot progresses under a full load too. The limits, in ms.
+ */
+const MIN_SLICE_MS = 0.015;
 const MAX_SLICE_MS = 1;
+/** Without commands for so long, slices have this length, which wastes less on turns. In ms. */
+const QUIET_MS = 20;
+const QUIET_SLICE_MS = 0.25;
 /** Maximum steps of a slice, for manual clocks that stand still in tests. */
-const SLICE_STEPS = 4096;
+const SLICE_STEPS = 8192;
 /** Longer pauses are divided into pauses of this length. ms. */
 const MAX_PAUSE_MS = 50;
 
@@ -23,7 +29,7 @@ export interface RunParts extends RunEvents {
   readonly snapshot: Snapshot;
   readonly clock: Clock;
   readonly schedule: Schedule;
-  /** Number of commands run so far. While it does not change, slices follow each other without a pause. */
+  /** Number of commands run so far. While it does not change, slices are longer. */
   readonly commandsRun: () => number;
 }
 
@@ -35,6 +41,8 @@ export class SnapshotRun {
   private timer: Timer | null = null;
   private isStopped = false;
   private lastCommands = -1;
+  private lastCommandMs = 0;
+  private lastGapMs = 0;
   private readonly isSliceOver: () => boolean;
   private untilMs = 0;
   private steps = 0;
@@ -94,12 +102,17 @@ export class SnapshotRun {
     const { clock, commandsRun } = this.parts;
     const { sink } = this.snapshot;
     const commands = commandsRun();
+    const nowMs = clock.elapsedMs();
     const isIdle = commands === this.lastCommands;
+    if (!isIdle) this.lastCommandMs = nowMs;
     this.lastCommands = commands;
     this.steps = 0;
-    const nowMs = clock.elapsedMs();
-    const wantedMs = (nowMs - this.untilMs) / 2;
-    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(MIN_SLICE_MS, wantedMs));
+    const leastMs = nowMs - this.lastCommandMs < QUIET_MS ? MIN_SLICE_MS : QUIET_SLICE_MS;
+    // One long gap may be a client's delay. Two in a row are load.
+    const gapMs = isIdle ? 0 : nowMs - this.untilMs;
+    const wantedMs = Math.min(gapMs, this.lastGapMs) / 2;
+    this.lastGapMs = gapMs;
+    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(leastMs, wantedMs));
     if (this.step(this.isSliceOver)) return;
     if (sink.isFull && sink.whenReady !== undefined) {
       // No polling: with a stalled connection, that would keep a manual clock from advancing.
@@ -107,7 +120,9 @@ export class SnapshotRun {
         if (!this.isStopped) this.scheduleSlice(0);
       });
     } else if (this.snapshot.hasKeyDelay) this.pause(Math.ceil(this.snapshot.pauseMs));
-    else this.scheduleSlice(isIdle && !sink.isFull ? NO_PAUSE : 0);
+    else if (sink.isFull) this.scheduleSlice(0);
+    // A thread that never sleeps keeps a client on the same core waiting for the system's next time slice.
+    else this.scheduleSlice(isIdle ? NO_PAUSE : UNTIL_INPUT);
   }
 
   /** Pauses in pieces, since CONFIG SET may turn the delay off meanwhile. */

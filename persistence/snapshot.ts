@@ -67,7 +67,7 @@ export interface SlotSet {
 const CHUNK_BYTES = 256 * 1024;
 /** Extra room in a chunk for the entry that exceeds its size. */
 const CHUNK_SLACK_BYTES = 64 * 1024;
-const KEYS_AT_ONCE = 16;
+const KEYS_AT_ONCE = 8;
 const CHECKSUM_BYTES = 8;
 const NOTHING = new Uint8Array(0);
 /** Delays add up to at least this before there is a pause, in ms. */
