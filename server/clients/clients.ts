@@ -8,6 +8,9 @@ import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
 import { memoryOf } from './state/memory.js';
 import type { Transport } from './state/transport.js';
 
+/** After so many connections, the table of clients is copied. The REST API has one for each request. */
+const RENEW_EVERY = 256;
+
 /** Parts that hold memory on behalf of a client. They are constructed after this one. */
 export interface ClientsParts {
   readonly executor: { argumentBytesOf(client: Client): number };
@@ -29,7 +32,7 @@ export class Clients {
 
   private readonly context: ServerContext;
   private readonly parts: ClientsParts;
-  private readonly byId = new Map<number, Client>();
+  private byId = new Map<number, Client>();
   /** The server's own client has 2: the first to connect gets 3, as in Valkey. */
   private nextId = 2;
   private readonly arrivalListeners: ((client: Client) => void)[] = [];
@@ -90,6 +93,9 @@ export class Clients {
       client.closed = true;
       return client;
     }
+    // A Map's outgrown tables lead to the next ones, so one old table keeps all later clients from dying young.
+    const isWorn = client.id % RENEW_EVERY === 0 && this.byId.size < RENEW_EVERY;
+    if (isWorn) this.byId = new Map(this.byId);
     this.byId.set(client.id, client);
     this.noteMemory(client);
     this.context.stats.connectionsReceived++;

@@ -27,7 +27,8 @@ export class ConsoleRoutes {
   private readonly upgrader: WebSocketServer;
   private readonly origins: readonly string[];
   private readonly tabOpened: ((socket: Socket) => void) | undefined;
-  private page: Page | null = null;
+  /** Read at once, before an upgrade can replace its file. */
+  private readonly page = new Page();
 
   constructor({ origins, tabOpened }: ConsoleOptions) {
     this.origins = origins;
@@ -45,7 +46,6 @@ export class ConsoleRoutes {
   answer(request: IncomingMessage): HttpResponse {
     const host = this.hostOf(request);
     if (host === null) return UNKNOWN_HOST;
-    this.page ??= new Page();
     const { html, policy } = this.page.served(
       listedOrigins(this.origins, host),
       this.tabOpened !== undefined,

@@ -19,9 +19,6 @@ export function loadHttp(): typeof import('node:http') {
   return createRequire(import.meta.url)('node:http');
 }
 
-let page: string | undefined;
-
 export function readPage(): string {
-  page ??= readFileSync(builtFile('console.html'), 'utf8');
-  return page;
+  return readFileSync(builtFile('console.html'), 'utf8');
 }

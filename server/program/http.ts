@@ -1,8 +1,6 @@
 /** Opens `http-port` when the program starts. */
-
 import { systemErrorText } from '../../persistence/strerror.js';
 import { StartRefused } from '../context/failures.js';
-import { loadPackages, readPage } from '../http/files.js';
 import { HttpPort } from '../http/http-port.js';
 import { bindAddress } from '../network/open-ports.js';
 import { addressText } from '../network/socket-transport.js';
@@ -16,9 +14,6 @@ export async function openHttpPort(server: Server): Promise<void> {
   const address = addressText(host, httpPort);
   const port = new HttpPort({ server: () => server, ownsProcess: true });
   try {
-    // Now, before an upgrade can replace the files.
-    loadPackages();
-    readPage();
     await port.listener.listen(host, httpPort);
   } catch (error) {
     throw new StartRefused(

@@ -1,6 +1,8 @@
 /** An HTTP request as a client's transport. Each has a client of its own, so nothing of it reaches the next. */
+
 import type { ServerResponse } from 'node:http';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { notOverRest, OF_UPSTASH_ONLY } from '../../../protocol/refusals/clients.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { ReplyPart } from '../../../protocol/reply-buffer.js';
@@ -110,6 +112,8 @@ export const JSON_TYPE = 'application/json; charset=utf-8';
 /** A peer that reads nothing of an answer for so long is disconnected. */
 const UNREAD_TIMEOUT_MS = 30_000;
 
+const JOINED_BYTES = 4096;
+
 export const errorBody = (message: string): string => JSON.stringify({ error: message });
 
 export function respond(
@@ -125,7 +129,9 @@ export function respond(
     'X-Content-Type-Options': 'nosniff',
     ...headers,
   });
-  response.end(body);
+  // Node joins a string with the headers, which saves a part of the write.
+  if (typeof body === 'string' || body.length > JOINED_BYTES) response.end(body);
+  else response.end(toLatin1(body, 0, body.length), 'latin1');
   const { socket } = response.req;
   if (body.length > socket.writableHighWaterMark) socket.setTimeout(UNREAD_TIMEOUT_MS);
 }
