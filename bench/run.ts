@@ -31,7 +31,8 @@ import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
 import { searchText, searchVectors } from './search.js';
 import { startUp } from './start-up.js';
-import { tails } from './tails.js';
+import { snapshot, tails } from './tails.js';
+import { testFile } from './test-file.js';
 import { threads } from './threads.js';
 import { wakingClients } from './waking-clients.js';
 
@@ -49,6 +50,7 @@ const BENCHMARKS = {
   'collection-memory': collectionMemory,
   'growth-cost': growthCost,
   'growth-stall': growthStall,
+  snapshot,
   tails,
   'save-load': saveLoad,
   'append-only': appendOnly,
@@ -58,6 +60,7 @@ const BENCHMARKS = {
   gossip,
   'full-sync': fullSync,
   'start-up': startUp,
+  'test-file': testFile,
   'in-a-test': inATest,
   publishing,
   'waking-clients': wakingClients,

@@ -80,9 +80,18 @@ async function waitsOf(contestant: Contestant, event: Event): Promise<Waits> {
   }
 }
 
-export async function tails({ rounds }: BenchOptions): Promise<void> {
+/** The events that write a snapshot, and the calm to compare them with. */
+const SNAPSHOTS = ['nothing else', 'BGSAVE', 'BGREWRITEAOF', 'a full sync'];
+
+export const snapshot = ({ rounds }: BenchOptions) =>
+  measure(rounds, (name) => SNAPSHOTS.includes(name));
+export const tails = ({ rounds }: BenchOptions) =>
+  measure(rounds, (name) => !SNAPSHOTS.includes(name));
+
+async function measure(rounds: number, isWanted: (name: string) => boolean): Promise<void> {
   const [first, second] = watchedContestants();
   for (const [name, event] of Object.entries(EVENTS)) {
+    if (!isWanted(name)) continue;
     const [ours, real]: [Waits[], Waits[]] = [[], []];
     for (let round = 0; round < rounds; round++) {
       ours.push(await waitsOf(first, event));

@@ -3,8 +3,10 @@ import { connect } from '../tests/helpers/wire.js';
 import { report } from './report.js';
 import type { Contestant, MeasuredServer } from './servers.js';
 
-/** All in ms. */
 export interface Waits {
+  readonly durationMs: number;
+  readonly repliesPerSecond: number;
+  readonly p99Ms: number;
   readonly longestMs: number;
   /** The 99.9th percentile. */
   readonly usualMs: number;
@@ -34,10 +36,15 @@ export async function waitsDuring(
   const end = () => {
     isOver = true;
   };
+  const startMs = performance.now();
   await Promise.all([ask(), work().finally(end)]);
+  const durationMs = performance.now() - startMs;
   wire.close();
   waits.sort((a, b) => a - b);
   return {
+    durationMs,
+    repliesPerSecond: (waits.length * 1000) / durationMs,
+    p99Ms: waits[Math.floor(waits.length * 0.99)] ?? Number.NaN,
     longestMs: waits.at(-1) ?? Number.NaN,
     usualMs: waits[Math.floor(waits.length * 0.999)] ?? Number.NaN,
     turnMs: isWatched ? await server.longestTurnMs() : Number.NaN,
@@ -50,6 +57,9 @@ export function reportWaits(ours: readonly Waits[], real: readonly Waits[]): voi
     const of = (rounds: readonly Waits[]) => rounds.map((round) => round[figure]);
     report({ name, ours: of(ours), real: of(real), digits: 2 });
   };
+  show('duration, ms', 'durationMs');
+  show('replies a second', 'repliesPerSecond');
+  show('99 % wait less than, ms', 'p99Ms');
   show('99.9 % wait less than, ms', 'usualMs');
   show('longest wait, ms', 'longestMs');
   show('longest turn, ms', 'turnMs');

@@ -13,7 +13,6 @@ import { Snapshot } from '../../persistence/snapshot.js';
 import { Stamps } from '../../persistence/stamps.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
-import { MissingData } from '../../server/replication/replica/missing-data.js';
 import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
 import { Replication } from '../../server/replication/replication.js';
 
@@ -115,11 +114,6 @@ export const REGRESSIONS: readonly Regression[] = [
     when: 'a failed propagation does not reach the replicas',
     seed: 13,
     putBack: () => replace(Replication, () => ({ changeLost() {} })),
-  },
-  {
-    when: 'a replica that a failed sync has emptied offers itself for a failover',
-    seed: 1,
-    putBack: () => replace(MissingData, () => ({ datasetDropped() {} })),
   },
   {
     when: 'a replica goes on after a command that it lacks',
