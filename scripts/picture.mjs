@@ -1,6 +1,8 @@
-// Makes docs/console.png, the picture in the README: the Overview of a server under the load of a small shop.
+// Makes the pictures of the README: the report of a failed test, and the console under the load of a small shop.
 // It needs `npm run build`, and `chromium` on PATH.
 import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
 import { createServer } from '../dist/package/index.mjs';
@@ -19,6 +21,7 @@ const visit = shoppers(call, USERS);
 
 const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim();
 const browser = await chromium.launch({ executablePath });
+await pictureOfReport(browser);
 const page = await browser.newPage({
   viewport: { width: 1120, height: 822 },
   deviceScaleFactor: 1.5,
@@ -38,3 +41,28 @@ for (let step = 0; !isTaken; step++) {
 }
 await picture;
 await Promise.all([browser.close(), replica.close(), server.close()]);
+
+async function pictureOfReport(browser) {
+  const tested = await createServer({ listen: false, clock: 'manual', recordCommands: true });
+  const app = tested.client();
+  await app.call('HSET', 'cart:ada', 'tea', 2, 'cups', 4);
+  await app.call('SET', 'lock:cart:ada', 'checkout', 'NX', 'PX', 5000);
+  await app.call('HGETALL', 'cart:ada');
+  await app.call('XADD', 'orders', '*', 'user', 'ada', 'total', '23.80');
+  await tested.clock.advance(6000);
+  await app.call('GET', 'lock:cart:ada');
+  await app.call('GET', 'cart:ada').catch(() => {});
+  const folder = mkdtempSync(`${tmpdir()}/report-`);
+  const file = tested.report(`${folder}/report.html`, {
+    title: 'checkout > keeps its lock until the order is paid',
+    error: "expected null to be 'checkout'",
+  });
+  const page = await browser.newPage({
+    viewport: { width: 1120, height: 520 },
+    deviceScaleFactor: 1.5,
+  });
+  await page.goto(`file://${file}`);
+  await page.screenshot({ path: 'docs/report.png' });
+  await Promise.all([page.close(), tested.close()]);
+  rmSync(folder, { recursive: true });
+}
