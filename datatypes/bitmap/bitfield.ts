@@ -172,8 +172,9 @@ function runWrites(call: Call, operations: readonly Operation[], length: number)
   for (const operation of operations) {
     if (runOperation(call, bits, operation, grows)) changes++;
   }
-  // Valkey propagates nothing when all operations fail, although the string has grown.
-  if (changes > 0 || grows) call.changed(1, EventClass.string, 'setbit', changes || 1);
+  if (changes > 0) call.changed(1, EventClass.string, 'setbit', changes);
+  // All operations have failed. As in Valkey there is no event, but replicas and the AOF must get the longer string.
+  else if (grows) call.effects.dirty++;
 }
 
 const READ_ONLY: readonly KeyFlag[] = ['RO', 'access'];
