@@ -1,6 +1,5 @@
 /** JSON and Bloom under `emulate redis`. At the end of each test, a server in the default mode replays the effects. */
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
 import net from 'node:net';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
@@ -18,23 +17,6 @@ async function start(t: Test, document: unknown) {
   await started.call('JSON.SET', 'k', '$', JSON.stringify(document));
   return started;
 }
-
-t.test("the package reads the code of Redis' side only when it is needed", async (t) => {
-  const { cache } = createRequire(import.meta.url);
-  const read = () =>
-    Object.keys(cache).flatMap((file) => /module-(re\w+)\.cjs$/.exec(file)?.[1] ?? []);
-  const valkey = await createServer({ modules: ['json'], listen: false });
-  await valkey.call('JSON.SET', 'k', '$', '1');
-  await t.rejects(valkey.call('SET', 'k', 'v', 'IFDEQ', 'x'));
-  await valkey.close();
-  t.same(read(), []);
-  const redis = await createServer({ emulate: 'redis', listen: false });
-  await redis.call('JSON.SET', 'k', '$', '["a"]');
-  t.same(read(), ['redis', 'redisjson']);
-  await redis.call('JSON.GET', 'k', '$[?@ =~ "a"]');
-  t.same(read(), ['redis', 'redisjson', 'regex']);
-  await redis.close();
-});
 
 const SHOP = {
   limit: 10,

@@ -51,6 +51,35 @@ t.test('The library and the program run where nothing can be written or removed'
   t.equal(await exitCodeAfterSigterm(t, folder, process.execPath, words), 0);
 });
 
+t.test('A part of the library runs when it is first needed', async (t) => {
+  // Each part is a function with the name of its entry, and V8's coverage tells which have run since it was last asked.
+  const body = `
+    const session = new (require('node:inspector/promises').Session)();
+    session.connect();
+    await session.post('Profiler.enable');
+    await session.post('Profiler.startPreciseCoverage', { callCount: true });
+    const { createServer } = require('valkey-ts');
+    const partsOf = async (server, ...words) => {
+      await server.call(...words).catch(() => {});
+      const { result } = await session.post('Profiler.takePreciseCoverage');
+      const run = result.flatMap(({ functions }) => functions).filter(({ ranges }) => ranges[0].count > 0);
+      return run.map(({ functionName }) => functionName).filter((name) => name.endsWith('.ts')).sort();
+    };
+    const valkey = await createServer({ listen: false });
+    const parts = [await partsOf(valkey, 'SET', 'k', 'v', 'IFDEQ', 'x'), await partsOf(valkey, 'EVAL', 'return 1', 0)];
+    const redis = await createServer({ emulate: 'redis', listen: false });
+    parts.push(await partsOf(redis, 'JSON.SET', 'k', '$', '["a"]'));
+    return [...parts, await partsOf(redis, 'JSON.GET', 'k', '$[?@ =~ "a"]')];`;
+  const [plain, script, redis, regex] = resultOf(body, [], projectWith(t, tarball));
+  t.same(plain, []);
+  t.same(script, ['scripting/library/libraries.ts', 'scripting/lua-engine.ts']);
+  t.ok(
+    redis.includes('modules/json/redis/dialect.ts') &&
+      redis.includes('server/redis/commands/redis.ts'),
+  );
+  t.same(regex, ['modules/json/regex/regex.ts']);
+});
+
 t.test('Parts that run late need neither the files of the package nor real timers', async (t) => {
   const body = `
     const { createCluster, createServer } = require('valkey-ts');
