@@ -5,6 +5,7 @@
  * reports errors in the words of 5.1. Most chunks are compiled quickly, in one pass. A chunk that is or may be
  * invalid is compiled again token by token with all rules of 5.1, which find the error.
  */
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Code } from '../machine/code.js';
 import { decode, operationNames } from './decode.js';
 import { KnownFunctions, relocated } from './known-functions.js';
@@ -53,7 +54,8 @@ export class Compiler {
       try {
         return this.compileQuickly(source, chunk);
       } catch (thrown) {
-        if (!(thrown instanceof ScriptSyntaxError)) throw thrown;
+        // The slow way reads no tokens ahead, so it may find a mistake before the heap is full.
+        if (!(thrown instanceof ScriptSyntaxError) && thrown !== HEAP_FULL) throw thrown;
       }
     }
     return this.compileUnshared(source, chunk);

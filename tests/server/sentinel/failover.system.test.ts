@@ -30,6 +30,7 @@ async function start(
 ) {
   const primary = await needReference(t);
   if (primary === null) return null;
+  await primary.wire.send(['SET', 'k', 'v']);
   const follow = ['--replicaof', `127.0.0.1 ${primary.port}`, '--repl-diskless-sync-delay', '0'];
   const [first, second] = priorities.map((each) => [...follow, '--replica-priority', `${each}`]);
   const replicas = [await startReference(t, first), await startOurs(t, second ?? [])];
@@ -55,6 +56,12 @@ async function start(
     return info.match(/state=online,offset=[1-9]/g)?.length === 2;
   };
   await eventually(isSynced);
+  // Before its first sync our replica has the priority 0, and a Sentinel keeps that until its next INFO.
+  for (const { call } of sentinels) {
+    await eventually(
+      async () => !/slave-priority,0,/.test(String(await call('SENTINEL', 'REPLICAS', NAME))),
+    );
+  }
   return { primary, replicas, sentinels, ours: sentinels[0] as SentinelProcess };
 }
 
