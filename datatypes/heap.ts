@@ -2,26 +2,30 @@
  * Keeps V8's heap within its limit: Node aborts when the heap is full, and all unsaved data is lost with it.
  *
  * Data lives in the arena, but some work gathers objects on the heap (the hits of a search, the values of a script),
- * and so does what clients make the server remember (subscriptions, scripts, users). Such code first names a rough size
- * to `reserve` or `retain`, and gets an OOM error when that does not fit. Nothing is given back: the sizes only decide
- * when to look. What counts is V8's own figure, which also covers garbage, other servers and the host program.
+ * and so does what clients make the server remember (subscriptions, scripts, users). There are three rules.
+ *
+ * 1. **Work** calls `reserve` where it allocates. It may fill three quarters of the heap, by V8's own figure.
+ * 2. **What stays** calls `retain`. It may take half of the heap, by the server's own count, which leaves out the
+ *    objects of a host program.
+ * 3. **Data goes first.** A load and a primary's stream are refused only when V8's figure shows a full heap, never for
+ *    what they are about to allocate. The last quarter is theirs, and clients are disconnected to make more room.
+ *
+ * Small amounts pass unmeasured: however full the heap is, one must be able to save, and to delete what fills it.
  */
 import v8 from 'node:v8';
 import vm from 'node:vm';
 import { resourceLimits } from 'node:worker_threads';
 import { HEAP_FULL } from '../protocol/refusals/common.js';
 
-/** The share of the old generation that work may fill. From 0.8 on, V8 gives up after a few collections. */
+/** The share of the old generation that the work of clients may fill. From 0.8 on, V8 gives up after a few collections. */
 const WORK_SHARE = 0.75;
-/** The share for what stays. The rest lets requests run, and a large `Map` double its table. */
-const RETAINED_SHARE = 0.5;
-/** A server that has retained less than this share in its life is not why the heap is half full: its host program is. */
-const BLAMELESS_SHARE = 1 / 32;
+/** Beyond this share even a load is refused: V8 would end the process soon after. */
+const DATA_SHARE = 0.95;
 /** This share of what a collection leaves must be free as well, or the next collection would follow at once. */
 const SLACK = 1 / 8;
-/** The heap is measured once in so many bytes, as that takes two microseconds. */
-const CREDIT_BYTES = 512 * 1024;
-/** After a collection that made no room to retain, the next one waits so many times its duration. */
+/** A command may allocate this much unmeasured. After that, the heap is measured once in so many bytes. */
+const SMALL_BYTES = 512 * 1024;
+/** When a collection has found no room to retain, the same total is refused without one for so many times as long. */
 const BACKOFF = 20;
 
 const MIB = 1024 * 1024;
@@ -59,24 +63,45 @@ export const OLD_BYTES = Math.min(
   (resourceLimits.maxOldGenerationSizeMb ?? Number.POSITIVE_INFINITY) * MIB,
 );
 
-/** What an integer takes in an array, and in a `Set`, while that grows; and a small object or a view in an array. */
-export const HeapBytes = { slot: 24, setEntry: 80, object: 200 } as const;
+/** Half of what the server's own code and tables leave of the heap. */
+const MAX_RETAINED_BYTES = Math.max(OLD_BYTES - 16 * MIB, OLD_BYTES / 2) / 2;
+/** Up to this total the heap is not measured: if it is full, the host program has filled it. */
+const SMALL_RETAINED_BYTES = MAX_RETAINED_BYTES / 16;
+
+/** What things take of the heap, with the room that their array or table needs to grow. */
+export const HeapBytes = {
+  /** An integer in an array, and in a `Set`. */
+  slot: 24,
+  setEntry: 80,
+  /** A small object, a short string or a view in an array. */
+  object: 200,
+  /** An object that shows a collection, such as a `SetValue`. */
+  view: 1000,
+  /** A short channel, key or prefix that clients subscribe to, watch or wait for; and each client's reference to it. */
+  name: 600,
+  reference: 70,
+} as const;
 
 /** The used heap in bytes, with garbage. */
 export function heapBytes(): number {
   return v8.getHeapStatistics().used_heap_size;
 }
 
+export type HasRoom = (bytes: number) => boolean;
+
 /** Whether work may allocate `bytes` more. If need be, garbage is collected to find out. */
-export function heapHasRoom(bytes: number, share = WORK_SHARE): boolean {
-  const room = OLD_BYTES * share - bytes;
-  if (heapBytes() <= room) return true;
-  if (room <= 0) return false;
+export function heapHasRoom(bytes: number): boolean {
+  return isUsedAtMost(OLD_BYTES * WORK_SHARE - bytes, SLACK);
+}
+
+function isUsedAtMost(limit: number, slack: number): boolean {
+  if (heapBytes() <= limit) return true;
+  if (limit <= 0) return false;
   // Most garbage is young, and much quicker to collect.
   collectGarbage('minor');
-  if (heapBytes() <= room) return true;
+  if (heapBytes() <= limit) return true;
   collectGarbage();
-  return heapBytes() * (1 + SLACK) <= room;
+  return heapBytes() * (1 + slack) <= limit;
 }
 
 type Collector = (options?: { readonly type: 'minor' }) => void;
@@ -104,21 +129,36 @@ function findCollector(): Collector {
   return found ?? (() => {});
 }
 
+/** What the guard must know of its server. It asks only when it measures, so the answers need not be quick. */
+export interface HeapOwner {
+  /** Estimates what the server retains now. */
+  retainedBytes(): number;
+  /** Whether the running work loads data, or applies what a primary has sent. */
+  mustObey(): boolean;
+  /** Disconnects the clients that hold much of the heap, until `hasRoom` holds. */
+  evictClients(hasRoom: () => boolean): void;
+}
+
+const NO_OWNER: HeapOwner = { retainedBytes: () => 0, mustObey: () => false, evictClients() {} };
+
 /** One server's use of the heap. */
 export class Heap {
-  /** Estimates what the server retains now, in bytes: when that falls, there may be room again. The server sets it. */
-  retainedBytes: () => number = () => 0;
+  owner = NO_OWNER;
 
-  /** Bytes that may be reserved, and retained, before the heap is measured again. */
-  private workCredit = CREDIT_BYTES;
-  private retainCredit = CREDIT_BYTES;
-  private everRetainedBytes = 0;
-  /** While there is no room to retain: it is looked for again at this time, or when less than this is retained. */
-  private full: { readonly untilMs: number; readonly belowBytes: number } | null = null;
+  /** Bytes that may be reserved, and retained, before the next look at the heap. */
+  private unmeasuredBytes = SMALL_BYTES;
+  private uncountedBytes = SMALL_BYTES;
+  /** The total of retained bytes for which the heap had no room, and until when that is believed. */
+  private refused = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   private readonly clock: { elapsedMs(): number };
 
   constructor(clock: { elapsedMs(): number }) {
     this.clock = clock;
+  }
+
+  /** A command begins, or other work whose objects are garbage when it ends. */
+  beginWork(): void {
+    this.unmeasuredBytes = SMALL_BYTES;
   }
 
   /**
@@ -133,43 +173,49 @@ export class Heap {
 
   /** As `reserve`, but returns whether there is room. */
   mayReserve(bytes: number): boolean {
-    this.workCredit -= bytes;
-    if (this.workCredit >= 0) return true;
-    const hasRoom = heapHasRoom(bytes);
-    this.workCredit = hasRoom ? CREDIT_BYTES : 0;
+    this.unmeasuredBytes -= bytes;
+    if (this.unmeasuredBytes >= 0) return true;
+    const hasRoom = this.hasRoom(bytes);
+    this.unmeasuredBytes = hasRoom ? SMALL_BYTES : 0;
     return hasRoom;
   }
 
-  /** As `reserve`, for what outlives the request. @throws {Refusal} HEAP_FULL */
+  /** As `mayReserve`, but always measures, which takes two microseconds: for what adds up over many commands. */
+  hasRoom(bytes: number): boolean {
+    if (!this.owner.mustObey()) return heapHasRoom(bytes);
+    if (heapBytes() + bytes > OLD_BYTES * WORK_SHARE) {
+      this.owner.evictClients(() => heapHasRoom(bytes));
+    }
+    return isUsedAtMost(OLD_BYTES * DATA_SHARE, 0);
+  }
+
+  /**
+   * As `reserve`, for what outlives the request. `HeapOwner.retainedBytes` must count it from then on.
+   *
+   * @throws {Refusal} HEAP_FULL
+   */
   retain(bytes: number): void {
     if (!this.mayRetain(bytes)) throw HEAP_FULL;
   }
 
   /** As `retain`, but returns whether there is room. */
   mayRetain(bytes: number): boolean {
-    this.retainCredit -= bytes;
-    if (this.retainCredit < 0) {
-      this.retainCredit = 0;
-      if (!this.findRoomToRetain(bytes)) return false;
-      this.retainCredit = CREDIT_BYTES;
-    }
-    this.everRetainedBytes += bytes;
-    return true;
+    this.uncountedBytes -= bytes;
+    if (this.uncountedBytes >= 0) return true;
+    const hasRoom = this.owner.mustObey() ? this.hasRoom(bytes) : this.hasRoomToRetain(bytes);
+    this.uncountedBytes = hasRoom ? SMALL_BYTES : 0;
+    return hasRoom;
   }
 
-  private findRoomToRetain(bytes: number): boolean {
-    const { clock, full } = this;
-    const retained = this.retainedBytes();
-    const startMs = clock.elapsedMs();
-    if (full !== null && startMs < full.untilMs && retained >= full.belowBytes) return false;
-    const isBlameless = this.everRetainedBytes + bytes < OLD_BYTES * BLAMELESS_SHARE;
-    this.full = null;
-    if (heapHasRoom(bytes, isBlameless ? WORK_SHARE : RETAINED_SHARE)) return true;
-    // That one large request does not fit says nothing of the next.
-    if (bytes > CREDIT_BYTES) return false;
-    const endMs = clock.elapsedMs();
-    const untilMs = endMs + (endMs - startMs) * BACKOFF;
-    this.full = { untilMs, belowBytes: retained - CREDIT_BYTES };
+  private hasRoomToRetain(bytes: number): boolean {
+    const total = this.owner.retainedBytes() + bytes;
+    if (total <= SMALL_RETAINED_BYTES) return true;
+    if (total > MAX_RETAINED_BYTES) return false;
+    const startMs = this.clock.elapsedMs();
+    if (startMs < this.refused.untilMs && total >= this.refused.bytes) return false;
+    if (heapHasRoom(bytes)) return true;
+    const endMs = this.clock.elapsedMs();
+    this.refused = { bytes: total, untilMs: endMs + (endMs - startMs) * BACKOFF };
     return false;
   }
 }

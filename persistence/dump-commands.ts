@@ -18,6 +18,7 @@ import {
 } from '../protocol/refusals/keys.js';
 import { lackedType } from '../protocol/refusals/redis.js';
 import { integer, key, keyArg, text, word } from '../protocol/spec.js';
+import { wordsAfter } from '../protocol/words.js';
 import { corruptionOf } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import {
@@ -258,6 +259,6 @@ function propagateRestore(call: Call, expireAtMs: bigint, ref: Ref): void {
     expireAtMs === 0n ? call.bytes(2) : String(expireAtMs),
     needsOlderForm ? olderForm() : payload,
   ];
-  for (let i = 4; i < call.argc; i++) request.push(call.bytes(i));
-  effects.propagateAs(expireAtMs === 0n ? request : [...request, 'ABSTTL']);
+  const wordAt = (n: number) => (4 + n < call.argc ? call.bytes(4 + n) : 'ABSTTL');
+  effects.propagateAs(wordsAfter(request, call.argc - 4 + (expireAtMs === 0n ? 0 : 1), wordAt));
 }

@@ -7,8 +7,10 @@
  *
  * When there is no memory for a part of a unit, no sink gets any of the unit.
  */
+
 import { GrowingBytes } from '../protocol/bytes/growing-bytes.js';
 import type { Request } from '../protocol/request.js';
+import type { Words } from '../protocol/words.js';
 
 /** Destinations of a request, as bits. */
 export const Destination = { appendOnlyFile: 1, replicas: 2, all: 3 } as const;
@@ -123,11 +125,7 @@ export class Propagation {
   }
 
   /** Queues a request made by the server. Strings are Latin-1. */
-  queueWords(
-    database: number,
-    words: readonly (string | Uint8Array)[],
-    destinations: number = Destination.all,
-  ): void {
+  queueWords(database: number, words: Words, destinations: number = Destination.all): void {
     if ((destinations & this.wantedDestinations) === 0 || this.isLost) return;
     if (this.buffer.used >= LONG_BYTES || this.count >= LONG_COUNT) this.writePart();
     const { buffer } = this;

@@ -340,7 +340,7 @@ export class RdbLoader {
     const { auxiliaryLoads, keyspace } = this.options;
     const reason = keyspace
       .singleton(ModuleFormats)
-      .readAuxiliarySection(this.reader, auxiliaryLoads);
+      .readAuxiliarySection(this.reader, keyspace.heap, auxiliaryLoads);
     if (reason !== null) throw new RdbFailure(reason);
   }
 

@@ -21,7 +21,7 @@ export class RequestWriter {
    *
    * @throws {TypeError} When there are no arguments, or one is not a `RequestArgument`.
    */
-  write(args: readonly RequestArgument[]): Request {
+  write(args: Iterable<RequestArgument> & { readonly length: number }): Request {
     this.request.clear();
     this.name = '';
     this.written.empty();
@@ -46,7 +46,7 @@ export class RequestWriter {
     this.nameEnd = this.written.used;
   }
 
-  private add(args: readonly RequestArgument[]): Request {
+  private add(args: Iterable<RequestArgument>): Request {
     for (const arg of args) {
       if (typeof arg === 'string') this.text(arg);
       else if (typeof arg === 'number') this.text(String(arg));

@@ -1,6 +1,6 @@
 /** The engine of Lua 5.1 behind `ScriptEngine`: see engine.ts. */
 
-import { heapBytes, heapHasRoom } from '../datatypes/heap.js';
+import { type HasRoom, heapBytes, heapHasRoom } from '../datatypes/heap.js';
 import { compiledChunks } from './compiler/compiled-chunks.js';
 import type { ScriptEngine, ScriptHost } from './engine.js';
 import { openBase } from './library/base.js';
@@ -12,6 +12,8 @@ import { Closure, type LuaValue, type NativeFunction } from './machine/values.js
 import { translate } from './translator/translator.js';
 
 export interface LuaEngineOptions {
+  /** Whether V8's heap has room for what a script or its compiler allocates. */
+  readonly hasRoom?: HasRoom;
   readonly host: ScriptHost;
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
@@ -26,9 +28,11 @@ export class LuaEngine implements ScriptEngine {
   private keysNode = 0;
   private argsNode = 0;
   private readonly host: ScriptHost;
+  private readonly hasRoom: HasRoom;
   private killedBy: LuaError | null = null;
 
-  constructor({ host, insecure }: LuaEngineOptions) {
+  constructor({ hasRoom = heapHasRoom, host, insecure }: LuaEngineOptions) {
+    this.hasRoom = hasRoom;
     this.host = host;
     this.globals = this.machine.globals;
     this.machine.tick = () => this.tick();
@@ -40,7 +44,7 @@ export class LuaEngine implements ScriptEngine {
   }
 
   compile(source: string, chunk: string): Closure {
-    return new Closure(compiledChunks.codeOf(source, chunk), this.globals, []);
+    return new Closure(compiledChunks.codeOf(source, chunk, this.hasRoom), this.globals, []);
   }
 
   /**
@@ -108,7 +112,7 @@ export class LuaEngine implements ScriptEngine {
   }
 
   private checkMemory(bytes: number): void {
-    if (!heapHasRoom(bytes)) throw failure(this.machine.thread, OUT_OF_MEMORY);
+    if (!this.hasRoom(bytes)) throw failure(this.machine.thread, OUT_OF_MEMORY);
   }
 }
 

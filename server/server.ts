@@ -42,6 +42,7 @@ import type { Defragmentation } from './keyspace/defragmentation.js';
 import { makeDefragmentation } from './keyspace/defragmentation-schedule.js';
 import { ExpiryPolicy } from './keyspace/expiry-policy.js';
 import { GarbageCollection } from './keyspace/garbage-collection.js';
+import { heapOwnerOf } from './keyspace/heap-owner.js';
 import { KeyspaceHooks } from './keyspace/hooks.js';
 import { Maxmemory } from './keyspace/maxmemory.js';
 import { MemoryUsage } from './keyspace/memory-usage.js';
@@ -242,6 +243,7 @@ export class Server {
   private finishSetup(): void {
     const { clock, config, cron, stats } = this.context;
     if (config.values.clusterEnabled) this.makeClusterParts();
+    this.context.keyspace.heap.owner = heapOwnerOf(this.context, this);
     refuseTooManyClients(config);
     rebindOnChange(this.context, this.listener);
     cron.every('rates', () => this.rates.sample(stats, clock.elapsedMs()), Rates.PERIOD_MS);

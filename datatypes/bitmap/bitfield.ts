@@ -1,4 +1,5 @@
 /** BITFIELD: reads and changes integers of any width in a string. */
+
 import { parseBigInt64, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
@@ -19,6 +20,7 @@ import {
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { asString } from '../string/value.js';
 import {
@@ -119,6 +121,7 @@ function readOperations(call: Call): Operation[] {
     const type = readType(call, i + 1);
     const offset = readOffset(call, i + 2, type.bits);
     const operand = kind === 'get' ? 0 : readOperand(call, i + 3);
+    call.heap.reserve(HeapBytes.object);
     operations.push({ kind, type, offset, operand, overflow });
     i += kind === 'get' ? 3 : 4;
   }

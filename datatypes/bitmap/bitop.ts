@@ -1,9 +1,11 @@
 /** BITOP. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { BITOP_NOT_OF_SEVERAL } from '../../protocol/refusals/strings.js';
 import { key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { type BitOperation, BitopsWasm, PIECE_BYTES } from '../store/bitops-wasm.js';
 import { Encoding, NEVER, Type, ValueView } from '../store/entry.js';
@@ -29,6 +31,7 @@ export function readSources(call: Call): ValueView[] {
   const sources: ValueView[] = [];
   for (let i = FIRST_SOURCE; i < call.argc; i++) {
     const ref = asString(call, call.read(i));
+    call.heap.reserve(HeapBytes.object);
     const view = new ValueView();
     sources.push(ref === NONE ? view : call.keyspace.entries.view(ref, view));
   }

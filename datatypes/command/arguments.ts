@@ -3,10 +3,12 @@
  *
  * `bytes` and `text` create an object or a string for each call, so hot paths use `buffer`, `start` and `end` instead.
  */
+
 import { equalsIgnoreCase, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { parseBigInt64, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { NOT_AN_INTEGER } from '../../protocol/refusals/common.js';
 import { Request } from '../../protocol/request.js';
+import { type Word, type Words, wordsAfter } from '../../protocol/words.js';
 
 const MAX_WORD_BYTES = 64 * 1024;
 
@@ -38,6 +40,12 @@ export abstract class RequestArguments {
   /** The bytes of argument `i`. Copy them to keep them: the buffer is reused after the call. */
   bytes(i: number): Uint8Array {
     return this.request.argument(i);
+  }
+
+  /** `head`, followed by the arguments from `start` up to `end`. */
+  wordsAfter(head: readonly Word[], start: number, end = this.argc): Words {
+    const { request } = this;
+    return wordsAfter(head, end - start, (n) => request.argument(start + n));
   }
 
   /** Argument `i` as a Latin-1 string, with one character per byte. */

@@ -5,8 +5,9 @@
 
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
+import type { Words } from '../../protocol/words.js';
 import type { Clock } from '../clock.js';
-import type { Heap } from '../heap.js';
+import { type Heap, HeapBytes } from '../heap.js';
 import type { Database } from '../keyspace/database.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import type { Random } from '../random.js';
@@ -49,7 +50,7 @@ export interface Effects {
    *
    * @param database - Default: the command's.
    */
-  propagateAs(request: readonly (string | Uint8Array)[], database?: Database): void;
+  propagateAs(request: Words, database?: Database): void;
   /**
    * Reports that Valkey 9.1 would refuse the client's request, so that no such replica is sent it.
    *
@@ -60,7 +61,7 @@ export interface Effects {
   /** Propagates the client's request with `text` in place of argument `i`. */
   propagateArgumentAs(i: number, text: string): void;
   /** Propagates `request` in addition to the client's request and before it, e.g. the deletion of an expired key. */
-  propagateBefore(database: Database, request: readonly (string | Uint8Array)[]): void;
+  propagateBefore(database: Database, request: Words): void;
   /** Reports that all keys of these databases, `changes` in total, are about to be deleted. */
   flushed(databases: readonly Database[], changes: number): void;
   /** Reports that two databases have exchanged their keys. */
@@ -85,6 +86,8 @@ export interface KeyWait {
   readonly unblockOnNoKey?: boolean;
   /** 0 means no timeout. */
   readonly timeoutMs: number;
+  /** Whether the command has asked `Heap.retain` for the keys already, as it must if it has changed something. */
+  readonly isRetained?: boolean;
   /** Arguments, by index, that change when the command runs again: XREAD replaces `$` by the last ID. */
   readonly replacedArguments?: ReadonlyMap<number, Uint8Array>;
 }
@@ -127,9 +130,14 @@ export abstract class Call extends RequestArguments {
     return this.keyspace.clock;
   }
 
-  /** Must be asked before a command gathers objects whose number grows with the data. */
+  /** Must be asked before a command gathers objects whose number grows with the data or with its arguments. */
   get heap(): Heap {
     return this.keyspace.heap;
+  }
+
+  /** Call it before `count` arguments are kept as channels, keys or prefixes. @throws {Refusal} HEAP_FULL */
+  retainNames(count: number): void {
+    this.heap.retain(count * (HeapBytes.name + HeapBytes.reference) + this.request.spanBytes);
   }
 
   get random(): Random {

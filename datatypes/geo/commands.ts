@@ -1,6 +1,8 @@
 /** GEOADD, GEODIST, GEOHASH and GEOPOS, and the list of all geo commands. Positions are the scores of a sorted set. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, key, keyArg, oneOf, optional, text, word } from '../../protocol/spec.js';
+import { wordsAfter } from '../../protocol/words.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { addMembers, notifyAdded, ZaddOption, type ZaddRequest } from '../sorted-set/add.js';
@@ -37,12 +39,14 @@ function readGeoaddOptions(call: Call): ZaddRequest {
 
 /** Propagates GEOADD as ZADD. */
 function propagate(call: Call, { firstAt }: ZaddRequest): void {
-  const request: (string | Uint8Array)[] = ['ZADD'];
-  for (let i = 1; i < firstAt; i++) request.push(call.bytes(i));
-  for (let i = firstAt; i < call.argc; i += 3) {
-    request.push(String(readScore(call, i)), call.bytes(i + 2));
-  }
-  call.effects.propagateAs(request);
+  const options = firstAt - 1;
+  const wordAt = (n: number) => {
+    if (n < options) return call.bytes(n + 1);
+    const i = firstAt + 3 * ((n - options) >> 1);
+    return (n - options) % 2 === 0 ? String(readScore(call, i)) : call.bytes(i + 2);
+  };
+  const points = (call.argc - firstAt) / 3;
+  call.effects.propagateAs(wordsAfter(['ZADD'], options + 2 * points, wordAt));
 }
 
 export const geoadd = command(

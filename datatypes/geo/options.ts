@@ -1,4 +1,5 @@
 /** Reads the arguments of GEOSEARCH and GEORADIUS. The member to search from, if any, is looked up at once. */
+
 import { formatFixed } from '../../protocol/bytes/doubles.js';
 import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../../protocol/refusals/geo.js';
 import type { Call } from '../command/call.js';
 import { readDouble, readInt32 } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { readUnit } from './distance.js';
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position, positionOfScore } from './geohash.js';
@@ -226,6 +228,7 @@ const CORNERS_MIN = 3;
 function readCorners(call: Call, i: number): Position[] {
   const count = readInt32(call, i, VERTICES_NOT_A_NUMBER, VERTICES_NOT_A_NUMBER);
   if (count < CORNERS_MIN || count > (call.argc - i - 1) / 2) throw TOO_FEW_VERTICES;
+  call.heap.reserve(count * HeapBytes.object);
   const corners: Position[] = [];
   for (let n = 0; n < count; n++) corners.push(readPosition(call, i + 1 + 2 * n));
   return corners;

@@ -1,6 +1,9 @@
 /** Commands that set or remove the expiry of fields: HEXPIRE and its variants, HPERSIST. */
+
 import { invalidExpire } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import type { Word } from '../../protocol/words.js';
+import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
@@ -137,7 +140,7 @@ function expireBy(form: SetterForm): Command['run'] {
     const mayDiffer = hash.isVolatile;
     const isPast = isAlreadyPast(call, expireTime);
     const first = fieldsAt + 2;
-    const done: number[] = [];
+    const done = new ArgumentList();
     call.reply.array(count);
     for (let i = first; i < first + count; i++) {
       const [start, end] = [call.start(i), call.end(i)];
@@ -161,8 +164,7 @@ function expireBy(form: SetterForm): Command['run'] {
       return propagateFields(call, [...request, 'FIELDS', String(done.length)], done);
     }
     if (form.name === 'hpexpireat') return;
-    for (let i = 3; i < call.argc; i++) request.push(call.bytes(i));
-    call.effects.propagateAs(request);
+    call.effects.propagateAs(call.wordsAfter(request, 3));
   };
 }
 
@@ -170,7 +172,7 @@ function expireBy(form: SetterForm): Command['run'] {
  * Reports that the fields in arguments `deleted` got an expire time in the past and were deleted. Deletes the key if
  * the hash is empty.
  */
-export function reportExpired(call: Call, hash: HashValue, deleted: readonly number[]): void {
+export function reportExpired(call: Call, hash: HashValue, deleted: ArgumentList): void {
   call.keyspace.stats.expiredFields += deleted.length;
   if (deleted.length > 0) call.changed(1, EventClass.hash, 'hexpired', deleted.length);
   else call.countAndNotify(1, EventClass.hash, 'hexpired', 0);
@@ -184,19 +186,15 @@ export function reportExpired(call: Call, hash: HashValue, deleted: readonly num
  * Replicas execute what they get as if nothing expired. So they still find fields that have expired here, and are sent
  * only those that were found.
  */
-export function listForFound(call: Call, hash: HashValue): number[] | null {
-  return hash.isVolatile && call.effects.propagates ? [] : null;
+export function listForFound(call: Call, hash: HashValue): ArgumentList | null {
+  return hash.isVolatile && call.effects.propagates ? new ArgumentList() : null;
 }
 
 /** Propagates `words`, followed by the fields in arguments `fields`, in place of the request; without any, nothing. */
-export function propagateFields(
-  call: Call,
-  words: readonly (string | Uint8Array)[],
-  fields: readonly number[],
-): void {
+export function propagateFields(call: Call, words: readonly Word[], fields: ArgumentList): void {
   if (fields.length === 0) return call.effects.propagateNothing();
   if (!call.effects.propagates) return;
-  call.effects.propagateAs([...words, ...fields.map((i) => call.bytes(i))]);
+  call.effects.propagateAs(fields.wordsAfter(words, call));
 }
 
 export const hpersist = command(
@@ -221,7 +219,7 @@ export const hpersist = command(
     requireFieldsAt(call, 2);
     const count = readFieldCount(call, 2, 1);
     const hash = writeHash(call, 1);
-    const done: number[] = [];
+    const done = new ArgumentList();
     call.reply.array(count);
     for (let i = 4; i < call.argc; i++) {
       const [start, end] = [call.start(i), call.end(i)];

@@ -1,5 +1,7 @@
 /** Commands that also set the expiry of fields, or delete them: HSETEX, HGETEX, HGETDEL. */
+
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
+import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
@@ -109,7 +111,7 @@ function isAllowed(call: Call, { given, hash, first, count }: ExpiryRequest): bo
 
 /** Deletes fields that were to be set with an expire time in the past. */
 function removeAll(call: Call, { hash, first, count }: ExpiryRequest): void {
-  const deleted: number[] = [];
+  const deleted = new ArgumentList();
   for (let i = first; i < first + count * 2; i += 2) {
     if (hash.removeEvenExpired(call.buffer, call.start(i), call.end(i))) deleted.push(i);
   }
@@ -123,7 +125,7 @@ function removeAll(call: Call, { hash, first, count }: ExpiryRequest): void {
 function setAll(call: Call, request: ExpiryRequest): void {
   const { hash, first, count, given, expireTime } = request;
   const { buffer, effects } = call;
-  const expired: number[] = [];
+  const expired = new ArgumentList();
   const atMs = (given & SetOption.keepTtl) !== 0 ? KEEP_TTL : expireTime;
   for (let i = first; i < first + count * 2; i += 2) {
     const before = hash.overwrittenExpired;
@@ -138,8 +140,7 @@ function setAll(call: Call, request: ExpiryRequest): void {
   if (!effects.propagates) return;
   if (atMs === KEEP_TTL && expired.length > 0) {
     // With KEEPTTL, a replica that still has the expired field would keep its old expire time.
-    const fields = expired.map((i) => call.bytes(i));
-    effects.propagateBefore(call.db, ['HDEL', call.bytes(1), ...fields]);
+    effects.propagateBefore(call.db, expired.wordsAfter(['HDEL', call.bytes(1)], call));
   }
   if ((given & (CONDITIONS | EXPIRY_OPTIONS)) !== 0) propagateSet(call, request);
 }
@@ -149,8 +150,7 @@ function propagateSet(call: Call, { first, given, expireTime }: ExpiryRequest): 
   const request: (string | Uint8Array)[] = [call.bytes(0), call.bytes(1)];
   if (expireTime !== NEVER) request.push('PXAT', String(expireTime));
   else if ((given & SetOption.keepTtl) !== 0) request.push('KEEPTTL');
-  for (let i = first - 2; i < call.argc; i++) request.push(call.bytes(i));
-  call.effects.propagateAs(request);
+  call.effects.propagateAs(call.wordsAfter(request, first - 2));
 }
 
 export const hgetex = command(
@@ -187,7 +187,7 @@ export const hgetex = command(
     const { hash, first, count, given, expireTime } = request;
     const persists = (given & SetOption.persist) !== 0;
     const isPast = expireTime !== NEVER && isAlreadyPast(call, expireTime);
-    const done: number[] = [];
+    const done = new ArgumentList();
     call.reply.array(count);
     for (let i = first; i < first + count; i++) {
       replyValue(call, hash, i);

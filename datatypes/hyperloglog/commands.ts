@@ -43,17 +43,13 @@ export const pfadd = command(
         value.invalidateCache();
         call.changed(1, EventClass.string, 'pfadd', changes);
         // A damaged HyperLogLog has refused element `i`: those before it stay added.
-        if (i < call.argc) propagateUpTo(call, i);
+        if (i < call.argc) call.effects.propagateAs(call.wordsAfter([], 0, i));
       }
     }
     call.reply.integer(changes > 0 ? 1 : 0);
   },
   FAST_PATH,
 );
-
-function propagateUpTo(call: Call, end: number): void {
-  call.effects.propagateAs(Array.from({ length: end }, (_, i) => call.bytes(i)));
-}
 
 /** Merges the HyperLogLog of the key in argument `i` into the scratch registers. Returns whether it is dense. */
 function merge(call: Call, i: number): boolean {

@@ -77,9 +77,7 @@ function flush(call: Call, databases: readonly Database[]): void {
   const isAsync = readFlushMode(call);
   emptyDatabases(call.effects, databases, isAsync);
   // Propagated even when there was nothing to delete.
-  if (call.effects.propagates) {
-    call.effects.propagateAs(Array.from({ length: call.argc }, (_, i) => call.bytes(i)));
-  }
+  if (call.effects.propagates) call.effects.propagateAs(call.wordsAfter([], 0));
   call.reply.ok();
 }
 

@@ -156,10 +156,8 @@ function expireKey(call: Call, form: SetterForm): boolean {
 /** Propagates an absolute time, so that the key expires at the same time on replicas. */
 function propagateExpireTime(call: Call, exactMs: ExpireTime): void {
   if (!call.effects.propagates) return;
-  const request: (string | Uint8Array)[] = ['PEXPIREAT', call.bytes(1)];
-  request.push(String(exactMs < 0 ? 0 : exactMs));
-  for (let i = 3; i < call.argc; i++) request.push(call.bytes(i));
-  call.effects.propagateAs(request);
+  const head = ['PEXPIREAT', call.bytes(1), String(exactMs < 0 ? 0 : exactMs)];
+  call.effects.propagateAs(call.wordsAfter(head, 3));
 }
 
 /** Reads `[NX|XX|GT|LT]` from argument `from` up to `to`. @throws {Refusal} For unknown and conflicting options. */

@@ -1,8 +1,10 @@
 /** RENAME, RENAMENX, COPY and MOVE. */
+
 import { equalBytes } from '../../protocol/bytes/bytes.js';
 import { DB_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { SAME_OBJECT } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, word } from '../../protocol/spec.js';
+import { ArgumentList } from '../command/argument-list.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
@@ -114,8 +116,8 @@ export const copy = command(
   { databases: databasesOfCopy },
 );
 
-function databasesOfCopy(call: RequestArguments): readonly number[] {
-  const found: number[] = [];
+function databasesOfCopy(call: RequestArguments): Iterable<number> {
+  const found = new ArgumentList();
   for (let i = 3; i < call.argc; i++) {
     if (call.is(i, 'db') && i + 1 < call.argc) found.push(++i);
     else if (!call.is(i, 'replace')) return [];

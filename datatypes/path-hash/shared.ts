@@ -1,7 +1,9 @@
 /** What the commands of path hashes share: finding the value, lists of fields, and options. */
+
 import { atLeast, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type ArgumentSpec, block, integer, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
+import { HeapBytes } from '../heap.js';
 import { isStar } from '../keys/keys.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -57,6 +59,7 @@ export function readPathsWithFields(call: Call, width: number): PathFieldArgumen
   const found: PathFieldArguments[] = [];
   for (let pathAt = 2; pathAt < call.argc; ) {
     const span = readFields(call, pathAt + 1, width);
+    call.heap.reserve(HeapBytes.object);
     found.push({ ...span, pathAt });
     pathAt = span.to;
   }

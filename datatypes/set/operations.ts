@@ -1,10 +1,12 @@
 /** Intersections, unions and differences of sets, and their STORE forms. */
+
 import { NUMKEYS_BEYOND_ARGUMENTS } from '../../protocol/refusals/collections.js';
 import { NUMKEYS_NOT_POSITIVE } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readLimit, readPositive } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import { NONE } from '../store/arena.js';
 import type { MemberVisitor } from '../store/encodings/member-table.js';
 import { Encoding, Type } from '../store/entry.js';
@@ -191,8 +193,11 @@ export const sdiffstore = command(
 function readSets(call: Call, from: number, to = call.argc): (SetValue | null)[] {
   const values = call.keyspace.singleton(SetValues);
   const sets: (SetValue | null)[] = [];
+  // The list is copied, filtered and sorted.
+  call.heap.reserve((to - from) * 2 * HeapBytes.slot);
   for (let i = from; i < to; i++) {
     const ref = call.readAs(i, Type.set);
+    if (ref !== NONE) call.heap.reserve(HeapBytes.view);
     sets.push(ref === NONE ? null : values.at(call.keyspace, i).open(ref));
   }
   return sets;

@@ -4,6 +4,7 @@
  * The elements are copied first, then their weights are computed: numbers or, with ALPHA, strings. Elements with equal
  * numbers are sorted by their bytes, elements with equal strings keep their order.
  */
+
 import { compareBytes } from '../../protocol/bytes/bytes.js';
 import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
@@ -28,6 +29,7 @@ import {
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { keySlot, patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
 import { ByteStrings } from '../store/byte-strings.js';
@@ -162,6 +164,7 @@ function readSortOptions(call: Call, stores: boolean): SortOptions {
       const pattern = readPattern(call.bytes(++i));
       if (!pattern.isElement && mayLeadElsewhere(call, i)) throw SORT_GET_IN_CLUSTER;
       if (!call.mayReadAllKeys) throw SORT_GET_DENIED;
+      call.heap.reserve(2 * HeapBytes.object);
       options.gets.push(pattern);
     } else throw SYNTAX_ERROR;
   }

@@ -1,6 +1,8 @@
 /** The inputs of ZUNION, ZINTER and ZDIFF: sorted sets, and plain sets, whose members all have the score 1. */
+
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { Call } from '../command/call.js';
+import { HeapBytes } from '../heap.js';
 import { SetValue } from '../set/value.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -27,6 +29,7 @@ export function readInput(call: Call, i: number, n: number): Operand {
   const { keyspace } = call;
   const ref = call.read(i);
   if (ref === NONE) return NO_MEMBERS;
+  call.heap.reserve(HeapBytes.view);
   const type = keyspace.entries.type(ref);
   if (type === Type.set) return inputOfSet(new SetValue(keyspace).open(ref));
   if (type !== Type.zset) throw WRONG_TYPE;

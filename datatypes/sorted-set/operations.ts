@@ -6,6 +6,7 @@ import { integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import type { LargeSortedSet } from './large.js';
 import { type Operand, readInput, unscored } from './operation-inputs.js';
 import { replySpan } from './reply.js';
@@ -50,6 +51,7 @@ function readInputs(call: Call, at: number, name: string): Operand[] {
   const keys = Number(call.bigint(at));
   if (keys < 1) throw noInputKeys(name);
   if (keys > call.argc - at - 1) throw SYNTAX_ERROR;
+  call.heap.reserve(keys * HeapBytes.setEntry);
   return Array.from({ length: keys }, (_, i) => readInput(call, at + 1 + i, i + 1));
 }
 

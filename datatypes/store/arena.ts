@@ -75,6 +75,8 @@ export class Arena extends ArenaMemory {
    * remember. Code that keeps such an object adds its size here, and subtracts it when the object is freed.
    */
   outsideBytes = 0;
+  /** Bytes of typed arrays that belong to stored data. They are neither in the pages nor on the heap. */
+  bufferBytes = 0;
   /** How many `FrozenDict`s exist. While there are any, a Dict may share its segments with one. */
   frozenDicts = 0;
   /** Whether a Dict that loses elements keeps its size. Set by DEBUG DICT-RESIZING 0. */

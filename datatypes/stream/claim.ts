@@ -162,6 +162,7 @@ export const xautoclaim = command(
     const { count, justIds } = readAutoOptions(call);
     const [stream, group] = requireGroup(call, streamOf(call, ref));
     if (count >= TOO_LARGE_COUNT) throw XAUTOCLAIM_COUNT_TOO_HIGH;
+    call.heap.reserve(Math.min(count, group.pending.size) * HeapBytes.object);
     call.effects.propagateNothing();
     const isNew = isNewConsumer(call, group, 3);
     const consumer = requireConsumer(call, 1, group, 3);
@@ -190,7 +191,6 @@ function replyAutoClaim(call: Call, claim: Claim, place: RecordPlace, count: num
   const { reply } = call;
   const { stream, group } = claim;
   const { pending } = group;
-  call.heap.reserve(Math.min(count, pending.size) * HeapBytes.object);
   const id = new StreamId();
   const claimed: StreamId[] = [];
   const deleted: StreamId[] = [];

@@ -1,7 +1,10 @@
 /** XDEL, and XDELEX and XACKDEL, which take the consumer groups into account. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { ID_COUNT_NOT_POSITIVE } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import { type Word, wordsAfter } from '../../protocol/words.js';
+import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { readPositive } from '../command/options.js';
@@ -74,14 +77,22 @@ function readRequest(call: Call, from: number): DeleteRequest {
 class Deletion {
   private readonly call: Call;
   private readonly stream: Stream;
-  private readonly deleted: string[] = [];
-  /** The IDs that are pending no longer, by the name of their group. */
-  private readonly acknowledged = new Map<string, string[]>();
+  private readonly deleted = new ArgumentList();
+  /** The arguments whose IDs are pending no longer, by the name of their group. */
+  private readonly acknowledged = new Map<string, ArgumentList>();
   private changes = 0;
+  /** The index of the argument with the current ID. */
+  private idAt = 0;
 
   constructor(call: Call, stream: Stream) {
     this.call = call;
     this.stream = stream;
+  }
+
+  /** Turns to the ID in argument `i`. */
+  read(i: number): StreamId {
+    this.idAt = i;
+    return readId(this.call, i, scratchOf(this.call).id);
   }
 
   /** Returns whether the entry was pending in the group. */
@@ -90,8 +101,8 @@ class Deletion {
     if (!group.pending.seek(id, pendingPlace)) return false;
     group.drop(pendingPlace, id);
     const name = Buffer.from(group.name).toString('latin1');
-    const ids = this.acknowledged.get(name) ?? [];
-    ids.push(id.toString());
+    const ids = this.acknowledged.get(name) ?? new ArgumentList();
+    ids.push(this.idAt);
     this.acknowledged.set(name, ids);
     this.changes++;
     return true;
@@ -102,7 +113,7 @@ class Deletion {
     if (mode === 'acked' && this.isNeeded(id, awaitsMissing)) return Outcome.kept;
     if (mode === 'delref') for (const group of stream.groups) this.acknowledge(group, id);
     if (!deleteEntry(stream, id)) return Outcome.notFound;
-    this.deleted.push(id.toString());
+    this.deleted.push(this.idAt);
     this.changes++;
     return Outcome.done;
   }
@@ -123,10 +134,14 @@ class Deletion {
     if (changes > 0) call.effects.usedNewerSyntax('translated');
     if (deleted.length > 0) call.changed(1, EventClass.stream, 'xdel', changes);
     else if (changes > 0) call.changedWithoutEvent(1, changes);
-    for (const [group, ids] of this.acknowledged) {
-      call.effects.propagateAs(['XACK', call.bytes(1), group, ...ids]);
-    }
-    if (deleted.length > 0) call.effects.propagateAs(['XDEL', call.bytes(1), ...deleted]);
+    for (const [group, ids] of this.acknowledged)
+      this.propagate(['XACK', call.bytes(1), group], ids);
+    if (deleted.length > 0) this.propagate(['XDEL', call.bytes(1)], deleted);
+  }
+
+  private propagate(head: readonly Word[], ids: ArgumentList): void {
+    const idAt = (n: number) => this.read(ids.at(n)).toString();
+    this.call.effects.propagateAs(wordsAfter(head, ids.length, idAt));
   }
 }
 
@@ -143,12 +158,11 @@ export function deleteEntries(call: Call, groupAt: number, read = readRequest): 
     for (let i = firstIdAt; i < endAt; i++) reply.integer(Outcome.notFound);
     return;
   }
-  const { id } = scratchOf(call);
-  for (let i = firstIdAt; i < endAt; i++) readId(call, i, id);
   const deletion = new Deletion(call, stream);
+  for (let i = firstIdAt; i < endAt; i++) deletion.read(i);
   reply.array(endAt - firstIdAt);
   for (let i = firstIdAt; i < endAt; i++) {
-    readId(call, i, id);
+    const id = deletion.read(i);
     if (group === null) reply.integer(deletion.delete(id, request));
     else if (!deletion.acknowledge(group, id)) reply.integer(Outcome.notFound);
     else reply.integer(deletion.delete(id, request) === Outcome.kept ? Outcome.kept : Outcome.done);

@@ -16,6 +16,7 @@ import { blockForKeys } from '../command/blocking.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { readMilliseconds } from '../command/options.js';
+import { HeapBytes } from '../heap.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { Type } from '../store/entry.js';
 import type { Consumer } from './consumers.js';
@@ -39,6 +40,8 @@ export interface GroupReading {
   readonly isActive: boolean;
   /** Returns whether argument `i` is its option, which has one value. */
   readOption(call: Call, i: number): boolean;
+  /** Reserves the heap for `deliver`, which comes after the first changes. @throws {Refusal} HEAP_FULL */
+  reserve(call: Call, group: ConsumerGroup, count: number): void;
   /** Returns whether it has replied for the stream. @param hasNew - Whether the group has entries to read. */
   deliver(call: Call, keyAt: number, delivery: Delivery, hasNew: boolean): boolean;
 }
@@ -132,7 +135,11 @@ export const xreadgroup = command(
 export function read(call: Call, forGroup: boolean, other: GroupReading | null = null): void {
   const request = readRequest(call, forGroup, other);
   const sources: Source[] = [];
-  for (let i = 0; i < request.keys; i++) sources.push(readSource(call, request, i));
+  for (let i = 0; i < request.keys; i++) {
+    call.heap.reserve(HeapBytes.view);
+    sources.push(readSource(call, request, i));
+  }
+  const isRetained = forGroup && reserveForGroup(call, request, sources);
   const { reply } = call;
   const deferred = reply.defer();
   let streams = 0;
@@ -143,7 +150,34 @@ export function read(call: Call, forGroup: boolean, other: GroupReading | null =
       ? reply.resolveMap(deferred, streams)
       : reply.resolveArray(deferred, streams);
   if (request.timeoutMs === NO_WAIT) reply.nilArray();
-  else waitForEntries(call, request, sources);
+  else waitForEntries(call, request, sources, isRetained);
+}
+
+/**
+ * Asks for the heap that serving and waiting need, before the first consumer is created. Returns whether the keys to
+ * wait for are retained.
+ */
+function reserveForGroup(call: Call, request: ReadRequest, sources: readonly Source[]): boolean {
+  const { count, groupAt, other, timeoutMs } = request;
+  let [createsConsumer, mayWait] = [false, timeoutMs !== NO_WAIT && call.mayBlock];
+  for (const { after, group, stream, wantsNew } of sources) {
+    if (group === null || stream === null) continue;
+    if (other?.isActive) other.reserve(call, group, count);
+    mayWait &&= wantsNew && !hasNewEntries(stream, group, after);
+    createsConsumer ||= !group.consumer(
+      call.buffer,
+      call.start(groupAt + 1),
+      call.end(groupAt + 1),
+    );
+  }
+  if (!mayWait || !createsConsumer) return false;
+  call.retainNames(request.keys);
+  return true;
+}
+
+/** @param scratch - Is overwritten. */
+function hasNewEntries(stream: Stream, group: ConsumerGroup, scratch: StreamId): boolean {
+  return group.lastId.compare(stream.edgeId(true, scratch)) < 0 && stream.length > 0;
 }
 
 function readRequest(call: Call, forGroup: boolean, other: GroupReading | null): ReadRequest {
@@ -185,7 +219,12 @@ function readRequest(call: Call, forGroup: boolean, other: GroupReading | null):
 }
 
 /** Blocks until there are entries. A `$` is replaced by the last ID of now, as the command runs again. */
-function waitForEntries(call: Call, request: ReadRequest, sources: readonly Source[]): void {
+function waitForEntries(
+  call: Call,
+  request: ReadRequest,
+  sources: readonly Source[],
+  isRetained: boolean,
+): void {
   const { keysAt, keys, timeoutMs } = request;
   const replaced = new Map<number, Uint8Array>();
   for (const { keyAt, group, after } of sources) {
@@ -197,6 +236,7 @@ function waitForEntries(call: Call, request: ReadRequest, sources: readonly Sour
     firstKeyAt: keysAt,
     endKeysAt: keysAt + keys,
     type: Type.stream,
+    isRetained,
     unblockOnNoKey: request.groupAt !== 0,
     timeoutMs,
     replacedArguments: replaced,
@@ -293,7 +333,7 @@ function serveConsumer(
     if (delivered > 0) call.changedWithoutEvent(source.keyAt, 0);
     return true;
   }
-  const hasNew = group.lastId.compare(stream.edgeId(true, after)) < 0 && stream.length > 0;
+  const hasNew = hasNewEntries(stream, group, after);
   const { count, needsAck, other } = request;
   const delivery = { stream, group, consumer, count, needsAck };
   if (other?.isActive) return other.deliver(call, source.keyAt, delivery, hasNew);

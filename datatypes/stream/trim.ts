@@ -1,4 +1,5 @@
 /** XTRIM, and the trimming options that XADD shares with it. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   INVALID_STREAM_ID,
@@ -10,8 +11,11 @@ import {
   STREAM_MAXLEN_NEGATIVE,
 } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import { wordsAfter } from '../../protocol/words.js';
+import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { HeapBytes } from '../heap.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import { writeStream } from './shared.js';
@@ -72,6 +76,7 @@ export function readTrimOption(call: Call, i: number, options: TrimOptions): num
   const limit = call.int(i + 1);
   if (limit < 0) throw STREAM_LIMIT_NEGATIVE;
   options.limit = limit;
+  call.heap.reserve(HeapBytes.slot);
   options.limitsAt.push(i);
   return i + 1;
 }
@@ -186,18 +191,23 @@ export function propagateExact(
   idAt: number,
 ): void {
   if (!call.effects.propagates) return;
-  const request: (string | Uint8Array)[] = [];
-  for (let i = 0; i < call.argc; i++) request.push(call.bytes(i));
-  if (idAt !== 0) request[idAt] = stream.lastId.toString();
-  if (options.approximate) {
-    const { length } = stream;
-    const isMaxLength = options.strategy === Strategy.maxLength;
-    request[options.operatorAt] = '=';
-    request[options.thresholdAt] = String(isMaxLength ? length : stream.oldestId(new StreamId()));
+  const { approximate, limitsAt, operatorAt, strategy, thresholdAt } = options;
+  const kept = new ArgumentList();
+  for (let i = 0, limits = 0; i < call.argc; i++) {
     // An exact threshold with LIMIT is a syntax error for a tool that replays the request as a client.
-    for (const at of options.limitsAt.toReversed()) request.splice(at, 2);
+    if (!approximate || i !== limitsAt[limits]) kept.push(i);
+    else [i, limits] = [i + 1, limits + 1];
   }
-  call.effects.propagateAs(request);
+  const wordAt = (n: number) => {
+    const i = kept.at(n);
+    if (i === idAt && i > 0) return stream.lastId.toString();
+    if (!approximate || (i !== operatorAt && i !== thresholdAt)) return call.bytes(i);
+    if (i === operatorAt) return '=';
+    return String(
+      strategy === Strategy.maxLength ? stream.length : stream.oldestId(new StreamId()),
+    );
+  };
+  call.effects.propagateAs(wordsAfter([], kept.length, wordAt));
 }
 
 export const xtrim = command(

@@ -1,7 +1,10 @@
 /** Strings set with conditions or an expiry: SET with options, SETEX, GETEX, MSETEX and their like. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { INVALID_NUMKEYS } from '../../protocol/refusals/strings.js';
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
+import { wordsAfter } from '../../protocol/words.js';
+import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast, notifyExpire } from '../command/expire-time.js';
@@ -96,12 +99,12 @@ function setExpiring(
 /** Propagates SET without GET, as nobody reads the reply there, and without IFNE, which Valkey 9.1 does not know. */
 function propagatePlainly(call: Call, options: SetOptions): void {
   if (!call.effects.propagates) return;
-  const request = [call.bytes(0), call.bytes(1), call.bytes(2)];
+  const kept = new ArgumentList();
   for (let i = 3; i < call.argc; i++) {
     if (i + 1 === options.comparisonAt && call.is(i, 'ifne')) i++;
-    else if (i === options.comparisonAt || !call.is(i, 'get')) request.push(call.bytes(i));
+    else if (i === options.comparisonAt || !call.is(i, 'get')) kept.push(i);
   }
-  call.effects.propagateAs(request);
+  call.effects.propagateAs(kept.wordsAfter([call.bytes(0), call.bytes(1), call.bytes(2)], call));
 }
 
 function setFor(call: Call, option: number, name: string): void {
@@ -308,14 +311,10 @@ function allAllowed(call: Call, end: number, given: number): boolean {
 /** Propagates MSETEX with PXAT in place of its expiry option. */
 function propagateExpireTime(call: Call, optionsFrom: number, expireAtMs: ExpireTime): void {
   if (!call.effects.propagates) return;
-  const request: (string | Uint8Array)[] = [];
-  for (let i = 0; i < call.argc; i++) {
-    if (i < optionsFrom || !isExpiryOption(call, i)) {
-      request.push(call.bytes(i));
-      continue;
-    }
-    request.push('PXAT', String(expireAtMs));
-    i++;
-  }
-  call.effects.propagateAs(request);
+  const wordAt = (i: number) => {
+    if (i < optionsFrom) return call.bytes(i);
+    if (isExpiryOption(call, i)) return 'PXAT';
+    return i > optionsFrom && isExpiryOption(call, i - 1) ? String(expireAtMs) : call.bytes(i);
+  };
+  call.effects.propagateAs(wordsAfter([], call.argc, wordAt));
 }

@@ -207,7 +207,7 @@ function insert(
   if (array !== null) reply.resolveArray(array, end - itemsAt + (refused === null ? 0 : 1));
   if (existing === null) propagateCreation(call, filter, itemsAt, end);
   else if (refused !== null && added > 0) {
-    call.effects.propagateAs(['BF.MADD', call.bytes(1), ...argumentsOf(call, itemsAt, end)]);
+    call.effects.propagateAs(call.wordsAfter(['BF.MADD', call.bytes(1)], itemsAt, end));
   }
   if (added > 0) call.changed(1, EventClass.generic, 'bloom.add');
   if (existing === null) call.changed(1, EventClass.generic, 'bloom.reserve');
@@ -236,7 +236,7 @@ function scaleOut(call: Call, filter: BloomFilter, limitBytes: number): Refusal 
 function propagateCreation(call: Call, filter: BloomFilter, itemsAt: number, end: number): void {
   if (!call.effects.propagates) return;
   const { errorRate, expansion, seed, tightening } = filter;
-  call.effects.propagateAs([
+  const head = [
     'BF.INSERT',
     call.bytes(1),
     'CAPACITY',
@@ -248,10 +248,7 @@ function propagateCreation(call: Call, filter: BloomFilter, itemsAt: number, end
     'SEED',
     seed,
     ...(expansion === 0 ? ['NONSCALING'] : ['EXPANSION', String(expansion)]),
-    ...(end > itemsAt ? ['ITEMS', ...argumentsOf(call, itemsAt, end)] : []),
-  ]);
-}
-
-function argumentsOf(call: Call, start: number, end: number): Uint8Array[] {
-  return Array.from({ length: end - start }, (_, i) => call.bytes(start + i));
+    ...(end > itemsAt ? ['ITEMS'] : []),
+  ];
+  call.effects.propagateAs(call.wordsAfter(head, itemsAt, end));
 }

@@ -1,4 +1,5 @@
 /** What the commands share: their words, and finding an index that the caller may use. */
+import { HeapBytes } from '../../datatypes/heap.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import { type Call, command, type ModuleCommand, type ModuleCommandSpec } from '../module.js';
 import { type IndexUse, REDIS_WORD } from './dialects/dialect.js';
@@ -41,6 +42,7 @@ export function wordAt(call: Call, i: number): string {
 
 /** The arguments from `first` on. */
 export function wordsFrom(call: Call, first: number): string[] {
+  call.heap.reserve((call.argc - first) * HeapBytes.object);
   const words: string[] = [];
   for (let i = first; i < call.argc; i++) words.push(wordAt(call, i));
   return words;

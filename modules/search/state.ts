@@ -87,5 +87,6 @@ export class SearchState implements ModuleState {
 
   close(): void {
     for (const index of this.registry.all) this.registry.drop(index, true);
+    this.cursors.sweep();
   }
 }

@@ -1,4 +1,5 @@
 /** Writes requests in the format of an AOF. */
+import type { Word } from '../../protocol/words.js';
 import type { RdbWriter } from '../rdb/writer.js';
 
 /** Elements of a collection per request. */
@@ -6,8 +7,6 @@ const ELEMENTS_AT_ONCE = 64;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
 const LINE_END = '\r\n';
-
-export type Word = string | Uint8Array;
 
 /** Writes some requests at each step. */
 export type RequestParts = Generator<void, void>;

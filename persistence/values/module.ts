@@ -1,4 +1,5 @@
 /** The format of a module's type, made from what the module declares; and the data of modules that is in no key. */
+import type { Heap } from '../../datatypes/heap.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import type { Collection, CollectionClass } from '../../datatypes/store/collection.js';
@@ -125,7 +126,7 @@ export class ModuleFormats {
     const index = this.types.findIndex((type) => type.name === name);
     const type = this.types[index];
     if (type === undefined) return reader.refuse(noSuchModuleType(id));
-    const parts = ModuleReader.take(reader);
+    const parts = ModuleReader.take(reader, keyspace.heap);
     if (parts === null) return NONE;
     let value: Collection;
     try {
@@ -175,7 +176,7 @@ export class ModuleFormats {
    *
    * @param later - Gets the loading instead, while the server still has its old data.
    */
-  readAuxiliarySection(reader: RdbReader, later?: AuxiliaryLoad[]): string | null {
+  readAuxiliarySection(reader: RdbReader, heap: Heap, later?: AuxiliaryLoad[]): string | null {
     const id = reader.length64();
     if (reader.failed) return null;
     const name = moduleTypeName(id);
@@ -183,7 +184,7 @@ export class ModuleFormats {
     if (data === undefined) {
       return `The RDB file contains AUX module data I can't load: no matching module '${name}'`;
     }
-    const parts = ModuleReader.take(reader);
+    const parts = ModuleReader.take(reader, heap);
     if (parts === null) return reader.failed ? null : unreadable(name, reader.reason);
     const load = () => {
       try {

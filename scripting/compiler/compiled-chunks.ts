@@ -10,7 +10,7 @@
  */
 
 import { LRUCache } from 'lru-cache';
-import { OLD_BYTES } from '../../datatypes/heap.js';
+import { type HasRoom, OLD_BYTES } from '../../datatypes/heap.js';
 import type { Code } from '../machine/code.js';
 import { bytesOf } from './code-size.js';
 import { Compiler } from './compiler.js';
@@ -42,11 +42,11 @@ export class CompiledChunks {
    * @param chunk - Name of the chunk in messages.
    * @throws {ScriptSyntaxError} When it is not valid Lua.
    */
-  codeOf(source: string, chunk: string): Code {
+  codeOf(source: string, chunk: string, hasRoom?: HasRoom): Code {
     const key = `${chunk}\0${source}`;
     const known = this.codes.get(key);
     if (known !== undefined) return known;
-    const code = this.compiler.compile(source, chunk);
+    const code = this.compiler.compile(source, chunk, hasRoom);
     this.codes.set(key, code);
     return code;
   }

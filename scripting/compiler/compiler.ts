@@ -5,6 +5,7 @@
  * reports errors in the words of 5.1. Most chunks are compiled quickly, in one pass. A chunk that is or may be
  * invalid is compiled again token by token with all rules of 5.1, which find the error.
  */
+import { type HasRoom, heapHasRoom } from '../../datatypes/heap.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Code } from '../machine/code.js';
 import { decode, operationNames } from './decode.js';
@@ -49,21 +50,21 @@ export class Compiler {
    * @param chunk - Name of the chunk in messages, such as `user_script`.
    * @throws {ScriptSyntaxError} When it is not valid Lua.
    */
-  compile(source: string, chunk: string): Code {
+  compile(source: string, chunk: string, hasRoom: HasRoom = heapHasRoom): Code {
     if (source.length <= QUICKLY_READ) {
       try {
-        return this.compileQuickly(source, chunk);
+        return this.compileQuickly(source, chunk, hasRoom);
       } catch (thrown) {
         // The slow way reads no tokens ahead, so it may find a mistake before the heap is full.
         if (!(thrown instanceof ScriptSyntaxError) && thrown !== HEAP_FULL) throw thrown;
       }
     }
-    return this.compileUnshared(source, chunk);
+    return this.compileUnshared(source, chunk, hasRoom);
   }
 
   /** As `compile`, but shares no instructions with other chunks. Takes longer. */
-  compileUnshared(source: string, chunk: string): Code {
-    const tokens = new Tokenizer(source, chunk, new TokenTable(), new Rules());
+  compileUnshared(source: string, chunk: string, hasRoom: HasRoom = heapHasRoom): Code {
+    const tokens = new Tokenizer(source, chunk, new TokenTable(), new Rules(), hasRoom);
     const main = this.parse(new TokenList(tokens), chunk);
     return this.checked(decode(main, chunk, this.names));
   }
@@ -72,9 +73,9 @@ export class Compiler {
    * Compiles in one pass. @throws {ScriptSyntaxError} When the chunk is or may be invalid. The error does not say
    * why.
    */
-  private compileQuickly(source: string, chunk: string): Code {
+  private compileQuickly(source: string, chunk: string, hasRoom: HasRoom): Code {
     if (this.vocabulary.size > VOCABULARY_SIZE) this.vocabulary = new TokenTable();
-    const tokens = new TokenList(new Tokenizer(source, chunk, this.vocabulary, null));
+    const tokens = new TokenList(new Tokenizer(source, chunk, this.vocabulary, null, hasRoom));
     const functions = tokens.readAll(this.known);
     const main = this.parse(tokens, chunk);
     const children = main.p.map((each) => decode(each, chunk, this.names));

@@ -6,7 +6,7 @@
  * integers. A function with `...` in its parameters gets `local arg;` inserted before its body: in 5.1 it has such a
  * variable, which holds the additional arguments if the body does not use `...`.
  */
-import { heapHasRoom } from '../../datatypes/heap.js';
+import type { HasRoom } from '../../datatypes/heap.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { parseNumber } from '../machine/numbers.js';
@@ -73,6 +73,7 @@ export class Tokenizer {
   private parameters: number = Parameters.none;
   private readonly source: string;
   private readonly chunk: string;
+  private readonly hasRoom: HasRoom;
   private readonly pending: Token[] = [];
   readonly vocabulary: TokenTable;
 
@@ -82,7 +83,14 @@ export class Tokenizer {
    * @param vocabulary - Tokens of this chunk and of earlier ones.
    * @param rules - Null: an error is thrown if there is or may be one, without a useful message.
    */
-  constructor(source: string, chunk: string, vocabulary: TokenTable, rules: Rules | null) {
+  constructor(
+    source: string,
+    chunk: string,
+    vocabulary: TokenTable,
+    rules: Rules | null,
+    hasRoom: HasRoom,
+  ) {
+    this.hasRoom = hasRoom;
     this.vocabulary = vocabulary;
     this.source = source;
     this.chunk = chunk;
@@ -98,7 +106,7 @@ export class Tokenizer {
    */
   next(isAhead = false): Token {
     const count = ++this.tokenCount;
-    if (count % TOKENS_PER_CHECK === 0 && !heapHasRoom(count * TOKEN_BYTES)) throw HEAP_FULL;
+    if (count % TOKENS_PER_CHECK === 0 && !this.hasRoom(count * TOKEN_BYTES)) throw HEAP_FULL;
     if (this.pending.length > 0) return this.pending.pop() ?? EOF;
     const { line, rules } = this;
     let found = this.usual();

@@ -112,11 +112,8 @@ export class Permissions {
     if (entry.isExec && this.args.argc === 1) return -1;
     const { databases } = entry.command;
     if (databases === 'all') return this.allDatabases.every((id) => allowed.includes(id)) ? -1 : 0;
-    for (const argument of databases === undefined
-      ? []
-      : this.namedDatabases(databases(this.args))) {
-      if (!allowed.includes(argument.id)) return argument.index;
-    }
+    const denied = databases === undefined ? -1 : this.firstDenied(allowed, databases(this.args));
+    if (denied >= 0) return denied;
     const needsOwn = databases === undefined ? usesData(entry) : hasKeys(entry.command);
     return needsOwn && !allowed.includes(own) ? 0 : -1;
   }
@@ -125,14 +122,16 @@ export class Permissions {
     return Array.from({ length: this.databaseCount }, (_, id) => id);
   }
 
-  /** The databases in these arguments; none if one of them does not exist: the command then refuses the request. */
-  private namedDatabases(indexes: readonly number[]) {
+  /** The first argument that names a database that is not allowed. -1 also if one does not exist: the command refuses that. */
+  private firstDenied(allowed: readonly number[], indexes: Iterable<number>): number {
     const { args } = this;
-    const found = indexes.map((index) => ({
-      index,
-      id: parseSafeInteger(args.buffer, args.start(index), args.end(index)),
-    }));
-    return found.every(({ id }) => id >= 0 && id < this.databaseCount) ? found : [];
+    let denied = -1;
+    for (const index of indexes) {
+      const id = parseSafeInteger(args.buffer, args.start(index), args.end(index));
+      if (!(id >= 0 && id < this.databaseCount)) return -1;
+      if (denied < 0 && !allowed.includes(id)) denied = index;
+    }
+    return denied;
   }
 }
 

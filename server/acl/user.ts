@@ -70,6 +70,7 @@ export class User extends Rights {
 
   /** Takes over the passwords and rights of another user. */
   become(other: User): void {
+    this.knownBytes = null;
     this.isOn = other.isOn;
     this.needsNoPassword = other.needsNoPassword;
     this.hashes = new Set(other.hashes);

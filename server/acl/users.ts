@@ -66,6 +66,12 @@ export class Users {
     return [...this.roles.values()].sort(byName);
   }
 
+  /** What all users and roles take of V8's heap. */
+  get heapBytes(): number {
+    const all = [...this.roles.values(), ...this.byName.values()];
+    return all.reduce((sum, one) => sum + one.heapBytes, 0);
+  }
+
   /** The lines of an ACL file that declare all roles and users. */
   get lines(): readonly string[] {
     return [

@@ -114,10 +114,10 @@ export class Tracking implements KeyListener {
     if (tracking === null || tracking.broadcasts) return;
     const { cachingChosen, optIn, optOut } = tracking;
     if (optIn ? !cachingChosen : optOut && cachingChosen) return;
+    const hasRoom = call.heap.mayRetain(KEY_BYTES * call.argc + call.request.spanBytes);
     for (const { index } of findKeys(entry.command, call) ?? []) {
       // A key that there is no room to remember is invalidated right after the reply.
-      if (call.heap.mayRetain(KEY_BYTES + call.length(index)))
-        this.table.add(call.text(index), client.id);
+      if (hasRoom) this.table.add(call.text(index), client.id);
       else this.sendLater(client, copied(call.bytes(index)));
     }
   }

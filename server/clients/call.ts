@@ -1,5 +1,7 @@
 /** The call of a command by a client: requests, transactions, scripts and the append-only file all make such calls. */
+
 import { Call, type Effects } from '../../datatypes/command/call.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
@@ -8,6 +10,9 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedRequest } from './state/blocked-request.js';
 import type { Client } from './state/client.js';
+
+/** What a command about the server may make of a byte of its arguments: it folds, splits, joins and quotes them. */
+const HEAP_PER_BYTE = 48;
 
 export class ClientCall extends Call {
   readonly keyspace: Keyspace;
@@ -34,6 +39,19 @@ export class ClientCall extends Call {
 
   override get isRest(): boolean {
     return this.client.origin.isRest;
+  }
+
+  /** @throws {Refusal} HEAP_FULL, in a command about the server. */
+  override text(i: number): string {
+    if (this.entry?.isAboutServer) this.heap.reserve(HEAP_PER_BYTE * this.length(i));
+    return super.text(i);
+  }
+
+  /** The arguments from `first` on, as `text` gives them. @throws {Refusal} HEAP_FULL */
+  textsFrom(first: number): string[] {
+    const count = this.argc - first;
+    this.heap.reserve(count * HeapBytes.object);
+    return Array.from({ length: count }, (_, i) => this.text(first + i));
   }
 
   /** The request as the client sent it. */

@@ -4,14 +4,20 @@
  *
  * Memory is noted at the end of each turn. Before any client is closed, all of them are counted anew. Clients with
  * CLIENT NO-EVICT count but stay: when only such clients are left, the cron looks again.
+ *
+ * Clients are also closed when a load or a primary's stream needs the part of V8's heap that they hold.
  */
+
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import type { Client } from './state/client.js';
+import { freedHeapBytesOf } from './state/memory.js';
 
 /** A lower limit would keep all clients out. */
 const MIN_LIMIT_BYTES = 128 * 1024;
 const PERIOD_MS = 100;
+/** Less of V8's heap than this is not worth any client's connection. */
+const MIN_FREED_BYTES = 1024 * 1024;
 
 export class ClientEviction {
   private readonly context: ServerContext;
@@ -52,18 +58,40 @@ export class ClientEviction {
   /** Closes clients, the largest first, until all of them are within the limit. */
   private evict(): void {
     const { clients, limitBytes } = this;
-    const { log, stats } = this.context;
+    const { log } = this.context;
     this.hasNoEvictable = false;
     this.mustCount = false;
     if (clients.countMemory() < limitBytes) return;
     for (const client of this.largestFirst()) {
-      log.notice(`Evicting client: ${clients.describe(client)}`);
-      stats.evictedClients++;
-      clients.closeNow(client);
+      this.close(client);
       if (clients.notedBytes < limitBytes) return;
     }
     this.hasNoEvictable = true;
     log.warning('Over client maxmemory after evicting all evictable clients');
+  }
+
+  /** Closes the clients that hold most of the heap, until `hasRoom` holds. That is slow, so each round frees half. */
+  evictFromHeap(hasRoom: () => boolean): void {
+    const { clients } = this;
+    const holders = [...clients.values()]
+      .filter((client) => isEvictable(client) && client !== clients.serving)
+      .map((client) => ({ client, bytes: freedHeapBytesOf(client) }))
+      .sort((one, other) => one.bytes - other.bytes);
+    let left = holders.reduce((sum, { bytes }) => sum + bytes, 0);
+    while (left >= MIN_FREED_BYTES && !hasRoom()) {
+      this.context.log.warning('The data needs the JavaScript heap that clients hold');
+      for (const goal = left / 2; left > goal; ) {
+        const { bytes, client } = holders.pop() as (typeof holders)[number];
+        this.close(client);
+        left -= bytes;
+      }
+    }
+  }
+
+  private close(client: Client): void {
+    this.context.log.notice(`Evicting client: ${this.clients.describe(client)}`);
+    this.context.stats.evictedClients++;
+    this.clients.closeNow(client);
   }
 
   /** Infinite without a limit: also when it is a share of a `maxmemory` that is not set. */

@@ -80,7 +80,8 @@ export class RequestedKeys implements RequestKeys {
   private namesOtherDatabase({ command, fullName }: CommandEntry, selected: Database): boolean {
     const { databases } = command;
     const named = databases === undefined || databases === 'all' ? [] : databases(this.args);
-    return fullName === 'move' || named.some((index) => this.databaseIn(index) !== selected);
+    for (const index of named) if (this.databaseIn(index) !== selected) return true;
+    return fullName === 'move';
   }
 
   /** The database whose number is argument `i`; undefined if there is none. */

@@ -38,57 +38,60 @@ export function mayHaveKeys(command: Command): boolean {
   return command.findKeys !== undefined || command.spec.keys !== undefined;
 }
 
-/** The keys of a request in the order of the key specs; null when the request is malformed. */
-export function findKeys(command: Command, call: RequestArguments): readonly FoundKey[] | null {
+/**
+ * The keys of a request in the order of the key specs; null when the request is malformed. They come one by one, as there
+ * may be millions.
+ */
+export function findKeys(command: Command, call: RequestArguments): Iterable<FoundKey> | null {
   const specs = command.spec.keys ?? [];
   if (command.findKeys) {
-    const flags = specs[0]?.flags ?? [];
     const found = command.findKeys(call);
-    if (found === null) return null;
-    return found.map((key) => (typeof key === 'number' ? { index: key, flags } : key));
+    return found && withFlags(found, specs[0]?.flags ?? []);
   }
   const { request } = call;
-  const found = keysOfSpecs(specs, request, parseSafeInteger);
-  if (found !== null) return found;
-  // The command refuses a number of keys such as `1x`. Until then its keys are known, but not what is done with them.
-  return keysOfSpecs(specs, request, parseLeadingDigits)?.map(withoutFlags) ?? null;
+  const ranges =
+    rangesOf(specs, request, parseSafeInteger) ??
+    // The command refuses a number of keys such as `1x`. Until then its keys are known, but not what is done with them.
+    rangesOf(specs, request, parseLeadingDigits)?.map((range) => ({ ...range, flags: [] }));
+  return ranges ? keysIn(ranges) : null;
+}
+
+function* withFlags(
+  keys: Iterable<number | FoundKey>,
+  flags: readonly KeyFlag[],
+): Generator<FoundKey> {
+  for (const key of keys) yield typeof key === 'number' ? { index: key, flags } : key;
+}
+
+interface KeyRange extends ArgumentRange {
+  readonly step: number;
+  readonly flags: readonly KeyFlag[];
+}
+
+function* keysIn(ranges: readonly KeyRange[]): Generator<FoundKey> {
+  for (const { first, flags, last, step } of ranges) {
+    for (let index = first; index <= last; index += step) yield { index, flags };
+  }
 }
 
 type IntegerParser = (bytes: Uint8Array, start: number, end: number) => number;
 
-function keysOfSpecs(
+/** Returns null when the keys of a spec would be outside the request. */
+function rangesOf(
   specs: readonly KeySpec[],
   request: Request,
   parse: IntegerParser,
-): readonly FoundKey[] | null {
-  const keys: FoundKey[] = [];
+): KeyRange[] | null {
+  const ranges: KeyRange[] = [];
   for (const spec of specs) {
-    if (!addKeysOf(spec, request, parse, keys)) return null;
+    const { find, flags } = spec;
+    const begin = beginOf(spec, request);
+    if (begin === 0 || find === 'unknown') continue;
+    const range = rangeOf(find, request, begin, parse);
+    if (range === null || range.last >= request.argc) return null;
+    ranges.push({ first: range.first, last: range.last, step: find.step, flags });
   }
-  return keys;
-}
-
-function withoutFlags({ index }: FoundKey): FoundKey {
-  return { index, flags: [] };
-}
-
-/** Adds the keys of one spec. Returns false when they would be outside the request. */
-function addKeysOf(
-  spec: KeySpec,
-  request: Request,
-  parse: IntegerParser,
-  keys: FoundKey[],
-): boolean {
-  const begin = beginOf(spec, request);
-  if (begin === 0) return true;
-  const { find } = spec;
-  if (find === 'unknown') return true;
-  const range = rangeOf(find, request, begin, parse);
-  if (range === null || range.last >= request.argc) return false;
-  for (let i = range.first; i <= range.last; i += find.step) {
-    keys.push({ index: i, flags: spec.flags });
-  }
-  return true;
+  return ranges;
 }
 
 /** The argument at which the keys of a spec begin; 0 when this request does not have them. */

@@ -9,8 +9,9 @@ import type { ArgumentSpec } from '../../protocol/spec.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
 import type { Demands } from './demands.js';
 import { ACL_CATEGORIES, aclCategories } from './facts.js';
-import { type HeapDemand, heapDemandOf } from './heap-demand.js';
 import { onlyKeyOf } from './keys.js';
+
+const SERVER_GROUPS: readonly string[] = ['server', 'connection', 'cluster', 'sentinel'];
 
 /** The index of a command's first key, if it is the same in all requests; otherwise 0. */
 function firstKeyOf({ spec }: Command): number {
@@ -103,7 +104,8 @@ export class CommandEntry implements Demands {
   readonly repliesImmediately: boolean;
   /** Whether a client with subscriptions may call it in RESP2. */
   readonly runsWhileSubscribed: boolean;
-  readonly heapDemand: HeapDemand;
+  /** Whether it is about the server itself, not about data. */
+  readonly isAboutServer: boolean;
 
   /** Null for most commands: they always demand the same. */
   demandsOfRequest: DemandsOfRequest | null = null;
@@ -153,7 +155,7 @@ export class CommandEntry implements Demands {
     const isSingle = !spec.flags.includes('blocking') && !command.subcommands;
     this.takesFastPath = command.takesFastPath === true;
     this.repliesImmediately = isSingle && !this.isNoScript && !this.runsScript;
-    this.heapDemand = heapDemandOf(spec);
+    this.isAboutServer = SERVER_GROUPS.includes(spec.group);
     this.command = command;
     this.run = command.run;
     this.fullName = command.spec.name;

@@ -21,7 +21,7 @@ import {
 import { wrongArity, wrongSubcommandArity } from '../../protocol/refusals/common.js';
 import { integer, oneOf, text, word } from '../../protocol/spec.js';
 import { hasBlanks } from '../acl/invalid-rule.js';
-import type { Rights } from '../acl/rights.js';
+import { heapBytesOf, type Rights } from '../acl/rights.js';
 import { faultOfRoleName } from '../acl/role.js';
 import { splitIntoRules } from '../acl/rules.js';
 import type { Selector } from '../acl/selector.js';
@@ -72,13 +72,11 @@ function replyTexts({ reply }: ServerCall, texts: readonly string[]): void {
   for (const one of texts) reply.bulk(latin1Bytes(one));
 }
 
-function textsFrom(call: ServerCall, first: number): string[] {
-  return Array.from({ length: call.argc - first }, (_, i) => call.text(i + first));
-}
-
 /** The rules of SETUSER or SETROLE. */
 function readRules(call: ServerCall): readonly string[] {
-  const split = splitIntoRules(textsFrom(call, 3));
+  const words = call.textsFrom(3);
+  call.heap.retain(heapBytesOf(`${call.text(2)} (${words.join(' ')})`));
+  const split = splitIntoRules(words);
   if ('open' in split) throw unmatchedParenthesis(split.open);
   return split.rules;
 }
@@ -118,7 +116,7 @@ const deluser = command(
     summary: 'Removes users, and closes their connections.',
   },
   (call: ServerCall) => {
-    const names = textsFrom(call, 2);
+    const names = call.textsFrom(2);
     if (names.includes(DEFAULT_USER)) throw DEFAULT_USER_STAYS;
     const removed = names.filter((name) => call.server.accounts.remove(name));
     call.reply.integer(removed.length);
@@ -263,7 +261,7 @@ const delrole = command(
   },
   (call: ServerCall) => {
     const { users } = call.server.acl;
-    const names = textsFrom(call, 2);
+    const names = call.textsFrom(2);
     const used = names.find((name) => users.roles.has(name) && users.membersOf(name).length > 0);
     if (used !== undefined) throw roleInUse(used);
     call.reply.integer(names.filter((name) => users.roles.delete(name)).length);

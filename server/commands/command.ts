@@ -1,6 +1,8 @@
 /** COMMAND: descriptions of the server's commands, and the keys of a request. */
+
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import { globMatch, latin1 } from '../../protocol/bytes/bytes.js';
 import {
   INVALID_ARGUMENT_COUNT_FOR_COMMAND,
@@ -162,7 +164,8 @@ function keysOfArguments(call: ServerCall, inner: ServerCall) {
   if (!entry || (entry.subcommands && inner.argc > 1)) throw INVALID_COMMAND;
   if (!mayHaveKeys(entry.command)) throw NO_KEY_ARGUMENTS;
   if (!entry.arityFits(inner.argc)) throw INVALID_ARGUMENT_COUNT_FOR_COMMAND;
-  const keys = findKeys(entry.command, inner) ?? [];
+  call.heap.reserve(inner.argc * HeapBytes.setEntry);
+  const keys = [...(findKeys(entry.command, inner) ?? [])];
   if (keys.length === 0 && !entry.command.spec.flags.includes('no_mandatory_keys')) {
     throw INVALID_ARGUMENTS_FOR_COMMAND;
   }

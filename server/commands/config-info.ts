@@ -55,9 +55,7 @@ export const configInfo = command(
   (call: ServerCall) => {
     const { reply, server } = call;
     const { config } = server.context;
-    const patterns = Array.from({ length: call.argc - 2 }, (_, i) =>
-      call.text(i + 2).toLowerCase(),
-    );
+    const patterns = call.textsFrom(2).map((pattern) => pattern.toLowerCase());
     const found = config.get(patterns);
     reply.array(found.length);
     for (const [name] of found) {

@@ -2,6 +2,7 @@
 
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
@@ -34,12 +35,6 @@ const HELP = [
   '    Write the current settings to the file that the server started with.',
 ];
 
-function textsFrom(call: ServerCall, first: number): string[] {
-  const texts: string[] = [];
-  for (let i = first; i < call.argc; i++) texts.push(call.text(i));
-  return texts;
-}
-
 const configGet = command(
   {
     ...ADMIN,
@@ -52,7 +47,7 @@ const configGet = command(
     history: [['7.0.0', 'Several patterns may be given.']],
   },
   (call: ServerCall) => {
-    const found = call.server.context.config.get(textsFrom(call, 2));
+    const found = call.server.context.config.get(call.textsFrom(2));
     call.reply.map(found.length);
     for (const [name, value] of found) {
       call.reply.bulk(latin1(name));
@@ -64,6 +59,7 @@ const configGet = command(
 /** Reads pairs of a name and a value. @throws {Refusal} SYNTAX_ERROR when the last name has no value. */
 function readPairs(call: ServerCall): [name: string, value: string][] {
   if (call.argc % 2) throw SYNTAX_ERROR;
+  call.heap.reserve(call.argc * HeapBytes.object);
   const pairs: [string, string][] = [];
   for (let i = 2; i < call.argc; i += 2) pairs.push([call.text(i), call.text(i + 1)]);
   return pairs;

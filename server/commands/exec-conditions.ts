@@ -1,4 +1,5 @@
 /** The conditions of EXEC: `IFEQ key value`, `IFNE key value`, `NX key` and `XX key`, in any number. */
+import { ArgumentList } from '../../datatypes/command/argument-list.js';
 import type { RequestArguments } from '../../datatypes/command/arguments.js';
 import type { Call } from '../../datatypes/command/call.js';
 import { NONE } from '../../datatypes/store/arena.js';
@@ -23,8 +24,8 @@ const comparesValue = (call: RequestArguments, i: number) =>
   call.is(i, 'ifeq') || call.is(i, 'ifne');
 
 /** The index of each condition's key, which follows its keyword; null if the list is malformed. */
-export function conditionKeys(call: RequestArguments): number[] | null {
-  const keys: number[] = [];
+export function conditionKeys(call: RequestArguments): ArgumentList | null {
+  const keys = new ArgumentList();
   let i = 1;
   while (i < call.argc) {
     keys.push(i + 1);
@@ -43,7 +44,8 @@ export function conditionKeys(call: RequestArguments): number[] | null {
 export function conditionsHold(call: Call): boolean {
   const keys = conditionKeys(call);
   if (keys === null) throw transactionRefused(INVALID_EXEC_CONDITION);
-  return keys.every((keyAt) => holds(call, keyAt));
+  for (const keyAt of keys) if (!holds(call, keyAt)) return false;
+  return true;
 }
 
 /** The lookup has no effects: it counts no hit, sends no event, and does not delete an expired key. */

@@ -19,7 +19,7 @@ const info = command(
     summary: 'Reports the state and the counters of the server, in sections.',
   },
   (call: ServerCall) => {
-    const names = Array.from({ length: call.argc - 1 }, (_, i) => call.text(i + 1));
+    const names = call.textsFrom(1);
     call.reply.verbatim('txt', call.server.context.emulation.info(infoText(call.server, names)));
   },
 );

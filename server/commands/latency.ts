@@ -108,7 +108,7 @@ const reset = command(
   (call: ServerCall) => {
     const { latency } = call.server.context;
     let count = call.argc === 2 ? latency.reset() : 0;
-    for (let i = 2; i < call.argc; i++) count += latency.reset(call.text(i));
+    for (const name of call.textsFrom(2)) count += latency.reset(name);
     call.reply.integer(count);
   },
 );
@@ -128,7 +128,7 @@ const histogram = command(
     const { commands } = call.server;
     let named: readonly CommandEntry[] = commands.all;
     if (call.argc > 2) {
-      const names = Array.from({ length: call.argc - 2 }, (_, i) => call.text(i + 2));
+      const names = call.textsFrom(2);
       named = names.map((name) => commands.named(name)).filter((entry) => entry !== undefined);
     }
     const measured = named.flatMap(withSubcommands).filter(({ latency }) => latency !== null);

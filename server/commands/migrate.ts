@@ -1,6 +1,8 @@
 /** MIGRATE: moves or copies keys to another server. */
+
 import type { RequestArguments } from '../../datatypes/command/arguments.js';
 import { command } from '../../datatypes/command/command.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import { NONE } from '../../datatypes/store/arena.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { CANNOT_WAIT, KEYS_AND_KEY } from '../../protocol/refusals/migrate.js';
@@ -63,8 +65,12 @@ export const migrate = command(
     const timeoutMs = call.int(5);
     const database = call.bigint(4);
     const keys: Uint8Array[] = [];
-    for (const i of options.keysAt)
+    for (const i of options.keysAt) {
       if (call.read(i) !== NONE) keys.push(Uint8Array.from(call.bytes(i)));
+      call.heap.reserve(HeapBytes.object);
+    }
+    // Each key gets a request and an answer.
+    call.heap.reserve(keys.length * 2 * HeapBytes.object);
     if (keys.length === 0) return call.reply.simple('NOKEY');
     const isDebugged = call.isFromScript && scripts.running?.watcher !== null;
     if (isDebugged || context.dataset.isLoading) throw CANNOT_WAIT;
@@ -86,7 +92,7 @@ interface Options {
   /** A password, or a user and a password; empty without AUTH. */
   credentials: readonly Uint8Array[];
   /** The arguments that are keys. */
-  keysAt: readonly number[];
+  keysAt: Iterable<number>;
 }
 
 /** Reads `[COPY] [REPLACE] [AUTH password | AUTH2 user password] [KEYS key ...]`. */
@@ -96,7 +102,7 @@ function readOptions(call: ServerCall): Options {
     const count = secretsAfter(call, i);
     if (i + count >= call.argc) throw SYNTAX_ERROR;
     if (count > 0) {
-      const given = argumentsFrom(call, i + 1).slice(0, count);
+      const given = [i + 1, i + 2].slice(0, count);
       // As in Valkey, a later AUTH replaces only the password.
       const kept = count === 1 ? options.credentials.slice(0, -1) : [];
       options.credentials = [...kept, ...given.map((at) => Uint8Array.from(call.bytes(at)))];
@@ -118,12 +124,12 @@ function secretsAfter(call: RequestArguments, i: number): number {
   return call.is(i, 'auth2') ? 2 : 0;
 }
 
-function argumentsFrom({ argc }: RequestArguments, first: number): number[] {
-  return Array.from({ length: argc - first }, (_, i) => first + i);
+function* argumentsFrom({ argc }: RequestArguments, first: number): Generator<number> {
+  for (let i = first; i < argc; i++) yield i;
 }
 
 /** The keys, also of a request that is refused later. Both a key and KEYS are an error: then there are none. */
-function findKeys(call: RequestArguments): readonly number[] {
+function findKeys(call: RequestArguments): Iterable<number> {
   for (let i = FIRST_OPTION; i < call.argc; i += 1 + secretsAfter(call, i)) {
     if (call.is(i, 'keys')) return call.length(3) > 0 ? [] : argumentsFrom(call, i + 1);
   }

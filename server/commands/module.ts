@@ -1,6 +1,8 @@
 /** MODULE. Valkey's Lua engine is a module too, so Lua is listed as one: some clients look for it. */
+
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import {
   LUA_NOT_UNLOADABLE,
   MODULE_FILE_IN_TRANSACTION,
@@ -83,7 +85,7 @@ export function replyModules({ reply, server }: ServerCall): void {
 function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = new Map()): void {
   const { context, modules } = call.server;
   const path = call.text(2);
-  const args = Array.from({ length: call.argc - argsAt }, (_, i) => call.text(argsAt + i));
+  const args = call.textsFrom(argsAt);
   const failed = (error: unknown): DeferredReply => {
     context.log.warning(`Module ${path} failed to load: ${reasonOf(error)}`);
     return (reply) => reply.error(MODULE_NOT_LOADED);
@@ -116,6 +118,7 @@ function loadWithSettings(call: ServerCall): void {
   const settings = new Map<string, readonly string[]>();
   let i = 3;
   for (; i + 2 < call.argc && call.is(i, 'config'); i += 3) {
+    call.heap.reserve(HeapBytes.object + call.length(i + 1));
     settings.set(call.word(i + 1), [call.text(i + 2)]);
   }
   if (i === call.argc) return loadModule(call, i, settings);

@@ -1,4 +1,3 @@
-/** Pub/Sub: SUBSCRIBE, PUBLISH and their variants, and PUBSUB, which lists and counts subscriptions. */
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { Destination } from '../../persistence/propagation.js';
@@ -30,6 +29,7 @@ function reportedCount(client: Client, kind: TopicKind): number {
 }
 
 function subscribeTo(call: ServerCall, event: string, kind: TopicKind): void {
+  call.retainNames(call.argc - 1);
   for (let i = 1; i < call.argc; i++) {
     call.server.pubsub.subscribe(call.client, kind, call.bytes(i));
     confirm(call, event, kind, call.bytes(i));
@@ -38,15 +38,14 @@ function subscribeTo(call: ServerCall, event: string, kind: TopicKind): void {
 
 function unsubscribeFrom(call: ServerCall, event: string, kind: TopicKind): void {
   const { client, server } = call;
-  const given = Array.from({ length: call.argc - 1 }, (_, i) => call.bytes(i + 1));
-  const all = [...(client.subscriptions?.[kind] ?? [])].map(({ name }) => name);
-  const names = given.length > 0 ? given : all;
-  for (const name of names) {
+  const leave = (name: Uint8Array) => {
     server.pubsub.unsubscribe(client, kind, name);
     confirm(call, event, kind, name);
-  }
+  };
+  if (call.argc > 1) for (let i = 1; i < call.argc; i++) leave(call.bytes(i));
   // A client without subscriptions gets one confirmation without a name.
-  if (names.length === 0) confirm(call, event, kind, null);
+  else if (countOf(client, kind) === 0) confirm(call, event, kind, null);
+  else for (const { name } of client.subscriptions?.[kind] ?? []) leave(name);
 }
 
 const subscribe = command(

@@ -1,4 +1,3 @@
-/** MULTI, EXEC, DISCARD, WATCH and UNWATCH. */
 import { command, FAST_PATH } from '../../datatypes/command/command.js';
 import {
   DISCARD_WITHOUT_MULTI,
@@ -93,6 +92,7 @@ const watch = command(
     summary: 'Lets the next transaction fail if one of the keys changes before EXEC.',
   },
   (call: ServerCall) => {
+    call.retainNames(call.argc - 1);
     for (let i = 1; i < call.argc; i++) call.server.watchedKeys.watch(call.client, call.bytes(i));
     call.reply.ok();
   },

@@ -9,10 +9,9 @@ import type { Effects } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { Destination, Propagation, type PropagationSink } from '../../persistence/propagation.js';
 import type { Request } from '../../protocol/request.js';
+import { type Words, wordsAfter } from '../../protocol/words.js';
 import { KeyChanges } from './key-changes.js';
 import type { Lifecycle } from './lifecycle.js';
-
-type Words = readonly (string | Uint8Array)[];
 
 export class ServerEffects extends KeyChanges implements Effects {
   propagates = false;
@@ -248,5 +247,5 @@ export class ServerEffects extends KeyChanges implements Effects {
 }
 
 function replaced(request: Request, texts: ReadonlyMap<number, string>): Words {
-  return Array.from({ length: request.argc }, (_, i) => texts.get(i) ?? request.argument(i));
+  return wordsAfter([], request.argc, (i) => texts.get(i) ?? request.argument(i));
 }

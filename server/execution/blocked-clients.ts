@@ -38,9 +38,6 @@ import type { DatabaseListener } from '../context/key-changes.js';
 import { TimeoutTable } from '../context/timeout-table.js';
 import type { Executor } from './executor.js';
 
-/** What a key that a client waits for takes of the heap. */
-const WAITED_KEY_BYTES = 800;
-
 /** A client waits for acknowledgements of its writes: WAIT and WAITAOF. */
 export interface AcknowledgementWait {
   readonly timeoutMs: number;
@@ -99,7 +96,7 @@ export class BlockedClients implements DatabaseListener {
   /** Blocks the client of `call` until there is something in one of its keys. A rerun request keeps its timeout. */
   block(call: ClientCall, wait: KeyWait): void {
     const before = call.blocked;
-    if (before === null) call.heap.retain((wait.endKeysAt - wait.firstKeyAt) * WAITED_KEY_BYTES);
+    if (before === null && !wait.isRetained) call.retainNames(wait.endKeysAt - wait.firstKeyAt);
     const originalRequest =
       before?.originalRequest ?? this.context.requestCopies.copy(call.request);
     const blocked = this.begin(call, {

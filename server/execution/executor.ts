@@ -4,6 +4,7 @@
  */
 
 import type { Command } from '../../datatypes/command/command.js';
+import type { Heap } from '../../datatypes/heap.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { internalErrorOf } from '../../protocol/misuse.js';
@@ -97,6 +98,7 @@ export class Executor implements CommandRunner {
   private readonly access: ExecutorParts['access'];
   private readonly pushes: ExecutorParts['pushes'];
   private readonly effects: ServerEffects;
+  private readonly heap: Heap;
   private readonly stats: Stats;
   /** The calls of requests that just came, of blocked requests that are rerun, and of requests in a transaction. */
   private readonly call: ClientCall;
@@ -120,6 +122,7 @@ export class Executor implements CommandRunner {
     this.access = parts.access;
     this.pushes = parts.pushes;
     this.effects = context.effects;
+    this.heap = context.keyspace.heap;
     this.stats = context.stats;
     this.timing = new Timing(context);
     this.suspended = new SuspendedCommands(context, parts, this);
@@ -214,13 +217,14 @@ export class Executor implements CommandRunner {
     clients.executing = client;
     this.attributedErrors = reply.errors;
     if (!entry.hasBoundedTime) timing.endBatch();
+    this.heap.beginWork();
     effects.begin(call.db.id);
     try {
       this.running = entry;
       try {
         entry.run(call);
       } catch (error) {
-        this.failed(call, entry, error, replyStart);
+        this.failed(call, entry, error, replyStart, dirtyBefore);
       }
       this.running = null;
       this.count(call, entry);
@@ -425,6 +429,7 @@ export class Executor implements CommandRunner {
     const dirtyBefore = effects.dirty;
     if (expiryPolicy.varies) expiryPolicy.choose(client);
     const outer = this.running;
+    this.heap.beginWork();
     effects.begin(call.db.id);
     try {
       this.perform(call, entry, replyStart);
@@ -464,6 +469,7 @@ export class Executor implements CommandRunner {
   /** Runs a command's function. @param replyStart - Bytes that were pending when it began. */
   private perform(call: ClientCall, entry: CommandEntry, replyStart: number): void {
     const { tracking } = this.parts;
+    const dirtyBefore = this.effects.dirty;
     this.running = entry;
     try {
       entry.run(call);
@@ -471,7 +477,7 @@ export class Executor implements CommandRunner {
         tracking.remember(call.client.origin, call, entry);
       }
     } catch (error) {
-      this.failed(call, entry, error, replyStart);
+      this.failed(call, entry, error, replyStart, dirtyBefore);
     }
   }
 
@@ -543,14 +549,22 @@ export class Executor implements CommandRunner {
   }
 
   /** A command threw. Unless it was a `Refusal`, its partial reply is dropped, and an internal error sent instead. */
-  private failed(call: ClientCall, entry: CommandEntry, error: unknown, replyStart: number): void {
-    if (error instanceof Refusal) {
+  private failed(
+    call: ClientCall,
+    entry: CommandEntry,
+    error: unknown,
+    replyStart: number,
+    dirtyBefore: number,
+  ): void {
+    // OOM promises that nothing has changed.
+    const isUnchanged = this.effects.dirty <= dirtyBefore || entry.runsScript || entry.isExec;
+    if (error instanceof Refusal && (isUnchanged || error !== HEAP_FULL)) {
       if (error === HEAP_FULL) call.reply.truncate(replyStart);
       try {
         const refused = this.parts.otherCommands.refused(call, entry, error);
         if (refused !== null) call.reply.error(refused);
       } catch (fault) {
-        this.failed(call, entry, fault, replyStart);
+        this.failed(call, entry, fault, replyStart, dirtyBefore);
       }
       return;
     }
@@ -558,7 +572,8 @@ export class Executor implements CommandRunner {
     this.context.unexpected(`in command '${entry.fullName}'`, error);
     // The command may have changed data before the error, and such a change was not propagated.
     if (entry.mayReplicate) this.context.lifecycle.propagationFailed();
-    call.reply.error(error instanceof OutOfMemoryError ? NO_MEMORY : internalErrorOf(error));
+    const isOom = error instanceof OutOfMemoryError && isUnchanged;
+    call.reply.error(isOom ? NO_MEMORY : internalErrorOf(error));
   }
 
   /** Counting or timing a command failed, or reporting it. */

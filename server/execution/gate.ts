@@ -3,7 +3,7 @@
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { KEYS_FROM_MONITOR, NOAUTH, notWhileSubscribed } from '../../protocol/refusals/clients.js';
 import { commandNotAllowed, notInTransaction } from '../../protocol/refusals/commands.js';
-import { HEAP_FULL, wrongArity } from '../../protocol/refusals/common.js';
+import { wrongArity } from '../../protocol/refusals/common.js';
 import { aofWriteFailed, LOADING, rdbSaveFailed } from '../../protocol/refusals/persistence.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { KEYS_FROM_REPLICA, NO_REPLICAS } from '../../protocol/refusals/replication.js';
@@ -16,7 +16,6 @@ import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { Redirects } from '../cluster/redirects.js';
 import { type Demands, demandsOf } from '../command-table/demands.js';
-import { fitsHeap } from '../command-table/heap-demand.js';
 import { ModuleHints } from '../command-table/module-hints.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
@@ -89,7 +88,6 @@ export class Gate {
       return parts.otherCommands.unknown(request) ?? unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc))
       return parts.otherCommands.unknown(request) ?? wrongArity(entry.fullName);
-    if (!fitsHeap(context.keyspace.heap, entry.heapDemand, request)) return HEAP_FULL;
     if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
       return commandNotAllowed(entry.guard);

@@ -96,7 +96,7 @@ export class RequestInspector {
   private keysOf(request: Request, entry: CommandEntry | undefined): Uint8Array[] {
     if (entry === undefined || !entry.arityFits(request.argc)) return [];
     this.call.request = request;
-    const keys = findKeys(entry.command, this.call) ?? [];
+    const keys = [...(findKeys(entry.command, this.call) ?? [])];
     this.call.request = NO_REQUEST;
     return keys.map(({ index }) => Uint8Array.from(request.argument(index)));
   }

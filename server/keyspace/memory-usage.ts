@@ -96,11 +96,6 @@ export class MemoryUsage {
     this.peakMs = context.startedAtMs;
     context.cron.every('memory', () => this.note(), PEAK_PERIOD_MS);
     this.updatePeak(STARTUP_BYTES);
-    context.keyspace.heap.retainedBytes = () =>
-      context.arena.outsideBytes +
-      this.clients.size * CONNECTION_BYTES +
-      this.parts.scripts() +
-      this.parts.functions();
   }
 
   /** Resident memory of the whole process, measured now. That takes 50 µs, five times as long as all of the cron. */
@@ -129,6 +124,7 @@ export class MemoryUsage {
       this.fixedBytes +
       arena.usedBytes +
       arena.outsideBytes +
+      arena.bufferBytes +
       this.clients.notedBytes +
       this.partBytes
     );

@@ -40,7 +40,7 @@ export interface LogEntry {
 export interface LoggedCall {
   readonly request: Request;
   /** Indexes of secret arguments; null when there are none. */
-  readonly redacted: ReadonlySet<number> | null;
+  readonly redacted: Pick<Set<number>, 'has'> | null;
   readonly address: string;
   readonly clientName: string;
   readonly atMs: number;
@@ -149,7 +149,7 @@ function reaches(amount: number, threshold: number): boolean {
 }
 
 /** Copies the first arguments and cuts off long ones, each with a note such as `... (12 more bytes)`. */
-function shortened(request: Request, redacted: ReadonlySet<number> | null): Uint8Array[] {
+function shortened(request: Request, redacted: Pick<Set<number>, 'has'> | null): Uint8Array[] {
   const { argc } = request;
   const shown = Math.min(argc, MAX_ARGUMENTS);
   const args: Uint8Array[] = [];

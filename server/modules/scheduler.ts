@@ -156,6 +156,8 @@ export class Scheduler {
 
   private run(task: Task, ms: number): void {
     if (!task.waiter.isWaiting()) return this.remove(task);
+    // Commands have run since its last slice, so the guard has lost count of what it has gathered.
+    if (!this.context.keyspace.heap.hasRoom(0)) return this.fail(task, HEAP_FULL);
     const last = this.slice(task.steps, ms);
     if (!last.done) return this.pause(task, last.value ?? undefined);
     this.remove(task);

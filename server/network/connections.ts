@@ -26,6 +26,8 @@ const LOCAL = '127.0.0.1';
 /** The most that TLS puts into one record, and so into one `data` event. */
 const TLS_RECORD_BYTES = 16 * 1024;
 
+/** So many connections are let in however full the heap is. */
+const FEW_CONNECTIONS = 128;
 /** What a connection takes of the heap, with its client. */
 const CONNECTION_BYTES = 8192;
 
@@ -196,8 +198,9 @@ export class Connections {
   /** Whether no client may come beside so many. */
   isFullWith(count: number): boolean {
     const { config, keyspace } = this.context;
+    if (count >= config.values.maxclients) return true;
     // Not `retain`: whatever others have made the server remember, an operator must get in.
-    return count >= config.values.maxclients || !keyspace.heap.mayReserve(CONNECTION_BYTES);
+    return count >= FEW_CONNECTIONS && !keyspace.heap.hasRoom(CONNECTION_BYTES);
   }
 
   /** Returns the error for a client that is not let in, otherwise null. */

@@ -16,13 +16,12 @@ import { RdbFile } from '../../persistence/rdb-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
-import { DB_OUT_OF_RANGE, HEAP_FULL, wrongArity } from '../../protocol/refusals/common.js';
+import { DB_OUT_OF_RANGE, wrongArity } from '../../protocol/refusals/common.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
-import { fitsHeap } from '../command-table/heap-demand.js';
 import type { CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
@@ -308,7 +307,6 @@ export class AofLoader {
     call.db = client.db;
     call.entry = entry;
     try {
-      if (!fitsHeap(call.heap, entry.heapDemand, request)) throw HEAP_FULL;
       entry.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;

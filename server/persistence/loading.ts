@@ -10,6 +10,7 @@ import { systemErrorText } from '../../persistence/strerror.js';
 import type { AuxiliaryLoad } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { codeOf, traceOf } from '../../protocol/thrown.js';
+import type { Client } from '../clients/state/client.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { LoadMode } from '../context/dataset-gate.js';
@@ -53,6 +54,7 @@ const IGNORED_AUX_FIELDS = new Set(['redis-bits', 'lua']);
 const MAX_LOGGED_KEYS = 10;
 
 export interface LoadingParts {
+  readonly clients: { readonly executing: Client | null };
   readonly expiryPolicy: Pick<ExpiryPolicy, 'hold'>;
   /** Function libraries are part of the data. The methods return an error message, or null. */
   readonly scripts: {
@@ -67,6 +69,8 @@ export interface LoadingParts {
 export class Loading {
   /** Whether no other client is served until the data is loaded, so that slow scripts need not be suspended. */
   blocksEventLoop = false;
+  /** The client whose command runs the load, as DEBUG RELOAD does; otherwise null. */
+  startedBy: Client | null = null;
   startedAtMs = 0;
   totalBytes = 0;
   loadedBytes = 0;
@@ -202,6 +206,7 @@ export class Loading {
   begin(totalBytes: number, mode: LoadMode = 'blocking'): number {
     const { clock, dataset } = this.context;
     dataset.beginLoad(mode);
+    this.startedBy = this.parts.clients.executing;
     this.startedAtMs = clock.now();
     this.totalBytes = totalBytes;
     this.position = { database: 0, id: '', offset: 0 };
@@ -214,6 +219,7 @@ export class Loading {
   /** Called after data is loaded, or loading has failed. */
   end(): void {
     this.cancel();
+    this.startedBy = null;
     this.context.dataset.endLoad();
     this.parts.expiryPolicy.hold('loading', false);
   }

@@ -6,7 +6,7 @@ import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
-import { secretArguments } from '../command-table/redaction.js';
+import { type SecretArguments, secretArguments } from '../command-table/redaction.js';
 import type { CommandEntry } from '../command-table/table.js';
 
 const REDACTED = Buffer.from('"(redacted)"');
@@ -81,7 +81,7 @@ function sourceOf(client: Client): string {
  * Formats a request as a line of MONITOR. The line is built in one buffer: as a concatenated string it would take many
  * times its length of V8's heap, which long arguments could exhaust.
  */
-function lineOf(head: string, request: Request, secret: ReadonlySet<number> | null): Uint8Array {
+function lineOf(head: string, request: Request, secret: SecretArguments | null): Uint8Array {
   let length = head.length + LINE_END.length;
   for (let i = 0; i < request.argc; i++) {
     length += 1 + (secret?.has(i) ? REDACTED.length : quotedLength(request.argument(i)));

@@ -167,9 +167,7 @@ export class Functions {
       throw loadRefusal(thrown);
     }
     const library = new Library(name, source, registered);
-    // What was accepted before may use the heap's reserve for work.
-    if (isTimed) this.heap.retain(library.memoryBytes);
-    else this.heap.reserve(library.memoryBytes);
+    this.heap.retain(library.memoryBytes);
     return library;
   }
 

@@ -4,6 +4,7 @@
  * The environment of functions is an empty table whose metatable refers to the globals. While a library is being
  * loaded, it refers to a smaller set of globals instead, with `register_function` but without `call`.
  */
+import type { HasRoom } from '../../datatypes/heap.js';
 import { register } from '../../scripting/auxiliary/arguments.js';
 import { LuaError, type ScriptHost } from '../../scripting/engine.js';
 import { globalsMetatable, protect, protectGlobals } from '../../scripting/library/globals.js';
@@ -34,6 +35,7 @@ const LOAD_LIMIT_MS = 500;
 export interface LuaStateParts {
   readonly api: RedisLibraryParts;
   readonly host: ScriptHost;
+  readonly hasRoom: HasRoom;
   readonly random: ScriptRandom;
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
@@ -41,8 +43,8 @@ export interface LuaStateParts {
 }
 
 function openEngine(parts: LuaStateParts, isEval: boolean, host: ScriptHost): LuaEngine {
-  const { api, insecure, random } = parts;
-  const engine = new LuaEngine({ host, insecure });
+  const { api, hasRoom, insecure, random } = parts;
+  const engine = new LuaEngine({ hasRoom, host, insecure });
   const { machine } = engine;
   machine.errorObject = (value) => (typeof value === 'string' ? errorTable(`ERR ${value}`) : value);
   openLibraries(machine, { random, cpuSeconds: () => process.cpuUsage().user / 1e6 });

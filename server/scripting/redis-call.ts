@@ -8,7 +8,7 @@
 import { Destination } from '../../persistence/propagation.js';
 import { formatDouble } from '../../protocol/bytes/doubles.js';
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
-import { HEAP_FULL, OUT_OF_MEMORY } from '../../protocol/refusals/common.js';
+import { OUT_OF_MEMORY } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
   deniedInScript,
@@ -29,7 +29,6 @@ import type { LuaValue } from '../../scripting/machine/values.js';
 import { ReplyReader, tagged } from '../../scripting/reply-reader.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import { Client } from '../clients/state/client.js';
-import { fitsHeap } from '../command-table/heap-demand.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
@@ -204,8 +203,7 @@ export class ScriptCalls {
     const entry = this.parts.commands.resolve(request);
     if (entry === undefined) return SCRIPT_UNKNOWN_COMMAND;
     if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
-    const fits = fitsHeap(call.heap, entry.heapDemand, request);
-    const refused = fits ? this.refuse(run, entry) : HEAP_FULL;
+    const refused = this.refuse(run, entry);
     if (refused !== null) {
       entry.rejectedCalls++;
       return refused;

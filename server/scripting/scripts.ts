@@ -312,6 +312,7 @@ export class Scripts implements ScriptHost {
       },
       host: this,
       random: this.random,
+      hasRoom: (bytes) => this.context.keyspace.heap.hasRoom(bytes),
       insecure: config.values.luaEnableInsecureApi,
       elapsedMs: () => clock.elapsedMs(),
     };

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import { ManualClock } from '../../datatypes/clock.js';
+import { Random } from '../../datatypes/random.js';
 import { CommandTable } from '../../server/command-table/table.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { Config } from '../../server/config/config.js';
@@ -21,6 +22,7 @@ import { BUILT_IN_MODULES } from '../../server/modules/names.js';
 import { LoadFailure } from '../../server/persistence/loading.js';
 import { Server } from '../../server/server.js';
 import { TestDisk } from '../helpers/disk.js';
+import { simulateFullHeap } from '../helpers/full-heap.js';
 import { encodeRequest } from '../helpers/wire.js';
 import type { Step, Words } from './step.js';
 import { Visitor } from './visitor.js';
@@ -45,6 +47,9 @@ commandlog-reply-larger-than 200
 latency-monitor-threshold 1
 `;
 
+/** With more data the heap is not made to seem full: the comparisons would take too long. */
+const MAX_COMPARED_BYTES = 200_000;
+
 /** The number of a client that no step uses. */
 const BYSTANDER = -1;
 
@@ -61,6 +66,8 @@ export class Stage {
   readonly visitors = new Map<number, Visitor>();
   /** Log messages about unexpected errors. */
   readonly unexpected: string[] = [];
+  /** What commands have changed although they got OOM. */
+  readonly changedByOom: string[] = [];
   /** The cost of the last step. */
   cost: Cost = { cpuMs: 0, heapBytes: 0 };
   private readonly folder = mkdtempSync(join(tmpdir(), 'valkey-ts-fuzz-'));
@@ -186,6 +193,12 @@ export class Stage {
     for (const path of BUILT_IN_MODULES) {
       server.modules.load({ module: builtInModule(path), path, args: [] }, new Map());
     }
+    const random = new Random(1);
+    simulateFullHeap(server, {
+      random,
+      strikes: () => server.context.arena.usedBytes < MAX_COMPARED_BYTES && random.int(6) === 0,
+      fault: (text) => this.changedByOom.push(text),
+    });
     try {
       await server.lifecycle.startFromDisk();
       return server;

@@ -40,6 +40,10 @@ export const STEP_WATCHERS: readonly Watcher[] = [
     look: ({ cost }) =>
       cost.heapBytes > MAX_HEAP_BYTES ? `The heap grew by ${cost.heapBytes} bytes` : null,
   },
+  {
+    promise: 'OOM means that nothing changed',
+    look: ({ changedByOom }) => changedByOom[0] ?? null,
+  },
   { promise: 'All data structures are consistent', look: ({ server }) => structureFault(server) },
 ];
 

@@ -41,7 +41,11 @@ export function startKeyspace(
     keyspace.stop();
     for (const one of keyspace.databases) one.clear();
     assert.equal(keyspace.arena.liveBlocks, 0, 'blocks are leaked');
-    assert.equal(keyspace.arena.outsideBytes, 0, 'bytes beside the arena are leaked');
+    assert.equal(
+      keyspace.arena.outsideBytes + keyspace.arena.bufferBytes,
+      0,
+      'bytes beside the arena are leaked',
+    );
   });
   return {
     keyspace,

@@ -11,7 +11,11 @@ export async function closeWithoutLeaks(server: ValkeyServer): Promise<void> {
   assert.equal(arena.liveBlocks, 0, 'blocks are leaked');
   assert.equal(arena.usedBytes, 0, 'bytes are leaked');
   forgetWhatStays(server.engine);
-  assert.equal(arena.outsideBytes, 0, 'bytes beside the arena are counted for ever');
+  assert.equal(
+    arena.outsideBytes + arena.bufferBytes,
+    0,
+    'bytes beside the arena are counted for ever',
+  );
 }
 
 /** Clears tables whose entries outlive clients and keys. */

@@ -134,7 +134,7 @@ export function exercise(pair: TablePair, random: Random, names: number): number
 
 /** Bytes in the arena and beside it, without those of the table. */
 export function elementBytes({ arena, dict }: TablePair): number {
-  return arena.usedBytes + arena.outsideBytes - dict.overheadBytes;
+  return arena.usedBytes + arena.bufferBytes - dict.overheadBytes;
 }
 
 /**

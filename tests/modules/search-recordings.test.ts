@@ -226,7 +226,8 @@ for (const { aux, case: name, state } of CASES.filter((one) => one.aux)) {
       Buffer.from(formatsOf(started).auxiliarySections()).toString('latin1');
     await maker.call(...state[0]);
     const reader = new RdbReader().point(Buffer.from(aux, 'latin1'), 1, aux.length);
-    t.equal(formatsOf(loader).readAuxiliarySection(reader), null);
+    const { heap } = loader.server.engine.context.keyspace;
+    t.equal(formatsOf(loader).readAuxiliarySection(reader, heap), null);
     t.same(await loader.call('FT.INFO', 'i'), await maker.call('FT.INFO', 'i'));
     t.equal(sectionOf(loader), sectionOf(maker));
     if (name.includes('accepts')) t.equal(sectionOf(maker), aux);

@@ -16,6 +16,7 @@ import { BUILT_IN_MODULES } from '../../server/modules/names.js';
 import { Server } from '../../server/server.js';
 import { Tls } from '../../server/tls/tls.js';
 import { type Contents, contentsOf } from '../helpers/contents.js';
+import { simulateFullHeap } from '../helpers/full-heap.js';
 import { SkewedClock, Timeline } from './clock.js';
 import { SimulatedDisk } from './disk.js';
 import type { DRAWN } from './settings.js';
@@ -39,6 +40,7 @@ export interface Site {
   readonly network: LocalNetwork;
   readonly folder: string;
   readonly hasModules: boolean;
+  readonly hasFullHeaps: boolean;
   /** The settings that are drawn at random. */
   readonly drawn: typeof DRAWN;
   note(line: string): void;
@@ -113,7 +115,7 @@ export class Machine {
       if (this.server !== server) return;
       site.note(`${this.name}: ${line.slice(0, 600)}`);
       if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
-      const isInjected = this.hasLackedMemory && /injected|OOM|EXECABORT/.test(line);
+      const isInjected = this.hasLackedMemory && /injected|OOM|internal error|EXECABORT/.test(line);
       const isExpected = this.handicap !== null && line.startsWith('== CRITICAL');
       if (ALARMING.test(line) && !isInjected && !isExpected)
         site.fault(`${this.name} logs: ${line}`);
@@ -137,6 +139,11 @@ export class Machine {
     });
     this.server = server;
     if (site.hasModules && this.handicap !== 'modules') loadModules(server);
+    if (site.hasFullHeaps) {
+      const { random } = site;
+      const strikes = ({ isWrite }) => isWrite && random.int(4) === 0;
+      simulateFullHeap(server, { random, strikes, fault: (text) => site.fault(text) });
+    }
     this.hasLackedMemory = false;
     this.network.member.engine = server;
     const { facts } = server.rdbSave;

@@ -75,11 +75,14 @@ export class World implements Site {
   readonly hasHandicaps: boolean;
   /** Whether each server has its own `emulate`, and clients also use Redis' syntax: every eighth seed. */
   readonly mixesModes: boolean;
+  /** Whether the heap now and then seems full to a client's write: every third seed. */
+  readonly hasFullHeaps: boolean;
   readonly drawn: typeof DRAWN;
 
   constructor(seed: number) {
     this.hasModules = seed % 4 === 3;
     this.mixesModes = seed % 8 === 3;
+    this.hasFullHeaps = seed % 3 === 1;
     this.hasHandicaps = seed % 5 === 2;
     this.drawn = this.hasModules ? DRAWN_WITH_MODULES : DRAWN;
     const random = new Random(seed);

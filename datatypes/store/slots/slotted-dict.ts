@@ -146,7 +146,7 @@ export class SlottedDict implements KeyDict {
 
   private addTables(): void {
     this.states = allocateOrThrow(() => new Int32Array(SLOT_COUNT * DICT_STATE_WORDS));
-    this.arena.outsideBytes += this.states.byteLength;
+    this.arena.bufferBytes += this.states.byteLength;
     this.lent.open(this.states, 0);
     this.visited.open(this.states, 0);
   }
@@ -284,7 +284,7 @@ export class SlottedDict implements KeyDict {
 
   /** Forgets the tables, which must be empty. */
   private releaseTables(): void {
-    this.arena.outsideBytes -= this.states.byteLength;
+    this.arena.bufferBytes -= this.states.byteLength;
     this.states = NO_STATES;
     this.groups.fill(0);
     this.size = 0;

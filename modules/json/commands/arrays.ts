@@ -1,4 +1,5 @@
 /** The commands for arrays. */
+import { HeapBytes } from '../../../datatypes/heap.js';
 import type { Call } from '../../module.js';
 import type { Place } from '../path/place.js';
 import { isArray, type Node } from '../tree/nodes.js';
@@ -57,6 +58,7 @@ function insert(
   const root = session.existing(call);
   const path = session.path(call, 2);
   const { depth, places } = session.selectWanted(root, path, ARRAYS);
+  call.heap.reserve((call.argc - first) * HeapBytes.object);
   const values: Node[] = [];
   for (let i = first; i < call.argc; i++) values.push(session.value(call, i, depth));
   session.checkRoom(call, root, values, places.filter(isArray).length);

@@ -1,4 +1,5 @@
 /** The commands that read values of any kind: JSON.GET, MGET, TYPE, RESP, and those for objects. */
+import { HeapBytes } from '../../../datatypes/heap.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { type Call, key, type ReplyWriter } from '../../module.js';
 import type { PathFacts } from '../path/matches.js';
@@ -42,6 +43,7 @@ const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
 
 /** Sets the writer's layout. Returns the indexes of the arguments that are paths. */
 function readGetOptions(call: Call, { writer }: JsonSession): number[] {
+  call.heap.reserve(call.argc * HeapBytes.slot);
   const pathsAt: number[] = [];
   for (let i = 2; i < call.argc; i++) {
     const option = LAYOUT_OPTIONS.find((name) => call.is(i, name));
@@ -124,6 +126,7 @@ const mget = jsonCommand(
     const { reply } = call;
     const { writer } = session;
     const path = session.path(call, call.argc - 1);
+    call.heap.reserve(call.argc * HeapBytes.object);
     const roots: (Node | null)[] = [];
     // All texts are written before the reply begins, as an error for one key is the whole reply.
     const ends: number[] = [];

@@ -11,6 +11,11 @@ const BYTES_PER_PART = 4096;
 /** A name is also in the catalog of a cluster, and in the text of its file. */
 const retainedFor = (length: number) => 200 + 8 * length;
 
+function bytesOf(schema: Schema): number {
+  const wordBytes = schemaWords(schema).reduce((sum, { length }) => sum + retainedFor(length), 0);
+  return BYTES_PER_PART * (1 + schema.fields.length) + wordBytes;
+}
+
 export function indexExists(name: string, database: Database) {
   return failure(`Index ${name} in database ${database.id} already exists.`);
 }
@@ -87,14 +92,20 @@ export class Registry {
 
   private newIndex(database: Database, schema: Schema, needsBackfill: boolean): SearchIndex {
     const { keyspace } = database;
-    const words = schemaWords(schema);
-    const wordBytes = words.reduce((sum, { length }) => sum + retainedFor(length), 0);
-    keyspace.heap.retain(BYTES_PER_PART * (1 + schema.fields.length) + wordBytes);
+    const bytes = bytesOf(schema);
+    keyspace.heap.retain(bytes);
     const source =
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace)
         : new JsonDocumentReader(keyspace);
-    return new SearchIndex(schema, database, source, needsBackfill);
+    const index = new SearchIndex(schema, database, source, needsBackfill);
+    keyspace.arena.outsideBytes += bytes;
+    return index;
+  }
+
+  private close(index: SearchIndex, atOnce = false): void {
+    index.keyspace.arena.outsideBytes -= bytesOf(index.schema);
+    index.close(atOnce);
   }
 
   /** Gives an index another schema, and indexes all keys anew. Its aliases stay. */
@@ -104,15 +115,14 @@ export class Registry {
     indexes.set(schema.name, index);
     for (const alias of this.aliasesOf(old)) aliases.set(alias, index);
     old.isAltered = true;
-    old.close();
+    this.close(old);
   }
 
   /** Its aliases go with it. */
   drop(index: SearchIndex, atOnce = false): void {
-    const { aliases, indexes } = this.catalog(index.database);
-    for (const alias of this.aliasesOf(index)) aliases.delete(alias);
-    indexes.delete(index.schema.name);
-    index.close(atOnce);
+    for (const alias of this.aliasesOf(index)) this.deleteAlias(index.database, alias);
+    this.catalog(index.database).indexes.delete(index.schema.name);
+    this.close(index, atOnce);
   }
 
   /** Drops the indexes of a database whose keys are about to be deleted. */
@@ -127,12 +137,16 @@ export class Registry {
   setAlias(alias: string, index: SearchIndex): void {
     const { aliases, indexes } = this.catalog(index.database);
     if (indexes.has(alias)) throw failure(`Alias '${alias}' is the name of an index`);
-    index.keyspace.heap.retain(retainedFor(alias.length));
+    if (!aliases.has(alias)) {
+      index.keyspace.heap.retain(retainedFor(alias.length));
+      index.keyspace.arena.outsideBytes += retainedFor(alias.length);
+    }
     aliases.set(alias, index);
   }
 
   deleteAlias(database: Database, alias: string): void {
     if (!this.catalog(database).aliases.delete(alias)) throw failure('Alias does not exist');
+    database.keyspace.arena.outsideBytes -= retainedFor(alias.length);
   }
 
   keyChanged(database: Database, bytes: Uint8Array): void {
@@ -154,7 +168,7 @@ export class Registry {
       const reason = (error as Error).message;
       this.host.log(
         'warning',
-        `Queries of ${JSON.stringify(schema.name)} fail until a key can be indexed: ${reason}`,
+        `A key cannot be indexed in ${JSON.stringify(schema.name)}; the next query tries again: ${reason}`,
       );
     }
   }

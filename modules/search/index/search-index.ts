@@ -10,6 +10,7 @@ import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
 import { NONE } from '../../../datatypes/store/arena.js';
 import { NEVER } from '../../../datatypes/store/entry.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { Documents } from '../store/documents.js';
 import { NameBuffer } from '../store/names.js';
@@ -61,7 +62,7 @@ export class SearchIndex {
   readonly source: DocumentReader;
   /** Each running query has a set here, which gets the documents that change. */
   readonly watchers = new Set<Set<number>>();
-  /** How often a value did not fit its field. */
+  /** How often a value did not fit its field, or a document V8's heap. */
   failures = 0;
   isClosed = false;
   /** Whether it was closed to be rebuilt with more fields. */
@@ -70,7 +71,7 @@ export class SearchIndex {
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
-  /** Keys that could not be indexed for lack of memory. No query is answered until they are. */
+  /** Keys that could not be indexed for lack of memory. A query indexes them first. */
   private readonly stale = new Set<string>();
   /** The latest expire time of what was left out while its key still existed. */
   private lapsedAtMs = -Infinity;
@@ -114,7 +115,7 @@ export class SearchIndex {
     return entry !== NONE && this.source.open(entry);
   }
 
-  /** Makes the index agree with a key that it covers. If that fails, each query tries again, or fails as well. */
+  /** Makes the index agree with a key that it covers. If that fails, the next query tries again. */
   update(key: string): void {
     try {
       this.indexKey(key);
@@ -125,8 +126,22 @@ export class SearchIndex {
     if (this.stale.size > 0) this.stale.delete(key);
   }
 
+  /** As `update`, for a query: a document that is too large for the heap counts as a failure, and is left out. */
+  private updateOrSkip(key: string): void {
+    try {
+      this.update(key);
+    } catch (error) {
+      if (error !== HEAP_FULL) throw error;
+      const document = this.documents.find(key);
+      if (document >= 0) this.remove(document);
+      this.stale.delete(key);
+      this.failures++;
+    }
+  }
+
   private indexKey(key: string): void {
     const { database, documents, source } = this;
+    this.keyspace.heap.beginWork();
     const entry = database.entryOf(this.scratch.of(key), 0, key.length);
     const known = documents.find(key);
     if (entry !== NONE) this.noteLapse(entry, known);
@@ -163,7 +178,7 @@ export class SearchIndex {
     const { documents, keyspace, source } = this;
     keyspace.heap.reserve(BYTES_PER_KEY * (documents.size + this.unscannedKeys));
     const keys = new Set<string>();
-    for (const key of this.stale) this.update(key);
+    for (const key of this.stale) this.updateOrSkip(key);
     for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));
     if (this.isReady) return keys;
     this.database.keys.forEach((entry) => {
@@ -189,7 +204,7 @@ export class SearchIndex {
     const { backfill, keyspace } = this;
     if (backfill === null) return;
     const key = backfill.pending.pop();
-    if (key !== undefined) this.update(key);
+    if (key !== undefined) this.updateOrSkip(key);
     else if (backfill.cursor !== null) {
       const next = this.database.keys.scan(backfill.cursor, KEYS_PER_SCAN, (entry) => {
         const name = keyOf(keyspace, entry);
@@ -209,14 +224,14 @@ export class SearchIndex {
     }
     for (; !this.isReady; yield) this.backfillStep();
     for (const key of this.stale) {
-      this.update(key);
+      this.updateOrSkip(key);
       yield;
     }
     const { deadlines, documents } = this;
     const nowMs = expiredBefore(this.keyspace.clock);
     for (; deadlines.size > 0 && deadlines.get(deadlines.first) < nowMs; yield) {
       const document = deadlines.first;
-      this.update(documents.keyOf(document));
+      this.updateOrSkip(documents.keyOf(document));
       // An import source still sees expired keys.
       if (deadlines.get(document) < nowMs) return;
     }

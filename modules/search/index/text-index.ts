@@ -46,7 +46,7 @@ export class TextIndex implements TermListener {
     const { arena } = keyspace;
     this.arena = arena;
     this.heap = keyspace.heap;
-    this.analyzer = new Analyzer(schema, keyspace.heap);
+    this.analyzer = new Analyzer(schema);
     this.fields = textFields(schema);
     this.terms = new InvertedIndex(keyspace, this.fields.length, this);
     this.stems = this.fields.some((one) => one.isStemmed) ? new TermList(arena) : null;

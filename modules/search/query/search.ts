@@ -16,6 +16,7 @@ import {
 } from '../syntax/arguments.js';
 import { formatNumber } from '../syntax/numbers.js';
 import type { PendingReply } from '../syntax/replies.js';
+import { foldCase } from '../text/analyzer.js';
 import { listReply } from './list-reply.js';
 import { type Matches, type QueryScope, withMatches } from './matches.js';
 import { type Query, QueryOptions } from './query.js';
@@ -220,7 +221,7 @@ function sortValueReader(
     const isFolded = field.flags?.includes('SORTABLE') && !field.flags.includes('UNF');
     return (document) => {
       const value = index.open(document) ? index.source.value(field.identifier) : undefined;
-      return isFolded && value !== undefined ? index.textIndex.analyzer.fold(value) : value;
+      return isFolded && value !== undefined ? foldCase(value) : value;
     };
   }
   const numbers = index.field<NumericFieldIndex>(field.alias).numbers.first;

@@ -20,6 +20,8 @@ interface Cursor {
   readonly plan: AggregatePlan;
   readonly rows: readonly AggregateRow[];
   readonly maxIdleMs: number;
+  /** What its rows take of the heap. */
+  readonly bytes: number;
   count: number;
   sent: number;
   expiresAtMs: number;
@@ -54,11 +56,13 @@ export class Cursors {
   ): CpuSteps<PendingReply> {
     const { heap, random } = this.keyspace;
     const budget = new WorkBudget();
+    let bytes = 0;
     for (const { fields, values } of rows.length < count ? [] : rows) {
-      heap.retain(bytesOf([values, fields]));
+      bytes += bytesOf([values, fields]);
       if (budget.shouldYield(Cost.lookup)) yield;
     }
     if (this.countOf(index) >= MAX_CURSORS) throw failure('Too many cursors allocated for index');
+    heap.retain(bytes);
     let id = 0;
     while (id === 0 || this.byId.has(id)) id = random.int(2 ** 31);
     return yield* this.read(target, {
@@ -67,6 +71,7 @@ export class Cursors {
       plan,
       rows,
       maxIdleMs,
+      bytes,
       count,
       sent: 0,
       expiresAtMs: 0,
@@ -90,7 +95,10 @@ export class Cursors {
     const writeRows = yield* redisRowsReply(target, cursor.plan, rows);
     cursor.sent += rows.length;
     cursor.expiresAtMs = this.keyspace.clock.now() + cursor.maxIdleMs;
-    if (goesOn) this.byId.set(cursor.id, cursor);
+    if (goesOn) {
+      this.byId.set(cursor.id, cursor);
+      this.keyspace.arena.outsideBytes += cursor.bytes;
+    }
     return (reply) => {
       reply.array(2);
       writeRows(reply);
@@ -98,8 +106,8 @@ export class Cursors {
     };
   }
 
-  delete({ id }: Cursor): void {
-    this.byId.delete(id);
+  delete({ bytes, id }: Cursor): void {
+    if (this.byId.delete(id)) this.keyspace.arena.outsideBytes -= bytes;
   }
 
   /** Frees those that were idle for too long, or whose index is gone. */

@@ -1,8 +1,9 @@
 /** Turns text into the words of an index: cuts it at punctuation, folds case, and drops stop words. */
 
 import { isUtf8 } from 'node:buffer';
-import type { Heap } from '../../../datatypes/heap.js';
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { StringDecoder } from 'node:string_decoder';
+import { byteString, latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import { isAscii, lowerAscii } from '../syntax/arguments.js';
 import { stem } from './stemmer.js';
 
@@ -27,8 +28,7 @@ export const DEFAULT_TEXT_OPTIONS: TextOptions = {
 
 const BACKSLASH = 0x5c;
 const DELETE = 0x7f;
-/** A text without separators is one word. Folding and stemming it takes up to so much of the heap for each byte. */
-const HEAP_PER_BYTE = 64;
+/** A text without separators is one word. One longer than this is not stemmed, and is folded in pieces. */
 const LONG_WORD = 1024;
 
 export function isValidText(text: string): boolean {
@@ -45,24 +45,41 @@ function decoded(text: string): string {
  */
 export function foldCase(word: string): string {
   if (isAscii(word) || !isValidText(word)) return lowerAscii(word);
-  const folded = decoded(word).replace(/[^\u0131]+/g, (run) =>
-    run.toLowerCase().toUpperCase().toLowerCase(),
-  );
-  return byteString(folded.replaceAll('ς', 'σ'));
+  if (word.length <= LONG_WORD) return byteString(folded(decoded(word)));
+  // In one piece, `replace` would keep each match on V8's heap.
+  const [bytes, decoder, out] = [latin1(word), new StringDecoder(), new GrowingBytes(word.length)];
+  for (let at = 0; at < bytes.length; at += LONG_WORD) {
+    out.utf8(folded(decoder.write(bytes.subarray(at, at + LONG_WORD))));
+  }
+  return toLatin1(out.bytes, 0, out.used);
+}
+
+function folded(text: string): string {
+  const fold = (run: string) => run.toLowerCase().toUpperCase().toLowerCase();
+  return text.replace(/[^\u0131]+/g, fold).replaceAll('ς', 'σ');
 }
 
 export function stemOf(word: string): string {
+  if (word.length > LONG_WORD) return word;
   return isAscii(word) ? stem(word) : byteString(stem(decoded(word)));
+}
+
+/** A word without the backslashes that escape its characters. */
+function unescaped(word: string): string {
+  const bytes = Buffer.from(word, 'latin1');
+  let length = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] !== BACKSLASH || ++at < bytes.length) bytes[length++] = bytes[at] as number;
+  }
+  return bytes.toString('latin1', 0, length);
 }
 
 export class Analyzer {
   private readonly separators = new Uint8Array(256);
   private readonly stopWords: ReadonlySet<string>;
   private readonly minStemSize: number;
-  private readonly heap: Heap;
 
-  constructor({ minStemSize, punctuation, stopWords }: TextOptions, heap: Heap) {
-    this.heap = heap;
+  constructor({ minStemSize, punctuation, stopWords }: TextOptions) {
     this.separators.fill(1, 0, 0x21);
     this.separators[DELETE] = 1;
     // A byte above ASCII would cut other characters in two.
@@ -118,14 +135,6 @@ export class Analyzer {
   /** A word as it is indexed: without its backslashes, and with its case folded. */
   wordAt(text: string, start: number, end: number): string {
     const word = text.slice(start, end);
-    if (!word.includes('\\')) return this.fold(word);
-    this.heap.reserve(word.length * HEAP_PER_BYTE);
-    return foldCase(word.replace(/\\(.?)/gs, '$1'));
-  }
-
-  /** `foldCase` for a text of any length. */
-  fold(text: string): string {
-    if (text.length > LONG_WORD) this.heap.reserve(text.length * HEAP_PER_BYTE);
-    return foldCase(text);
+    return foldCase(word.includes('\\') ? unescaped(word) : word);
   }
 }

@@ -117,7 +117,7 @@ export class Nodes {
       if (old !== undefined) part.set(old.subarray(0, capacity));
       return part;
     };
-    this.arena.outsideBytes += all.byteLength - this.bytes;
+    this.arena.bufferBytes += all.byteLength - this.bytes;
     this.rows = table(0, this.rows);
     this.documents = table(1, this.documents);
     this.links = table(2, this.links);

@@ -203,6 +203,6 @@ export class Rows {
 
   private account(bytes: number): void {
     this.bytes += bytes;
-    this.arena.outsideBytes += bytes;
+    this.arena.bufferBytes += bytes;
   }
 }

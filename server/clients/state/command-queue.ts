@@ -27,6 +27,10 @@ export class CommandQueue {
   /** The tag of a packed request is the index of its command in `entries`. */
   private rest: { readonly packed: PackedRequests; readonly entries: CommandEntry[] } | null = null;
 
+  get heapBytes(): number {
+    return this.objects.length * HEAP_BYTES;
+  }
+
   /** Adds a copy of the request. */
   add(request: Request, entry: CommandEntry, copies: RequestCopies, heap: Heap): void {
     if (this.rest === null && this.length < MAX_OBJECTS && heap.mayRetain(HEAP_BYTES)) {

@@ -1,6 +1,7 @@
-/** The memory of a client, which counts against `maxmemory-clients`. */
+/** The memory of a client, which counts against `maxmemory-clients`, and its part of V8's heap. */
+import { HeapBytes } from '../../../datatypes/heap.js';
 import type { Client } from './client.js';
-import { subscriptionBytes } from './subscriptions.js';
+import { subscriptionBytes, totalCount } from './subscriptions.js';
 import { TRACKED_PREFIX_BYTES } from './tracking-state.js';
 
 /** Approximate size of a client in Valkey, so that limits for clients have the same effect. */
@@ -21,4 +22,21 @@ export function memoryOf(client: Client): number {
     (transaction?.memoryBytes ?? 0) +
     (waiting === null ? 0 : BLOCKED_BYTES + waiting.request.memoryBytes)
   );
+}
+
+/** The channels, keys and prefixes that a client subscribes to, watches, waits for or tracks. */
+function namesOf(client: Client): number {
+  const { tracking, transaction, waiting } = client;
+  const keys = (transaction?.watched.length ?? 0) + (waiting?.queues.length ?? 0);
+  return keys + totalCount(client) + (tracking?.prefixes.size ?? 0);
+}
+
+/** What a client retains of V8's heap, beside its connection and the names, which `Arena.outsideBytes` counts. */
+export function heapBytesOf(client: Client): number {
+  return namesOf(client) * HeapBytes.reference + (client.transaction?.queue.heapBytes ?? 0);
+}
+
+/** At most what the end of a client frees of the heap, beside its connection. */
+export function freedHeapBytesOf(client: Client): number {
+  return heapBytesOf(client) + namesOf(client) * HeapBytes.name;
 }

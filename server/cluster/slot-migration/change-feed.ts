@@ -57,7 +57,8 @@ export class ChangeFeed implements PropagationSink {
     const { args, parts, request } = this;
     const entry = parts.commands.resolve(request);
     if (entry === undefined) return -1;
-    const index = entry.onlyKey || findKeys(entry.command, args)?.[0]?.index || 0;
+    const [first] = entry.onlyKey > 0 ? [] : (findKeys(entry.command, args) ?? []);
+    const index = first?.index ?? entry.onlyKey;
     if (index === 0 || index >= request.argc) return -1;
     return keySlot(request.bytes, request.starts[index], request.ends[index]);
   }

@@ -1,5 +1,7 @@
 /** The filters of CLIENT LIST and CLIENT KILL, e.g. `TYPE normal NOT-USER default`. */
+
 import { readInt32 } from '../../../datatypes/command/options.js';
+import { HeapBytes } from '../../../datatypes/heap.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
 import {
@@ -167,6 +169,7 @@ function readIds(
     const id = parseBigInt64(call.buffer, call.start(i), call.end(i));
     if (id === null) break;
     if (id <= 0n) throw BAD_CLIENT_ID;
+    call.heap.reserve(HeapBytes.setEntry);
     ids.add(id);
   }
   const wanted = option === 'id';

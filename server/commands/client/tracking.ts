@@ -1,4 +1,3 @@
-/** Client-side caching: CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. */
 import { command } from '../../../datatypes/command/command.js';
 import { copied, equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import {
@@ -46,6 +45,7 @@ export const clientTracking = command(
   },
   (call: ServerCall) => {
     const { client, server } = call;
+    if (call.argc > 3) call.retainNames((call.argc - 3) >> 1);
     const options = readOptions(call);
     if (call.is(2, 'on')) {
       checkOptions(client.tracking, options);

@@ -1,4 +1,5 @@
 /** CLUSTER MEET, FORGET, REPLICATE and the like: which nodes there are, and what they are. */
+
 import { isIP, SocketAddress } from 'node:net';
 import {
   type ForgetRefusal,
@@ -33,6 +34,7 @@ import { SYNTAX_ERROR, wrongSubcommandArity } from '../../../protocol/refusals/c
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import { BUS_PORT_OFFSET } from '../../cluster/own-settings.js';
+import { PEER_BYTES } from '../../keyspace/heap-owner.js';
 import type { ServerCall } from '../../server.js';
 import {
   ADMINISTRATION,
@@ -85,6 +87,7 @@ const meet: NodeCommand = (call, { now }) => {
   if (bus <= 0 || bus > MAX_PORT) throw BUS_PORT_OUT_OF_RANGE;
   if (isIP(ip) === 0 || ip.includes('%')) throw invalidAddress(ip, call.text(3));
   const usesTls = call.server.context.config.values.tlsCluster;
+  call.heap.retain(PEER_BYTES);
   // If there is a handshake with this address already, that one goes on.
   now.meet(canonicalIp(ip), usesTls ? { tcp: 0, tls: port, bus } : { tcp: port, tls: 0, bus });
   call.server.context.log.notice(`Cluster meet ${ip}:${port} (user ${requesterOf(call)}).`);

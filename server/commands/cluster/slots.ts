@@ -3,6 +3,7 @@
 import { assignSlots } from '../../../cluster/administration.js';
 import { EventClass } from '../../../datatypes/command/call.js';
 import { type Command, command } from '../../../datatypes/command/command.js';
+import { HeapBytes } from '../../../datatypes/heap.js';
 import { replyKey } from '../../../datatypes/keys/keys.js';
 import { readSlot } from '../../../datatypes/keys/scan.js';
 import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
@@ -36,6 +37,7 @@ import { setSlot } from './set-slot.js';
 
 /** The slots in argument 2 and all that follow, each as a range. */
 function listedSlots(call: ServerCall): SlotRange[] {
+  call.heap.reserve(call.argc * HeapBytes.setEntry);
   const slots = Array.from({ length: call.argc - 2 }, (_, i) => readSlot(call, i + 2));
   return slots.map((slot) => [slot, slot]);
 }

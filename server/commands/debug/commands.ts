@@ -160,7 +160,7 @@ function changeReplicationId(call: ServerCall): void {
 /** Sends a request to replicas only, so that their data differs, or they meet an error. */
 function replicate(call: ServerCall): void {
   const { effects } = call.server.context;
-  const request = Array.from({ length: call.argc - 2 }, (_, i) => call.bytes(i + 2));
+  const request = call.wordsAfter([], 2);
   const { destinations } = effects;
   effects.destinations = Destination.replicas;
   effects.propagateAs(request);

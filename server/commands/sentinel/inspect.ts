@@ -141,7 +141,7 @@ export const infoCache = command(
   },
   (call: ServerCall) => {
     const { primaries } = serviceOf(call).sentinel.state;
-    const names = new Set(Array.from({ length: call.argc - 2 }, (_, i) => call.text(i + 2)));
+    const names = new Set(call.textsFrom(2));
     const found = [...names].flatMap((name) => primaries.get(name) ?? []);
     call.reply.array(found.length * 2);
     for (const primary of found) {

@@ -1,4 +1,5 @@
 /** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are monitored, and where they are. */
+
 import { isIP } from 'node:net';
 import { command } from '../../../datatypes/command/command.js';
 import { globMatch } from '../../../protocol/bytes/bytes.js';
@@ -16,6 +17,7 @@ import {
 } from '../../../protocol/refusals/sentinel.js';
 import { integer, pattern, text, word } from '../../../protocol/spec.js';
 import type { SentinelFailoverRefusal } from '../../../replication/sentinel/sentinel.js';
+import { PEER_BYTES } from '../../keyspace/heap-owner.js';
 import type { ServerCall } from '../../server.js';
 import {
   ADMIN,
@@ -40,6 +42,7 @@ export const monitor = command(
     const port = call.int(4, INVALID_PORT);
     if (quorum <= 0) throw QUORUM_TOO_LOW;
     const [name, host] = [call.text(2), call.text(3)];
+    call.heap.retain(PEER_BYTES + call.request.spanBytes);
     const service = serviceOf(call);
     const ip = service.resolve(host);
     if (ip === undefined) throw UNKNOWN_HOST;

@@ -1,5 +1,7 @@
 /** SENTINEL SET: changes settings of a primary, one after the other. */
+
 import { command } from '../../../datatypes/command/command.js';
+import { HeapBytes } from '../../../datatypes/heap.js';
 import {
   invalidOption,
   noSuchScript,
@@ -133,6 +135,7 @@ export const set = command(
   (call: ServerCall) => {
     const primary = primaryNamed(call, 2);
     refuseControlCharacters(call, 3, COMMAND);
+    call.heap.retain(call.argc * HeapBytes.object + call.request.spanBytes);
     let i = 3;
     try {
       while (i < call.argc) i = applyAt(call, primary, i);

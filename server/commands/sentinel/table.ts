@@ -34,7 +34,7 @@ function role(call: ServerCall): void {
 
 /** In RESP3 too, it is no verbatim string. */
 function info(call: ServerCall): void {
-  const names = Array.from({ length: call.argc - 1 }, (_, i) => call.text(i + 1));
+  const names = call.textsFrom(1);
   replyText(call.reply, infoText(call.server, names));
 }
 

@@ -7,7 +7,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { passwordsIn } from '../../../protocol/passwords.js';
 import type { Request } from '../../../protocol/request.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../clients/state/client.js';
-import { secretArguments } from '../../command-table/redaction.js';
+import { type SecretArguments, secretArguments } from '../../command-table/redaction.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import type { Server } from '../../server.js';
 import { MAX_PART_BYTES, ReplyTap } from './reply-tap.js';
@@ -133,7 +133,7 @@ const MAX_KEYS = 20;
 const shortened = (bytes: Uint8Array) => toLatin1(bytes, 0, Math.min(bytes.length, MAX_PART_BYTES));
 
 /** @param secret - The arguments that MONITOR leaves out. */
-function wordsOf(request: Request, secret: ReadonlySet<number> | null | undefined) {
+function wordsOf(request: Request, secret: SecretArguments | null | undefined) {
   const words: string[] = [];
   let [room, cutBytes] = [MAX_PART_BYTES, 0];
   for (let i = 0; i < request.argc; i++) {
@@ -143,8 +143,7 @@ function wordsOf(request: Request, secret: ReadonlySet<number> | null | undefine
     cutBytes += argument.length - kept;
     room -= kept + 1;
   }
-  for (const i of [...passwordsIn(words), ...(secret ?? [])]) {
-    if (i < words.length) words[i] = REDACTED;
-  }
+  const passwords = new Set(passwordsIn(words));
+  for (const i of words.keys()) if (passwords.has(i) || secret?.has(i)) words[i] = REDACTED;
   return { words, cutBytes };
 }

@@ -1,4 +1,5 @@
 /** The commands for the TTLs of hash fields. Redis takes their options before or after FIELDS, and has other errors. */
+
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { isExpiryOption } from '../../../datatypes/command/options.js';
@@ -8,6 +9,7 @@ import { Type } from '../../../datatypes/store/entry.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { WRONG_TYPE } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Word, Words } from '../../../protocol/words.js';
 import {
   EXPIRE_TIME_MISSING,
   EXPIRE_TIME_NEGATIVE,
@@ -24,7 +26,7 @@ import {
   SEVERAL_CONDITIONS,
   unknownArgument,
 } from './refusals.js';
-import { runAs, usedRedisSyntax, variant, type Words, wordsOf } from './variant.js';
+import { runAs, usedRedisSyntax, variant, wordsOf } from './variant.js';
 
 /** Options of which a request may have one. */
 interface Choice {
@@ -83,7 +85,7 @@ function endOfFields(call: Call, at: number, { badCount, step }: Syntax): number
 
 /** The request in the order that Valkey needs; null if it has that. */
 function ordered(call: Call, syntax: Syntax): Words | null {
-  const chosen = new Map<Choice, Words>();
+  const chosen = new Map<Choice, Word[]>();
   let [fieldsAt, fieldsEnd, isRepeated] = [0, 0, false];
   for (let i = syntax.from; i < call.argc; i++) {
     if (call.is(i, 'fields')) {
@@ -102,10 +104,8 @@ function ordered(call: Call, syntax: Syntax): Words | null {
   }
   if (fieldsAt === 0) throw FIELDS_MISSING;
   if (fieldsEnd === call.argc && !isRepeated) return null;
-  return wordsOf(call, 0, syntax.from).concat(
-    ...chosen.values(),
-    wordsOf(call, fieldsAt, fieldsEnd),
-  );
+  const head = wordsOf(call, 0, syntax.from).concat(...chosen.values());
+  return call.wordsAfter(head, fieldsAt, fieldsEnd);
 }
 
 function timeAt(call: Call, i: number): Uint8Array {

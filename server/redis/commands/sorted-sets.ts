@@ -1,4 +1,5 @@
 /** AGGREGATE COUNT of ZUNION, ZINTER and their STORE forms. */
+
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import {
@@ -14,7 +15,8 @@ import { NONE } from '../../../datatypes/store/arena.js';
 import { copied } from '../../../protocol/bytes/bytes.js';
 import { formatDouble } from '../../../protocol/bytes/doubles.js';
 import { word } from '../../../protocol/spec.js';
-import { choicesWith, usedRedisSyntax, variant, type Words } from './variant.js';
+import type { Word } from '../../../protocol/words.js';
+import { choicesWith, usedRedisSyntax, variant } from './variant.js';
 
 const MEMBERS_PER_REQUEST = 512;
 
@@ -34,7 +36,7 @@ function propagateResult(call: Call): void {
   if (ref === NONE) return;
   const set = openSortedSet(keyspace, ref, 1);
   for (let from = 0; from < set.size; from += MEMBERS_PER_REQUEST) {
-    const words: Words = ['ZADD', call.bytes(1)];
+    const words: Word[] = ['ZADD', call.bytes(1)];
     set.walk(
       from,
       Math.min(MEMBERS_PER_REQUEST, set.size - from),

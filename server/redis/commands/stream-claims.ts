@@ -171,6 +171,16 @@ class Claiming implements GroupReading {
     return true;
   }
 
+  reserve(call: Call, group: ConsumerGroup, count: number): void {
+    const { pending } = group;
+    const [latestMs, place] = [call.clock.now() - (this.minIdleMs as number), new RecordPlace()];
+    let idle = 0;
+    for (let more = pending.toFirst(place); more && idle < 2 * count; more = pending.next(place)) {
+      if (group.deliveredAtMs(place) <= latestMs) idle++;
+    }
+    call.heap.reserve(idle * CANDIDATE_BYTES);
+  }
+
   /** Each entry of the reply also has its idle time and its delivery count so far. */
   deliver(call: Call, keyAt: number, delivery: Delivery, hasNew: boolean): boolean {
     const { reply } = call;
@@ -222,7 +232,6 @@ class Claiming implements GroupReading {
       if (nowMs - atMs < minIdleMs || atMs >= latestMs) continue;
       const id = pending.readId(place, new StreamId());
       if (!stream.find(id)) continue;
-      call.heap.reserve(CANDIDATE_BYTES);
       if (found.push({ id, atMs }) < 2 * count) continue;
       keepOldest();
       latestMs = found.at(-1)?.atMs ?? Infinity;

@@ -2,6 +2,7 @@
  * KEEPREF, DELREF and ACKED: what becomes of the pending entries of groups when XADD, XTRIM, XDELEX and XACKDEL remove
  * entries. The effects are propagated, as XACK, XTRIM and XDEL.
  */
+
 import { type Call, EventClass } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { StreamId } from '../../../datatypes/store/encodings/stream-id.js';
@@ -29,13 +30,14 @@ import {
 import type { Stream } from '../../../datatypes/stream/value.js';
 import { SYNTAX_ERROR } from '../../../protocol/refusals/common.js';
 import { oneOf, word } from '../../../protocol/spec.js';
+import type { Word } from '../../../protocol/words.js';
 import {
   ID_COUNT_DIFFERS,
   ID_COUNT_NOT_POSITIVE,
   IDS_MISSING,
   NO_IDEMPOTENCE,
 } from './refusals.js';
-import { argsWith, runAs, usedRedisSyntax, variant, type Words, wordsOf } from './variant.js';
+import { argsWith, runAs, usedRedisSyntax, variant, wordsOf } from './variant.js';
 
 const modeAt = (call: Call, i: number) => MODES.find((one) => call.is(i, one));
 
@@ -44,8 +46,8 @@ interface Options {
   isIdempotent: boolean;
   readonly trim: TrimOptions;
   /** The words of the options for trimming, and NOMKSTREAM. */
-  readonly trimWords: Words;
-  readonly otherWords: Words;
+  readonly trimWords: Word[];
+  readonly otherWords: Word[];
   /** The index of the first argument that is no option. */
   end: number;
 }
@@ -62,7 +64,7 @@ function readOptions(call: Call, isAdd: boolean): Options {
   for (let i = 2; i < call.argc; options.end = ++i) {
     const mode = options.mode === null ? modeAt(call, i) : undefined;
     if (mode !== undefined) options.mode = mode;
-    else if (isAdd && call.is(i, 'nomkstream')) options.otherWords.push(call.bytes(i));
+    else if (isAdd && call.is(i, 'nomkstream')) options.otherWords.push(...wordsOf(call, i, i + 1));
     else if (isAdd && (call.is(i, 'idmp') || call.is(i, 'idmpauto'))) {
       if (!call.mustObey) throw NO_IDEMPOTENCE;
       options.isIdempotent = true;
@@ -156,7 +158,7 @@ class Trim {
     }
   }
 
-  private propagate(name: string, ...rest: Words): void {
+  private propagate(name: string, ...rest: Word[]): void {
     this.call.effects.propagateAs([name, this.call.bytes(1), ...rest]);
   }
 }
@@ -201,8 +203,7 @@ function addOfRedis(call: Call, idempotenceLost: () => void): void {
   if (trims) finishTrimOptions(call, options.trim);
   usedRedisSyntax(call);
   const head = [...wordsOf(call, 0, 2), ...options.otherWords, ...(trims ? [] : options.trimWords)];
-  const rest = wordsOf(call, Math.min(options.end, call.argc));
-  runAs(call, xadd, head.concat(rest));
+  runAs(call, xadd, call.wordsAfter(head, Math.min(options.end, call.argc)));
   if (trims && trim(call, options) > 0) call.countAndNotify(1, EventClass.stream, 'xtrim');
 }
 

@@ -70,8 +70,8 @@ function setIf(call: Call): void {
       const hasTime = isExpiryOption(call, i);
       if (hasTime ? i + 1 === call.argc : !call.is(i, 'get') && !call.is(i, 'keepttl'))
         throw SYNTAX_ERROR;
-      words.push(call.bytes(i));
-      if (hasTime) words.push(call.bytes(++i));
+      words.push(...wordsOf(call, i, i + (hasTime ? 2 : 1)));
+      if (hasTime) i++;
     } else if (condition !== null && condition !== found) throw SYNTAX_ERROR;
     else [condition, operandAt] = [found, ++i];
   }

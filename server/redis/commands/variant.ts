@@ -1,14 +1,12 @@
 /** What Redis' forms of Valkey's commands share. Most rewrite their request, and leave the work to Valkey's command. */
+
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
+import { HeapBytes } from '../../../datatypes/heap.js';
 import { RequestWriter } from '../../../protocol/request-writer.js';
 import type { ArgumentSpec, CommandSpec } from '../../../protocol/spec.js';
+import type { Word, Words } from '../../../protocol/words.js';
 import type { ServerEffects } from '../../context/effects.js';
-
-export type Words = (string | Uint8Array)[];
-
-/** A view of an argument on V8's heap, and its place in another request. */
-const WORD_BYTES = 200;
 
 /** `command` with another function, and changes to its spec. */
 export function variant(
@@ -36,9 +34,9 @@ export function choicesWith({ spec }: Command, name: string, ...added: ArgumentS
 }
 
 /** The arguments from `start` up to `end`. They are views of the request. */
-export function wordsOf(call: Call, start = 0, end = call.argc): Words {
-  call.heap.reserve(WORD_BYTES * (end - start));
-  return Array.from({ length: end - start }, (_, i) => call.bytes(start + i));
+export function wordsOf(call: Call, start: number, end: number): Word[] {
+  call.heap.reserve(HeapBytes.object * (end - start));
+  return [...call.wordsAfter([], start, end)];
 }
 
 /** Runs one of Valkey's commands with these words in place of the request, and propagates what it would. */

@@ -48,7 +48,7 @@ for (const { names, mask, set, seed } of [
     pair.release();
     t.equal(pair.arena.usedBytes, 0);
     t.equal(pair.dict.overheadBytes, 0);
-    t.equal(pair.arena.outsideBytes, 0);
+    t.equal(pair.arena.bufferBytes, 0);
   });
 }
 

@@ -79,7 +79,8 @@ t.test('findKeys follows every kind of key spec', async (t) => {
     const call = server.engine.makeCall(client);
     call.request = Request.of(request);
     const spec = { ...SPEC, keys };
-    return findKeys({ spec, run() {} }, call)?.map(({ index }) => index) ?? null;
+    const all = findKeys({ spec, run() {} }, call);
+    return all && Array.from(all, ({ index }) => index);
   };
   const streams: KeySpec = {
     flags: ['RO'],

@@ -430,7 +430,7 @@ const LONG = 'x'.repeat(100);
 t.test('MEMORY USAGE of a key is the growth of used_memory', async (t) => {
   const { call, server } = await startServer(t);
   const { arena } = server.engine.context;
-  const counted = () => arena.usedBytes + arena.outsideBytes;
+  const counted = () => arena.usedBytes + arena.outsideBytes + arena.bufferBytes;
   await call('SET', 'first', 'v');
   const makers: readonly (readonly (readonly string[])[])[] = [
     [
