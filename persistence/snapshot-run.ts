@@ -4,11 +4,10 @@ import type { Schedule } from '../datatypes/keyspace/lazy-free.js';
 import type { Snapshot } from './snapshot.js';
 
 /**
- * A slice runs in each turn of the event loop, and is half as long as the work since the one before: a request hardly
- * waits, and a snapshot progresses under a full load too. The limits, in ms.
+ * A slice runs in each iteration of the event loop, and is half as long as the work since the one before: a request
+ * hardly waits, and a snapshot has a third of the time under any load. This is the shortest, in ms.
  */
 const MIN_SLICE_MS = 0.015;
-const MAX_SLICE_MS = 1;
 /** Without commands for so long, slices have this length, which wastes less on turns. In ms. */
 const QUIET_MS = 20;
 const QUIET_SLICE_MS = 0.25;
@@ -31,6 +30,10 @@ export interface RunParts extends RunEvents {
   readonly schedule: Schedule;
   /** Number of commands run so far. While it does not change, slices are longer. */
   readonly commandsRun: () => number;
+  /** The time that clients have been served so far. ms. */
+  readonly servedMs: () => number;
+  /** By how much slices are lengthened; 1 unless somebody can hardly wait for the end. */
+  readonly urgency: () => number;
 }
 
 export class SnapshotRun {
@@ -43,14 +46,18 @@ export class SnapshotRun {
   private lastCommands = -1;
   private lastCommandMs = 0;
   private lastGapMs = 0;
+  private lastServedMs: number;
   private readonly isSliceOver: () => boolean;
-  private untilMs = 0;
+  /** When the running slice is to end; between slices, when the last one has. */
+  private untilMs: number;
   private steps = 0;
 
   constructor(parts: RunParts) {
     this.parts = parts;
     this.snapshot = parts.snapshot;
     this.startMs = parts.clock.elapsedMs();
+    this.untilMs = this.startMs;
+    this.lastServedMs = parts.servedMs();
     this.isSliceOver = () =>
       ++this.steps >= SLICE_STEPS || this.parts.clock.elapsedMs() >= this.untilMs;
     this.scheduleSlice(0);
@@ -99,7 +106,7 @@ export class SnapshotRun {
 
   private slice(): void {
     if (this.isStopped) return;
-    const { clock, commandsRun } = this.parts;
+    const { clock, commandsRun, servedMs, urgency } = this.parts;
     const { sink } = this.snapshot;
     const commands = commandsRun();
     const nowMs = clock.elapsedMs();
@@ -108,15 +115,19 @@ export class SnapshotRun {
     this.lastCommands = commands;
     this.steps = 0;
     const leastMs = nowMs - this.lastCommandMs < QUIET_MS ? MIN_SLICE_MS : QUIET_SLICE_MS;
-    // One long gap may be a client's delay. Two in a row are load.
+    // One long gap may be a client's delay. Two in a row are load, which is more than the turns: there is I/O too.
     const gapMs = isIdle ? 0 : nowMs - this.untilMs;
-    const wantedMs = Math.min(gapMs, this.lastGapMs) / 2;
+    const loadMs = Math.max(Math.min(gapMs, this.lastGapMs), servedMs() - this.lastServedMs);
     this.lastGapMs = gapMs;
-    this.untilMs = nowMs + Math.min(MAX_SLICE_MS, Math.max(leastMs, wantedMs));
+    this.lastServedMs = servedMs();
+    this.untilMs = nowMs + Math.max(leastMs, (loadMs / 2) * urgency());
     if (this.step(this.isSliceOver)) return;
+    this.untilMs = clock.elapsedMs();
     if (sink.isFull && sink.whenReady !== undefined) {
       // No polling: with a stalled connection, that would keep a manual clock from advancing.
       sink.whenReady(() => {
+        // Waiting for the sink earns no time.
+        [this.untilMs, this.lastServedMs] = [clock.elapsedMs(), servedMs()];
         if (!this.isStopped) this.scheduleSlice(0);
       });
     } else if (this.snapshot.hasKeyDelay) this.pause(Math.ceil(this.snapshot.pauseMs));

@@ -8,7 +8,8 @@ import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import type { Stream } from '../../datatypes/stream/value.js';
 import { copied } from '../../protocol/bytes/bytes.js';
-import type { AofRequests, RequestParts, Word } from './aof-requests.js';
+import type { Word } from '../../protocol/words.js';
+import type { AofRequests, RequestParts } from './aof-requests.js';
 
 /** Number of requests written in one step. */
 const REQUESTS_PER_PART = 64;

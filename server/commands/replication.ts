@@ -39,6 +39,7 @@ import {
 import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
 import { ANY_BACK_LENGTHS } from '../../replication/handshake.js';
 import type { Replconf } from '../../replication/replicas.js';
+import { MAX_REPLY_BUFFER_BYTES } from '../clients/state/output.js';
 import { splitWords } from '../config/parameters/quoting.js';
 import type { FailoverOptions } from '../replication/failover.js';
 import type { ServerCall } from '../server.js';
@@ -60,7 +61,9 @@ function checkMaySync({ client, reply, server }: ServerCall): boolean {
   if (client.isReplica) return false;
   if (server.failover.state !== 'no-failover') throw NO_SYNC_IN_FAILOVER;
   if (!server.primaryLink.isUp) throw NO_PRIMARY_LINK;
-  if (reply.pendingBytes > 0 || (client.transport?.unsentBytes ?? 0) > 0) throw PENDING_OUTPUT;
+  // The replica may have read a reply of its handshake that TLS or an I/O thread has not confirmed yet.
+  const isBackedUp = (client.transport?.unsentBytes ?? 0) > MAX_REPLY_BUFFER_BYTES;
+  if (reply.pendingBytes > 0 || isBackedUp) throw PENDING_OUTPUT;
   const { parts, capaEof } = server.replication.replconfOf(client);
   // The RDB file, which other replicas would get, has all data.
   if (parts !== 'all' && !capaEof) throw FILTER_NEEDS_EOF;

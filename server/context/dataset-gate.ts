@@ -113,7 +113,7 @@ export class DatasetGate {
 
   /** Begins the snapshot of the admitted job, or the final save. It is written in slices. */
   snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
-    const { clock, effects, keyspace, stats } = this.context;
+    const { clock, effects, keyspace, lifecycle, stats } = this.context;
     const isWhole = this.isStarted && this.load === null && !effects.isMidTransaction;
     this.require(isWhole && !this.isDropped, 'take a snapshot');
     return new SnapshotRun({
@@ -122,6 +122,8 @@ export class DatasetGate {
       clock,
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
       commandsRun: () => stats.commandsProcessed,
+      servedMs: () => stats.turnsUsec / 1000,
+      urgency: () => Math.max(1, lifecycle.urgency()),
     });
   }
 

@@ -419,8 +419,7 @@ export class Executor implements CommandRunner {
     const { expiryPolicy } = this.parts;
     const { client, reply } = call;
     const isShort = timing.isShort(entry, call.request);
-    const isEstimated = isInner && isShort && timing.mayEstimate(entry);
-    if (isInner && !isEstimated) timing.readClock();
+    if (isInner) timing.readClock();
     else if (!isShort) timing.endBatch();
     this.attributedErrors = reply.errors;
     const startMs = timing.lastReadMs;
@@ -446,10 +445,8 @@ export class Executor implements CommandRunner {
         this.count(call, entry);
         if (reply.errors !== this.attributedErrors) this.countFailure(call, entry);
         if (!isShort) this.time(call, entry, startMs, usecBefore, replyBytes);
-        else if (isInner) {
-          if (!isEstimated || !timing.estimate(entry, replyBytes))
-            this.timeLast(call, entry, replyBytes);
-        } else if (!timing.addToBatch(entry, replyBytes)) this.timeLast(call, entry, replyBytes);
+        else if (isInner || !timing.addToBatch(entry, replyBytes))
+          this.timeLast(call, entry, replyBytes);
       }
       this.feedMonitors(call, entry);
     } catch (error) {

@@ -10,8 +10,7 @@
  * - an earlier batch took as long as `commandlog-execution-slower-than`, for a cause that the above did not show;
  * - a setting asks for the time of every call (`isExact`).
  *
- * Between the calls of a script lies the script's own work, so they form no batches. Every 16th short one is timed, and
- * the others are taken to be as long as the last call of their command.
+ * Between the calls of a script lies the script's own work, so they form no batches: each is timed by itself.
  */
 import type { Arena } from '../../datatypes/store/arena.js';
 import type { Request } from '../../protocol/request.js';
@@ -54,8 +53,6 @@ export class Timing {
   private usedBytes = 0;
   /** How many of the next short calls are timed by themselves. */
   private singlesLeft = 0;
-  /** Short calls of scripts since one was timed. */
-  private estimates = 0;
 
   constructor(context: ServerContext) {
     this.context = context;
@@ -98,20 +95,6 @@ export class Timing {
     if (this.wasHeavy(replyBytes)) return false;
     this.batch[this.batchSize++] = entry;
     if (this.batchSize === MAX_BATCH) this.endBatch();
-    return true;
-  }
-
-  /** Whether the next short call of a script can go without timing. */
-  mayEstimate(entry: CommandEntry): boolean {
-    if (entry.usualUsec >= 0 && ++this.estimates < MAX_BATCH) return true;
-    this.estimates = 0;
-    return false;
-  }
-
-  /** Credits a short call of a script with its usual time. Returns false as `addToBatch` does. */
-  estimate(entry: CommandEntry, replyBytes: number): boolean {
-    if (this.wasHeavy(replyBytes)) return false;
-    this.credit(entry, entry.usualUsec);
     return true;
   }
 

@@ -101,7 +101,9 @@ export class Input {
     const { parser } = input;
     const roomBytes = replyBuffers.roomFor(client);
     const takesTurns = client.transport?.isSocket === true;
-    if (takesTurns) roundRobin.begin(client);
+    if (takesTurns && !roundRobin.begin(client)) {
+      return !parser.midRequest && leaveFrom(client, parser.at, end);
+    }
     while (!client.blocked && !client.paused) {
       prefetcher.parse(client, bytes, end);
       if (prefetcher.count > 1) executor.timing.notePipeline();

@@ -6,8 +6,12 @@
  * the other clients have had their turn: in the next iteration of the event loop. As in Valkey, which reads 16 KB in a
  * turn, no turn ends before that: shorter pipelines run as a whole.
  *
+ * A snapshot and a replica's stream move by a bounded amount in each iteration: a write to the disk, a socket's buffer.
+ * So while they are under way, iterations are kept short too, by letting clients wait for the next one.
+ *
  * Clients inside the process do not take turns: their callers wait until all is done.
  */
+import Denque from 'denque';
 import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
@@ -18,6 +22,8 @@ import type { Timing } from '../execution/timing.js';
 const TURN_BYTES = 16 * 1024;
 const TURN_REQUESTS = 400;
 const TURN_MS = 1;
+/** With an `urgency` of 1, the time for turns between two looks at the disk and the replicas. */
+const ROUND_USEC = 2000;
 /** How much of the primary's stream is buffered while the primary is held. */
 const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
@@ -27,11 +33,17 @@ export interface RoundRobinParts {
 }
 
 export class RoundRobin {
+  /** See `Lifecycle.urgency`. */
+  urgency = -0;
+
   private readonly context: ServerContext;
   private readonly parts: RoundRobinParts;
   private readonly resume: (client: Client) => void;
   /** Clients whose turn is over and that have more requests, in order. */
-  private waiting: Client[] = [];
+  private readonly waiting = new Denque<Client>();
+  private isScheduled = false;
+  /** `Stats.turnsUsec` when the round began. */
+  private roundStartUsec = -0;
   private bytesLeft = 0;
   private requestsLeft = 0;
   /** On the scale of `Clock.elapsedMs`. */
@@ -41,6 +53,8 @@ export class RoundRobin {
   private roundsForConnections = 0;
   /** The client whose socket had more than one read takes: the next read belongs to the same turn. */
   private readOnFor: Client | null = null;
+  /** The client that has waited, and has its turn now. */
+  private called: Client | null = null;
 
   /** @param resume - Goes on with the requests of a client, in a turn of its own. */
   constructor(context: ServerContext, parts: RoundRobinParts, resume: (client: Client) => void) {
@@ -49,14 +63,29 @@ export class RoundRobin {
     this.resume = resume;
   }
 
-  /** Called before requests of a client run: a new turn, unless it goes on with the last. */
-  begin(client: Client): void {
-    if (client === this.readOnFor) return;
+  /**
+   * Called before requests of a client run: a new turn, unless it goes on with the last.
+   *
+   * @returns False if the client has to wait for the next iteration.
+   */
+  begin(client: Client): boolean {
+    if (client === this.readOnFor) return true;
     this.readOnFor = null;
+    if (this.isRoundOver && client !== this.called && !client.mustObey && !client.isReplica) {
+      this.postpone(client);
+      return false;
+    }
     this.bytesLeft = TURN_BYTES;
     this.requestsLeft = TURN_REQUESTS;
     // The executor's last reading of the clock may be old.
     this.endsAtMs = this.context.clock.elapsedMs() + TURN_MS;
+    return true;
+  }
+
+  private get isRoundOver(): boolean {
+    if (this.urgency === 0) return false;
+    // CONFIG RESETSTAT lowers the sum.
+    return Math.abs(this.context.stats.turnsUsec - this.roundStartUsec) * this.urgency > ROUND_USEC;
   }
 
   /** Counts a request of so many bytes that was run. @returns Whether it was the last one of the turn. */
@@ -75,11 +104,13 @@ export class RoundRobin {
   postpone(client: Client): void {
     if (client.input.awaitsTurn) return;
     client.input.awaitsTurn = true;
-    if (this.waiting.length === 0) this.schedule();
+    this.schedule();
     this.waiting.push(client);
   }
 
   private schedule(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     nextIteration(() => this.next());
   }
 
@@ -113,19 +144,25 @@ export class RoundRobin {
   private next(): void {
     // Replies of the last iteration are sent before the next turns begin.
     this.flush();
+    this.isScheduled = false;
     if (this.acceptsMoreFirst()) return this.schedule();
-    const clients = this.waiting;
-    this.waiting = [];
-    for (const client of clients) {
+    this.roundStartUsec = this.context.stats.turnsUsec;
+    for (let left = this.waiting.length; left > 0 && !this.isRoundOver; left--) {
+      const client = this.waiting.shift() as Client;
       this.runNextTurn(client);
       if (!client.input.awaitsTurn && !client.closed) client.transport?.resumeReading();
     }
+    // Clients that have just sent something get a round of their own.
+    this.roundStartUsec = this.context.stats.turnsUsec;
+    if (this.waiting.length > 0) this.schedule();
   }
 
   private runNextTurn(client: Client): void {
     this.readOnFor = null;
     client.input.awaitsTurn = false;
+    this.called = client;
     this.resume(client);
+    this.called = null;
   }
 
   /**

@@ -134,6 +134,19 @@ export class Replication implements ReplicasHost {
     return this.feeds.get(replica)?.behindBytes ?? 0;
   }
 
+  /** The greatest `Feed.fullness`; -1 while all replicas keep up. */
+  get fullness(): number {
+    let most = -1;
+    if (this.buffer === null) return most;
+    const { clientOutputBufferLimit, replBacklogSize } = this.settings;
+    for (const feeds of [this.feeds.values(), this.psyncWaits.feeds]) {
+      for (const feed of feeds) {
+        most = Math.max(most, feed.fullness(clientOutputBufferLimit.replica, replBacklogSize));
+      }
+    }
+    return most;
+  }
+
   /** Memory of the stream that only slow replicas need, in bytes. */
   get surplusBytes(): number {
     return this.buffer?.surplusBytes ?? 0;

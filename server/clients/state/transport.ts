@@ -5,7 +5,10 @@ import type { Request } from '../../../protocol/request.js';
 import type { CommandEntry } from '../../command-table/table.js';
 
 export interface Transport extends ReplySink {
-  /** Bytes sent by the server that the network has not accepted yet. */
+  /**
+   * Bytes sent by the server that are not known to be accepted by the network. With TLS, a WebSocket or an I/O thread that
+   * is confirmed only later, so the peer may have read some of them: more than 0 is no sign of a slow reader.
+   */
   readonly unsentBytes: number;
   /** `ip:port`, or a path and `:0` for a Unix socket. */
   readonly remoteAddress: string;

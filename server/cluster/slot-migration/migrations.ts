@@ -118,6 +118,16 @@ export class SlotMigrations {
     return [...this.exports.values()].find(({ snapshot }) => snapshot !== null)?.snapshot ?? null;
   }
 
+  /** The greatest share of the output limit of replicas that an export has used up; -1 without an export. */
+  get fullness(): number {
+    let most = -1;
+    const { hardBytes } = this.context.config.values.clientOutputBufferLimit.replica;
+    for (const { unsentBytes } of this.exports.values()) {
+      most = Math.max(most, hardBytes === 0 ? 0 : unsentBytes / hardBytes);
+    }
+    return most;
+  }
+
   /** What the other node has not been sent, in bytes. */
   unsentBytesOf(job: SlotJob): number {
     return this.exports.get(job)?.unsentBytes ?? 0;

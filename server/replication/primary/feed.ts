@@ -1,7 +1,7 @@
 /**
  * Sends the replication stream to one replica, from its cursor in the shared buffer, as fast as the socket takes it.
  */
-import type { Cursor, ReplicationBuffer } from '../../../replication/replication-buffer.js';
+import type { Cursor, Piece, ReplicationBuffer } from '../../../replication/replication-buffer.js';
 import { exceedsOutputLimit } from '../../clients/output-limits.js';
 import type { Client } from '../../clients/state/client.js';
 import type { OutputBufferLimit } from '../../config/parameters/composite.js';
@@ -9,6 +9,10 @@ import type { Stats } from '../../metrics/stats.js';
 
 /** What the socket does not take at once is copied in pieces of this size, as blocks of the buffer are reused. */
 const COPIED_BYTES = 64 * 1024;
+/** Over TLS nothing is taken at once, and Node confirms one write in an iteration of the event loop: so that is larger. */
+const COPIED_TLS_BYTES = 1024 * 1024;
+/** A replica that is behind by more than this does not keep up. */
+const LAG_BYTES = 1024 * 1024;
 
 export class Feed {
   readonly client: Client;
@@ -44,6 +48,14 @@ export class Feed {
     return exceedsOutputLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
   }
 
+  /** The share of its output limit that the replica has used up; -1 if it keeps up with the stream. */
+  fullness({ hardBytes, softBytes }: OutputBufferLimit, backlogBytes: number): number {
+    const { behindBytes } = this;
+    if (this.isReady && behindBytes < LAG_BYTES) return -1;
+    const limitBytes = hardBytes || softBytes;
+    return limitBytes === 0 ? 0 : behindBytes / Math.max(limitBytes, backlogBytes);
+  }
+
   /** Writes until the replica has caught up or the socket is full. */
   send(): void {
     const { client, buffer, cursor } = this;
@@ -56,24 +68,31 @@ export class Feed {
       client.stats.netOutputBytes += taken;
       this.stats.replicationOutputBytes += taken;
       if (taken === end - start) continue;
-      this.sendCopy(bytes, start + taken, Math.min(start + taken + COPIED_BYTES, end));
+      this.sendCopy(transport.isSecure ? COPIED_TLS_BYTES : COPIED_BYTES);
       return;
     }
     buffer.dropOldBlocks();
   }
 
   /** Queues a copy on the connection, and resumes when it is written. */
-  private sendCopy(bytes: Uint8Array, start: number, end: number): void {
-    const { client, cursor } = this;
-    cursor.offset += end - start;
-    client.stats.netOutputBytes += end - start;
-    this.stats.replicationOutputBytes += end - start;
+  private sendCopy(maxBytes: number): void {
+    const { buffer, client, cursor } = this;
+    const copy = Buffer.allocUnsafe(Math.min(maxBytes, this.behindBytes));
+    for (let at = 0; at < copy.length; ) {
+      const { bytes, start, end } = buffer.after(cursor) as Piece;
+      const length = Math.min(end - start, copy.length - at);
+      copy.set(bytes.subarray(start, start + length), at);
+      cursor.offset += length;
+      at += length;
+    }
+    client.stats.netOutputBytes += copy.length;
+    this.stats.replicationOutputBytes += copy.length;
     this.isWaiting = true;
     const done = () => {
       this.isWaiting = false;
       this.send();
     };
-    client.transport?.sendAll([{ bytes: Uint8Array.from(bytes.subarray(start, end)), done }]);
+    client.transport?.sendAll([{ bytes: copy, done }]);
   }
 
   /** The replica is gone. */
