@@ -12,6 +12,8 @@ export interface Requirement {
   fits(value: unknown): boolean;
   /** A value of this type that breaks the rule is out of range, which gives a RangeError rather than a TypeError. */
   readonly type?: 'number' | 'string';
+  /** Whether the value may be a token or a password, which an error must not show. */
+  readonly isSecret?: boolean;
 }
 
 export const A_STRING: Requirement = {
@@ -86,7 +88,8 @@ export function check(action: string, name: string, rule: Requirement, value: un
 
 /** The error that `check` throws. */
 export function failure(action: string, name: string, rule: Requirement, value: unknown): Error {
-  const message = `Cannot ${action}: ${name} must be ${rule.what}: value given is ${shown(value)}`;
+  const given = rule.isSecret ? '' : `: value given is ${shown(value)}`;
+  const message = `Cannot ${action}: ${name} must be ${rule.what}${given}`;
   return typeof value === rule.type ? new RangeError(message) : new TypeError(message);
 }
 

@@ -25,6 +25,9 @@ export interface PrimaryAddress {
 /** A capability of our own, which Valkey ignores: the replica reads both forms of `persistence/rdb/back-lengths.ts`. */
 export const ANY_BACK_LENGTHS = 'any-back-lengths';
 
+/** What a replica of Redis replies to the REPLCONF VERSION of a replica of ours, to which it passes Redis' stream on. */
+export const RELAYS_REDIS = 'OK relays-redis';
+
 /** Length of the EOF mark that ends a diskless RDB transfer. */
 export const EOF_MARK_BYTES = 40;
 
@@ -55,6 +58,8 @@ export interface HandshakeHost {
   readonly position: ReplicationPosition | null;
   /** Whether FAILOVER is under way: then `PSYNC ... FAILOVER` promotes the server at the other end. */
   readonly isFailoverInProgress: boolean;
+  /** Tells whether the stream will be that of a Redis, which means some writes otherwise than Valkey. */
+  follow(isRedis: boolean): void;
   /** The target of FAILOVER has answered PSYNC. */
   failoverAnswered(succeeded: boolean): void;
   /** Opens a link. `opened`, `line` and `closed` tell what becomes of it. */
@@ -82,6 +87,11 @@ export interface HandshakeHost {
 export function authRequests({ password, user }: ReplicaIdentity): string[][] {
   if (password === '') return [];
   return [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
+}
+
+/** Reads the reply to REPLCONF VERSION. Every Valkey that can have modules for JSON knows that option, and no Redis. */
+function showsRedis(line: string): boolean {
+  return line === `+${RELAYS_REDIS}` || line.startsWith('-ERR Unrecognized REPLCONF option');
 }
 
 const MAX_BACKOFF_MS = 30_000;
@@ -253,6 +263,7 @@ export class ReplicaHandshake {
     const replconf = (option: string, ...words: string[]) => {
       requests.push(['REPLCONF', ...words]);
       replies.push((line) => {
+        if (option === 'VERSION') this.host.follow(showsRedis(line));
         if (line[0] === '-') {
           const text = `Primary does not understand REPLCONF ${option}: ${line}`;
           this.host.notice(`(Non critical) ${text}`);

@@ -245,6 +245,7 @@ export class Server {
     if (config.values.clusterEnabled) this.makeClusterParts();
     this.context.keyspace.heap.owner = heapOwnerOf(this.context, this);
     refuseTooManyClients(config);
+    config.onChange('rest-token', () => this.accounts.closeWithdrawn());
     rebindOnChange(this.context, this.listener);
     cron.every('rates', () => this.rates.sample(stats, clock.elapsedMs()), Rates.PERIOD_MS);
     cron.start();

@@ -57,6 +57,15 @@ export class Accounts {
     if (known === undefined) this.users.add(user);
     else this.replace(known, user);
     this.parts.authentication.defaultUserChanged();
+    if (known !== undefined && !user.isOn) this.closeWithdrawn();
+  }
+
+  /** Ends the streams and waits of the REST API whose token is not valid any more. The running request gets its answer. */
+  closeWithdrawn(): undefined {
+    const { clients } = this.parts;
+    for (const client of clients.values()) {
+      if (client !== clients.serving && client.transport?.isWithdrawn) clients.closeNow(client);
+    }
   }
 
   /** Removes a user and closes its clients. Returns false when there is no such user. */

@@ -37,7 +37,7 @@ import {
   unknownVersionFormat,
 } from '../../protocol/refusals/replication.js';
 import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
-import { ANY_BACK_LENGTHS } from '../../replication/handshake.js';
+import { ANY_BACK_LENGTHS, RELAYS_REDIS } from '../../replication/handshake.js';
 import type { Replconf } from '../../replication/replicas.js';
 import { MAX_REPLY_BUFFER_BYTES } from '../clients/state/output.js';
 import { splitWords } from '../config/parameters/quoting.js';
@@ -247,7 +247,12 @@ const replconf = command(
       if (read === undefined) throw unknownReplicaOption(call.text(i));
       read(call, i + 1, server.replication.replconfOf(client));
     }
-    call.reply.ok();
+    // Only our own replicas have that capability.
+    const isTold =
+      call.argc === 3 &&
+      call.is(1, 'version') &&
+      server.replication.replconfOf(client).capaAnyBackLengths;
+    call.reply.simple(isTold && server.context.emulation.followsRedis ? RELAYS_REDIS : 'OK');
   },
 );
 

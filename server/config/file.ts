@@ -215,9 +215,15 @@ function placeOf({ number, path }: Line): string {
   return `${path ?? 'Standard input or command line'}, line ${number}`;
 }
 
+/** A line without what follows the name of a token or password, even if that name is not quite right. */
+function withoutSecret(text: string): string {
+  const secret = /((?:rest.?token|requirepass|(?:primary|master)auth|-pass\b)[a-z]?)[^a-z].*/is;
+  return text.replace(secret, '$1 (redacted)');
+}
+
 /** What stands around an error: before it Valkey's text, which programs match; after it the file and the likely cause. */
 function errorFrame(line: Line, advice = suspicionOf(line)) {
-  const place = `Reading the configuration file, at line ${line.number}\n>>> '${line.text}'\n`;
+  const place = `Reading the configuration file, at line ${line.number}\n>>> '${withoutSecret(line.text)}'\n`;
   if (advice !== undefined) return { place, origin: `\n${placeOf(line)}: ${advice}` };
   return { place, origin: line.path === undefined ? '' : `\n${placeOf(line)}` };
 }

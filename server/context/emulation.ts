@@ -67,12 +67,13 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
 export class Emulation {
   readonly name: Emulated;
   readonly profile: Profile;
+  /** Whether the replication stream comes from a Redis now, and whether it ever has. Each handshake tells. */
+  followsRedis = false;
+  hasFollowedRedis = false;
 
   private readonly values: ConfigValues;
   private readonly log: LogWriter;
   private hasHinted = false;
-  /** The value of `replicaof` when the last RDB was loaded, if Redis had written it. */
-  private redisPrimary: string | null = null;
 
   constructor(values: ConfigValues, log: LogWriter) {
     this.name = values.emulate;
@@ -88,13 +89,9 @@ export class Emulation {
     return { name: 'redis', title: 'Redis', version: redisVersion };
   }
 
-  /** Whether the primary is a Redis since 7.4, as far as its data shows. */
-  get followsRedis(): boolean {
-    return this.redisPrimary === this.values.replicaof;
-  }
-
-  rdbLoadStarted(isOfRedis: boolean): void {
-    this.redisPrimary = isOfRedis ? this.values.replicaof : null;
+  follow(isRedis: boolean): void {
+    this.followsRedis = isRedis;
+    this.hasFollowedRedis ||= isRedis;
   }
 
   /** A module as MODULE LIST and INFO show it; null if they do not. */

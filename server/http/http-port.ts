@@ -9,9 +9,11 @@ import { type ConsoleOptions, ConsoleRoutes } from './console-routes.js';
 import { type HttpHandler, HttpListener } from './http-listener.js';
 import { METRICS_TYPE, Scraper } from './metrics/scrape.js';
 import { refuseScraper } from './metrics-auth.js';
+import { knownOrigin } from './origins.js';
 import { whyNotReady } from './readiness.js';
 import { type HttpResponse, plain } from './response.js';
 import { type RestPort, serveRest } from './rest/api.js';
+import { RequestBacklog } from './rest/backlog.js';
 import { errorBody, respond } from './rest/transport.js';
 
 export interface HttpPortOptions {
@@ -42,13 +44,33 @@ export class HttpPort implements HttpHandler {
   private readonly console: ConsoleRoutes;
   private readonly rest: RestPort;
   private readonly upgraded = new Set<Socket>();
+  private hasWarnedOfOrigins = false;
 
   constructor(options: HttpPortOptions) {
     this.options = options;
     this.scraper = new Scraper(options.ownsProcess);
     const origins = options.server().context.config.values.httpOrigins;
     this.console = new ConsoleRoutes(options.test ?? { origins });
-    this.rest = { origins, keep: ({ socket }, isKept) => this.listener.keep(socket, isKept) };
+    this.rest = {
+      allows: (origin, host) => this.allowsRest(origin, host),
+      backlog: new RequestBacklog(),
+      keep: ({ socket }, isKept) => this.listener.keep(socket, isKept),
+    };
+  }
+
+  /** Without `rest-origins`, the pages of `http-origins` may use the REST API, as in release 0.2.0. */
+  private allowsRest(origin: string, host: URL): boolean {
+    const { config, log } = this.options.server().context;
+    const { httpOrigins, restOrigins } = config.values;
+    if (restOrigins.includes('*') || knownOrigin(origin, host, restOrigins) !== null) return true;
+    if (restOrigins.length > 0 || knownOrigin(origin, host, httpOrigins) === null) return false;
+    if (!this.hasWarnedOfOrigins) {
+      log.warning(
+        `A page of ${origin} uses the REST API. http-origins also lets it connect as the console does, without a token: name it in rest-origins instead.`,
+      );
+    }
+    this.hasWarnedOfOrigins = true;
+    return true;
   }
 
   get servesRest(): boolean {

@@ -9,7 +9,7 @@ import { splitIntoRules } from '../acl/rules.js';
 import { CommandTable } from '../command-table/table.js';
 import { Config } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
-import { type ParameterName, parameterNamed } from '../config/parameters/table.js';
+import { PARAMETERS, type ParameterName, parameterNamed } from '../config/parameters/table.js';
 import { SystemNetwork } from '../context/network.js';
 import type { LogWriter } from '../log/log.js';
 import { builtInModule } from '../modules/code.js';
@@ -111,7 +111,7 @@ function configOf(settings: GivenConfig): Config {
   for (const [given, value] of Object.entries(settings)) {
     const name = parameterNamed(given);
     if (name === undefined && !given.includes('.')) throw unknownParameter(given);
-    check('start server', name ?? given, A_SETTING, value);
+    check('start server', name ?? given, { ...A_SETTING, isSecret: isSecret(name) }, value);
     const text = typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value);
     if (name !== undefined) apply(config, name, text);
     else config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
@@ -152,14 +152,17 @@ const A_SETTING: Requirement = {
   fits: (value) => ['string', 'number', 'boolean'].includes(typeof value),
 };
 
+function isSecret(name: ParameterName | undefined): boolean {
+  return name !== undefined && PARAMETERS.get(name)?.sensitive === true;
+}
+
 function apply(config: Config, name: ParameterName, value: string): void {
   try {
     config.override(name, byteString(value));
   } catch (error) {
     if (!(error instanceof InvalidSetting)) throw error;
-    throw new RangeError(
-      `Cannot start server: ${name}: ${error.message}: value given is ${JSON.stringify(value)}`,
-    );
+    const given = isSecret(name) ? '' : `: value given is ${JSON.stringify(value)}`;
+    throw new RangeError(`Cannot start server: ${name}: ${error.message}${given}`);
   }
 }
 

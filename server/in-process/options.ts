@@ -162,7 +162,7 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
     fits: (value) => value === 'valkey' || value === 'redis',
     type: 'string',
   },
-  rest: eitherOf(TRUE_OR_FALSE, AN_OBJECT),
+  rest: { ...eitherOf(TRUE_OR_FALSE, AN_OBJECT), isSecret: true },
   data: AN_OBJECT,
   recordCommands: TRUE_OR_FALSE,
 };
@@ -181,6 +181,7 @@ const A_TOKEN: Requirement = {
   what: 'a string without blanks',
   fits: (value) => typeof value === 'string' && /^\S+$/.test(value),
   type: 'string',
+  isSecret: true,
 };
 
 const { addresses, clock, config, data, recordCommands, seed, tls, users } = SERVER_OPTIONS;

@@ -22,7 +22,7 @@ import { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
-import type { CommandTable } from '../command-table/table.js';
+import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
@@ -64,6 +64,7 @@ export class AofLoader {
   position: StreamPosition | null = null;
   /** The number of error replies before the running request. */
   private errorsBefore = 0;
+  private hasWarnedOfJson = false;
 
   constructor(context: ServerContext, owner: Aof, parts: AofLoaderParts) {
     this.context = context;
@@ -237,7 +238,7 @@ export class AofLoader {
         yield 0;
         scripts.resumeLoading();
         if (this.context.busy !== null) continue;
-        this.finish(call, call.entry?.fullName ?? '');
+        this.finish(call, name);
         this.runRest(call, name);
       }
       if (this.transaction === null) validBytes = reader.offset;
@@ -301,27 +302,38 @@ export class AofLoader {
 
   private run(call: ClientCall, request: Request, name: string): void {
     const entry = this.check(request, name);
+    if (this.parts.loading.isOfRedis) this.warnOfJson(entry);
     const { client, reply } = call;
     this.errorsBefore = reply.errors;
     call.request = request;
     call.db = client.db;
     call.entry = entry;
+    let refused: Refusal | null = null;
     try {
       entry.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       // Further requests would go to the wrong database.
       if (error === DB_OUT_OF_RANGE) throw this.tooFewDatabases(name);
-      const refused = this.parts.otherCommands.refused(call, entry, error);
+      refused = this.parts.otherCommands.refused(call, entry, error);
       if (refused !== null) reply.error(refused);
     }
-    if (this.context.busy === null) this.finish(call, entry.fullName);
+    if (this.context.busy === null) this.finish(call, name, refused !== null);
+  }
+
+  /** The file does not say which of its requests Redis wrote, and which this server has appended since. */
+  private warnOfJson({ fullName }: CommandEntry): void {
+    if (this.hasWarnedOfJson || !/^json\./i.test(fullName)) return;
+    this.hasWarnedOfJson = true;
+    this.context.log.warning(
+      "The append only file began in Redis, and has JSON commands. They run with valkey-json's semantics, which differ from RedisJSON's: if Redis wrote them, rewrite the file there first.",
+    );
   }
 
   /** Called when a request has ended. Logs an error reply, and drops the reply. */
-  private finish({ reply }: ClientCall, command: string): void {
+  private finish({ entry, reply }: ClientCall, name: string, isRefused = false): void {
     if (reply.errors !== this.errorsBefore && reply.lastError !== null) {
-      this.logRefusal(reply.lastError, command);
+      this.failed(reply.lastError, entry as CommandEntry, name, isRefused);
     }
     reply.discard();
   }
@@ -342,22 +354,31 @@ export class AofLoader {
   /**
    * Logs an error reply. There should be none, because the command succeeded when it was written to the file.
    *
-   * @throws {LoadFailure} With `propagation-error-behavior panic`, and for lack of memory: a valid write would be lost.
+   * @param isRefused - False for an error among the elements of a reply: the write has then been applied.
+   * @throws {LoadFailure} When a write would be lost, and with `propagation-error-behavior panic`.
    */
-  private logRefusal(refusal: Refusal, command: string): void {
+  private failed(refusal: Refusal, entry: CommandEntry, name: string, isRefused: boolean): void {
+    const { config, log, stats } = this.context;
     const shown = refusal.code === 'ERR' ? textOf(refusal) : `-${refusal.message}`;
-    this.context.log.warning(
-      `== CRITICAL == This server is sending an error to its AOF-loading-client: '${errorForLog(shown, this.context.config.values)}' after processing the command '${command}'`,
+    log.warning(
+      `== CRITICAL == This server is sending an error to its AOF-loading-client: '${errorForLog(shown, config.values)}' after processing the command '${entry.fullName}'`,
     );
-    this.context.stats.errorRepliesToPeers++;
+    stats.errorRepliesToPeers++;
     if (refusal.code === 'OOM') {
-      this.context.log.warning(`FATAL: Cannot load the append only file: ${refusal.message}`);
-      throw new LoadFailure(false);
-    }
-    if (this.context.config.values.propagationErrorBehavior !== 'panic') return;
-    this.context.log.warning(
-      `This server panicked sending an error to its AOF-loading-client after processing the command '${command}'`,
-    );
+      log.warning(`FATAL: Cannot load the append only file: ${refusal.message}`);
+    } else if (config.values.propagationErrorBehavior === 'panic') {
+      log.warning(
+        `This server panicked sending an error to its AOF-loading-client after processing the command '${entry.fullName}'`,
+      );
+    } else if (
+      isRefused &&
+      (entry.isWrite || entry.runsScript) &&
+      !config.values.aofLoadSkipErrors
+    ) {
+      log.warning(
+        `FATAL: A write in the append only file ${name} cannot be applied. To start without it, set 'aof-load-skip-errors' to yes, and then run BGREWRITEAOF.`,
+      );
+    } else return;
     throw new LoadFailure(false);
   }
 

@@ -18,7 +18,7 @@ import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 
 /** The data cannot be loaded. The reason is in the log. */
 export class LoadFailure extends Error {
-  /** Whether the databases are unchanged, e.g. because there is no readable file. */
+  /** Whether the server can go on: the file is missing or of another kind, not damaged. */
   readonly isHarmless: boolean;
 
   constructor(isHarmless = true) {
@@ -78,6 +78,10 @@ export class Loading {
   rdbUsedMemory = 0;
   /** The auxiliary fields `repl-stream-db`, `repl-id` and `repl-offset`: 0 and an empty ID if the file has none. */
   position = { database: 0, id: '', offset: 0 };
+  /** Whether the last load has come far enough to delete the old data. */
+  hasEmptied = false;
+  /** Whether Redis wrote the RDB of the last load. */
+  isOfRedis = false;
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
   keysExpired = 0;
@@ -207,6 +211,8 @@ export class Loading {
     const { clock, dataset } = this.context;
     dataset.beginLoad(mode);
     this.startedBy = this.parts.clients.executing;
+    this.hasEmptied = false;
+    this.isOfRedis = false;
     this.startedAtMs = clock.now();
     this.totalBytes = totalBytes;
     this.position = { database: 0, id: '', offset: 0 };
@@ -280,11 +286,11 @@ export class Loading {
     const { tempData } = rules;
     let emptyKeys = 0;
     return {
-      started: (isOfRedis) => {
-        this.context.emulation.rdbLoadStarted(isOfRedis);
+      started: () => {
         if (rules.empties || tempData !== undefined) lifecycle.beforeRdbLoaded();
         if (!rules.empties) return;
         log.notice('RDB signature and version check passed. Flushing old data');
+        this.hasEmptied = true;
         this.empty();
       },
       auxField: (name, value) => this.handleAuxField(name, toLatin1(value, 0, value.length)),
@@ -329,8 +335,10 @@ export class Loading {
     const { clock, lifecycle, log } = this.context;
     if (name.startsWith('%')) log.notice(`RDB '${name}': ${value}`);
     else if (name === 'valkey-ver') log.notice(`Loading RDB produced by Valkey version ${value}`);
-    else if (name === 'redis-ver') log.notice(`Loading RDB produced by Redis version ${value}`);
-    else if (name === 'ctime') {
+    else if (name === 'redis-ver') {
+      log.notice(`Loading RDB produced by Redis version ${value}`);
+      this.isOfRedis = true;
+    } else if (name === 'ctime') {
       const age = Math.floor(clock.now() / 1000) - Number(value);
       log.notice(`RDB age ${Math.max(0, age)} seconds`);
     } else if (name === 'used-mem') {

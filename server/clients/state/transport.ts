@@ -21,6 +21,8 @@ export interface Transport extends ReplySink {
   readonly isWebSocket?: boolean;
   /** Only a request of the REST API has this: why it cannot carry a command. */
   refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
+  /** Only a request of the REST API has this: whether its token has stopped being valid. */
+  readonly isWithdrawn?: boolean;
   /** Whether it is encrypted. */
   readonly isSecure: boolean;
   /** The peer's address without its port; empty for a Unix socket. */

@@ -252,6 +252,16 @@ export function origins(): Parameter<readonly string[]> {
   };
 }
 
+/** As `origins`, or `*` for every one. */
+export function originsOrAll(): Parameter<readonly string[]> {
+  const listed = origins();
+  return {
+    ...listed,
+    read: (words, ...rest) =>
+      words.join(' ') === '*' ? { value: words, text: '*' } : listed.read(words, ...rest),
+  };
+}
+
 export interface RestToken {
   readonly token: string;
   readonly user: string;

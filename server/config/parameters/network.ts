@@ -1,6 +1,6 @@
 /** Parameters of connections: addresses to listen on, TLS, authentication, limits for clients. */
 
-import { addresses, origins, outputBufferLimits, restTokens } from './composite.js';
+import { addresses, origins, originsOrAll, outputBufferLimits, restTokens } from './composite.js';
 import { INT_MAX, LONG_MAX, since, UINT_MAX, withoutEffect } from './parameter.js';
 import {
   bool,
@@ -39,6 +39,7 @@ export const network = {
     ),
     'http-origins': { ...origins(), immutable: true },
     'rest-token': restTokens(),
+    'rest-origins': originsOrAll(),
   }),
 
   'tls-port': integer(0, 65535, 0),

@@ -29,6 +29,7 @@ export const persistence = {
   'auto-aof-rewrite-percentage': integer(0, INT_MAX, 100),
   'auto-aof-rewrite-min-size': memory(0, LONG_MAX, 67_108_864),
   'aof-load-truncated': bool(true),
+  'aof-load-skip-errors': bool(false, { since: 'valkey-ts' }),
   'aof-rewrite-incremental-fsync': bool(true),
   'aof-timestamp-enabled': bool(false),
   'aof-use-rdb-preamble': bool(true),

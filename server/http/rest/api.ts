@@ -1,15 +1,17 @@
 /** Upstash's REST API: who may use it, and which commands a request stands for. See docs/rest.md. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MAX_CLIENTS, WRONG_PASSWORD } from '../../../protocol/refusals/clients.js';
 import type { Request } from '../../../protocol/request.js';
-import type { User } from '../../acl/user.js';
 import type { Server } from '../../server.js';
 import { noteDenial } from '../denials.js';
-import { knownOrigin, readHost } from '../origins.js';
+import { readHost } from '../origins.js';
+import type { RequestBacklog } from './backlog.js';
 import { type AnswerFormat, type BatchKind, RestBatch } from './batch.js';
 import { readBody } from './body.js';
 import { EventStream } from './event-stream.js';
 import { BadRequest, Commands, readJsonCommands, readTarget, type Target } from './request.js';
+import { findToken, type Login } from './tokens.js';
 import { type Exchange, errorBody, type Headers, respond } from './transport.js';
 
 const METHODS: readonly (string | undefined)[] = ['GET', 'HEAD', 'POST', 'PUT'];
@@ -22,8 +24,9 @@ const TRANSACTION_COMMANDS: readonly (string | undefined)[] = ['multi', 'exec', 
 const NO_HEADERS: Headers = {};
 
 export interface RestPort {
-  /** The words of `http-origins`. */
-  readonly origins: readonly string[];
+  /** Whether the page of an `Origin` header may use the API. */
+  allows(origin: string, host: URL): boolean;
+  readonly backlog: RequestBacklog;
   /** Lets the connection of an authorized request stay open, or gives it a deadline again. */
   keep(request: IncomingMessage, isKept: boolean): void;
 }
@@ -36,18 +39,21 @@ export async function serveRest(
 ): Promise<void> {
   let headers = NO_HEADERS;
   try {
-    headers = corsHeaders(request, options.origins);
+    headers = corsHeaders(request, options);
     if (request.method === 'OPTIONS' && headers !== NO_HEADERS)
       return preflight(request, response, headers);
     const target = readTarget(request.url ?? '');
-    const user = authorize(server, request, target);
+    authorize(server, request, target);
     if (!METHODS.includes(request.method)) {
       throw new BadRequest('ERR only GET, HEAD, POST and PUT are allowed', 405);
     }
     const format = formatOf(request);
     options.keep(request, true);
     const body = await readBody(request, response, server.context.config.values.protoMaxBulkLen);
-    if (body !== null) run({ server, user, response, headers }, target, format, body);
+    if (body === null) return;
+    if (response.socket === null && !(await options.backlog.turnOf(response, body.length))) return;
+    // The token may have been withdrawn meanwhile.
+    run({ server, response, headers, ...authorize(server, request, target) }, target, format, body);
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     if (!request.complete) options.keep(request, false);
@@ -56,13 +62,13 @@ export async function serveRest(
 }
 
 /** A browser names the page that sends a request. @throws {BadRequest} Unless that is this port's own, or listed. */
-function corsHeaders({ headers, socket }: IncomingMessage, origins: readonly string[]): Headers {
+function corsHeaders({ headers, socket }: IncomingMessage, port: RestPort): Headers {
   if (headers.origin === undefined) return NO_HEADERS;
   const host = readHost(headers.host, 'encrypted' in socket);
-  const origin = host && knownOrigin(headers.origin, host, origins);
-  if (!origin) throw new BadRequest('ERR unknown origin: add it to http-origins', 403);
+  if (host === null || !port.allows(headers.origin, host))
+    throw new BadRequest('ERR unknown origin: add it to rest-origins', 403);
   return {
-    'Access-Control-Allow-Origin': origin.origin,
+    'Access-Control-Allow-Origin': headers.origin,
     'Access-Control-Expose-Headers': 'Upstash-Sync-Token',
     Vary: 'Origin',
   };
@@ -78,25 +84,15 @@ function preflight(request: IncomingMessage, response: ServerResponse, headers: 
 }
 
 /** @throws {BadRequest} A wrong token also goes to ACL LOG. */
-function authorize(server: Server, { headers, socket }: IncomingMessage, target: Target): User {
+function authorize(server: Server, { headers, socket }: IncomingMessage, target: Target): Login {
   const given = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? target.token;
   if (given === undefined)
     throw new BadRequest('NOAUTH a token is needed: Authorization: Bearer TOKEN', 401);
-  const [found] = server.context.config.values.restToken.filter(({ token }) =>
-    isSame(given, token),
-  );
+  const found = findToken(server, given);
   const user = found && server.acl.users.get(found.user);
-  if (user?.isOn) return user;
+  if (user?.isOn) return { token: given, user };
   noteDenial(server, socket, { via: 'rest', reason: 'auth', username: found?.user ?? '' });
   throw new BadRequest(WRONG_PASSWORD.message, 401);
-}
-
-/** Takes a time that depends on the length of `given` alone. */
-function isSame(given: string, secret: string): boolean {
-  let difference = given.length ^ secret.length;
-  for (let i = 0; i < given.length; i++)
-    difference |= given.charCodeAt(i) ^ secret.charCodeAt(i % secret.length);
-  return difference === 0;
 }
 
 function formatOf({ headers }: IncomingMessage): AnswerFormat {

@@ -51,7 +51,7 @@ export class RestBatch extends RestTransport implements ReplyVisitor {
   }
 
   override get unsentBytes(): number {
-    return this.out?.used ?? 0;
+    return this.comingBytes + (this.out?.used ?? 0);
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
@@ -73,6 +73,7 @@ export class RestBatch extends RestTransport implements ReplyVisitor {
 
   private proceed(): void {
     const { error, json, kind, out } = this;
+    if (this.exchange.response.destroyed) return;
     if (kind === 'transaction') {
       // The cause, where EXECABORT would only say that there was one.
       if (error !== null) return this.answer(400, errorBody(error));

@@ -25,7 +25,7 @@ export class EventStream extends RestTransport implements ReplyVisitor {
   }
 
   override get unsentBytes(): number {
-    return (this.out?.used ?? 0) + this.exchange.response.writableLength;
+    return this.comingBytes + (this.out?.used ?? 0) + this.exchange.response.writableLength;
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {

@@ -7,13 +7,13 @@ import { notOverRest, OF_UPSTASH_ONLY } from '../../../protocol/refusals/clients
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { ReplyPart } from '../../../protocol/reply-buffer.js';
 import type { Request } from '../../../protocol/request.js';
-import type { User } from '../../acl/user.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
 import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import { printableNameOf } from '../../command-table/unknown-command.js';
 import { addressText } from '../../network/socket-transport.js';
 import type { Server } from '../../server.js';
+import { isWithdrawn, type Login } from './tokens.js';
 
 /** What changes the protocol, or has other than one reply. RESET would log in as the default user. */
 const NEEDS_CONNECTION =
@@ -22,9 +22,8 @@ const NEEDS_CONNECTION =
 export type Headers = Readonly<Record<string, string | number>>;
 
 /** An authorized request, and what its answer needs. */
-export interface Exchange {
+export interface Exchange extends Login {
   readonly server: Server;
-  readonly user: User;
   readonly response: ServerResponse;
   /** Those of CORS. */
   readonly headers: Headers;
@@ -38,6 +37,8 @@ export abstract class RestTransport extends ProcessTransport {
   override readonly localAddress: string;
   protected readonly client: Client;
   protected readonly exchange: Exchange;
+  /** Bytes of replies that have been handed over, and are not yet copied into the answer. */
+  protected comingBytes = 0;
 
   constructor(exchange: Exchange) {
     super();
@@ -52,6 +53,10 @@ export abstract class RestTransport extends ProcessTransport {
     server.authentication.logIn(this.client, user);
     // A blocking command or a subscription ends when its caller goes.
     response.once('close', () => server.clients.forget(this.client));
+  }
+
+  get isWithdrawn(): boolean {
+    return isWithdrawn(this.exchange.server, this.exchange);
   }
 
   refuseOverRest(entry: CommandEntry | undefined, request: Request): Refusal | null {
@@ -87,9 +92,15 @@ export abstract class RestTransport extends ProcessTransport {
     });
   }
 
+  /** The parts refer to stored values. Their copies count for the output limit before they are made. */
   override sendAll(parts: readonly ReplyPart[]): void {
+    const { clientEviction, replies } = this.exchange.server;
+    this.comingBytes = parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
     for (const { bytes, done } of parts) {
-      this.send(bytes);
+      if (!this.client.closed) replies.noteUnsent(this.client);
+      clientEviction.check();
+      this.comingBytes -= bytes.length;
+      if (!this.client.closed) this.send(bytes);
       done?.();
     }
   }

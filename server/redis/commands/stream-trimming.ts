@@ -192,13 +192,22 @@ function trimOfRedis(call: Call): void {
   call.reply.integer(removed);
 }
 
-/** @param idempotenceLost - Called when a primary has sent IDMP, which is passed over. */
+/** Redis passes an idempotent XADD on with the ID that it chose. Only a repetition, which added nothing, keeps its `*`. */
+function skipRepetition(call: Call): void {
+  if (writeStream(call, 1) === null) throw NO_IDEMPOTENCE;
+  usedRedisSyntax(call);
+  call.reply.nil();
+}
+
+/** @param idempotenceLost - Called when a primary has sent IDMP, whose IDs are not kept. */
 function addOfRedis(call: Call, idempotenceLost: () => void): void {
   // Most requests have their ID here.
   if (!/^[A-Za-z]/.test(call.word(2))) return xadd.run(call);
   const options = readOptions(call, true);
   if (options.mode === null && !options.isIdempotent) return xadd.run(call);
   if (options.isIdempotent) idempotenceLost();
+  if (options.isIdempotent && options.end < call.argc && call.is(options.end, '*'))
+    return skipRepetition(call);
   const trims = !isPlain(options);
   if (trims) finishTrimOptions(call, options.trim);
   usedRedisSyntax(call);

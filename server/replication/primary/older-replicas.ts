@@ -54,7 +54,10 @@ export class OlderReplicas {
 
   /** Whether a replica understands the stream from `offset` on. */
   canFollow(replconf: Replconf, offset: number): boolean {
-    return !isOlderServer(replconf) || offset >= (this.owner.buffer?.olderSyntaxFrom ?? 0);
+    // Once this server has left a Redis, no replica is told that the writes in its backlog are Redis'.
+    const { followsRedis, hasFollowedRedis } = this.context.emulation;
+    const understandsAll = !isOlderServer(replconf) && followsRedis === hasFollowedRedis;
+    return understandsAll || offset >= (this.owner.buffer?.olderSyntaxFrom ?? 0);
   }
 
   /** The log line for a PSYNC that the backlog covers, but the replica could not follow; otherwise null. */

@@ -86,8 +86,8 @@ export class DiskLoad implements RdbReceiver {
       const rules = { empties: true, replaces: false, dropsExpired: false };
       await loading.load(rules, false, descriptor);
     } catch (error) {
-      // The version of the file is not supported: the old data is still there.
-      if (error instanceof LoadFailure && error.isHarmless) this.hasReplaced = false;
+      // If the version of the file is not supported, the old data is still there.
+      this.hasReplaced = loading.hasEmptied;
       throw error;
     }
   }

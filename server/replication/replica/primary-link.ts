@@ -181,6 +181,7 @@ export class PrimaryLink implements HandshakeHost {
     const { reason } = parts.missingData;
     if (reason !== null) this.warning(`Promoted although this replica lacks data: ${reason}.`);
     parts.missingData.clear();
+    this.follow(false);
     context.config.override('replicaof', 'no one');
     parts.replication.becamePrimary();
     parts.fullSync.restartAof();
@@ -238,6 +239,10 @@ export class PrimaryLink implements HandshakeHost {
 
   get isFailoverInProgress(): boolean {
     return this.parts.failover.state === 'failover-in-progress';
+  }
+
+  follow(isRedis: boolean): void {
+    this.context.emulation.follow(isRedis);
   }
 
   failoverAnswered(succeeded: boolean): void {

@@ -15,6 +15,7 @@ import { HeldClients } from '../../clients/held-clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import { quoted } from '../../config/parameters/quoting.js';
+import type { ConfigValues } from '../../config/parameters/table.js';
 import type { ServerContext } from '../../context/context.js';
 import type { ExpiryPolicy } from '../../keyspace/expiry-policy.js';
 import { errorForLog } from '../../log/user-data.js';
@@ -25,16 +26,23 @@ const TICK_MS = 1000;
 /** How much of the stream the log shows after an error. */
 const SHOWN_BYTES = 256;
 
+/** Whether a replica is configured to have other data than its primary: it takes writes of its own, or evicts keys. */
+function mayDiffer(values: ConfigValues): boolean {
+  const { maxmemory, maxmemoryPolicy, replicaIgnoreMaxmemory, replicaReadOnly } = values;
+  const evicts = !replicaIgnoreMaxmemory && maxmemory > 0 && maxmemoryPolicy !== 'noeviction';
+  return evicts || !replicaReadOnly;
+}
+
 /**
  * Whether the data lacks something after a request of the primary has failed.
  *
  * @param entry - Undefined for an unknown command.
- * @param isReadOnly - If not, the replica's own clients may have caused the error, e.g. WRONGTYPE. That is their right.
+ * @param isCopy - False if the replica `mayDiffer`. That explains errors such as WRONGTYPE, or a missing key.
  */
-function losesWrite(error: Refusal, entry: CommandEntry | undefined, isReadOnly: boolean): boolean {
+function losesWrite(error: Refusal, entry: CommandEntry | undefined, isCopy: boolean): boolean {
   if (entry === undefined || error.code === 'OOM') return true;
   if (error === DB_OUT_OF_RANGE || error === INTERNAL_ERROR) return true;
-  return isReadOnly && (entry.isWrite || entry.runsScript || entry.isExec);
+  return isCopy && (entry.isWrite || entry.runsScript || entry.isExec);
 }
 
 export interface PrimaryStreamParts {
@@ -141,9 +149,9 @@ export class PrimaryStream {
     );
     this.logLatestBytes();
     stats.errorRepliesToPeers++;
-    const { propagationErrorBehavior, replicaReadOnly } = config.values;
-    if (propagationErrorBehavior === 'ignore' || !replicaReadOnly) {
-      if (!losesWrite(error, entry, replicaReadOnly)) return;
+    const isCopy = !mayDiffer(config.values);
+    if (config.values.propagationErrorBehavior === 'ignore' || !isCopy) {
+      if (!losesWrite(error, entry, isCopy)) return;
       const problem = entry === undefined ? 'is unknown' : `failed with ${error.code}`;
       this.parts.primaryLink.writeFailed(`${command} ${problem}`);
       return;
