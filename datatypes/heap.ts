@@ -8,7 +8,8 @@
  * 2. **What stays** calls `retain`. It may take half of the heap, by the server's own count, which leaves out the
  *    objects of a host program.
  * 3. **Data goes first.** A load and a primary's stream are refused only when V8's figure shows a full heap, never for
- *    what they are about to allocate. The last quarter is theirs, and clients are disconnected to make more room.
+ *    what they are about to allocate. The last quarter is theirs, and clients are disconnected to make more room. The
+ *    load at the start is never refused.
  *
  * Small amounts pass unmeasured: however full the heap is, one must be able to save, and to delete what fills it.
  */
@@ -135,11 +136,18 @@ export interface HeapOwner {
   retainedBytes(): number;
   /** Whether the running work loads data, or applies what a primary has sent. */
   mustObey(): boolean;
+  /** Whether the server has yet to serve any data. A refusal would then save nothing. */
+  isStarting(): boolean;
   /** Disconnects the clients that hold much of the heap, until `hasRoom` holds. */
   evictClients(hasRoom: () => boolean): void;
 }
 
-const NO_OWNER: HeapOwner = { retainedBytes: () => 0, mustObey: () => false, evictClients() {} };
+const NO_OWNER: HeapOwner = {
+  retainedBytes: () => 0,
+  mustObey: () => false,
+  isStarting: () => false,
+  evictClients() {},
+};
 
 /** One server's use of the heap. */
 export class Heap {
@@ -186,7 +194,7 @@ export class Heap {
     if (heapBytes() + bytes > OLD_BYTES * WORK_SHARE) {
       this.owner.evictClients(() => heapHasRoom(bytes));
     }
-    return isUsedAtMost(OLD_BYTES * DATA_SHARE, 0);
+    return this.owner.isStarting() || isUsedAtMost(OLD_BYTES * DATA_SHARE, 0);
   }
 
   /**

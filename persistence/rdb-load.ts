@@ -48,7 +48,7 @@ const FIELDS_PER_REPORT = 1024;
 /** Receives the events of a load. */
 export interface LoadListener {
   /** The file's version is supported: from now on the old data may be deleted. */
-  started(): void;
+  started(isOfRedis: boolean): void;
   /** An auxiliary field of the file. */
   auxField(name: string, value: Uint8Array): void;
   /** A function library. Returns why it cannot be loaded, or null. */
@@ -237,7 +237,7 @@ export class RdbLoader {
       throw new RdbFailure(`Can't handle RDB format version ${version}`, { isIncompatible: true });
     }
     this.version = version;
-    this.options.listener.started();
+    this.options.listener.started(isForeignVersion(version));
   }
 
   private readPart(): void {

@@ -47,9 +47,10 @@ export interface DatasetContext {
 export class DatasetGate {
   /** Whether the data was dropped for a full sync that failed. The files still have it, and must not be replaced. */
   isDropped = false;
+  /** Whether the load at the start has ended. */
+  isStarted = false;
 
   private readonly context: DatasetContext;
-  private isStarted = false;
   private load: LoadMode | null = null;
   private isStopping = false;
   /** The job that was admitted last. */

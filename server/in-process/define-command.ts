@@ -1,5 +1,7 @@
 /** Custom commands: the same table entry as built-in commands, and a function that returns the reply as a value. */
+
 import { type Command, command } from '../../datatypes/command/command.js';
+import { HeapBytes } from '../../datatypes/heap.js';
 import { type Answer, isAnswer, writeAnswer } from '../../protocol/answer.js';
 import {
   A_FUNCTION,
@@ -72,6 +74,7 @@ export function defineCommand(
   }
   const nested = new NestedCommands(server);
   const run: Command['run'] = (call: ServerCall) => {
+    call.heap.reserve(call.argc * HeapBytes.object);
     const args = Array.from({ length: call.argc - 1 }, (_, i) =>
       Uint8Array.from(call.bytes(i + 1)),
     );

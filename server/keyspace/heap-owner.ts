@@ -40,6 +40,7 @@ export function heapOwnerOf({ arena, dataset }: ServerContext, parts: HeapOwnerP
       if (client === null) return dataset.isLoading || dataset.isAsyncLoading;
       return client.mustObey || client === gate.exempt || client === loading.startedBy;
     },
+    isStarting: () => !dataset.isStarted,
     evictClients: (hasRoom) => parts.clientEviction.evictFromHeap(hasRoom),
   };
 }

@@ -80,7 +80,7 @@ export class Loading {
   position = { database: 0, id: '', offset: 0 };
   /** Whether the last load has come far enough to delete the old data. */
   hasEmptied = false;
-  /** Whether Redis wrote the RDB of the last load. */
+  /** Whether a Redis since 7.4 wrote the RDB of the last load. */
   isOfRedis = false;
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
@@ -286,7 +286,8 @@ export class Loading {
     const { tempData } = rules;
     let emptyKeys = 0;
     return {
-      started: () => {
+      started: (isOfRedis) => {
+        this.isOfRedis = isOfRedis;
         if (rules.empties || tempData !== undefined) lifecycle.beforeRdbLoaded();
         if (!rules.empties) return;
         log.notice('RDB signature and version check passed. Flushing old data');
@@ -335,10 +336,8 @@ export class Loading {
     const { clock, lifecycle, log } = this.context;
     if (name.startsWith('%')) log.notice(`RDB '${name}': ${value}`);
     else if (name === 'valkey-ver') log.notice(`Loading RDB produced by Valkey version ${value}`);
-    else if (name === 'redis-ver') {
-      log.notice(`Loading RDB produced by Redis version ${value}`);
-      this.isOfRedis = true;
-    } else if (name === 'ctime') {
+    else if (name === 'redis-ver') log.notice(`Loading RDB produced by Redis version ${value}`);
+    else if (name === 'ctime') {
       const age = Math.floor(clock.now() / 1000) - Number(value);
       log.notice(`RDB age ${Math.max(0, age)} seconds`);
     } else if (name === 'used-mem') {

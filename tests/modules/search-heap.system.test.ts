@@ -30,9 +30,38 @@ t.test('Search keeps within a heap of 96 MB', async (t) => {
   await isFull(run('FT.SEARCH i', '"run run"'));
   await isFull(run('FT.SEARCH i run HIGHLIGHT'));
 
-  await run('HSET k t y a', 'ä'.repeat(5_000_000));
-  await isFull(run('FT.SEARCH i * NOCONTENT'));
-  t.same(await run('FT.SEARCH tags @t:{y} NOCONTENT'), [1, 'k'], 'the next index has the write');
+  await run('HSET other a hello');
+  const failures = async () => {
+    const info = await run('FT.INFO i');
+    return Number(info[info.indexOf('hash_indexing_failures') + 1]);
+  };
+  for (const word of [
+    'Äı'.repeat(2_500_000),
+    'ay\\-'.repeat(2_500_000),
+    '0123456789ABCDEF'.repeat(100_000),
+  ]) {
+    await run('HSET k t y a', `${word} beside`);
+    t.strictSame(
+      await run('FT.SEARCH i beside NOCONTENT SORTBY t'),
+      [1, 'k'],
+      'one long word is indexed',
+    );
+  }
+  await run('HSET k t z a', 'x'.repeat(40_000_000));
+  t.strictSame(
+    await run('FT.SEARCH i * NOCONTENT'),
+    [1, 'other'],
+    'a document that does not fit is left out',
+  );
+  t.equal(await failures(), 1);
+  t.strictSame(
+    await run('FT.SEARCH tags @t:{z} NOCONTENT'),
+    [1, 'k'],
+    'the next index has the write',
+  );
+  await run('HSET k a short');
+  t.strictSame(await run('FT.SEARCH i short NOCONTENT'), [1, 'k']);
+  await run('DEL other');
   await run('DEL k');
 
   for (let i = 0; i < 200; i++) await run(`HSET ${i} t`, 'x'.repeat(20_000));

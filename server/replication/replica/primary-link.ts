@@ -41,7 +41,7 @@ export interface PrimaryLinkParts {
   readonly replication: Replication;
   readonly fullSync: FullSyncReceiver;
   readonly missingData: MissingData;
-  readonly loading: Pick<Loading, 'position'>;
+  readonly loading: Pick<Loading, 'isOfRedis' | 'position'>;
   /** The remaining parts are constructed after this one. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
   readonly cluster: { readonly state: { readonly myself: { readonly id: string } } } | null;
@@ -436,6 +436,7 @@ export class PrimaryLink implements HandshakeHost {
       ended: (succeeded) => {
         if (!succeeded) return this.handshake.loadFailed(this.nowMs);
         replication.adoptPosition(position);
+        if (loading.isOfRedis) this.follow(true);
         // Only now: a sync that breaks off leaves the old position, with its database.
         primaryStream.database = position.database ?? loading.position.database;
         this.hasCachedPrimary = true;

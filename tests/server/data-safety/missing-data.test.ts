@@ -153,3 +153,24 @@ t.test('in a cluster it holds no election, but CLUSTER FAILOVER FORCE promotes i
   await scene.until(async () => /role:master/.test(await infoOf(replica)), 50);
   t.notMatch(await infoOf(replica), /lacks_data/);
 });
+
+t.test('a replica that evicts stays fit when a write meets an evicted key', async (t) => {
+  const scene = new Scene(t);
+  const primary = await scene.server();
+  const evicting = {
+    'replica-ignore-maxmemory': 'no',
+    maxmemory: '1',
+    'maxmemory-policy': 'allkeys-random',
+  };
+  const replica = await scene.replicaOf(primary, evicting);
+  await ask(primary, 'set a 1', 'set b 1', 'rename a c');
+  await scene.inSync(primary, replica);
+  t.match(scene.faults.splice(0), [/CRITICAL.*no such key/]);
+  t.match(await infoOf(replica), /slave_priority:100/);
+  t.match(await ask(primary, 'info stats'), /sync_full:1/);
+
+  await ask(replica, 'config set maxmemory 0');
+  await ask(primary, 'config set repl-diskless-sync-delay 5', 'rename b d');
+  await scene.until(() => scene.faults.splice(0).length > 0);
+  t.match(await infoOf(replica), /slave_priority:0/, 'without a limit it is meant to be a copy');
+});

@@ -1,9 +1,12 @@
 /** What is propagated is valid, is what happened, and is obeyed whatever the time and the limits of who replays it. */
+
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { encodeRequest } from '../../../protocol/request-writer.js';
+import { createServer } from '../../../server/index.js';
 import { contentsOf, differenceOf } from '../../helpers/contents.js';
+import { temporaryFolder } from '../../helpers/program.js';
 import { ask, differenceBetween, Scene } from './scene.js';
 
 const AOF = { appendonly: 'yes' };
@@ -145,3 +148,22 @@ t.test(
     }
   },
 );
+
+t.test('a write of the AOF that fails stops the start, unless it may be skipped', async (t) => {
+  const dir = temporaryFolder(t);
+  const start = (more = {}) => createServer({ listen: false, config: { dir, ...AOF, ...more } });
+  await (await start()).close();
+  const add = (...lines: string[]) => {
+    for (const line of lines)
+      appendFileSync(
+        join(dir, 'appendonlydir/appendonly.aof.1.incr.aof'),
+        encodeRequest(line.split(' ')),
+      );
+  };
+  add('set a text', 'lrange a 0 1');
+  await (await start()).close();
+  add('lpush a x', 'set later 1');
+  await t.rejects(start(), /Cannot load the data/);
+  await using server = await start({ 'aof-load-skip-errors': 'yes' });
+  t.strictSame(server.dump(), { a: 'text', later: '1' });
+});

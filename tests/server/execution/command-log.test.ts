@@ -98,3 +98,21 @@ t.test('only commands that never block or run others take the fast path', async 
     ['ping', 'echo', 'multi'],
   );
 });
+
+t.test('the commands of a script take no more time than the script', async (t) => {
+  const { call, server } = await startServer(t);
+  const { clock } = server.engine.context;
+  const entry = server.engine.commands.named('incr');
+  const { run } = entry;
+  let [elapsedMs, calls] = [clock.elapsedMs(), 0];
+  clock.elapsedMs = () => elapsedMs;
+  // As with cold code, the first call is slow.
+  entry.run = (one) => {
+    elapsedMs += calls++ === 0 ? 0.5 : 2 ** -9;
+    run(one);
+  };
+  await call('EVAL', 'for i = 1, 129 do server.call("incr", "n") end', 0);
+  const stats = await call('INFO', 'commandstats');
+  t.match(stats, /cmdstat_incr:calls=129,usec=750,/);
+  t.match(stats, /cmdstat_eval:calls=1,usec=750,/);
+});

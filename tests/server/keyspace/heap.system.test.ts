@@ -1,5 +1,8 @@
 /** Values are kept outside the JavaScript heap, and what is on it has a limit. `npm run fuzz -- large` tries all commands. */
 
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { send } from '../../fuzz/large.js';
 import { largeValues } from '../../fuzz/large-requests.js';
@@ -47,10 +50,12 @@ t.test('300,000 collections fit beside a JavaScript heap of 64 MB', LONG_RUN_ONL
 
 const FULL = /OOM the request does not fit in the JavaScript heap/;
 
-async function startSmall(t: Test, ...args: string[]) {
+const startSmall = (t: Test, ...args: string[]) => startWithHeap(t, 48, ...args);
+
+async function startWithHeap(t: Test, megabytes: number, ...args: string[]) {
   const port = await freePort();
   const settings = ['--port', `${port}`, '--save', '', ...args];
-  const program = startProgram(t, settings, '', ['--max-old-space-size=48']);
+  const program = startProgram(t, settings, '', [`--max-old-space-size=${megabytes}`]);
   await program.says('Ready to accept');
   const call = await callerAt(t, port);
   return { port, program, ask: async (...words) => `${await call(...words)}` };
@@ -162,4 +167,166 @@ t.test('the tracking table keeps to its share, and forgets clients that have gon
     /tracking_total_keys:1\r\ntracking_total_items:1\r/.test(await ask('INFO')),
   );
   t.equal(await ask('PING'), 'PONG');
+});
+
+const numbers = (count: number, make = (i: number) => [i]) =>
+  Array.from({ length: count }, (_, i) => make(i))
+    .flat()
+    .map(String);
+const WIDE = 400_000;
+
+/** Requests that are propagated in another form, and the counts of what they leave. */
+const WIDE_WRITES = [
+  [['HSETEX', 'h', 'EX', '9999', 'FIELDS', `${WIDE}`], (i) => [i, 1], ['HLEN', 'h']],
+  [['HEXPIRE', 'h', '99999', 'FIELDS', `${WIDE}`], (i) => [i], ['HLEN', 'h']],
+  [['GEOADD', 'g'], (i) => [i % 170, i % 80, i], ['ZCARD', 'g']],
+  [
+    ['MSETEX', `${WIDE}`],
+    (i) => [i, 1],
+    ['EVAL', 'return server.call("dbsize") - 2', 0],
+    ['EX', '9999'],
+  ],
+  [
+    ['BF.INSERT', 'b', 'CAPACITY', '900000', 'ERROR', '1e-9', 'ITEMS'],
+    (i) => [i],
+    ['BF.CARD', 'b'],
+  ],
+  [
+    ['XADD', 'x', 'MAXLEN', '~', '9', '*'],
+    (i) => [i, 1],
+    ['EVAL', `return server.call("xlen", "x") * ${WIDE}`, 0],
+  ],
+] as const;
+
+t.test('wide writes need no heap: they run, reach a replica, and load again', async (t) => {
+  const files = [
+    '--bundle',
+    '--enable-debug-command',
+    'yes',
+    '--dir',
+    temporaryFolder(t),
+    '--appendonly',
+    'yes',
+  ];
+  const primary = await startSmall(
+    t,
+    ...files,
+    '--repl-diskless-sync-delay',
+    '0',
+    '--auto-aof-rewrite-percentage',
+    '0',
+  );
+  const replica = await startSmall(
+    t,
+    '--bundle',
+    '--enable-debug-command',
+    'yes',
+    '--replicaof',
+    '127.0.0.1',
+    `${primary.port}`,
+  );
+  await untilReply(() => replica.ask('INFO', 'replication'), /link_status:up/);
+  for (const [head, element, count, tail = []] of WIDE_WRITES) {
+    const limited = [
+      ['acl', 'setuser', 'u', 'on', 'nopass', '+@all', '~?*'],
+      ['auth', 'u', 'any'],
+    ];
+    await send(primary.port, [limited, [[...head, ...numbers(WIDE, element), ...tail]]]);
+    t.equal(await primary.ask(...count), `${WIDE}`, head[0]);
+  }
+  const digest = await primary.ask('DEBUG', 'DIGEST');
+  await untilReply(() => replica.ask('DEBUG', 'DIGEST'), new RegExp(digest));
+  t.match(await primary.ask('INFO', 'stats'), /sync_full:1/);
+  primary.program.process.kill('SIGTERM');
+  await primary.program.ended();
+  t.equal(await (await startSmall(t, ...files)).ask('DEBUG', 'DIGEST'), digest);
+});
+
+/** Subscribes until that is refused. Returns the connection, which the server has not closed. */
+async function subscribeToLimit(t: Test, port: number) {
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  let text = '';
+  wire.socket
+    .removeAllListeners('data')
+    .on('data', (bytes) => (text = `${text.slice(-99)}${bytes}`));
+  for (let round = 0; !text.includes('OOM'); round++) {
+    const names = numbers(100, (i) => [`${round}:${i}`]);
+    wire.socket.write(`SUBSCRIBE ${names.join(' ')}\r\nPING end:${round}\r\n`);
+    while (!text.includes(`end:${round}`)) await once(wire.socket, 'data');
+  }
+  return wire;
+}
+
+t.test(
+  "a replica's subscribers leave room for a full sync, and go if the data needs more",
+  async (t) => {
+    const primary = await startWithHeap(t, 512, '--bundle', '--repl-diskless-sync-delay', '0');
+    await primary.ask('FT.CREATE', 'i', 'SCHEMA', 't', 'TEXT');
+    await primary.ask('HSET', 'doc', 't', 'hello');
+    const replica = await startSmall(t, '--bundle');
+    const subscriber = await subscribeToLimit(t, replica.port);
+    await replica.ask('REPLICAOF', '127.0.0.1', primary.port);
+    await untilReply(() => replica.ask('FT.SEARCH', 'i', 'hello', 'NOCONTENT'), /^1,doc$/);
+    t.match(await replica.ask('INFO', 'stats'), /evicted_clients:0/);
+
+    await primary.ask('JSON.SET', 'j', '$', `[${'0,'.repeat(45_000)}0]`);
+    await primary.ask('JSON.NUMINCRBY', 'j', '$[*]', 1);
+    await untilReply(() => replica.ask('JSON.GET', 'j', '$[-1]'), /^\[1\]$/);
+    await until(() => subscriber.socket.destroyed);
+    t.match(await replica.ask('INFO', 'stats'), /evicted_clients:1/);
+    t.match(await primary.ask('INFO', 'stats'), /sync_full:1/);
+  },
+);
+
+t.test('a refusal to remember more costs no garbage collection', async (t) => {
+  const port = await freePort();
+  const program = startProgram(t, ['--port', `${port}`, '--save', ''], '', [
+    '--max-old-space-size=96',
+    '--trace-gc',
+  ]);
+  await program.says('Ready to accept');
+  await subscribeToLimit(t, port);
+  const forced = () => program.stdout().match(/Mark-Compact.*testing/g)?.length ?? 0;
+  const before = forced();
+  await send(port, [
+    times(100, (round) => ['subscribe', ...numbers(1000, (i) => [`more:${round}:${i}`])]),
+  ]);
+  const call = await callerAt(t, port);
+  t.match(await call('INFO', 'errorstats'), /errorstat_OOM:count=101/);
+  t.equal(forced(), before);
+});
+
+const HOST = `
+  import v8 from 'node:v8';
+  import { createServer } from 'valkey-ts';
+  const server = await createServer({ listen: false });
+  const used = () => (gc(), v8.getHeapStatistics().used_heap_size / 2 ** 27);
+  globalThis.fixtures = [];
+  while (used() < process.argv[1]) fixtures.push(Array.from({ length: 30_000 }, (_, id) => ({ id })));
+  const client = server.client();
+  for (let i = 0; i < 3000; i++) await Promise.all([['WATCH', i], ['MULTI'], ['SUNION', 'a', 'b'], ['EXEC']].map((words) => client.call(...words)));
+  for (const words of [['WATCH', 'k'], ['SUBSCRIBE', 'news'], ['BLPOP', 'jobs', 0.01], ['SCRIPT', 'LOAD', 'return 1']])
+    await server.client().call(...words);
+  await client.call('WATCH', ...Array(Number(process.argv[2])).keys());
+  await server.close();
+  console.log('served');`;
+
+t.test("the objects of a test are not the server's", async (t) => {
+  for (const [share, watched] of [
+    [0.52, 15_000],
+    [0.77, 1000],
+  ]) {
+    const args = [
+      '--expose-gc',
+      '--max-old-space-size=128',
+      '--input-type=module',
+      '-e',
+      HOST,
+      `${share}`,
+      `${watched}`,
+    ];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { env: {} });
+    t.equal(stdout, 'served\n', `${share} of the heap`);
+  }
 });

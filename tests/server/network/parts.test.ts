@@ -1,4 +1,5 @@
 /** The classes of `server/network/`, tested without a server or sockets. */
+
 import t, { type Test } from 'tap';
 import { command } from '../../../datatypes/command/command.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
@@ -7,6 +8,7 @@ import { CommandTable } from '../../../server/command-table/table.js';
 import { Input } from '../../../server/network/input.js';
 import { RoundRobin } from '../../../server/network/round-robin.js';
 import { connectClient, makeClients, makeReplies, startContext } from '../../helpers/context.js';
+import { until } from '../../helpers/until.js';
 
 const SPEC: CommandSpec = {
   name: 'say',
@@ -108,3 +110,20 @@ t.test('RoundRobin runs a short pipeline in one turn', async (t) => {
   receive(connectClient(clients).client, 'say a\r\n'.repeat(2000));
   t.equal(served.length, 2000);
 });
+
+t.test(
+  'RoundRobin keeps iterations short while something is urgent, and loses no request',
+  async (t) => {
+    const { clients, context, receive, roundRobin, served } = startInput(t);
+    const [whole, split] = [connectClient(clients).client, connectClient(clients).client];
+    receive(split, '*2\r\n$3\r\nsay\r\n$5\r\nsp');
+    context.stats.turnsUsec += 5000;
+    receive(whole, 'say early\r\n');
+    roundRobin.urgency = 1;
+    receive(whole, 'say late\r\n');
+    receive(split, 'lit\r\n');
+    t.strictSame(served, ['2: early']);
+    await until(() => served.length > 1);
+    t.strictSame(served, ['2: early', '2: late', '3: split']);
+  },
+);

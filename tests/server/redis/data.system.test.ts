@@ -6,7 +6,7 @@ import { createServer } from '../../../server/index.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { findReference, needRedis, startReference } from '../../helpers/reference.js';
-import { until } from '../../helpers/until.js';
+import { until, untilReply } from '../../helpers/until.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 const FAR = 4102444800000;
@@ -24,7 +24,8 @@ const LATER = {
     HPEXPIREAT small ${FAR + 9} FIELDS 1 b NX NX; HSETEX large FIELDS 1 b new PXAT ${FAR + 1}; HINCRBYFLOAT small a 0.5
     SET s bye IFDEQ 9555e8555c62dcfd; SET t w IFNE x KEEPTTL; DELEX l; BITOP DIFF1 bits s t
     ZUNIONSTORE z 2 z m AGGREGATE COUNT; XACK x g 2; XTRIM x MAXLEN 3 ACKED; XADD x DELREF MAXLEN 3 5 f v
-    XNACK x g FAIL IDS 1 4; XDELEX x IDS 1 5 DELREF; XADD once IDMP producer 1 * f v; XCFGSET once IDMP-MAXSIZE 5; INCREX n`),
+    XNACK x g FAIL IDS 1 4; XDELEX x IDS 1 5 DELREF; XADD once IDMP producer 1 * f v; XADD once IDMP producer 1 * f v
+    XADD once IDMPAUTO producer * f w; XADD once MAXLEN 1 IDMPAUTO producer * f w; XADD once IDMP producer 2 * f x; XCFGSET once IDMP-MAXSIZE 5; INCREX n`),
 };
 const READS = lines(`
   DBSIZE; MGET s t bits n; PEXPIRETIME t; LRANGE l 0 -1; ZRANGE z 0 -1 WITHSCORES; XRANGE x - +; XRANGE once - +
@@ -181,3 +182,63 @@ t.test('a type that we lack stops the load, and is named', async (t) => {
     t.match(await startProgram(t, withAof).ended(), { code: 1, stdout: inAof });
   }
 });
+
+for (const load of ['disabled', 'flush-before-load', 'swapdb']) {
+  t.test(
+    `a full sync that meets a type that we lack leaves none of its keys: ${load}`,
+    async (t) => {
+      const redis = await startFilled(t, '8.8');
+      if (redis === null) return;
+      await run(redis.wire, ['SELECT 1', 'ARSET lacked 0 a']);
+      const { server } = await startOurs(t, {
+        dir: temporaryFolder(t),
+        'repl-diskless-load': load,
+      });
+      await server.call('REPLICAOF', '127.0.0.1', redis.port);
+      await says(redis.wire, 'stats', /sync_full:2/);
+      await run(redis.wire, ['CONFIG SET repl-diskless-sync-delay 600']);
+      await untilReply(() => server.call('DBSIZE').catch(String), /^\d+$/);
+      t.strictSame(server.dump(), {});
+      t.match(await server.call('INFO', 'replication'), /slave_priority:0/);
+    },
+  );
+}
+
+for (const appendonly of [false, true]) {
+  t.test(
+    `JSON writes keep Redis' meaning after a restart, and along a chain: appendonly ${appendonly}`,
+    async (t) => {
+      const redis = await startFilled(t, '8.8', ['--enable-debug-command', 'yes']);
+      if (redis === null) return;
+      const follow = async (port: number, config = {}) => {
+        const replicaof = `127.0.0.1 ${port}`;
+        const started = await startOurs(
+          t,
+          { dir: temporaryFolder(t), 'repl-diskless-sync-delay': 0, replicaof, ...config },
+          'redis',
+        );
+        await says(started.wire, 'replication', /master_link_status:up/);
+        return started.server;
+      };
+      const config = { dir: temporaryFolder(t), appendonly };
+      const first = await follow(redis.port, config);
+      await first.call('SAVE');
+      await first.close();
+      const relay = await follow(redis.port, config);
+      const last = await follow(relay.port);
+      await run(redis.wire, [
+        'DEBUG REPLICATE JSON.SET k $ [1,2,3,4]',
+        'DEBUG REPLICATE JSON.ARRTRIM k $ -2 -1',
+        'SET done 1',
+      ]);
+      await until(() => last.call('EXISTS', 'done'));
+      for (const server of [relay, last]) t.equal(await server.call('JSON.GET', 'k'), '[3,4]');
+      t.match(String(await run(redis.wire, ['INFO stats'])), /sync_full:1\r/);
+
+      await relay.call('REPLICAOF', 'NO', 'ONE');
+      await relay.call('JSON.SET', 'own', '$', '1');
+      await until(() => last.call('EXISTS', 'own'));
+      t.equal(last.engine.context.emulation.followsRedis, false);
+    },
+  );
+}

@@ -1,8 +1,10 @@
 /** Replication over TLS. */
+
 import t from 'tap';
 import { Authority } from '../../helpers/certificates.js';
 import { folder } from '../../helpers/replicas.js';
 import { startTlsServer } from '../../helpers/tls-server.js';
+import { until } from '../../helpers/until.js';
 
 for (const [way, skips] of [
   ['swapdb', true],
@@ -21,4 +23,26 @@ for (const [way, skips] of [
     t.equal(primary.logged.join().includes('while skipping RDB checksum'), skips);
     t.equal(replica.logged.join().includes('skipped checksum for this transfer'), skips);
   });
+}
+
+for (const threads of ['1', '3']) {
+  t.test(
+    `PSYNC is accepted while earlier replies are not confirmed: io-threads ${threads}`,
+    async (t) => {
+      const primary = await startTlsServer(t, {
+        'io-threads': threads,
+        'repl-diskless-sync-delay': '0',
+      });
+      const { socket } = await primary.connect();
+      let text = '';
+      socket.removeAllListeners('data').on('data', (bytes) => (text += bytes));
+      socket.write('CLIENT SETNAME replica\r\n');
+      await until(() => text !== '');
+      const { transport } = [...primary.server.clients.values()].at(-1);
+      Object.defineProperty(transport, 'unsentBytes', { value: '+OK\r\n'.length });
+      socket.write('PSYNC ? -1\r\n');
+      await until(() => /FULLRESYNC|ERR/.test(text));
+      t.match(text, /^\+OK\r\n\+FULLRESYNC/);
+    },
+  );
 }
