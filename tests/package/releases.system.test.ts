@@ -1,6 +1,7 @@
 /** Files that earlier releases wrote still open whole. The folders in the fixtures are named by their commits. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
 import { Cluster, Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { expiring, ManualClock, stream } from 'valkey-ts';
@@ -134,4 +135,36 @@ async function movePorts(dir: string, files: readonly string[]): Promise<number>
     writeFileSync(path, readFileSync(path, 'utf8').replace(/\b[12]095\d\b/g, moved));
   }
   return first;
+}
+
+/** About the most that each release could write and load with a heap of 64 MB, a request, and its reply. */
+const AT_THE_EDGE = [
+  ['642347eb', 'wide-hsetex.aof', ['HLEN', 'h'], 250_000],
+  ['642347eb', 'json-matches.aof', ['JSON.GET', 'j', '$[125000]'], '[1]'],
+  ['642347eb', 'long-function.aof', ['FUNCTION', 'DELETE', 'l'], 'OK'],
+  ['e912e399', 'json-matches.aof', ['JSON.GET', 'j', '$[137500]'], '[[1]]'],
+  ['e912e399', 'many-functions.rdb', ['FCALL', 'f6249', 0], 6249],
+  ['e912e399', 'many-indexes.rdb', ['FT.SEARCH', 'i975', 'word'], [0]],
+] as const;
+
+for (const [release, name, request, reply] of AT_THE_EDGE) {
+  t.test(`${name} of ${release} loads with the heap that it was written with`, async (t) => {
+    const [dir, port, isAof] = [temporaryFolder(t), await freePort(), name.endsWith('.aof')];
+    const packed = readFileSync(
+      join(ROOT, 'tests/fixtures/releases', release, 'small-heap', `${name}.br`),
+    );
+    writeFileSync(join(dir, isAof ? 'appendonly.aof' : 'dump.rdb'), brotliDecompressSync(packed));
+    const args = [
+      '--dir',
+      dir,
+      '--port',
+      `${port}`,
+      '--bundle',
+      '--appendonly',
+      isAof ? 'yes' : 'no',
+    ];
+    await startProgram(t, args, '', ['--max-old-space-size=64']).says('Ready to accept');
+    const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
+    t.strictSame(await redis.call(...request), reply);
+  });
 }

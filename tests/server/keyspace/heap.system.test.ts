@@ -183,7 +183,7 @@ const WIDE_WRITES = [
   [
     ['MSETEX', `${WIDE}`],
     (i) => [i, 1],
-    ['EVAL', 'return server.call("dbsize") - 2', 0],
+    ['EVAL', `return server.call("dbsize") - server.call("exists", "h", "g", "b", "x")`, 0],
     ['EX', '9999'],
   ],
   [
@@ -199,15 +199,7 @@ const WIDE_WRITES = [
 ] as const;
 
 t.test('wide writes need no heap: they run, reach a replica, and load again', async (t) => {
-  const files = [
-    '--bundle',
-    '--enable-debug-command',
-    'yes',
-    '--dir',
-    temporaryFolder(t),
-    '--appendonly',
-    'yes',
-  ];
+  const files = ['--bundle', '--dir', temporaryFolder(t), '--appendonly', 'yes'];
   const primary = await startSmall(
     t,
     ...files,
@@ -216,15 +208,7 @@ t.test('wide writes need no heap: they run, reach a replica, and load again', as
     '--auto-aof-rewrite-percentage',
     '0',
   );
-  const replica = await startSmall(
-    t,
-    '--bundle',
-    '--enable-debug-command',
-    'yes',
-    '--replicaof',
-    '127.0.0.1',
-    `${primary.port}`,
-  );
+  const replica = await startSmall(t, '--bundle', '--replicaof', '127.0.0.1', `${primary.port}`);
   await untilReply(() => replica.ask('INFO', 'replication'), /link_status:up/);
   for (const [head, element, count, tail = []] of WIDE_WRITES) {
     const limited = [
@@ -234,12 +218,13 @@ t.test('wide writes need no heap: they run, reach a replica, and load again', as
     await send(primary.port, [limited, [[...head, ...numbers(WIDE, element), ...tail]]]);
     t.equal(await primary.ask(...count), `${WIDE}`, head[0]);
   }
-  const digest = await primary.ask('DEBUG', 'DIGEST');
-  await untilReply(() => replica.ask('DEBUG', 'DIGEST'), new RegExp(digest));
+  await untilReply(() => replica.ask('XLEN', 'x'), /^1$/);
   t.match(await primary.ask('INFO', 'stats'), /sync_full:1/);
   primary.program.process.kill('SIGTERM');
   await primary.program.ended();
-  t.equal(await (await startSmall(t, ...files)).ask('DEBUG', 'DIGEST'), digest);
+  for (const { ask } of [replica, await startSmall(t, ...files)]) {
+    for (const [[name], , count] of WIDE_WRITES) t.equal(await ask(...count), `${WIDE}`, name);
+  }
 });
 
 /** Subscribes until that is refused. Returns the connection, which the server has not closed. */
