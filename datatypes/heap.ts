@@ -8,8 +8,8 @@
  * 2. **What stays** calls `retain`. It may take half of the heap, by the server's own count, which leaves out the
  *    objects of a host program.
  * 3. **Data goes first.** A load and a primary's stream are refused only when V8's figure shows a full heap, never for
- *    what they are about to allocate. The last quarter is theirs, and clients are disconnected to make more room. The
- *    load at the start is never refused.
+ *    what they are about to allocate. What clients cannot retain is theirs, and clients are disconnected to make more
+ *    room. The load at the start is never refused.
  *
  * Small amounts pass unmeasured: however full the heap is, one must be able to save, and to delete what fills it.
  */
@@ -18,10 +18,10 @@ import vm from 'node:vm';
 import { resourceLimits } from 'node:worker_threads';
 import { HEAP_FULL } from '../protocol/refusals/common.js';
 
-/** The share of the old generation that the work of clients may fill. From 0.8 on, V8 gives up after a few collections. */
+/** The share of the old generation that the work of clients may fill. */
 const WORK_SHARE = 0.75;
-/** Beyond this share even a load is refused: V8 would end the process soon after. */
-const DATA_SHARE = 0.95;
+/** Even data is refused if a collection leaves more than this share: after four such in a row, V8 ends the process. */
+const DATA_SHARE = 0.8;
 /** This share of what a collection leaves must be free as well, or the next collection would follow at once. */
 const SLACK = 1 / 8;
 /** A command may allocate this much unmeasured. After that, the heap is measured once in so many bytes. */

@@ -68,8 +68,10 @@ export class JsonEffects {
     for (const { index, removed, nodes } of splices.toSorted((a, b) => b.index - a.index)) {
       if (removed > 0) this.add('JSON.DEL', key, `${path}[${index}:${index + removed}]`);
       if (nodes.length === 0) continue;
-      this.blocks.heap.reserve(200 * nodes.length);
-      const texts = nodes.map((node) => this.text(node));
+      const texts = nodes.map((node) => {
+        this.blocks.heap.reserve(200);
+        return this.text(node);
+      });
       this.requests.push(['JSON.ARRINSERT', key, bytesOf(path), String(index), ...texts]);
     }
   }

@@ -9,6 +9,7 @@ import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { AuxiliaryLoad } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { codeOf, traceOf } from '../../protocol/thrown.js';
 import type { Client } from '../clients/state/client.js';
 import { filePath } from '../config/file-path.js';
@@ -381,7 +382,11 @@ export class Loading {
   failure(error: unknown, endsServer = true): LoadFailure {
     const { log } = this.context;
     if (!(error instanceof RdbFailure)) {
-      log.warning(`Unexpected error loading the DB: ${traceOf(error)}`);
+      log.warning(
+        error === HEAP_FULL
+          ? 'The data does not fit in the JavaScript heap. Raise --max-old-space-size.'
+          : `Unexpected error loading the DB: ${traceOf(error)}`,
+      );
       return new LoadFailure(false);
     }
     if (error.isTruncated) {

@@ -58,7 +58,9 @@ export function simulateFullHeap(server: Server, { fault, random, strikes }: Ful
   before(effects, 'end', () => (armed = null));
   for (const method of ['mayReserve', 'mayRetain']) {
     const original = heap[method].bind(heap);
-    heap[method] = (bytes: number) => (armed === null || --armed.grants >= 0) && original(bytes);
+    // A load that a command starts is not refused on an estimate.
+    heap[method] = (bytes: number) =>
+      (armed === null || heap.owner.mustObey() || --armed.grants >= 0) && original(bytes);
   }
   return refusals;
 }

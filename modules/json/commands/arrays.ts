@@ -58,9 +58,11 @@ function insert(
   const root = session.existing(call);
   const path = session.path(call, 2);
   const { depth, places } = session.selectWanted(root, path, ARRAYS);
-  call.heap.reserve((call.argc - first) * HeapBytes.object);
   const values: Node[] = [];
-  for (let i = first; i < call.argc; i++) values.push(session.value(call, i, depth));
+  for (let i = first; i < call.argc; i++) {
+    call.heap.reserve(HeapBytes.object);
+    values.push(session.value(call, i, depth));
+  }
   session.checkRoom(call, root, values, places.filter(isArray).length);
   const lengths = resultsOf(places, ARRAYS, (array) => {
     const count = session.blocks.countOf(array);

@@ -83,8 +83,11 @@ const merge = jsonCommand(writes('JSON.MERGE', 4, ['update'], ['denyoom']), (cal
 /** The matches that are not below another one. */
 export function outermost({ heap }: Call, matches: Place[]): Place[] {
   if (matches.length < 2) return matches;
-  heap.reserve(matches.reduce((sum, { depth }) => sum + PLACE_BYTES * depth, 0));
-  const all = new Set(matches.map(({ identity }) => identity));
+  const all = new Set<Place>();
+  for (const match of matches) {
+    heap.reserve(PLACE_BYTES * match.depth);
+    all.add(match.identity);
+  }
   const isBelow = ({ parent }: Place): boolean =>
     parent !== null && (all.has(parent.identity) || isBelow(parent));
   return [...all].filter((place) => !isBelow(place));

@@ -264,6 +264,18 @@ t.test(
   },
 );
 
+t.test('a replica outlives a write that is far too large for its heap', async (t) => {
+  const primary = await startWithHeap(t, 1024, '--bundle', '--repl-diskless-sync-delay', '0');
+  const replica = await startSmall(t, '--bundle', '--replicaof', '127.0.0.1', `${primary.port}`);
+  await untilReply(() => replica.ask('INFO', 'replication'), /link_status:up/);
+  await primary.ask('JSON.SET', 'j', '$', `[${'0,'.repeat(600_000)}0]`);
+  await primary.ask('JSON.DEL', 'j', '$[*]');
+  // It gets what it could not apply by a full sync.
+  await untilReply(() => primary.ask('INFO', 'stats'), /sync_full:2/);
+  await untilReply(() => replica.ask('JSON.GET', 'j'), /^\[\]$/);
+  t.match(await replica.ask('INFO', 'replication'), /link_status:up/);
+});
+
 t.test('a refusal to remember more costs no garbage collection', async (t) => {
   const port = await freePort();
   const program = startProgram(t, ['--port', `${port}`, '--save', ''], '', [
