@@ -7,7 +7,6 @@
  *
  * When there is no memory for a part of a unit, no sink gets any of the unit.
  */
-
 import { GrowingBytes } from '../protocol/bytes/growing-bytes.js';
 import type { Request } from '../protocol/request.js';
 import type { Words } from '../protocol/words.js';

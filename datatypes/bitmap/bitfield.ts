@@ -1,5 +1,4 @@
 /** BITFIELD: reads and changes integers of any width in a string. */
-
 import { parseBigInt64, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {

@@ -1,5 +1,4 @@
 /** BITOP. */
-
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { BITOP_NOT_OF_SEVERAL } from '../../protocol/refusals/strings.js';
 import { key, keyArg, oneOf, word } from '../../protocol/spec.js';

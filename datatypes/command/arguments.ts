@@ -3,7 +3,6 @@
  *
  * `bytes` and `text` create an object or a string for each call, so hot paths use `buffer`, `start` and `end` instead.
  */
-
 import { equalsIgnoreCase, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { parseBigInt64, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { NOT_AN_INTEGER } from '../../protocol/refusals/common.js';

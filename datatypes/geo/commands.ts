@@ -1,5 +1,4 @@
 /** GEOADD, GEODIST, GEOHASH and GEOPOS, and the list of all geo commands. Positions are the scores of a sorted set. */
-
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, double, key, keyArg, oneOf, optional, text, word } from '../../protocol/spec.js';
 import { wordsAfter } from '../../protocol/words.js';

@@ -1,5 +1,4 @@
 /** Reads the arguments of GEOSEARCH and GEORADIUS. The member to search from, if any, is looked up at once. */
-
 import { formatFixed } from '../../protocol/bytes/doubles.js';
 import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {

@@ -1,5 +1,4 @@
 /** Commands that set or remove the expiry of fields: HEXPIRE and its variants, HPERSIST. */
-
 import { invalidExpire } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import type { Word } from '../../protocol/words.js';

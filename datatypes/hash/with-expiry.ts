@@ -1,5 +1,4 @@
 /** Commands that also set the expiry of fields, or delete them: HSETEX, HGETEX, HGETDEL. */
-
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
 import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';

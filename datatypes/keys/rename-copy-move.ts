@@ -1,5 +1,4 @@
 /** RENAME, RENAMENX, COPY and MOVE. */
-
 import { equalBytes } from '../../protocol/bytes/bytes.js';
 import { DB_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { SAME_OBJECT } from '../../protocol/refusals/keys.js';

@@ -1,5 +1,4 @@
 /** What the commands of path hashes share: finding the value, lists of fields, and options. */
-
 import { atLeast, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type ArgumentSpec, block, integer, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';

@@ -1,5 +1,4 @@
 /** Intersections, unions and differences of sets, and their STORE forms. */
-
 import { NUMKEYS_BEYOND_ARGUMENTS } from '../../protocol/refusals/collections.js';
 import { NUMKEYS_NOT_POSITIVE } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg } from '../../protocol/spec.js';

@@ -4,7 +4,6 @@
  * The elements are copied first, then their weights are computed: numbers or, with ALPHA, strings. Elements with equal
  * numbers are sorted by their bytes, elements with equal strings keep their order.
  */
-
 import { compareBytes } from '../../protocol/bytes/bytes.js';
 import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';

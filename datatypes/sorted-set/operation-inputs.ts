@@ -1,5 +1,4 @@
 /** The inputs of ZUNION, ZINTER and ZDIFF: sorted sets, and plain sets, whose members all have the score 1. */
-
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { Call } from '../command/call.js';
 import { HeapBytes } from '../heap.js';

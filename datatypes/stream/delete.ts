@@ -1,5 +1,4 @@
 /** XDEL, and XDELEX and XACKDEL, which take the consumer groups into account. */
-
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { ID_COUNT_NOT_POSITIVE } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';

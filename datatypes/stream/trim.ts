@@ -1,5 +1,4 @@
 /** XTRIM, and the trimming options that XADD shares with it. */
-
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   INVALID_STREAM_ID,

@@ -1,5 +1,4 @@
 /** Strings set with conditions or an expiry: SET with options, SETEX, GETEX, MSETEX and their like. */
-
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { INVALID_NUMKEYS } from '../../protocol/refusals/strings.js';
 import { block, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';

@@ -1,5 +1,4 @@
 /** The call of a command by a client: requests, transactions, scripts and the append-only file all make such calls. */
-
 import { Call, type Effects } from '../../datatypes/command/call.js';
 import { HeapBytes } from '../../datatypes/heap.js';
 import type { Database } from '../../datatypes/keyspace/database.js';

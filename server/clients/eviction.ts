@@ -7,7 +7,6 @@
  *
  * Clients are also closed when a load or a primary's stream needs the part of V8's heap that they hold.
  */
-
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import type { Client } from './state/client.js';

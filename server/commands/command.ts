@@ -1,5 +1,4 @@
 /** COMMAND: descriptions of the server's commands, and the keys of a request. */
-
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { HeapBytes } from '../../datatypes/heap.js';

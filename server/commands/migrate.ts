@@ -1,5 +1,4 @@
 /** MIGRATE: moves or copies keys to another server. */
-
 import type { RequestArguments } from '../../datatypes/command/arguments.js';
 import { command } from '../../datatypes/command/command.js';
 import { HeapBytes } from '../../datatypes/heap.js';

@@ -1,5 +1,4 @@
 /** MODULE. Valkey's Lua engine is a module too, so Lua is listed as one: some clients look for it. */
-
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { HeapBytes } from '../../datatypes/heap.js';

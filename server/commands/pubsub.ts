@@ -1,3 +1,4 @@
+/** Pub/Sub: SUBSCRIBE, PUBLISH and their variants, and PUBSUB, which lists and counts subscriptions. */
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { Destination } from '../../persistence/propagation.js';

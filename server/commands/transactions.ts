@@ -1,3 +1,4 @@
+/** MULTI, EXEC, DISCARD, WATCH and UNWATCH. */
 import { command, FAST_PATH } from '../../datatypes/command/command.js';
 import {
   DISCARD_WITHOUT_MULTI,

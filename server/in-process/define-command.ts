@@ -1,5 +1,4 @@
 /** Custom commands: the same table entry as built-in commands, and a function that returns the reply as a value. */
-
 import { type Command, command } from '../../datatypes/command/command.js';
 import { HeapBytes } from '../../datatypes/heap.js';
 import { type Answer, isAnswer, writeAnswer } from '../../protocol/answer.js';

@@ -1,5 +1,4 @@
 /** The filters of CLIENT LIST and CLIENT KILL, e.g. `TYPE normal NOT-USER default`. */
-
 import { readInt32 } from '../../../datatypes/command/options.js';
 import { HeapBytes } from '../../../datatypes/heap.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';

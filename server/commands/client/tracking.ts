@@ -1,3 +1,4 @@
+/** Client-side caching: CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. */
 import { command } from '../../../datatypes/command/command.js';
 import { copied, equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import {

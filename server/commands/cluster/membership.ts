@@ -1,5 +1,4 @@
 /** CLUSTER MEET, FORGET, REPLICATE and the like: which nodes there are, and what they are. */
-
 import { isIP, SocketAddress } from 'node:net';
 import {
   type ForgetRefusal,

@@ -1,5 +1,4 @@
 /** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are monitored, and where they are. */
-
 import { isIP } from 'node:net';
 import { command } from '../../../datatypes/command/command.js';
 import { globMatch } from '../../../protocol/bytes/bytes.js';

@@ -1,5 +1,4 @@
 /** SENTINEL SET: changes settings of a primary, one after the other. */
-
 import { command } from '../../../datatypes/command/command.js';
 import { HeapBytes } from '../../../datatypes/heap.js';
 import {

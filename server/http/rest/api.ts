@@ -1,5 +1,4 @@
 /** Upstash's REST API: who may use it, and which commands a request stands for. See docs/rest.md. */
-
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MAX_CLIENTS, WRONG_PASSWORD } from '../../../protocol/refusals/clients.js';
 import type { Request } from '../../../protocol/request.js';
@@ -11,7 +10,7 @@ import { type AnswerFormat, type BatchKind, RestBatch } from './batch.js';
 import { readBody } from './body.js';
 import { EventStream } from './event-stream.js';
 import { BadRequest, Commands, readJsonCommands, readTarget, type Target } from './request.js';
-import { findToken, type Login } from './tokens.js';
+import { findToken, type TokenLogin } from './tokens.js';
 import { type Exchange, errorBody, type Headers, respond } from './transport.js';
 
 const METHODS: readonly (string | undefined)[] = ['GET', 'HEAD', 'POST', 'PUT'];
@@ -84,7 +83,11 @@ function preflight(request: IncomingMessage, response: ServerResponse, headers: 
 }
 
 /** @throws {BadRequest} A wrong token also goes to ACL LOG. */
-function authorize(server: Server, { headers, socket }: IncomingMessage, target: Target): Login {
+function authorize(
+  server: Server,
+  { headers, socket }: IncomingMessage,
+  target: Target,
+): TokenLogin {
   const given = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? target.token;
   if (given === undefined)
     throw new BadRequest('NOAUTH a token is needed: Authorization: Bearer TOKEN', 401);

@@ -3,7 +3,7 @@ import type { User } from '../../acl/user.js';
 import type { RestToken } from '../../config/parameters/composite.js';
 import type { Server } from '../../server.js';
 
-export interface Login {
+export interface TokenLogin {
   readonly token: string;
   readonly user: User;
 }
@@ -13,7 +13,7 @@ export function findToken({ context }: Server, given: string): RestToken | undef
 }
 
 /** Whether a token would no longer log in as this user. */
-export function isWithdrawn(server: Server, { token, user }: Login): boolean {
+export function isWithdrawn(server: Server, { token, user }: TokenLogin): boolean {
   return !user.isOn || findToken(server, token)?.user !== user.name;
 }
 

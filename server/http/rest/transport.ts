@@ -13,7 +13,7 @@ import type { CommandEntry } from '../../command-table/table.js';
 import { printableNameOf } from '../../command-table/unknown-command.js';
 import { addressText } from '../../network/socket-transport.js';
 import type { Server } from '../../server.js';
-import { isWithdrawn, type Login } from './tokens.js';
+import { isWithdrawn, type TokenLogin } from './tokens.js';
 
 /** What changes the protocol, or has other than one reply. RESET would log in as the default user. */
 const NEEDS_CONNECTION =
@@ -22,7 +22,7 @@ const NEEDS_CONNECTION =
 export type Headers = Readonly<Record<string, string | number>>;
 
 /** An authorized request, and what its answer needs. */
-export interface Exchange extends Login {
+export interface Exchange extends TokenLogin {
   readonly server: Server;
   readonly response: ServerResponse;
   /** Those of CORS. */

@@ -1,5 +1,4 @@
 /** The commands for the TTLs of hash fields. Redis takes their options before or after FIELDS, and has other errors. */
-
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { isExpiryOption } from '../../../datatypes/command/options.js';

@@ -1,5 +1,4 @@
 /** AGGREGATE COUNT of ZUNION, ZINTER and their STORE forms. */
-
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import {

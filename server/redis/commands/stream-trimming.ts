@@ -2,7 +2,6 @@
  * KEEPREF, DELREF and ACKED: what becomes of the pending entries of groups when XADD, XTRIM, XDELEX and XACKDEL remove
  * entries. The effects are propagated, as XACK, XTRIM and XDEL.
  */
-
 import { type Call, EventClass } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { StreamId } from '../../../datatypes/store/encodings/stream-id.js';

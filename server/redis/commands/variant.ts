@@ -1,5 +1,4 @@
 /** What Redis' forms of Valkey's commands share. Most rewrite their request, and leave the work to Valkey's command. */
-
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { HeapBytes } from '../../../datatypes/heap.js';

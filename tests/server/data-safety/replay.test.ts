@@ -1,5 +1,4 @@
 /** What is propagated is valid, is what happened, and is obeyed whatever the time and the limits of who replays it. */
-
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -1,5 +1,4 @@
 /** The classes of `server/network/`, tested without a server or sockets. */
-
 import t, { type Test } from 'tap';
 import { command } from '../../../datatypes/command/command.js';
 import type { CommandSpec } from '../../../protocol/spec.js';

@@ -1,5 +1,4 @@
 /** Replication over TLS. */
-
 import t from 'tap';
 import { Authority } from '../../helpers/certificates.js';
 import { folder } from '../../helpers/replicas.js';
