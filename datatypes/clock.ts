@@ -1,15 +1,15 @@
 import { performance } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 import { A_DATE, A_DURATION, check } from '../protocol/checks.js';
+import { BUN_FAKES } from './bun-fakes.js';
 import { afterNextEvent, loopIterations, nextIteration } from './event-loop.js';
 import { Quiet } from './quiet.js';
-import { startTimer } from './true-timers.js';
+import { elapsedNow, startTimer } from './true-timers.js';
 
 // The real date, even when a test runner has replaced `Date.now` by a fake.
-const systemNow = isNativeDateNow(Date.now)
-  ? Date.now
-  : (runInNewContext('Date.now') as () => number);
-const elapsedNow = performance.now.bind(performance);
+const systemNow =
+  BUN_FAKES?.realNow ??
+  (isNativeDateNow(Date.now) ? Date.now : (runInNewContext('Date.now') as () => number));
 const { timeOrigin } = performance;
 /** How often SystemClock compares its date with the system's, which an administrator may change. In ms. */
 const DATE_CHECK_MS = 100;

@@ -1,5 +1,5 @@
 /**
- * A clock that follows the fake timers of a test runner (jest, vitest or `node:test`), and real time without them.
+ * A clock that follows the fake timers of a test runner (jest, vitest, Bun, sinon or `node:test`), and real time without them.
  *
  * `Date.now` and `setTimeout` are looked up at each use, so a test may install and remove fakes at any time. Timeouts
  * that clients wait for, e.g. of BLPOP or CLIENT PAUSE, are timers of the test runner. The server's recurring tasks run
@@ -8,6 +8,7 @@
  * A test runner drops its timers when a test removes the fakes, and may change the date without running any. So while
  * there are timeouts, a check in real time runs those that are overdue and sets again those that were lost.
  */
+import { BUN_FAKES } from './bun-fakes.js';
 import { type Clock, isNativeDateNow, SystemClock, type Timer } from './clock.js';
 
 /** The object in which `Date` and the timer functions are looked up. */
@@ -41,6 +42,7 @@ export class TimersClock implements Clock {
   /** The last `Date.now` that was found, and whether it is a fake. */
   private dateNow: (() => number) | null = null;
   private isFake = false;
+  private isFakedByBun = false;
   private nowMs: number;
   private passedMs = 0;
   /** While `runAsOf` runs a task: how far the fake date is ahead of the task's date. */
@@ -150,9 +152,11 @@ export class TimersClock implements Clock {
   /** Notices when a test has installed or removed fakes, and keeps `elapsedMs` continuous across the change. */
   private followDate(): void {
     const { now } = this.globals.Date;
-    if (now === this.dateNow) return;
+    const isFakedByBun = BUN_FAKES?.hasDate === true;
+    if (now === this.dateNow && isFakedByBun === this.isFakedByBun) return;
     this.dateNow = now;
-    this.isFake = !isNativeDateNow(now);
+    this.isFakedByBun = isFakedByBun;
+    this.isFake = isFakedByBun || !isNativeDateNow(now);
     const dateMs = this.globals.Date.now();
     // In whole milliseconds like the fake date. With a fraction, a timer could be due 1 ms after its fake timer runs.
     this.passedMs = Math.ceil(this.passedMs + Math.max(0, dateMs - this.nowMs));

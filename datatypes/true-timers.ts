@@ -8,13 +8,15 @@ import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { MessageChannel } from 'node:worker_threads';
+import { BUN_FAKES } from './bun-fakes.js';
 import { nextIteration } from './event-loop.js';
 
 const { setTimeout, clearTimeout } = timers;
 /** Fakes have another `name`. */
 const IS_REAL = setTimeout.name === 'setTimeout';
 
-const elapsedNow = performance.now.bind(performance);
+/** The real `performance.now`. */
+export const elapsedNow = BUN_FAKES?.elapsedMs.bind(BUN_FAKES) ?? performance.now.bind(performance);
 /** A timer that is later than this was held up by work on this thread. */
 const LATE_MS = 5;
 
@@ -46,6 +48,7 @@ export function startTimer(
 }
 
 function startNodeTimer(task: () => void, delayMs: number, keepsAlive: boolean): () => void {
+  if (BUN_FAKES?.hasTimers) return BUN_FAKES.startTimer(task, delayMs);
   if (!IS_REAL) return startSocketTimer(task, delayMs, keepsAlive);
   const timer = setTimeout(task, delayMs);
   if (!keepsAlive) timer.unref();

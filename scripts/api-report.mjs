@@ -5,10 +5,11 @@ import { Extractor, ExtractorConfig } from '@microsoft/api-extractor';
 import { ENTRIES } from './library.mjs';
 
 const WORK = resolve('dist/api');
-// API Extractor takes one entry point. Of the drop-in, only what it adds to ioredis is ours.
+// API Extractor takes one entry point. Of the drop-in, only what it adds to ioredis is ours; that for iovalkey
+// is the same.
 // The API for modules hands out parts of the engine, and is not covered.
-const { module: _, ...covered } = ENTRIES;
-const exported = Object.entries(covered).map(([name, source]) => {
+const covered = Object.entries(ENTRIES).filter(([name]) => !['module', 'iovalkey'].includes(name));
+const exported = covered.map(([name, source]) => {
   const from = `from '../types/${source}.js';`;
   if (name === 'index') return `export * ${from}`;
   if (name === 'ioredis') {

@@ -20,10 +20,15 @@ export const ENTRIES = {
   index: INDEX,
   module: 'modules/module',
   ioredis: 'server/testing/ioredis',
+  bun: 'server/testing/bun',
+  iovalkey: 'server/testing/iovalkey',
   jest: 'server/testing/jest',
+  mocha: 'server/testing/mocha',
   'node-test': 'server/testing/node-test',
   vitest: 'server/testing/vitest',
 };
+/** The clients that have a drop-in, each with its oldest version. iovalkey is a fork of ioredis: the code is the same. */
+export const DROP_INS = { ioredis: 5, iovalkey: 0 };
 /** What most files of tests never use: each is a part that runs late. */
 const LATE = [
   'persistence/values/formats.ts',
@@ -83,10 +88,11 @@ export async function bundleLibrary() {
     build({
       ...commonJs,
       entryPoints: [
-        ...['ioredis', 'jest', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+        ...['bun', 'ioredis', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
         { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
       ],
       banner: { js: `'use strict';\n${REFUSE_BUNDLING}` },
+      external: ['bun:test'],
       plugins,
     }),
     // vitest has no CommonJS.
@@ -116,7 +122,7 @@ export async function bundleLibrary() {
   });
   writeLicenses(FOLDER, [...core.sources, ...STAND_IN_SOURCES]);
   writeLoaders(basename(core.path), modules);
-  wrapDropIn();
+  wrapDropIns();
   writeReexports();
   const inputs = entries.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
@@ -169,8 +175,8 @@ ${REFUSE_BUNDLING}const { runInThisContext } = require('node:vm');
 if (runInThisContext('globalThis') !== globalThis) module.exports = require('./${core}');
 else {
   const { runCompiled } = require('./compiled-script.cjs');
-  const { exports, keep } = runCompiled(require.resolve('./${core}'));
-  process.once('exit', keep);
+  const { exports, keepSoon } = runCompiled(require.resolve('./${core}'));
+  keepSoon();
   module.exports = exports;
 }
 `,
@@ -193,14 +199,26 @@ else {
 }
 
 /**
- * Makes the drop-in look like ioredis: what is required is the class, with all exports on it. Where jest has put it in
- * place of ioredis, it still builds on the actual one, which before 5.2.5 does not export `Redis` by name.
+ * Makes each drop-in look like its client: what is required is the class, with all exports on it. ioredis before 5.2.5
+ * does not export `Redis` by name.
+ *
+ * Where a runner has put the drop-in in place of the client, it still builds on the actual one: `jest.requireActual`
+ * passes a mock, the path of the client's file passes `moduleNameMapper`, and a query after it passes Bun's `mock.module`.
  */
-function wrapDropIn() {
-  const before = `const actual = typeof jest === 'object' ? jest.requireActual('ioredis') : require('ioredis');
+function wrapDropIns() {
+  const code = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8');
+  for (const [name, oldest] of Object.entries(DROP_INS)) {
+    const before = `const { main, version } = require('${name}/package.json');
+if (parseInt(version, 10) < ${oldest}) {
+  throw new Error(\`valkey-ts/${name} needs ${name} ${oldest} or later, but found \${version}. The option addresses works with any version.\`);
+}
+const file = require('node:path').join(require.resolve('${name}/package.json'), '..', main);
+const actual = process.versions.bun
+  ? (require.cache[file] ??= (require(file + '?actual'), require.cache[file + '?actual'])).exports
+  : typeof jest === 'object' ? jest.requireActual(file) : require(file);
 const ioredis = actual.Redis ? actual : { ...actual, Redis: actual };
 `;
-  const after = `const all = module.exports;
+    const after = `const all = module.exports;
 module.exports = all.Redis;
 Object.defineProperty(module.exports, '__esModule', { value: true });
 for (const name of Object.keys(all)) {
@@ -208,13 +226,11 @@ for (const name of Object.keys(all)) {
   Object.defineProperty(module.exports, name, { enumerable: true, get: () => all[name] });
 }
 // What modules that import this find here: Node reads it, and nothing runs it.
-0 && (module.exports = { ...require('ioredis') });
+0 && (module.exports = { ...require('${name}') });
 `;
-  const code = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8');
-  write(
-    'ioredis.cjs',
-    `${REFUSE_BUNDLING}${before}${code.replaceAll('require("ioredis")', 'ioredis')}${after}`,
-  );
+    const body = code.replaceAll('require("ioredis")', 'ioredis');
+    write(`${name}.cjs`, `${REFUSE_BUNDLING}${before}${body}${after}`);
+  }
 }
 
 /** Writes the ES module and the types of each entry point. */
@@ -222,7 +238,7 @@ function writeReexports() {
   for (const [name, source] of Object.entries(ENTRIES)) {
     // ioredis is not imported by name: where a runner has put the drop-in in its place, that would lead back here.
     const from = (path) =>
-      `export * from '${path}';\n${name === 'ioredis' ? `export { Redis as default } from '${path}';\n` : ''}`;
+      `export * from '${path}';\n${name in DROP_INS ? `export { Redis as default } from '${path}';\n` : ''}`;
     write(`${name}.d.mts`, from(`../types/${source}.js`));
     write(`${name}.d.cts`, from(`../types/${source}.js`));
     if (name !== 'vitest') write(`${name}.mjs`, from(`./${name}.cjs`));

@@ -14,7 +14,7 @@ export function copyTypes() {
   const files = new Map([['package.json', '{ "type": "commonjs" }\n']]);
   const reached = new Set(Object.values(ENTRIES));
   for (const source of reached) {
-    const text = readFileSync(`dist/${source}.d.ts`, 'utf8');
+    const text = declarationsOf(source);
     for (const [, path] of text.matchAll(RELATIVE_IMPORT)) {
       reached.add(posix.join(posix.dirname(source), path));
     }
@@ -27,6 +27,12 @@ export function copyTypes() {
     mkdirSync(posix.dirname(`${FOLDER}/${file}`), { recursive: true });
     writeFileSync(`${FOLDER}/${file}`, text);
   }
+}
+
+/** The drop-in for iovalkey has no sources of its own. */
+function declarationsOf(source) {
+  const text = readFileSync(`dist/${source.replace('iovalkey', 'ioredis')}.d.ts`, 'utf8');
+  return source.includes('iovalkey') ? text.replaceAll('ioredis', 'iovalkey') : text;
 }
 
 /** Whether the folder has just these files already. A test may be reading them while another one runs `npm pack`. */

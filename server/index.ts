@@ -145,12 +145,12 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
     replicaOf?.engine.context.emulation.name;
   const server = new ValkeyServer({
     ...options,
-    ...withRest(options),
     clock,
     commands,
     emulate,
     modules,
     network,
+    ...withRest({ ...options, ...(modules && { modules }) }, emulate),
   });
   return { server, ready: server.begin() };
 }

@@ -307,7 +307,9 @@ t.test('only these modules have an object that lives as long as the process', as
   ]);
 });
 
-const CLOCKS = ['clock', 'timers-clock', 'true-timers'].map((name) => `datatypes/${name}.ts`);
+const CLOCKS = ['bun-fakes', 'clock', 'timers-clock', 'true-timers'].map(
+  (name) => `datatypes/${name}.ts`,
+);
 
 t.test('time is handed in: only the clocks read it', async (t) => {
   // The console runs in a browser, in real time.

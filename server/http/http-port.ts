@@ -25,6 +25,7 @@ export interface HttpPortOptions {
   readonly test?: ConsoleOptions;
   /** Whether a test has taken the server off the network. */
   readonly isUnreachable?: () => boolean;
+  readonly tokenFor?: RestPort['tokenFor'];
 }
 
 const OWN_PATHS: readonly (string | undefined)[] = [
@@ -54,6 +55,7 @@ export class HttpPort implements HttpHandler {
     this.rest = {
       allows: (origin, host) => this.allowsRest(origin, host),
       backlog: new RequestBacklog(),
+      tokenFor: options.tokenFor ?? (() => undefined),
       keep: ({ socket }, isKept) => this.listener.keep(socket, isKept),
     };
   }

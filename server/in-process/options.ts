@@ -16,6 +16,7 @@ import {
   wholeNumber,
 } from '../../protocol/checks.js';
 import { BUILT_IN_MODULES } from '../modules/names.js';
+import { isHttpUrl } from './connection/address.js';
 import { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { ValkeyServer } from './valkey-server.js';
@@ -74,7 +75,10 @@ export interface ServerOptions {
    * `replicaOf`.
    */
   readonly emulate?: 'valkey' | 'redis';
-  /** Serves Upstash's REST API on a port of its own: see `server.rest`. Default: false. */
+  /**
+   * Serves Upstash's REST API on a port of its own, and loads `json`: see `server.rest`. Default: whether `addresses` has
+   * a URL with `http` or `https`.
+   */
   readonly rest?: boolean | RestOptions;
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
@@ -167,14 +171,27 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
   recordCommands: TRUE_OR_FALSE,
 };
 
-/** What the option `rest` comes to: the settings of its port, and the parameters with its token among them. @internal */
-export function withRest({ config, rest }: ServerOptions) {
+/**
+ * What the option `rest` comes to: the settings of its port, the parameters with its token among them, and JSON, which
+ * Upstash has. Any page may use it, as happy-dom's `fetch` acts for one.
+ *
+ * @internal
+ */
+export function withRest(options: ServerOptions, emulate: string | undefined) {
+  const { addresses, config, modules = [], rest = [addresses].flat().some(isHttpUrl) } = options;
   if (!rest) return { rest: undefined };
   const given = rest === true ? {} : rest;
   checkOptions('start server', given, { port: SERVER_OPTIONS.port, token: A_TOKEN });
   const { port = 0, token = new SystemRandom().hex(32) } = given;
   const tokens = `${token} default ${config?.['rest-token'] ?? ''}`.trim();
-  return { rest: { port, token }, config: { ...config, 'rest-token': tokens } };
+  const hasOrigins = config?.['http-origins'] !== undefined;
+  const hasJson =
+    emulate === 'redis' || modules.some((one) => one === 'json' || Object(one).name === 'json');
+  return {
+    rest: { port, token, takesAnyToken: given.token === undefined && !config?.['rest-token'] },
+    config: { ...(!hasOrigins && { 'rest-origins': '*' }), ...config, 'rest-token': tokens },
+    modules: hasJson ? modules : [...modules, 'json' as const],
+  };
 }
 
 const A_TOKEN: Requirement = {

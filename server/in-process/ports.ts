@@ -1,7 +1,7 @@
 /** Where an in-process server is found: its ports, and the addresses that lead to it. A restart keeps all of them. */
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ListeningAddress } from '../network/listener.js';
-import { type Address, addressKey, DEFAULT_PORT, readAddress } from './connection/address.js';
+import { type Address, addressKey, DEFAULT_PORT } from './connection/address.js';
 import {
   claimAddress,
   claimedServer,
@@ -103,9 +103,8 @@ export class Ports {
     }
   }
 
-  /** @throws {TypeError} When an address is invalid. Nothing changes then. */
-  claim(addresses: readonly string[]): void {
-    for (const address of addresses.map(readAddress)) {
+  claim(addresses: readonly Address[]): void {
+    for (const address of addresses) {
       const isNew =
         !this.claimed.has(addressKey(address)) || claimedServer(address) !== this.server;
       this.claimed.set(addressKey(address), address);

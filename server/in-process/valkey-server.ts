@@ -19,7 +19,13 @@ import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ParameterName } from '../config/parameters/table.js';
 import type { Server } from '../server.js';
 import { CommandHistory } from './command-history.js';
-import { type Address, addressKey, DEFAULT_PORT } from './connection/address.js';
+import {
+  type Address,
+  addressKey,
+  DEFAULT_PORT,
+  isHttpUrl,
+  readAddress,
+} from './connection/address.js';
 import { claimAddress } from './connection/claimed-addresses.js';
 import { connectError } from './connection/connect-error.js';
 import { EngineStream } from './connection/engine-stream.js';
@@ -42,7 +48,7 @@ import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } fro
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
-import { type RestAccess, WebPorts } from './web-ports.js';
+import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
 
 export interface DataOptions {
   /** The number of the database. Default: 0. */
@@ -71,7 +77,7 @@ export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, Por
   readonly data?: PlainData | undefined;
   readonly recordCommands?: boolean | undefined;
   readonly replicaOf?: ValkeyServer | undefined;
-  readonly rest?: { readonly port: number; readonly token: string } | undefined;
+  readonly rest?: RestSetup | undefined;
   readonly seed?: number | undefined;
 }
 
@@ -95,9 +101,10 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** @internal */
   readonly warnings = new Warnings();
   private readonly member: NetworkMember;
-  private readonly ports = new Ports(this);
   /** @internal */
-  readonly web = new WebPorts(this);
+  readonly ports = new Ports(this);
+  /** @internal */
+  readonly web: WebPorts = new WebPorts(this);
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
   private run: Run;
   private starts = 0;
@@ -165,10 +172,10 @@ export class ValkeyServer<C extends Clock = Clock> {
     const { engine, ports, setup } = this;
     const { addresses = [], config, data = {}, recordCommands, replicaOf } = setup;
     try {
-      this.listenAt(...[addresses].flat());
-      const openingRest = setup.rest && this.web.openRest(setup.rest.port);
+      const openingRest = setup.rest && this.web.openRest(setup.rest);
       // Its error is thrown below.
       openingRest?.catch(() => {});
+      this.listenAt(...[addresses].flat());
       const hasFolder = givenValue(config, 'dir') !== undefined;
       if (hasFolder || engine.context.config.values.appendonly)
         await engine.lifecycle.startFromDisk();
@@ -246,16 +253,26 @@ export class ValkeyServer<C extends Clock = Clock> {
    * sockets are not affected. Closing the server ends the redirection. If several servers use the same address, sockets
    * reach the latest one.
    *
-   * @param addresses - Each is a `host`, `host:port` or URL. The default port is 6379.
+   * @param addresses - Each is a `host`, `host:port` or URL. The default port is 6379. At a URL with `http` or `https`
+   *   there is the REST API, which needs the option `rest`.
    * @throws {TypeError} When an address is invalid. Nothing changes then.
    */
   listenAt(...addresses: readonly string[]): void {
-    this.ports.claim(addresses);
+    const plain = addresses.filter((one) => !isHttpUrl(one)).map(readAddress);
+    const web = addresses.filter(isHttpUrl).map(readAddress);
+    const refuse = (why: string) => new TypeError(`Cannot serve REST at ${web[0]?.host}: ${why}`);
+    if (web.length > 0 && this.setup.rest === undefined) throw refuse('the option rest is not set');
+    // Their `fetch` has sockets of its own, and would reach the real host.
+    if (web.length > 0 && (process.versions.bun ?? process.versions.deno))
+      throw refuse('only Node can redirect fetch. Give the client server.rest');
+    this.ports.claim(plain);
+    this.web.restAddresses.add(web);
   }
 
   /** Ends `listenAt`: new sockets to its addresses use the network again. Open connections stay. */
   leaveAddresses(): void {
     this.ports.leaveClaims();
+    this.web.restAddresses.leave();
   }
 
   /** The error of a new connection to this server under an address; null when connections are accepted. */
@@ -420,7 +437,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       else if (!(appendonly && hadAof)) this.replaceData(data);
       engine.resetStats();
       await this.ports.reopen();
-      if (this.setup.rest !== undefined) await this.web.openRest(this.setup.rest.port);
+      if (this.setup.rest !== undefined) await this.web.openRest(this.setup.rest);
       if (this.web.isConfigured) await this.web.openConfigured();
       checkWanted();
     } catch (error) {

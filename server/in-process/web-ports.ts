@@ -1,9 +1,12 @@
 /** The HTTP ports of an in-process server. */
+
+import { runInThisContext } from 'node:vm';
+import { loopIterations } from '../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { HttpPort } from '../http/http-port.js';
 import { bindAddress } from '../network/open-ports.js';
-import type { Server } from '../server.js';
-import type { Address } from './connection/address.js';
+import type { LocalServer } from './connection/claimed-addresses.js';
+import { RestAddresses } from './rest-addresses.js';
 import type { TestConsole } from './test-console.js';
 
 /** What `new Redis()` of `@upstash/redis` takes. */
@@ -12,11 +15,20 @@ export interface RestAccess {
   readonly token: string;
 }
 
+/** What the option `rest` comes to. @internal */
+export interface RestSetup {
+  readonly port: number;
+  readonly token: string;
+  /** Whether any token stands for `token` at an address: the code under test brings the one of production. */
+  readonly takesAnyToken: boolean;
+}
+
 /** @internal */
 export class WebPorts {
   /** Those that a test has opened. They outlast a restart. */
   readonly consoles = new Set<TestConsole>();
-  private readonly owner: { readonly engine: Server; refusalAt(address: Address): Error | null };
+  readonly restAddresses: RestAddresses;
+  private readonly owner: LocalServer;
   /** That of the parameter `http-port`, which is open while the engine runs. */
   private configured: HttpPort | null = null;
 
@@ -24,8 +36,9 @@ export class WebPorts {
   private rest: HttpPort | null = null;
   restPort = 0;
 
-  constructor(owner: WebPorts['owner']) {
+  constructor(owner: LocalServer) {
     this.owner = owner;
+    this.restAddresses = new RestAddresses(owner, () => this.restPort);
   }
 
   get isConfigured(): boolean {
@@ -47,8 +60,9 @@ export class WebPorts {
   }
 
   /** Sets `restPort`, in Node before it returns. @throws {Error} When the port is not available. */
-  async openRest(port: number): Promise<void> {
+  async openRest({ port, takesAnyToken, token }: RestSetup): Promise<void> {
     if (this.rest !== null) return;
+    for (const other of leftOpen()) other.closeRest();
     const { owner } = this;
     const isUnreachable = () =>
       owner.refusalAt({ host: LOOPBACK_ADDRESS, port: this.restPort }) !== null;
@@ -58,15 +72,22 @@ export class WebPorts {
       ownsProcess: false,
       test,
       isUnreachable,
+      tokenFor: (socket) =>
+        takesAnyToken && this.restAddresses.hasOpened(socket) ? token : undefined,
     });
+    this.restAddresses.open();
     this.rest = rest;
     const listening = rest.listener.listenAtOnce(LOOPBACK_ADDRESS, this.restPort || port);
     this.restPort ||= rest.listener.port;
     await listening;
     this.restPort ||= rest.listener.port;
+    // `fetch` must notice that its connections to an earlier server at the same address have closed.
+    await loopIterations(4);
   }
 
   closeRest(): void {
+    if (this.rest !== null) leftOpen().delete(this);
+    this.restAddresses.close();
     this.rest?.close();
     this.rest = null;
   }
@@ -76,8 +97,9 @@ export class WebPorts {
     this.configured = null;
   }
 
-  /** Closes all ports but that of `rest`, after the last test. */
-  close(): void {
+  /** After the last test: closes all ports but that of `rest`, which stays until another server opens one. */
+  leave(): void {
+    if (this.rest !== null) leftOpen().add(this);
     this.closeConfigured();
     for (const one of this.consoles) one.close();
   }
@@ -87,4 +109,9 @@ export class WebPorts {
     this.rest?.listener.unref();
     this.configured?.listener.unref();
   }
+}
+
+/** The REST ports of finished tests. jest gives each file its own globals and modules, but ports belong to the process. */
+function leftOpen(): Set<Pick<WebPorts, 'closeRest'>> {
+  return runInThisContext("globalThis[Symbol.for('valkey-ts REST ports')] ??= new Set()");
 }

@@ -6,6 +6,8 @@ import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import vm from 'node:vm';
+import { threadId } from 'node:worker_threads';
+import { startTimer } from '../../datatypes/true-timers.js';
 
 export interface CompiledScript<Exports> {
   readonly exports: Exports;
@@ -14,7 +16,12 @@ export interface CompiledScript<Exports> {
    * usually needed.
    */
   keep(): void;
+  /** As `keep`, for a process that may end at any time and without notice, as vitest ends its workers. */
+  keepSoon(): void;
 }
+
+/** Each write has more of the code that tests use. In ms after the one before. */
+const WRITE_DELAYS_MS = [20, 100, 500];
 
 /**
  * Runs the file at `path`: a script whose value is a function of `require`, `module`, `exports` and `__filename`. To
@@ -30,11 +37,24 @@ export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
   const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
   const module = { exports: {} as Exports };
   script.runInThisContext()(createRequire(path), module, module.exports, path);
+  // V8 refuses what another version of it has written.
+  let isWanted = script.cachedDataRejected !== false;
   const keep = () => {
-    // V8 refuses what another version of it has written.
-    if (script.cachedDataRejected !== false) writeCode(cache, script.createCachedData());
+    isWanted &&= writeCode(cache, script.createCachedData());
   };
-  return { exports: module.exports, keep };
+  const keepAfter = ([delayMs, ...later]: readonly number[]) => {
+    if (!isWanted || delayMs === undefined) return;
+    const write = () => {
+      keep();
+      keepAfter(later);
+    };
+    startTimer(write, delayMs, false);
+  };
+  const keepSoon = () => {
+    if (isWanted) process.once('exit', keep);
+    keepAfter(WRITE_DELAYS_MS);
+  };
+  return { exports: module.exports, keep, keepSoon };
 }
 
 /** V8 does not look for damage, and would crash: so a digest stands before the code. */
@@ -51,15 +71,17 @@ function readCode(path: string): Buffer | undefined {
   }
 }
 
-/** Several processes may start at the same time: the file appears whole. */
-function writeCode(path: string, code: Buffer): void {
-  const temporary = `${path}.${process.pid}`;
+/** Several processes may start at the same time: the file appears whole. Returns whether it was written. */
+function writeCode(path: string, code: Buffer): boolean {
+  const temporary = `${path}.${process.pid}.${threadId}`;
   try {
     writeFileSync(temporary, Buffer.concat([digestOf(code), code]));
     renameSync(temporary, path);
+    return true;
   } catch {
     // The package is read-only, or the disk is full: then each start compiles the code.
     removeIfPossible(temporary);
+    return false;
   }
 }
 

@@ -1,6 +1,8 @@
 /** Connects ioredis to a server in this process. */
+
 import { AbstractConnector, type RedisOptions, SentinelConnector } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
+import { isPlainObject } from '../../protocol/checks.js';
 import { type Address, DEFAULT_PORT } from '../in-process/connection/address.js';
 import type { LocalServer } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
@@ -13,7 +15,7 @@ import { isOwnAddress, serverAt } from './server-in-use.js';
 export interface InProcessOptions extends RedisOptions {
   /** The server to connect to. Default: the one at the address, or of `useServer`, or else a new one. */
   readonly server?: ValkeyServer;
-  /** Plain values that are loaded into the database `db` when the client is created: see `server.load`. */
+  /** Plain values that are loaded into the database `db`, under `keyPrefix`, when the client is created: see `server.load`. */
   readonly data?: PlainData;
 }
 
@@ -138,8 +140,15 @@ class EngineConnector extends AbstractConnector {
 
   private async load(data: PlainData): Promise<void> {
     const server = await this.findServer();
-    server.load(data, { db: this.options.db ?? 0 });
+    const { db = 0, keyPrefix } = this.options;
+    server.load(keyPrefix ? withPrefix(data, keyPrefix) : data, { db });
   }
+}
+
+/** What is no plain object stays as it is, for `load` to refuse. */
+function withPrefix(data: PlainData, prefix: string): PlainData {
+  if (!isPlainObject(data)) return data;
+  return Object.fromEntries(Object.entries(data).map(([key, value]) => [prefix + key, value]));
 }
 
 const DISCONNECT_TIMEOUT_MS = 2000;

@@ -4,6 +4,9 @@
  * The file's own hooks may still use clients after ours, so the servers are not closed: they stop when no client has
  * used them for 250 ms, and they do not keep the process alive. Connections stay open even then, because most client
  * libraries emit an error when they lose one, and after the tests nothing handles errors.
+ *
+ * The REST API stays until another server opens one. Its clients connect anew at any time, and without its addresses
+ * a hook that cleans up would reach the real database.
  */
 import { SystemClock } from '../../datatypes/clock.js';
 import { forgetVacated, releaseAddresses } from '../in-process/connection/claimed-addresses.js';
@@ -25,9 +28,8 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
   // The next test file may need the same port, or the real hosts at these addresses.
   for (const server of servers) {
     const { listener } = server.engine;
-    server.leaveAddresses();
-    server.web.close();
-    if (server.setup.rest?.port) server.web.closeRest();
+    server.ports.leaveClaims();
+    server.web.leave();
     if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
   }
   forgetVacated();
@@ -39,7 +41,6 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
     timer.cancel();
     for (const server of servers) {
       releaseAddresses(server);
-      server.web.closeRest();
       void server.engine.stop();
     }
   };

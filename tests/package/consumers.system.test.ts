@@ -3,15 +3,7 @@ import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { LONG_RUN_ONLY } from '../helpers/long-run.js';
-import {
-  emptyProject,
-  MANIFEST,
-  offline,
-  pack,
-  projectWith,
-  ROOT,
-  run,
-} from '../helpers/packed.js';
+import { emptyProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
@@ -40,6 +32,7 @@ const CONSUMER_OF_COMMONJS = `
 const CONSUMER_IN_TYPESCRIPT = `
   import { createServer, expiring, type ReplyValue } from 'valkey-ts';
   import { Redis } from 'valkey-ts/ioredis';
+  import { Redis as Valkey } from 'valkey-ts/iovalkey';
   import { useCluster, useServer } from 'valkey-ts/jest';
   export async function main(): Promise<ReplyValue> {
     await using server = await createServer({ clock: 'manual', data: { k: expiring('v', 10) } });
@@ -50,6 +43,7 @@ const CONSUMER_IN_TYPESCRIPT = `
     return server.call('ECHO', text ?? '');
   }
   export const tests = useServer;
+  export const fork: import('iovalkey').Redis = new Valkey({ data: { k: 'v' } });
   export const advance = () => useCluster({ clock: 'manual' }).cluster.clock.advance(1);
 `;
 const TYPESCRIPT_OPTIONS = JSON.stringify({
@@ -109,10 +103,7 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 
 t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
   const path = emptyProject(t);
-  const lowest = Object.entries(MANIFEST.peerDependencies).map(
-    ([name, range]) => `${name}@${/^>=(\d+)$/.exec(range)[1]}.0.0`,
-  );
-  run(path, 'npm', 'install', '--silent', tarball, ...lowest);
+  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@2.0.0');
   cpSync(join(CONSUMERS, 'vitest-pools'), join(path, 'pools'), { recursive: true });
   t.equal(run(join(path, 'pools'), 'npm', 'test', '--silent').match(/2 passed/g).length, 4);
 });
@@ -121,8 +112,8 @@ t.test('the package works with the latest runners and clients', { skip }, async 
   const path = emptyProject(t);
   const tools = ['publint', '@arethetypeswrong/cli', 'typescript@5', '@types/node@20'];
   const environments = ['jsdom', 'jest-environment-jsdom', 'happy-dom'];
-  const runners = ['vitest', 'jest', ...environments];
-  const clients = ['ioredis', 'iovalkey', 'redis', 'bullmq'];
+  const runners = ['vitest', 'jest', 'mocha', 'sinon', ...environments];
+  const clients = ['ioredis', 'iovalkey', 'redis', 'bullmq', '@upstash/redis'];
   const packages = [tarball, ...clients, ...runners, ...tools];
   run(path, 'npm', 'install', '--silent', ...packages);
 
@@ -156,6 +147,7 @@ t.test('the package works with the latest runners and clients', { skip }, async 
     const project = join(path, 'failing');
     cpSync(FAILING, project, { recursive: true });
     leavesReports(t, project, 'npx', 'jest', 'globals.test.js');
+    leavesReports(t, project, 'npx', 'mocha', 'mocha.cjs');
     leavesReports(t, project, 'npx', 'vitest', 'run', 'vitest.test.mjs');
     leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });

@@ -14,7 +14,7 @@ const textOf = (file: string) => readFileSync(join(installed, file), 'utf8');
 t.test('It has all that is built, and the manual, but no caches and no sources', async (t) => {
   const built = ['dist/bundle', 'dist/package', 'dist/types', 'docs']
     .flatMap((folder) => filesIn(join(ROOT, folder)).map((file) => `${folder}/${file}`))
-    .filter((file) => !/\.(map|cache(\.\d+)?)$|sources\.json$|node_modules/.test(file));
+    .filter((file) => !/\.(map|cache(\.\d+)*)$|sources\.json$|node_modules/.test(file));
   const top = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md'];
   t.same(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
 });
@@ -24,7 +24,7 @@ t.test('Its dependencies and peers are the packages that it loads', async (t) =>
   const loaded = files
     .filter((file) => /^dist.*\.[cm]?js$/.test(file))
     .flatMap((file) => [...textOf(file).matchAll(loading)].map(([, name]) => name))
-    .filter((name) => !isBuiltin(name) && !name.startsWith('node:'))
+    .filter((name) => !isBuiltin(name) && !/^(node|bun):/.test(name))
     .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
   const declared = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies });
   t.same([...new Set(loaded)].sort(), declared.sort());

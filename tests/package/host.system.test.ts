@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import t from 'tap';
@@ -167,6 +167,26 @@ t.test('The drop-in loads with an ioredis that does not export Redis by name', a
   t.equal(resultOf(body), 'PONG');
 });
 
+t.test('The drop-in names the version of ioredis that it needs', async (t) => {
+  const body = `
+    require('ioredis/package.json').version = '4.28.5';
+    try { require('valkey-ts/ioredis'); } catch (error) { return error.message; }`;
+  t.match(resultOf(body), /^valkey-ts\/ioredis needs ioredis 5 or later, but found 4\.28\.5\./);
+});
+
+t.test(
+  'Compiled code is kept by a process that is killed, as the workers of vitest are',
+  async (t) => {
+    const folder = projectWith(t, tarball);
+    const script = "require('valkey-ts').createServer()";
+    const worker = spawn(process.execPath, ['-e', script], { cwd: folder, env: USER_ENV });
+    t.teardown(() => void worker.kill('SIGKILL'));
+    const files = () => readdirSync(join(folder, 'node_modules/valkey-ts/dist/package'));
+    await until(() => files().some((file) => file.endsWith('.cache')));
+    t.equal(worker.exitCode, null);
+  },
+);
+
 t.test('Classes have their names, which runners write into snapshots', async (t) => {
   const body = `
     const library = require('valkey-ts');
@@ -201,7 +221,7 @@ for (const format of ['cjs', 'esm'] as const) {
         return stdout + stderr;
       };
       const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/m;
-      for (const entry of ['', '/ioredis', '/jest', '/node-test']) {
+      for (const entry of ['', '/ioredis', '/jest', '/mocha', '/node-test']) {
         t.match(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
       }
       const module =

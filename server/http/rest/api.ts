@@ -26,6 +26,8 @@ export interface RestPort {
   /** Whether the page of an `Origin` header may use the API. */
   allows(origin: string, host: URL): boolean;
   readonly backlog: RequestBacklog;
+  /** In a test: the token that counts for a connection, if its requests have an unknown one. */
+  tokenFor(socket: IncomingMessage['socket']): string | undefined;
   /** Lets the connection of an authorized request stay open, or gives it a deadline again. */
   keep(request: IncomingMessage, isKept: boolean): void;
 }
@@ -42,7 +44,7 @@ export async function serveRest(
     if (request.method === 'OPTIONS' && headers !== NO_HEADERS)
       return preflight(request, response, headers);
     const target = readTarget(request.url ?? '');
-    authorize(server, request, target);
+    authorize(server, request, target, options);
     if (!METHODS.includes(request.method)) {
       throw new BadRequest('ERR only GET, HEAD, POST and PUT are allowed', 405);
     }
@@ -52,7 +54,12 @@ export async function serveRest(
     if (body === null) return;
     if (response.socket === null && !(await options.backlog.turnOf(response, body.length))) return;
     // The token may have been withdrawn meanwhile.
-    run({ server, response, headers, ...authorize(server, request, target) }, target, format, body);
+    run(
+      { server, response, headers, ...authorize(server, request, target, options) },
+      target,
+      format,
+      body,
+    );
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     if (!request.complete) options.keep(request, false);
@@ -87,10 +94,12 @@ function authorize(
   server: Server,
   { headers, socket }: IncomingMessage,
   target: Target,
+  port: RestPort,
 ): TokenLogin {
-  const given = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? target.token;
-  if (given === undefined)
+  const sent = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? target.token;
+  if (sent === undefined)
     throw new BadRequest('NOAUTH a token is needed: Authorization: Bearer TOKEN', 401);
+  const given = findToken(server, sent) ? sent : (port.tokenFor(socket) ?? sent);
   const found = findToken(server, given);
   const user = found && server.acl.users.get(found.user);
   if (user?.isOn) return { token: given, user };

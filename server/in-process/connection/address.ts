@@ -8,20 +8,30 @@ export interface Address {
 
 /** The default port of client libraries. */
 export const DEFAULT_PORT = 6379;
+const HTTP_PORTS: ReadonlyMap<string, number> = new Map([
+  ['http:', 80],
+  ['https:', 443],
+]);
 /** Names of this machine, which all mean the same address. */
 const OWN_HOSTS: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
 /**
- * Reads `host`, `host:port` or a URL. The default port is 6379.
+ * Reads `host`, `host:port` or a URL. The default port is 6379, or that of HTTP or HTTPS.
  *
  * @throws {TypeError} When the text is invalid.
  */
 export function readAddress(text: string): Address {
-  const { hostname, port } = urlOf(text);
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || DEFAULT_PORT) };
+  const { hostname, port, protocol } = urlOf(text);
+  const usual = HTTP_PORTS.get(protocol) ?? DEFAULT_PORT;
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || usual) };
 }
 
-function urlOf(text: string): { readonly hostname: string; readonly port: string } {
+/** Whether an address stands for the REST API. */
+export function isHttpUrl(text: unknown): boolean {
+  return typeof text === 'string' && /^https?:\/\//i.test(text);
+}
+
+function urlOf(text: string): URL {
   try {
     const url = new URL(text.includes('://') ? text : `redis://${text}`);
     if (url.hostname !== '') return url;

@@ -23,6 +23,8 @@ interface Claim {
   /** The address, as `addressKey` returns it. */
   readonly key: string;
   readonly server: LocalServer;
+  /** Only a claim for the REST API has this. It lasts until its own function ends it. */
+  readonly open: (() => Socket) | undefined;
 }
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -78,7 +80,7 @@ class Claims {
 
   deleteClaims(server: LocalServer): void {
     for (const claim of this.claims) {
-      if (claim.server !== server) continue;
+      if (claim.server !== server || claim.open !== undefined) continue;
       this.delete(claim);
       this.vacated.add(claim.key);
     }
@@ -102,7 +104,7 @@ class Claims {
     const { address, listener } = readArguments(args);
     const claim = address && this.find(address);
     if (address === undefined || claim === undefined) return undefined;
-    return linkSocket(socket, { address, listener, server: claim.server });
+    return linkSocket(socket, { address, listener, open: claim.open, server: claim.server });
   }
 
   private lookUp(host: unknown, options: unknown): Promise<unknown> | undefined {
@@ -119,9 +121,18 @@ class Claims {
 /** One object for the whole process, because the methods of Node that it replaces are global too. */
 const claims = new Claims();
 
-/** Redirects sockets to an address to a server. @returns A function that ends the redirection. */
-export function claimAddress(server: LocalServer, address: Address): () => void {
-  const claim: Claim = { host: address.host.toLowerCase(), key: addressKey(address), server };
+/**
+ * Redirects sockets to an address to a server.
+ *
+ * @param open - Connects to its REST API, if the sockets are to reach that.
+ * @returns A function that ends the redirection.
+ */
+export function claimAddress(
+  server: LocalServer,
+  address: Address,
+  open?: () => Socket,
+): () => void {
+  const claim: Claim = { host: address.host.toLowerCase(), key: addressKey(address), server, open };
   claims.add(claim);
   return () => claims.delete(claim);
 }
@@ -131,13 +142,13 @@ export function noteListening(server: LocalServer, address: Address): void {
   claims.listening.set(addressKey(address), server);
 }
 
-/** Ends all redirections to a server, and forgets where it listens. */
+/** As `releaseClaims`, and forgets where it listens. */
 export function releaseAddresses(server: LocalServer): void {
   claims.deleteClaims(server);
   claims.deletePorts(server);
 }
 
-/** Ends all redirections to a server. */
+/** Ends the redirections to a server, other than to its REST API. */
 export function releaseClaims(server: LocalServer): void {
   claims.deleteClaims(server);
 }

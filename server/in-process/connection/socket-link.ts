@@ -26,8 +26,11 @@ export interface LinkOptions {
   readonly address: Address;
   /** Called when the socket is connected. */
   readonly listener: (() => void) | undefined;
+  /** Opens the connection that the socket stands for. Default: one to the engine. */
+  readonly open: (() => Socket) | undefined;
 }
 
+type Stream = Duplex & { ref(): unknown; unref(): unknown };
 type Done = (error?: Error | null) => void;
 type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
 /** A socket, with properties that only Node itself sets. */
@@ -51,7 +54,7 @@ class SocketLink {
   readonly isSecure: boolean;
   private readonly socket: InternalSocket;
   /** The connection to the server; null until the socket is connected. */
-  private stream: EngineStream | null = null;
+  private stream: Stream | null = null;
   private hasEnded = false;
   /** Names of the properties that this link has set on the socket. */
   private readonly overridden = new Set<string>();
@@ -64,16 +67,16 @@ class SocketLink {
     this.replaceMethods();
   }
 
-  connect({ address, server }: LinkOptions): void {
+  connect({ address, open, server }: LinkOptions): void {
     const { socket } = this;
     if (socket.destroyed) return;
     const refusal = server.refusalAt(address);
     const isSecure = this.isSecure && server.engine.listener.portFor(true) !== 0;
-    if (refusal === null) this.join(new EngineStream(server.engine, null, isSecure), address);
-    else socket.destroy(refusal);
+    if (refusal !== null) socket.destroy(refusal);
+    else this.join(open?.() ?? new EngineStream(server.engine, null, isSecure), address);
   }
 
-  private join(stream: EngineStream, address: Address): void {
+  private join(stream: Stream, address: Address): void {
     const { socket } = this;
     this.stream = stream;
     stream.on('error', (error) => socket.destroy(error));
@@ -133,8 +136,14 @@ class SocketLink {
           done();
         });
       },
-      ref: () => socket,
-      unref: () => socket,
+      ref: () => {
+        this.stream?.ref();
+        return socket;
+      },
+      unref: () => {
+        this.stream?.unref();
+        return socket;
+      },
       resetAndDestroy: () => socket.destroy(),
       ...(this.isSecure ? {} : this.closingMethods()),
     });
@@ -171,7 +180,7 @@ class SocketLink {
   }
 
   /** Calls `work` once the socket is connected. @param done - Called with an error if it is closed before. */
-  private whenConnected(done: Done, work: (stream: EngineStream) => void): void {
+  private whenConnected(done: Done, work: (stream: Stream) => void): void {
     const { socket, stream } = this;
     if (stream !== null) return work(stream);
     const closed = () => done(new Error('Socket closed before the connection was established'));

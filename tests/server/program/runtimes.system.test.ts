@@ -1,6 +1,6 @@
 /** The program and the library run in Bun and Deno. Skipped when those are not on PATH. */
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -105,3 +105,11 @@ function isHere(runtime: string): boolean {
     return false;
   }
 }
+
+const noBun = isHere('bun') ? false : 'bun is not on PATH';
+
+t.test('`bun test` has useServer, mock.module and fake timers', { skip: noBun }, async (t) => {
+  const cwd = join(ROOT, 'tests/fixtures/bun');
+  const { stderr } = spawnSync('bun', ['test', '--timeout=120000'], { cwd, encoding: 'utf8' });
+  t.match(stderr, /^ 4 pass\n 0 fail$/m);
+});

@@ -56,6 +56,14 @@ t.test('duplicate connects to the same server', async (t) => {
   for (const one of [redis, again]) one.disconnect();
 });
 
+t.test('the option data is loaded under keyPrefix, as in ioredis-mock', async (t) => {
+  const { server } = await startServer(t);
+  const redis = new Redis({ server, keyPrefix: 'shop:', data: { visits: 41 } });
+  t.equal(await redis.get('visits'), '41');
+  t.strictSame(server.dump(), { 'shop:visits': '41' });
+  redis.disconnect();
+});
+
 t.test('clients of one address share data, clients of different addresses do not', async (t) => {
   const [one, same, other] = [new Redis(), new Redis('redis://127.0.0.1:6379'), new Redis(7000)];
   await one.set('k', 'v');

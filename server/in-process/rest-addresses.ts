@@ -1,0 +1,61 @@
+/** Addresses such as `https://db.upstash.io`, at which sockets of this process reach the REST API of a server. */
+import { connect, type Socket } from 'node:net';
+import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
+import { type Address, addressKey } from './connection/address.js';
+import { claimAddress, type LocalServer } from './connection/claimed-addresses.js';
+
+export class RestAddresses {
+  private readonly server: LocalServer;
+  private readonly port: () => number;
+  /** By `addressKey`. They outlast `close`, for a restart. */
+  private readonly addresses = new Map<string, Address>();
+  /** What ends each claim; null while the port is closed. */
+  private releases: (() => void)[] | null = [];
+  /** The connections to the port that stand for those of clients. */
+  private readonly sockets = new Set<Socket>();
+
+  /** @param port - Returns the port of the REST API. */
+  constructor(server: LocalServer, port: () => number) {
+    this.server = server;
+    this.port = port;
+  }
+
+  add(addresses: readonly Address[]): void {
+    for (const address of addresses) {
+      this.addresses.set(addressKey(address), address);
+      this.releases?.push(claimAddress(this.server, address, () => this.connect()));
+    }
+  }
+
+  /** New sockets use the network again. */
+  leave(): void {
+    this.addresses.clear();
+    for (const release of this.releases?.splice(0) ?? []) release();
+  }
+
+  open(): void {
+    if (this.releases !== null) return;
+    this.releases = [];
+    this.add([...this.addresses.values()]);
+  }
+
+  /** Also ends the connections, which `fetch` would use again for the next server at the address. */
+  close(): void {
+    for (const release of this.releases ?? []) release();
+    this.releases = null;
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  /** Whether a connection that the port has accepted came by one of the addresses. */
+  hasOpened({ remoteAddress, remotePort }: Socket): boolean {
+    const isIt = (one: Socket) =>
+      one.localPort === remotePort && one.localAddress === remoteAddress;
+    return [...this.sockets].some(isIt);
+  }
+
+  private connect(): Socket {
+    const socket = connect({ host: LOOPBACK_ADDRESS, port: this.port(), noDelay: true });
+    this.sockets.add(socket);
+    return socket.once('close', () => this.sockets.delete(socket));
+  }
+}
