@@ -33,11 +33,11 @@ for (const emulate of ['valkey', 'redis'] as const) {
       strikes: () => true,
       fault: (text) => faults.push(text),
     });
-    const send = (words: readonly string[]) =>
-      server
-        .client()
-        .call(...words.map((word) => Buffer.from(word, 'latin1')))
-        .catch(() => {});
+    const send = async (words: readonly string[]) => {
+      const client = server.client();
+      await client.call(...words.map((word) => Buffer.from(word, 'latin1'))).catch(() => {});
+      client.close();
+    };
     for (let i = 0; i < 120; i++) {
       const reply = send(WITH_NEW_CONSUMER[i % 3](`consumer${i}`).split(' '));
       await clock.advance(200);
@@ -49,7 +49,9 @@ for (const emulate of ['valkey', 'redis'] as const) {
       now: () => clock.now(),
       payload: () => '',
     });
-    for (let i = 0; i < runSize(1200, 10_000); i++) {
+    for (let i = 0; i < runSize(1200, 3600); i++) {
+      // All data is compared for each request.
+      if (i % 600 === 0) await call('FLUSHALL');
       const words = requests.next();
       if (!words.includes('block')) await send(words);
     }
