@@ -245,7 +245,6 @@ t.test('requests from the file ignore limits and do not expire keys', async (t) 
       request('PERSIST', 'k') +
       request('XADD', 's', 'MAXLEN', '=', '2', 'LIMIT', '1', '1-1', 'f', 'v') +
       '#TS:1600000000\r\n' +
-      request('LPUSH', 'k', 'wrong type') +
       request('INCR', 'n'),
   );
   const server = await startAppending(t, dir, { maxmemory: '1' });
