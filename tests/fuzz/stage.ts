@@ -49,6 +49,8 @@ latency-monitor-threshold 1
 
 /** With more data the heap is not made to seem full: the comparisons would take too long. */
 const MAX_COMPARED_BYTES = 200_000;
+/** The same holds for more commands of a step, such as those of an endless script. */
+const MAX_STRIKES_PER_STEP = 10;
 
 /** The number of a client that no step uses. */
 const BYSTANDER = -1;
@@ -70,6 +72,7 @@ export class Stage {
   readonly changedByOom: string[] = [];
   /** The cost of the last step. */
   cost: Cost = { cpuMs: 0, heapBytes: 0 };
+  private strikes = 0;
   private readonly folder = mkdtempSync(join(tmpdir(), 'valkey-ts-fuzz-'));
   private readonly work = new WorkMeter();
   private running: Server | null = null;
@@ -85,6 +88,7 @@ export class Stage {
 
   /** Runs one step, and sends all replies. */
   async play(step: Step): Promise<void> {
+    this.strikes = 0;
     const { used_heap_size: heapBytes } = getHeapStatistics();
     const startMs = performance.now();
     await this.act(step);
@@ -196,7 +200,10 @@ export class Stage {
     const random = new Random(1);
     simulateFullHeap(server, {
       random,
-      strikes: () => server.context.arena.usedBytes < MAX_COMPARED_BYTES && random.int(6) === 0,
+      strikes: () =>
+        server.context.arena.usedBytes < MAX_COMPARED_BYTES &&
+        random.int(6) === 0 &&
+        this.strikes++ < MAX_STRIKES_PER_STEP,
       fault: (text) => this.changedByOom.push(text),
     });
     try {

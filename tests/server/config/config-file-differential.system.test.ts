@@ -21,7 +21,7 @@ const WRONG_LINES = [
   'timeout x',
   'timeout',
   'timeout 1 2',
-  'requirepass "a',
+  'logfile "a',
   "availability-zone 'a\\'",
   'availability-zone "a" b',
   '"" x',

@@ -147,7 +147,12 @@ t.test(
     const start = async (behavior: string) => {
       const dir = folder(t);
       writeFileSync(join(dir, 'appendonly.aof'), encodeRequest(['INCRBY', 'a', 'x']));
-      return startPrimary(t, { dir, appendonly: 'yes', 'propagation-error-behavior': behavior });
+      return startPrimary(t, {
+        dir,
+        appendonly: 'yes',
+        'aof-load-skip-errors': 'yes',
+        'propagation-error-behavior': behavior,
+      });
     };
     t.equal(await fieldOf(await start('panic-on-replicas'), 'unexpected_error_replies'), '1');
     await t.rejects(start('panic'));
