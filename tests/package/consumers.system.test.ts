@@ -147,7 +147,7 @@ t.test('the package works with the latest runners and clients', { skip }, async 
     const project = join(path, 'failing');
     cpSync(FAILING, project, { recursive: true });
     leavesReports(t, project, 'npx', 'jest', 'globals.test.js');
-    leavesReports(t, project, 'npx', 'mocha', 'mocha.cjs');
+    leavesReports(t, project, 'npx', 'mocha', '--posix-exit-codes', 'mocha.cjs');
     leavesReports(t, project, 'npx', 'vitest', 'run', 'vitest.test.mjs');
     leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });
