@@ -28,7 +28,7 @@ export const ENTRIES = {
   vitest: 'server/testing/vitest',
 };
 /** The clients that have a drop-in, each with its oldest version. iovalkey is a fork of ioredis: the code is the same. */
-export const DROP_INS = { ioredis: 5, iovalkey: 0 };
+const DROP_INS = { ioredis: 5, iovalkey: 0 };
 /** What most files of tests never use: each is a part that runs late. */
 const LATE = [
   'persistence/values/formats.ts',
