@@ -298,6 +298,12 @@ function randomCommand(random: Random): Words {
       () => ['INCRBY', type(), at(), amount()],
       () => ['OVERFLOW', oneOf(random, ['WRAP', 'sat', 'FAIL'])],
     ])();
+  // Valkey does not propagate a request that only lengthens a string as all its writes overflow; we do. So a request
+  // that may overflow begins by flipping a bit.
+  const parts = (): Words => {
+    const words = [...part(), ...part(), ...part()];
+    return words.includes('FAIL') ? ['INCRBY', 'u1', '0', '1', ...words] : words;
+  };
   return oneOf<() => Words>(random, [
     () => ['SET', key(), oneOf(random, VALUES)],
     () => ['SETBIT', key(), position(), near(2)],
@@ -307,7 +313,7 @@ function randomCommand(random: Random): Words {
     () => ['BITPOS', key(), near(2), ...range().slice(0, random.int(4))],
     () => ['BITOP', oneOf(random, ['AND', 'or', 'XOR']), key(), key(), key(), key()],
     () => ['BITOP', oneOf(random, ['NOT', 'OR', 'AND']), key(), key()],
-    () => ['BITFIELD', key(), ...part(), ...part(), ...part()],
+    () => ['BITFIELD', key(), ...parts()],
     () => ['GET', key()],
     () => ['BITFIELD', key(), ...part()],
     () => ['BITFIELD_RO', key(), 'GET', type(), at()],
