@@ -10,7 +10,7 @@ import { median } from './report.js';
 const LIBRARY = new URL('../package/index.mjs', import.meta.url).href;
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 /** The project that has ioredis-mock. */
-export const MOCK_FOLDER = `${process.env.IOREDIS_MOCK ?? ROOT}/`;
+const MOCK_FOLDER = `${process.env.IOREDIS_MOCK ?? ROOT}/`;
 const KEYS = 100;
 
 /** The methods of both clients that are used here. */
@@ -100,7 +100,7 @@ async function resetMs(server: ValkeyServer): Promise<number> {
 }
 
 /** The class of ioredis-mock; null if it is not installed. */
-export function mockOfIoredis(): (new () => Commands) | null {
+function mockOfIoredis(): (new () => Commands) | null {
   try {
     return createRequire(MOCK_FOLDER)('ioredis-mock');
   } catch {

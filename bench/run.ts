@@ -31,8 +31,8 @@ import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
 import { searchText, searchVectors } from './search.js';
 import { startUp } from './start-up.js';
+import { suite } from './suite.js';
 import { snapshot, tails } from './tails.js';
-import { testFile } from './test-file.js';
 import { threads } from './threads.js';
 import { wakingClients } from './waking-clients.js';
 
@@ -60,7 +60,7 @@ const BENCHMARKS = {
   gossip,
   'full-sync': fullSync,
   'start-up': startUp,
-  'test-file': testFile,
+  suite,
   'in-a-test': inATest,
   publishing,
   'waking-clients': wakingClients,

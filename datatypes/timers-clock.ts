@@ -8,6 +8,7 @@
  * A test runner drops its timers when a test removes the fakes, and may change the date without running any. So while
  * there are timeouts, a check in real time runs those that are overdue and sets again those that were lost.
  */
+import { runInThisContext } from 'node:vm';
 import { BUN_FAKES } from './bun-fakes.js';
 import { type Clock, isNativeDateNow, SystemClock, type Timer } from './clock.js';
 
@@ -34,7 +35,7 @@ interface Timeout {
 
 export class TimersClock implements Clock {
   readonly expiresOnTime = true;
-  private readonly globals: TimerGlobals;
+  private globals: TimerGlobals;
   private readonly system = new SystemClock({ keepsAlive: false });
   /** Each with a real timer that keeps the process alive. */
   private readonly timeouts = new Map<Timeout, Timer>();
@@ -103,17 +104,12 @@ export class TimersClock implements Clock {
   }
 
   every(periodMs: () => number, task: () => void): Timer {
-    const timer = this.system.every(periodMs, () => {
-      if (this.hasTestFileEnded) timer.cancel();
-      else task();
-    });
-    return timer;
+    return this.system.every(periodMs, task);
   }
 
-  /** After a test file jest deletes the properties of its globals, and prints a warning when code still reads them. */
-  private get hasTestFileEnded(): boolean {
-    const now = Object.getOwnPropertyDescriptor(Object(this.globals.Date), 'now');
-    return now?.value === undefined;
+  /** After a test file, jest deletes the properties of its globals, and warns when code still reads them. @internal */
+  leaveGlobals(): void {
+    this.globals = runInThisContext('globalThis');
   }
 
   beforeMove(task: () => void): Timer {

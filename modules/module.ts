@@ -138,8 +138,6 @@ export interface ModuleHost<Settings = ModuleSettings> {
   expectsRedis(sign: string): void;
   /** Whether a request is from a primary that is a Redis, and so means what it means there. @internal */
   isFromRedis(call: Call): boolean;
-  /** Reads code of a built-in module that has a file of its own in the package. @internal */
-  lateCode(name: 'redisDialect' | 'compileRegex'): unknown;
   /** For steps that change data. @internal */
   readonly writer: BackgroundWriter;
   /** Null without `cluster-enabled`. @internal */

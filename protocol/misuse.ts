@@ -1,16 +1,21 @@
-/** Mistakes of code that users add to a server: modules and custom commands. */
+/** Exceptions that are no fault of the server: mistakes in modules and custom commands, and files that are gone. */
 import { INTERNAL_ERROR } from './refusals/common.js';
 import { type Refusal, refusal } from './refusals/refusal.js';
 import { isError } from './thrown.js';
 
-/** Such code has broken a rule of its interface. The message holds no data, so clients may see it. */
+/** A module or a custom command has broken a rule of its interface. The message holds no data, so clients may see it. */
 export class Misuse extends TypeError {
   override readonly name = 'Misuse';
 }
 
-/** The reply to a request that ended in an exception. A module may have its own copy of `Misuse`. */
+/** A file of the package cannot be read. The message names no folder, so clients may see it. */
+export class MissingFile extends Error {
+  override readonly name = 'MissingFile';
+}
+
+/** The reply to a request that ended in an exception. Other bundles have their own copies of the classes above. */
 export function internalErrorOf(thrown: unknown): Refusal {
-  if (!isError(thrown) || thrown.name !== 'Misuse') return INTERNAL_ERROR;
+  if (!isError(thrown) || !['Misuse', 'MissingFile'].includes(thrown.name)) return INTERNAL_ERROR;
   return refusal('ERR', `internal error: ${thrown.message}`);
 }
 

@@ -21,23 +21,32 @@ export const COMMON_JS = {
   },
 };
 
-const PARAMETERS = 'require, module, exports, __filename';
 /**
- * Run as a script, a file gives its function to the caller. Loaded by `require`, it calls the function itself. Only
- * `arguments` tells the two apart: vitest's vm pools call a module without `this`, and `node -e` has a global `module`.
+ * The value of a part's file is a function (`Part` in server/program/parts.ts). Run as a script, the file gives it to the
+ * caller; loaded by `require`, it exports it. Only `arguments` tells the two apart: vitest's vm pools call a module without
+ * `this`, and `node -e` has a global `module`.
  */
-const GIVE_OR_CALL = `((body) => (typeof arguments === 'undefined' ? body : body(${PARAMETERS})))`;
+const GIVE_OR_EXPORT =
+  "((part) => (typeof arguments === 'undefined' ? part : (module.exports = part)))";
 
 /**
- * For the server, whose compiled code is kept: see compiled-script.ts. It includes the packages that every server needs,
- * as Node takes as long to find and compile their forty files as all the rest of a start.
+ * For a part of the server: see parts.mjs. It includes the packages that it needs, as Node takes as long to find and
+ * compile their files as all the rest of a start.
  */
-export const WHOLE_SERVER = {
+export const PART = {
   ...COMMON_JS,
   packages: 'bundle',
-  // The module is the body of a function. The inner parentheses make V8 compile it at once, without a scan before.
-  banner: { js: `${GIVE_OR_CALL}((function (${PARAMETERS}) {${COMMON_JS.banner.js}` },
-  footer: { js: '}));' },
+  // ws would look for native add-ons.
+  define: {
+    ...COMMON_JS.define,
+    'process.env.WS_NO_BUFFER_UTIL': 'true',
+    'process.env.WS_NO_UTF_8_VALIDATE': 'true',
+  },
+  // The inner parentheses make V8 compile the function at once, without a scan before.
+  banner: {
+    js: `${GIVE_OR_EXPORT}((function (require, exportsOf, __filename) {${COMMON_JS.banner.js} const module = {};`,
+  },
+  footer: { js: 'return module.exports.default; }));' },
   outExtension: { '.js': '.cjs' },
   // The text stays in memory. Names are kept, for stack traces and profiles.
   minifyWhitespace: true,

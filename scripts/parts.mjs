@@ -1,153 +1,181 @@
-// Divides a bundle into a core, and parts that run when they are first used.
+// Divides the server into files: a core, and parts that are loaded at their first use (server/program/parts.ts).
 //
-// A part is named by its entry, and holds the sources that only entries lead to. It becomes one function of the bundle,
-// which V8 neither compiles nor runs before one of the entry's exports is read. No file is read then, so a late part
-// works whatever has happened to the package's files, the timers or `require`. No source is in the bundle twice.
-//
-// The core must use an entry's exports only within functions, or it fails to load.
+// Sources have plain imports. A late part holds its entries, and the sources that only entries lead to. The import of an
+// entry becomes getters, which load the part: so others must use an entry's exports only within functions.
 import { isAscii } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
-import { COMMON_JS, WHOLE_SERVER } from './options.mjs';
+import { createRequire } from 'node:module';
+import { basename, isAbsolute, join, relative, sep } from 'node:path';
+import { COMMON_JS, PART } from './options.mjs';
 
-/** A source that several parts need goes to the first of them. */
-export const BUILT_IN_MODULES = [
-  'modules/json/module.ts',
-  'modules/json/redis/dialect.ts',
-  'modules/json/regex/regex.ts',
-  'modules/bloom/module.ts',
-  'modules/search/module.ts',
-  'server/redis/commands/redis.ts',
-];
+/** The entries of each late part. A source that several parts need goes to the first of them. */
+const LATE_PARTS = {
+  lua: [
+    'scripting/lua-engine.ts',
+    'scripting/library/libraries.ts',
+    'server/scripting/debugger/session.ts',
+  ],
+  redis: ['server/redis/commands/redis.ts'],
+  json: ['modules/json/module.ts'],
+  regex: ['modules/json/regex/regex.ts'],
+  bloom: ['modules/bloom/module.ts'],
+  search: ['modules/search/module.ts'],
+  http: ['server/http/http-port.ts'],
+  cluster: [
+    'server/cluster/cluster.ts',
+    'server/cluster/redirects.ts',
+    'server/cluster/slot-migration/migrations.ts',
+    'cluster/new-cluster.ts',
+    'cluster/saved-state.ts',
+  ],
+  sentinel: [
+    'server/commands/sentinel/table.ts',
+    'server/sentinel/service.ts',
+    'replication/sentinel/configuration.ts',
+    'replication/sentinel/hellos.ts',
+  ],
+};
+const ENTRIES = new Set(Object.values(LATE_PARTS).flat());
+/** Node's own modules that take long to load, and that few servers need. They are treated like entries. */
+const LATE_BUILT_INS = /^node:(child_process|tls)$/;
 
 const CORE = 'core';
-const ROOT = '<stdin>';
-const PARTS = 'late-parts';
+const REALM = 'realm';
 const sourceAt = (path) => relative('.', path).split(sep).join('/');
 const stdinOf = (contents) => ({ contents, resolveDir: process.cwd() });
 
 /**
  * Bundles the server.
  *
- * @param root - The text of the module whose exports are those of the bundle.
- * @returns The path of the bundle, and all of its sources.
+ * @param roots - The sources that the loader is asked for. The core exports them; `realm`, if there is that part.
+ * @param inRealm - Matches the sources of the part `realm`. Where the engine needs one too, it has a copy.
+ * @returns The option `define` for the loader, and all sources.
  */
-export async function bundleServer(build, root, entries, { plugins = [], ...options }) {
-  const inMemory = { ...COMMON_JS, packages: 'bundle', banner: {}, write: false, metafile: true };
-  const { inputs } = (await build({ ...inMemory, stdin: stdinOf(root), plugins })).metafile;
-  const homes = homesOf(inputs, entries);
-  const shared = await sharedExports(build, inputs, homes);
-  const divided = (home) => [
-    importFromElsewhere(home, { entries, homes, inputs, shared }),
-    ...plugins,
-  ];
-  const sharedBy = (home) =>
-    exportsOfHome([...shared].filter(([source]) => homes.get(source) === home));
-  const parts = await Promise.all(
-    entries.map(async (entry) => {
-      const stdin = stdinOf(`export ${sharedBy(entry)}`);
-      const [{ text }] = (await build({ ...inMemory, stdin, plugins: divided(entry) })).outputFiles;
-      return `'${entry}'(module) {\n${text}\nreturn module.exports.homeExports();\n}`;
-    }),
-  );
-  const table = `${sharedBy(CORE)}
-    const parts = { ${CORE}: homeExports, ${parts} };
-    const loaded = new Map();
-    exportsOf = (home) => loaded.get(home) ?? loaded.set(home, parts[home]({})).get(home);`;
-  const { metafile } = await build({
-    ...WHOLE_SERVER,
-    ...options,
-    banner: { js: `${WHOLE_SERVER.banner.js} let exportsOf;` },
-    stdin: stdinOf(`${root}\nimport '${PARTS}';`),
-    plugins: [virtualModule(PARTS, table), ...divided(CORE)],
-  });
-  const path = Object.keys(metafile.outputs).find((output) => output.endsWith('.cjs'));
-  // compiled-script.ts reads it as Latin-1, and esbuild escapes all but regular expressions.
-  if (!isAscii(readFileSync(path))) throw new Error(`${path} has a character that is not ASCII`);
+export async function bundleParts(build, roots, { inRealm, plugins = [], ...options }) {
+  const everything = stdinOf(roots.map((root) => `import './${root}';`).join('\n'));
+  const inMemory = { ...COMMON_JS, packages: 'bundle', write: false, metafile: true };
+  const { inputs } = (await build({ ...inMemory, stdin: everything, plugins })).metafile;
+  const layout = new Layout(inputs, roots, inRealm);
+  const names = await namesOf(build, layout.exported);
+  const files = {};
+  const bundle = async (part, sources) => {
+    const { metafile } = await build({
+      ...PART,
+      ...options,
+      entryNames: `${part}-[hash]`,
+      stdin: stdinOf(exportsOf(sources, names)),
+      plugins: [importFromElsewhere(part, layout, names), ...plugins],
+    });
+    const path = Object.keys(metafile.outputs).find((output) => output.endsWith('.cjs'));
+    // The loader reads it as Latin-1, and esbuild escapes all but regular expressions.
+    if (!isAscii(readFileSync(path))) throw new Error(`${path} has a character that is not ASCII`);
+    files[part] = basename(path);
+  };
+  for (const [part, sources] of layout.exported) await bundle(part, sources);
   return {
-    path,
-    sources: [...Object.keys(inputs).filter((input) => input !== ROOT), 'scripts/parts.mjs'],
+    define: { ...COMMON_JS.define, PART_FILES: JSON.stringify(files) },
+    files,
+    sources: [...Object.keys(inputs), 'scripts/parts.mjs'],
   };
 }
 
-/** The part that each source belongs to. */
-function homesOf(inputs, entries) {
-  const homes = new Map();
-  const enter = (source, home) => {
-    homes.set(source, home);
-    for (const { path, external } of inputs[source].imports) {
-      if (!external && !homes.has(path) && !entries.includes(path)) enter(path, home);
+/** Which part holds each source. */
+class Layout {
+  /** Of each part, the sources that others import from it. */
+  exported = new Map();
+  #homes = new Map();
+  #visited = new Set();
+
+  constructor(inputs, roots, inRealm) {
+    Object.assign(this, { inputs, inRealm });
+    for (const [part, entries] of Object.entries(LATE_PARTS)) {
+      for (const entry of entries) this.#homes.set(entry, part);
     }
-  };
-  enter(ROOT, CORE);
-  for (const entry of entries) {
-    if (!(entry in inputs)) throw new Error(`Cannot make a part of ${entry}: nothing imports it`);
-    enter(entry, entry);
+    const top = inRealm ? REALM : CORE;
+    this.exported.set(top, new Set(roots));
+    for (const root of roots) this.#import(root, top);
+    for (const entry of ENTRIES) if (entry in inputs) this.#visit(entry, this.#homes.get(entry));
   }
-  return homes;
+
+  /** The part from which `importer`, a part, gets a source. */
+  homeOf(source, importer) {
+    return importer === REALM && this.inRealm.test(source) ? REALM : this.#homes.get(source);
+  }
+
+  #import(source, importer) {
+    if (!this.homeOf(source, importer))
+      this.#homes.set(source, importer === REALM ? CORE : importer);
+    const home = this.homeOf(source, importer);
+    if (home !== importer)
+      this.exported.set(home, (this.exported.get(home) ?? new Set()).add(source));
+    if (!ENTRIES.has(source)) this.#visit(source, home);
+  }
+
+  #visit(source, home) {
+    if (this.#visited.has(`${home} ${source}`)) return;
+    this.#visited.add(`${home} ${source}`);
+    for (const { path, external } of this.inputs[source].imports)
+      if (!external) this.#import(path, home);
+  }
 }
 
-/** The names that each source exports, of the sources that are imported from elsewhere. */
-async function sharedExports(build, inputs, homes) {
-  const sources = [...homes].flatMap(([source, home]) =>
-    inputs[source].imports
-      .filter(({ path, external }) => !external && homes.get(path) !== home)
-      .map(({ path }) => path),
-  );
-  const entryPoints = [...new Set(sources)].sort();
+/** The names that each of these sources exports. */
+async function namesOf(build, exported) {
+  const entryPoints = [...new Set([...exported.values()].flatMap((sources) => [...sources]))];
   const options = { entryPoints, format: 'esm', outdir: 'dist', write: false, metafile: true };
   const { outputs } = (await build(options)).metafile;
   return new Map(Object.values(outputs).map(({ entryPoint, exports }) => [entryPoint, exports]));
 }
 
-/** The code of a function that returns what these sources export, by source. */
-function exportsOfHome(sources) {
-  const imports = sources.map(([source, names], i) => {
-    const path = JSON.stringify(join(process.cwd(), source));
-    return `import { ${names.map((name) => `${name} as ${name}$${i}`)} } from ${path};`;
-  });
-  const entries = sources.map(
-    ([source, names], i) => `'${source}': { ${names.map((name) => `${name}: ${name}$${i}`)} }`,
+/** The module whose default export has what these sources export, by source. */
+function exportsOf(sources, names) {
+  const listed = (source, i, between) =>
+    names.get(source).map((name) => `${name}${between}${name}$${i}`);
+  const imports = [...sources].map(
+    (source, i) =>
+      `import { ${listed(source, i, ' as ')} } from ${JSON.stringify(join(process.cwd(), source))};`,
   );
-  return `function homeExports() { return { ${entries.join(',\n')} }; }\n${imports.join('\n')}`;
+  const entries = [...sources].map((source, i) => `'${source}': { ${listed(source, i, ': ')} }`);
+  return `${imports.join('\n')}\nexport default { ${entries} };`;
 }
 
-/**
- * Turns the import of an entry into getters, which run its part. Other imports from elsewhere become constants, which
- * cost no more at each use than an import.
- */
-function importFromElsewhere(home, { entries, homes, inputs, shared }) {
+/** Turns the import of an entry into getters. Other imports from elsewhere become constants, which cost nothing at each use. */
+function importFromElsewhere(part, layout, names) {
+  const getters = (exported, load) => {
+    const each = exported.map((name) => `get ${name}() { return (all ??= ${load}).${name}; }`);
+    return { contents: `let all; module.exports = { ${each} };` };
+  };
   return {
     name: 'import-from-elsewhere',
     setup({ onLoad, onResolve }) {
-      onResolve({ filter: /./, namespace: 'file' }, ({ importer, path }) => {
-        const source = inputs[sourceAt(importer)]?.imports.find(
-          ({ original }) => original === path,
-        )?.path;
-        if (!homes.has(source) || homes.get(source) === home) return undefined;
-        return { path: source.replace(/\.ts$/, ''), namespace: 'shared', pluginData: source };
+      onResolve({ filter: /./, namespace: 'file' }, ({ importer, kind, path }) => {
+        if (LATE_BUILT_INS.test(path) && kind === 'import-statement')
+          return { path, namespace: 'built-in' };
+        const imports = layout.inputs[sourceAt(importer)]?.imports ?? [];
+        const source = imports.find(({ original }) => original === path)?.path;
+        return elsewhere(source);
       });
+      // The part's own list of exports has no namespace.
+      onResolve({ filter: /\.ts$/ }, ({ path }) =>
+        isAbsolute(path) ? elsewhere(sourceAt(path)) : undefined,
+      );
+      onLoad({ filter: /./, namespace: 'built-in' }, ({ path }) =>
+        getters(Object.keys(createRequire(import.meta.url)(path)), `require('${path}')`),
+      );
       onLoad({ filter: /./, namespace: 'shared' }, ({ pluginData: source }) => {
-        const [names, all] = [shared.get(source), `exportsOf('${homes.get(source)}')['${source}']`];
-        if (entries.includes(source)) {
-          const getters = names.map((name) => `get ${name}() { return ${all}.${name}; }`);
-          return { contents: `module.exports = { ${getters} };` };
-        }
+        const load = `exportsOf('${layout.homeOf(source, part)}')['${source}']`;
+        if (ENTRIES.has(source)) return getters(names.get(source), load);
         const local = (name) => (name === 'default' ? 'byDefault' : name);
-        const constants = names.map((name) => `${name}: ${local(name)}`);
-        const exported = names.map((name) => `${local(name)} as ${name}`);
-        return { contents: `const { ${constants} } = ${all}; export { ${exported} };` };
+        const constants = names.get(source).map((name) => `${name}: ${local(name)}`);
+        const exported = names.get(source).map((name) => `${local(name)} as ${name}`);
+        return { contents: `const { ${constants} } = ${load}; export { ${exported} };` };
       });
     },
   };
-}
 
-function virtualModule(name, contents) {
-  return {
-    name,
-    setup({ onLoad, onResolve }) {
-      onResolve({ filter: new RegExp(`^${name}$`) }, () => ({ path: name, namespace: name }));
-      onLoad({ filter: /./, namespace: name }, () => ({ contents, resolveDir: process.cwd() }));
-    },
-  };
+  function elsewhere(source) {
+    if (source === undefined || [part, undefined].includes(layout.homeOf(source, part)))
+      return undefined;
+    return { path: source.replace(/\.ts$/, ''), namespace: 'shared', pluginData: source };
+  }
 }

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { basename, join } from 'node:path';
 import { bundleConsole } from './console.mjs';
 import { COMMON_JS } from './options.mjs';
-import { BUILT_IN_MODULES, bundleServer } from './parts.mjs';
+import { bundleParts } from './parts.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
@@ -26,22 +26,6 @@ const splitMain = {
   },
 };
 
-/** Writes the file that server/http/files.ts loads for the HTTP port. */
-function bundleHttpPackages(build) {
-  return build({
-    ...COMMON_JS,
-    entryPoints: ['server/http/packages.ts'],
-    outfile: `${FOLDER}/http-packages.cjs`,
-    packages: 'bundle',
-    // ws would look for native add-ons.
-    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
-    minifySyntax: true,
-    minifyWhitespace: true,
-    lineLimit: 200,
-    metafile: true,
-  });
-}
-
 export async function bundleProgram() {
   if (isCurrent(FOLDER)) return;
   // Loaded only when needed: to load it takes as long as to see that nothing has changed.
@@ -49,16 +33,8 @@ export async function bundleProgram() {
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, sourcemap: true, metafile: true };
   mkdirSync(FOLDER, { recursive: true });
-  const program = await bundleServer(
-    build,
-    "export * from './server/program/run.ts';",
-    BUILT_IN_MODULES,
-    {
-      ...common,
-      entryNames: 'run-[hash]',
-      plugins: [await standIns(build, FOLDER)],
-    },
-  );
+  const plugins = [await standIns(build, FOLDER)];
+  const program = await bundleParts(build, ['server/program/run.ts'], { ...common, plugins });
   const start = await build({
     ...COMMON_JS,
     ...common,
@@ -70,12 +46,11 @@ export async function bundleProgram() {
     // The supervisor of --shards logs, and pino is no dependency of the installed package.
     packages: 'bundle',
     external: ['commander'],
-    define: { ...COMMON_JS.define, PROGRAM_FILE: JSON.stringify(basename(program.path)) },
+    define: program.define,
     plugins: [splitMain],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
-  const builds = [start, await bundleHttpPackages(build)];
-  const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const inputs = Object.keys(start.metafile.inputs);
   inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
   inputs.push(...program.sources, ...STAND_IN_SOURCES);
   writeLicenses(FOLDER, inputs);

@@ -6,7 +6,9 @@ const stampIn = (folder) => `${folder}/sources.json`;
 
 /** Records the files that the bundle in `folder` was made from. */
 export function writeStamp(folder, sources) {
-  const files = [...new Set([...sources, 'scripts/options.mjs', 'tsconfig.json'])];
+  const files = [...new Set([...sources, 'scripts/options.mjs', 'tsconfig.json'])]
+    // esbuild lists inputs that are no files, such as `<stdin>`.
+    .filter((file) => !file.startsWith('<'));
   writeFileSync(stampIn(folder), JSON.stringify({ files, digest: digestOf(files) }));
 }
 

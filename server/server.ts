@@ -52,7 +52,6 @@ import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
 import { Migrations } from './migrate/migrations.js';
-import { lateCode } from './modules/code.js';
 import { Modules } from './modules/modules.js';
 import { ClientCron } from './network/client-cron.js';
 import { Listener } from './network/listener.js';
@@ -182,7 +181,7 @@ export class Server {
     const context = new ServerContext(parts, this.lifecycle);
     this.context = context;
     this.commands = parts.commands;
-    this.otherCommands = new OtherCommands(context, parts.commands, () => lateCode('redisFor'));
+    this.otherCommands = new OtherCommands(context, parts.commands);
     this.commandLog = new CommandLog(context.config.values, context.arena);
 
     this.clients = new Clients(context, this);

@@ -129,6 +129,7 @@ const FLOORS = [
   // These two stand in server/, and above all but the helpers for test runners.
   'server/index.ts server/main.ts',
   'server/testing',
+  'server/testing/loading',
 ];
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -303,13 +304,16 @@ t.test('only these modules have an object that lives as long as the process', as
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
     'server/in-process/connection/claimed-addresses.ts',
+    'server/in-process/test-file.ts',
+    'server/testing/loading/engine.ts',
     'server/testing/server-in-use.ts',
   ]);
 });
 
-const CLOCKS = ['bun-fakes', 'clock', 'timers-clock', 'true-timers'].map(
-  (name) => `datatypes/${name}.ts`,
-);
+const CLOCKS = [
+  ...['bun-fakes', 'clock', 'timers-clock', 'true-timers'].map((name) => `datatypes/${name}.ts`),
+  'server/testing/loading/file-end.ts',
+];
 
 t.test('time is handed in: only the clocks read it', async (t) => {
   // The console runs in a browser, in real time.

@@ -8,6 +8,7 @@ import { SCALAR_COMMANDS } from './commands/scalars.js';
 import { JsonSession, type JsonSettings } from './commands/session.js';
 import { SET_COMMANDS } from './commands/set.js';
 import { JSON_TYPE } from './format.js';
+import { redisDialect } from './redis/dialect.js';
 
 export const json: Module<JsonSettings, JsonSession> = {
   name: 'json',
@@ -26,5 +27,5 @@ export const json: Module<JsonSettings, JsonSession> = {
     DEBUG_COMMAND,
   ],
   types: [JSON_TYPE],
-  attach: (host) => new JsonSession(host),
+  attach: (host) => new JsonSession(host, redisDialect),
 };

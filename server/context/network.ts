@@ -5,9 +5,9 @@
  * used like any other, once its handshake is done.
  */
 import net from 'node:net';
+import { connect as connectWithTls } from 'node:tls';
 import { getSystemErrorName } from 'node:util';
 import type { Handshake } from '../tls/acceptor.js';
-import { loadTls } from '../tls/node-tls.js';
 import type { Tls } from '../tls/tls.js';
 
 /** Every address of this machine in IPv6. */
@@ -107,7 +107,7 @@ export class SystemNetwork implements Network {
   connect({ host, port }: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     const options = { host, port, ...sourceFor(host, this.settings.bindSourceAddr) };
     const socket = isSecure
-      ? loadTls().connect({ ...options, ...nameOf(host), ...this.tls.connectOptions })
+      ? connectWithTls({ ...options, ...nameOf(host), ...this.tls.connectOptions })
       : net.connect(options);
     socket.setNoDelay(true);
     return socket.once(isSecure ? 'secureConnect' : 'connect', opened);

@@ -1,10 +1,9 @@
 /** The console's two paths: `/` is the page, and `/resp` its WebSocket, over which it is a client like any other. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { WebSocketServer } from 'ws';
+import { WebSocketServer } from 'ws';
 import { MAX_MESSAGE_BYTES } from '../network/web-socket-transport.js';
 import type { Server } from '../server.js';
-import { loadPackages } from './files.js';
 import { isKnownHost, isLocalUrl, knownOrigin, listedOrigins, readHost } from './origins.js';
 import { Page } from './page.js';
 import { type HttpResponse, plain } from './response.js';
@@ -34,7 +33,7 @@ export class ConsoleRoutes {
     this.origins = origins;
     this.tabOpened = tabOpened;
     const options = { noServer: true, clientTracking: false, maxPayload: MAX_MESSAGE_BYTES };
-    this.upgrader = new (loadPackages().WebSocketServer)(options);
+    this.upgrader = new WebSocketServer(options);
   }
 
   /** Null for a name that a stranger may control. */

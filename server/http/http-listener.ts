@@ -6,13 +6,18 @@
  */
 
 import { once } from 'node:events';
-import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
+import {
+  createServer,
+  type Server as HttpServer,
+  type IncomingMessage,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http';
 import net from 'node:net';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { listenAtOnce } from '../context/network.js';
 import { Acceptor } from '../tls/acceptor.js';
 import type { AcceptingTls } from '../tls/tls.js';
-import { loadHttp } from './files.js';
 import type { HttpResponse } from './response.js';
 
 const MAX_HEADER_BYTES = 16 * 1024;
@@ -57,7 +62,7 @@ export class HttpListener {
 
   constructor(handler: HttpHandler) {
     this.handler = handler;
-    this.http = loadHttp().createServer({ maxHeaderSize: MAX_HEADER_BYTES });
+    this.http = createServer({ maxHeaderSize: MAX_HEADER_BYTES });
     this.http.keepAliveTimeout = IDLE_TIMEOUT_MS;
     // With a listener of its own, `Expect: 100-continue` is not granted before the token is checked.
     for (const event of ['request', 'checkContinue']) {
@@ -179,7 +184,7 @@ export class HttpListener {
       : await this.handler.answer(request);
     if (answer === null) return void this.release(socket);
     const headers = Object.entries(headersOf(answer)).map((pair) => `${pair.join(': ')}\r\n`);
-    const statusLine = `HTTP/1.1 ${answer.status} ${loadHttp().STATUS_CODES[answer.status]}`;
+    const statusLine = `HTTP/1.1 ${answer.status} ${STATUS_CODES[answer.status]}`;
     const body = request.method === 'HEAD' ? '' : answer.body;
     socket.end(`${statusLine}\r\n${headers.join('')}\r\n${body}`, () => socket.destroy());
   }

@@ -1,10 +1,10 @@
 /** The console's one HTML file, filled in for a server or as the report of a test. */
 import { createHash, randomBytes } from 'node:crypto';
 import type { Setup } from '../../console/data/setup.js';
-import { readPage } from './files.js';
+import { readOwnFile } from '../context/own-files.js';
 
 export class Page {
-  private readonly html = readPage();
+  private readonly html = readOwnFile('../bundle/console.html').toString();
   private readonly storageKey = randomBytes(32).toString('base64');
   /** The page may run its own script and style, and nothing else. */
   private readonly policy = [

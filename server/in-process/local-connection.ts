@@ -114,8 +114,13 @@ export class LocalConnection extends ProcessTransport implements LocalClient {
     return true;
   }
 
-  end(): void {
+  /** Closes the connection without an end to pending calls. */
+  forget(): void {
     this.server.clients.forget(this.client);
+  }
+
+  end(): void {
+    this.forget();
     this.rejectPending();
   }
 

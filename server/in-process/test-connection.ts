@@ -47,6 +47,11 @@ export class TestConnection {
     this.connection?.finish();
   }
 
+  /** Pending calls never end. */
+  forget(): void {
+    this.connection?.forget();
+  }
+
   /** Pending calls are rejected. */
   close(): void {
     this.connection?.close();

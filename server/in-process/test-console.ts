@@ -1,6 +1,8 @@
 /** The console that a test opens: a port of its own for each server, until its last tab is closed. */
+
 import type { Socket } from 'node:net';
 import { startTimer } from '../../datatypes/true-timers.js';
+import { ownError } from '../../protocol/own-error.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { HttpPort } from '../http/http-port.js';
 import type { Server } from '../server.js';
@@ -61,7 +63,7 @@ export class TestConsole implements OpenConsole {
       }
     } catch (error) {
       opened.close();
-      throw error;
+      throw ownError(error);
     }
     return { url: opened.url, closed: opened.closed, close: () => opened.close() };
   }

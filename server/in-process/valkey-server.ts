@@ -1,5 +1,7 @@
 /** The package's main class: a server inside this process. */
+
 import type { Clock } from '../../datatypes/clock.js';
+import { TimersClock } from '../../datatypes/timers-clock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import {
   A_DURATION,
@@ -12,11 +14,13 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { ownError, withOwnErrors } from '../../protocol/own-error.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ParameterName } from '../config/parameters/table.js';
+import { SocketTransport } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 import { CommandHistory } from './command-history.js';
 import {
@@ -48,6 +52,7 @@ import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } fro
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
+import { testFile } from './test-file.js';
 import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
 
 export interface DataOptions {
@@ -115,6 +120,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** Whether a new engine is being filled, which no client may see. */
   private isStarting = false;
   private lastRestart: Promise<unknown> = Promise.resolve();
+  /** Cancels that the end of the test file closes the server. */
+  private outliveFile = () => {};
 
   /** @internal */
   constructor(setup: ServerSetup<C>) {
@@ -131,7 +138,10 @@ export class ValkeyServer<C extends Clock = Clock> {
     // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
     const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
     const seed = setup.seed === undefined ? undefined : setup.seed + shift;
-    const engine = makeEngine(setup, { log, member, seed, exit: () => void this.stopEngine() });
+    const exit = () => void this.stopEngine();
+    const engine = withOwnErrors(() => makeEngine(setup, { log, member, seed, exit }));
+    this.outliveFile();
+    this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
     const users = engine.acl.users.all.map((user) => user.copy());
     const initial = {
       seed,
@@ -194,7 +204,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       await Promise.all(this.neighbours.map((other) => other.discover()));
     } catch (error) {
       await this.abandon();
-      throw error;
+      throw ownError(error);
     }
   }
 
@@ -261,7 +271,10 @@ export class ValkeyServer<C extends Clock = Clock> {
     const plain = addresses.filter((one) => !isHttpUrl(one)).map(readAddress);
     const web = addresses.filter(isHttpUrl).map(readAddress);
     const refuse = (why: string) => new TypeError(`Cannot serve REST at ${web[0]?.host}: ${why}`);
-    if (web.length > 0 && this.setup.rest === undefined) throw refuse('the option rest is not set');
+    if (web.length > 0 && this.setup.rest === undefined) {
+      const isAlone = this.engine.cluster === null && this.engine.sentinel === null;
+      throw refuse(isAlone ? 'the option rest is not set' : 'only a server of createServer has it');
+    }
     // Their `fetch` has sockets of its own, and would reach the real host.
     if (web.length > 0 && (process.versions.bun ?? process.versions.deno))
       throw refuse('only Node can redirect fetch. Give the client server.rest');
@@ -303,7 +316,8 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @throws {Error} When a port is not available, or TLS is not configured.
    */
   listen(port = 0): void {
-    this.ports.openNow(this.ports.wanted({ port, tls: this.setup.tls }, this.member.ownHost));
+    const wanted = this.ports.wanted({ port, tls: this.setup.tls }, this.member.ownHost);
+    withOwnErrors(() => this.ports.openNow(wanted));
   }
 
   /**
@@ -442,7 +456,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       checkWanted();
     } catch (error) {
       await this.close();
-      throw error;
+      throw ownError(error);
     } finally {
       this.isStarting = false;
     }
@@ -623,10 +637,30 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** Stops listening and closes all connections. New connections are refused, as by a closed port. */
   async close(): Promise<void> {
     this.closes++;
+    this.outliveFile();
     this.ports.release();
     this.web.closeRest();
     await this.stopEngine();
     for (const one of this.web.consoles) one.closeIfAllDown();
+  }
+
+  /**
+   * As `close`, after the end of the test file. Its clients are not told: they would reconnect or emit errors, and
+   * nothing handles those any more. A socket stays open until its client closes it.
+   */
+  private closeUnnoticed(): void {
+    const { clients } = this.engine;
+    if (this.clock instanceof TimersClock) this.clock.leaveGlobals();
+    this.installed?.events.removeAllListeners();
+    this.run.testConnection.forget();
+    for (const client of [...clients.values()]) {
+      const { transport } = client;
+      if (client.isPrimary || client.isReplica) continue;
+      clients.forget(client);
+      if (transport instanceof SocketTransport) transport.closeAfterPeer();
+    }
+    this.web.leave();
+    void this.close();
   }
 
   /** As `close`, but the addresses stay with the server, which refuses connections to them. @internal */

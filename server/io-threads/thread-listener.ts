@@ -6,9 +6,8 @@
  * its own for the same sockets. Node can only have another process make them: a child that lives for a moment is given
  * the sockets, and sends them back. Starting it takes some 50 ms for each gigabyte that this process has.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import net from 'node:net';
-import { loadChildProcess } from '../context/child-process.js';
 import { descriptorOf } from '../context/sockets.js';
 import type { SocketToShare } from './link.js';
 
@@ -100,7 +99,7 @@ export class ThreadListener {
 }
 
 function startChild(descriptors: readonly number[]): ChildProcess {
-  return loadChildProcess().spawn(process.execPath, ['-e', SEND_BACK, `${descriptors.length}`], {
+  return spawn(process.execPath, ['-e', SEND_BACK, `${descriptors.length}`], {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...descriptors],
     // Options for this program, such as modules to load first, would only delay the child.
     env: { ...process.env, NODE_OPTIONS: '' },

@@ -18,7 +18,6 @@ import type { ServerContext } from '../context/context.js';
 import type { Acknowledgements } from '../execution/acknowledgements.js';
 import type { BlockedClients } from '../execution/blocked-clients.js';
 import { UserCaller } from './caller.js';
-import { lateCode } from './code.js';
 import type { AnyCommand } from './declaration.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
@@ -74,8 +73,6 @@ export class Host implements ModuleHost<unknown> {
   isFromRedis(call: Call): boolean {
     return this.context.emulation.followsRedis && (call as ClientCall).client.isPrimary;
   }
-
-  readonly lateCode = lateCode;
 
   expectsRedis(sign: string): void {
     this.context.emulation.expectsRedis(sign);

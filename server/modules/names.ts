@@ -1,6 +1,5 @@
 /** The names of the built-in modules. */
 import type { Module, ModuleState } from '../../modules/module.js';
-import type { RedisFor } from '../redis/commands/redis.js';
 
 export const BUILT_IN_MODULES = ['json', 'bloom', 'search'] as const;
 export type BuiltInModuleName = (typeof BUILT_IN_MODULES)[number];
@@ -25,11 +24,4 @@ export function builtInNamed(path: string): BuiltInModuleName | undefined {
   const library = /(?:^|[\\/])(?:lib)?(?:valkey[-_]?)?(\w+)\.(?:so|dylib)$/.exec(path)?.[1];
   const name = OTHER_NAMES.get(library ?? path) ?? library ?? path;
   return BUILT_IN_MODULES.find((one) => one === name);
-}
-
-/** The code that only Redis' side needs, which is read at its first use. */
-export interface LateCode {
-  readonly redisFor: RedisFor;
-  readonly redisDialect: unknown;
-  readonly compileRegex: unknown;
 }

@@ -119,6 +119,12 @@ export class SocketTransport implements Transport {
     this.socket.end(() => this.socket.destroy());
   }
 
+  /** Leaves it to the peer to close the socket, which does not keep the process alive meanwhile. */
+  closeAfterPeer(): void {
+    this.socket.once('end', () => this.destroy());
+    this.socket.unref().resume();
+  }
+
   resumeRequests(): void {
     if (this.client) this.resumeClient(this.client);
   }

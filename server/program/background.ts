@@ -5,6 +5,7 @@
  * starts the program again, in a new session without a terminal, with the same arguments and standard input. Then it
  * exits.
  */
+import { spawn } from 'node:child_process';
 
 /** An environment variable that is set for the process in the background, so that it does not start another one. */
 const MARK = 'VALKEY_TS_IN_BACKGROUND';
@@ -28,7 +29,6 @@ export interface BackgroundProgram {
 /** Starts the process in the background. Resolves when this process may exit. */
 export async function startInBackground(program: BackgroundProgram): Promise<void> {
   const { command, stdin, directory } = program;
-  const { spawn } = await import('node:child_process');
   const child = spawn(process.execPath, [...process.execArgv, ...command], {
     cwd: directory,
     detached: true,

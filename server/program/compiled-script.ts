@@ -1,16 +1,16 @@
 /**
- * Runs a large file of CommonJS whose compiled code is kept beside it. V8 takes longer to compile the server than the
+ * Runs a large script whose compiled code is kept beside it. V8 takes longer to compile the server than the
  * server takes to start, so only the first start does it.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import vm from 'node:vm';
 import { threadId } from 'node:worker_threads';
 import { startTimer } from '../../datatypes/true-timers.js';
 
-export interface CompiledScript<Exports> {
-  readonly exports: Exports;
+export interface CompiledScript {
+  /** The value of its last expression. */
+  readonly value: unknown;
   /**
    * Keeps the code that has been compiled by now, if there is none yet. To be called once everything has run that is
    * usually needed.
@@ -24,19 +24,16 @@ export interface CompiledScript<Exports> {
 const WRITE_DELAYS_MS = [20, 100, 500];
 
 /**
- * Runs the file at `path`: a script whose value is a function of `require`, `module`, `exports` and `__filename`. To
- * wrap a module in such a function here would copy its two megabytes.
+ * Runs `text`, which is that of the file at `path`, in the main context.
  *
  * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with
  * the contents.
  */
-export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
+export function runCompiled(path: string, text: string): CompiledScript {
   const cache = `${path}.cache`;
   const cachedData = readCode(cache);
-  const text = readFileSync(path, 'latin1');
   const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
-  const module = { exports: {} as Exports };
-  script.runInThisContext()(createRequire(path), module, module.exports, path);
+  const value: unknown = script.runInThisContext();
   // V8 refuses what another version of it has written.
   let isWanted = script.cachedDataRejected !== false;
   const keep = () => {
@@ -51,10 +48,9 @@ export function runCompiled<Exports>(path: string): CompiledScript<Exports> {
     startTimer(write, delayMs, false);
   };
   const keepSoon = () => {
-    if (isWanted) process.once('exit', keep);
     keepAfter(WRITE_DELAYS_MS);
   };
-  return { exports: module.exports, keep, keepSoon };
+  return { value, keep, keepSoon };
 }
 
 /** V8 does not look for damage, and would crash: so a digest stands before the code. */

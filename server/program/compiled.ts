@@ -1,20 +1,14 @@
-/** In the package, stands in for run.ts: there, the whole program is one file, whose compiled code is kept. */
-import { fileURLToPath } from 'node:url';
-import { runCompiled } from './compiled-script.js';
+/** In the package, stands in for run.ts: there, the program is in parts, whose compiled code is kept. */
+import { Parts } from './parts.js';
 import type { Invocation, Outcome } from './run.js';
 
-/** The name of the program's file beside this one. The bundler sets it. */
-declare const PROGRAM_FILE: string;
-
-interface Program {
-  run(invocation: Invocation): Promise<Outcome>;
-}
-
 export async function run(invocation: Invocation): Promise<Outcome> {
-  const path = fileURLToPath(new URL(PROGRAM_FILE, import.meta.url));
-  const program = runCompiled<Program>(path);
-  const outcome = await program.exports.run(invocation);
+  const parts = new Parts();
+  // An upgrade replaces the files of a server that runs.
+  parts.readAll();
+  const program = parts.exportsOf('core')['server/program/run.ts'] as typeof import('./run.js');
+  const outcome = await program.run(invocation);
   // Without a server, most of what a start needs has not been compiled.
-  if (outcome === 'serving') program.keep();
+  if (outcome === 'serving') parts.keep();
   return outcome;
 }

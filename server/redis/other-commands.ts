@@ -9,7 +9,7 @@ import type { Request } from '../../protocol/request.js';
 import type { ClientCall } from '../clients/call.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import type { RedisCore, RedisFor } from './commands/redis.js';
+import { type RedisCore, redisFor } from './commands/redis.js';
 
 /** The commands that Redis has otherwise, or alone, with the words that only its clients use. */
 const DIFFERENT = new Map([
@@ -67,21 +67,20 @@ export class OtherCommands {
   /** Null in the default mode. */
   private readonly redis: RedisCore | null = null;
 
-  /** @param load - Reads the code of Redis' commands. */
-  constructor(context: ServerContext, commands: CommandTable, load: () => RedisFor) {
+  constructor(context: ServerContext, commands: CommandTable) {
     this.context = context;
     this.commands = commands;
     // A Sentinel has no data, and no such commands.
     if (!commands.originals.has('set')) return;
     if (context.emulation.name === 'redis') {
-      this.redis = load()(context);
+      this.redis = redisFor(context);
       this.redis.offer(commands);
       return;
     }
     commands.beforeObeyedOnly = (request) => {
       if (!DIFFERENT.has(wordOf(request, 0))) return;
       commands.beforeObeyedOnly = null;
-      commands.addObeyedOnly(load()(context).obeyed);
+      commands.addObeyedOnly(redisFor(context).obeyed);
     };
   }
 

@@ -3,11 +3,10 @@
  *
  * A few run at a time, the oldest first. One that ends with code 1, or by a signal, is tried again later.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Periods } from '../../replication/sentinel/state.js';
 import { filePath } from '../config/file-path.js';
-import { loadChildProcess } from '../context/child-process.js';
 import type { ServerContext } from '../context/context.js';
 
 const MAX_WAITING = 256;
@@ -77,7 +76,7 @@ export class SentinelScripts {
   private start(script: SentinelScript, nowMs: number): void {
     const { background, config } = this.context;
     const [path = '', ...args] = script.words;
-    const process = loadChildProcess().spawn(
+    const process = spawn(
       filePath(config.values, path),
       args.map((word) => Buffer.from(word, 'latin1').toString()),
       { cwd: config.path('dir'), stdio: ['ignore', 'inherit', 'inherit'] },

@@ -8,8 +8,10 @@
  * The REST API stays until another server opens one. Its clients connect anew at any time, and without its addresses
  * a hook that cleans up would reach the real database.
  */
+
 import { SystemClock } from '../../datatypes/clock.js';
 import { forgetVacated, releaseAddresses } from '../in-process/connection/claimed-addresses.js';
+import { testFile } from '../in-process/test-file.js';
 import type { ValkeyServer } from '../index.js';
 
 const UNUSED_MS = 250;
@@ -45,6 +47,7 @@ export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean)
     }
   };
   const timer = new SystemClock({ keepsAlive: false }).every(() => UNUSED_MS, stopIfUnused);
+  testFile.atEnd(() => timer.cancel());
 }
 
 /** A number that changes whenever a client connects or sends data. */

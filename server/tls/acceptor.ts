@@ -5,10 +5,9 @@
  * to a server, and that lets a connection be handed to it.
  */
 import type net from 'node:net';
-import type { SecureContextOptions, Server, TLSSocket } from 'node:tls';
+import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
 import type { ConfigValues } from '../config/parameters/table.js';
 import { tlsErrorText } from './error-text.js';
-import { loadTls } from './node-tls.js';
 import { SessionCache } from './session-cache.js';
 
 /** What becomes of a handshake: one of these is called, once. */
@@ -46,7 +45,7 @@ export class Acceptor {
     handshakeTimeout = HANDSHAKE_TIMEOUT_MS,
   ) {
     this.needsCertificate = settings.tlsAuthClients === 'yes';
-    this.server = loadTls().createServer({
+    this.server = createServer({
       ...options,
       requestCert: settings.tlsAuthClients !== 'no',
       // `judge` does it, and tells why.

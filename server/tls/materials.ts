@@ -4,7 +4,7 @@
  * So the log can say which of them is wrong, in the words of Valkey.
  */
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
-import type { SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { filePath } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
@@ -16,7 +16,6 @@ import {
   readPemFile,
 } from './certificates.js';
 import { fileErrorText, tlsErrorText } from './error-text.js';
-import { loadTls } from './node-tls.js';
 
 /** TLS cannot be used with these settings. The message is for the log. */
 export class TlsRefused extends Error {}
@@ -242,7 +241,7 @@ function tryOptions(
 ): void {
   try {
     // Without a list of authorities, Node would read in its own.
-    loadTls().createSecureContext({ ca: [], ...options });
+    createSecureContext({ ca: [], ...options });
   } catch (error) {
     const reason = reasonOf(error);
     throw new TlsRefused(reason === '' ? complaint : `${complaint}: ${reason}`);

@@ -103,9 +103,37 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 
 t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
   const path = emptyProject(t);
-  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@2.0.0');
+  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@1.0.0');
   cpSync(join(CONSUMERS, 'vitest-pools'), join(path, 'pools'), { recursive: true });
   t.equal(run(join(path, 'pools'), 'npm', 'test', '--silent').match(/2 passed/g).length, 4);
+});
+
+t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
+  const path = emptyProject(t);
+  run(
+    path,
+    'npm',
+    'install',
+    '--silent',
+    tarball,
+    'ioredis',
+    'bullmq',
+    'redis',
+    'jest@29',
+    'jest-environment-jsdom@29',
+  );
+  for (const project of readdirSync(CONSUMERS).filter((name) => /^(jest-|one-engine)/.test(name))) {
+    await t.test(project, async () => {
+      cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
+      run(
+        join(path, project),
+        'npm',
+        'run',
+        project === 'one-engine' ? 'jest' : 'test',
+        '--silent',
+      );
+    });
+  }
 });
 
 t.test('the package works with the latest runners and clients', { skip }, async (t) => {

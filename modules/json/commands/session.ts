@@ -48,7 +48,7 @@ const MAX_PATH_BYTES = 128 * 1024;
 /** Whatever `json.max-document-size` says, so that the text of a document fits one buffer. */
 const MAX_DOCUMENT_BYTES = 2 ** 30;
 
-type DialectMaker = (workspace: Workspace, compiler: () => unknown) => JsonDialect<JsonSession>;
+type DialectMaker = (workspace: Workspace) => JsonDialect<JsonSession>;
 
 const FOR_CLIENT: WalkOptions = { isObeyed: false };
 const FOR_OBEYED: WalkOptions = { isObeyed: true };
@@ -70,6 +70,7 @@ export class JsonSession implements ModuleState {
   /** That of the running command. */
   dialect: JsonDialect<JsonSession>;
   private readonly host: ModuleHost<JsonSettings>;
+  private readonly redisDialect: DialectMaker;
   private readonly dialects: {
     readonly valkey: JsonDialect<JsonSession>;
     redis?: JsonDialect<JsonSession>;
@@ -81,9 +82,10 @@ export class JsonSession implements ModuleState {
   private isOwn = false;
   private effects: JsonEffects | null = null;
 
-  constructor(host: ModuleHost<JsonSettings>) {
+  constructor(host: ModuleHost<JsonSettings>, redisDialect: DialectMaker) {
     const { keyspace, settings } = host;
     this.host = host;
+    this.redisDialect = redisDialect;
     this.workspace = workspaceOf(keyspace);
     this.blocks = this.workspace.blocks;
     this.editor = this.workspace.editor;
@@ -128,9 +130,7 @@ export class JsonSession implements ModuleState {
     const isOfRedis = call.mustObey ? host.isFromRedis(call) : host.emulate === 'redis';
     if (!isOfRedis) return dialects.valkey;
     if (call.mustObey) call.effects.usedNewerSyntax('translated');
-    dialects.redis ??= (host.lateCode('redisDialect') as DialectMaker)(this.workspace, () =>
-      host.lateCode('compileRegex'),
-    );
+    dialects.redis ??= this.redisDialect(this.workspace);
     return dialects.redis;
   }
 

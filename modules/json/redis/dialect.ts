@@ -12,7 +12,6 @@ import { contentsOf } from '../tree/strings.js';
 import type { Workspace } from '../workspace.js';
 import { ARITHMETIC } from './arithmetic.js';
 import { asJsonPath, parseRedisPath, type RedisPath } from './parser.js';
-import type { RegexCompiler } from './patterns.js';
 import { NO_FPHA, NOT_STATIC, reworded } from './refusals.js';
 import { RedisSelection } from './walker.js';
 
@@ -110,18 +109,12 @@ const COMMANDS = new Map<string, Run>([
 
 const fromEnd = (index: number, count: number) => (index < 0 ? Math.max(index + count, 0) : index);
 
-export type RedisDialect = typeof redisDialect;
-
-/** @param compiler - Loads the library for regular expressions. */
-export function redisDialect(
-  { blocks }: Workspace,
-  compiler: () => RegexCompiler,
-): JsonDialect<JsonSession> {
+export function redisDialect({ blocks }: Workspace): JsonDialect<JsonSession> {
   const paths = new PathCache(blocks.heap, parseRedisPath);
   return {
     path: (text) => paths.get(text),
     select: (root, path, purpose, options) =>
-      new RedisSelection(blocks, root, path as RedisPath, purpose, options, compiler),
+      new RedisSelection(blocks, root, path as RedisPath, purpose, options),
     isValkey: false,
     keepsTtl: true,
     eventClass: EventClass.module,

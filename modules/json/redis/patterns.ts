@@ -1,10 +1,8 @@
 /** The regular expressions of one walk. Their cost is known before they are compiled or run. */
 import type { Heap } from '../../../datatypes/heap.js';
-import type { compileRegex, Regex } from '../regex/regex.js';
+import { compileRegex, type Regex } from '../regex/regex.js';
 import type { RegexTest } from './parser.js';
 import { INVALID_REGEX, REGEX_TOO_LARGE } from './refusals.js';
-
-export type RegexCompiler = typeof compileRegex;
 
 const MAX_PATTERN_BYTES = 2048;
 /** With its repetitions written out. */
@@ -22,13 +20,11 @@ const [ATOM_BYTES, STATE_BYTES, MAX_STATES_BYTES] = [300, 1000, 8 * 2 ** 20];
 const TOKEN = /\\[pPx]\{[^}]*\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|\{\d+(?:,\d*)?\}|./gs;
 
 export class Patterns {
-  private readonly compiler: () => RegexCompiler;
   private readonly heap: Heap;
   private readonly spend: (steps: number) => void;
   private readonly kept = new Map<string, Regex | null>();
 
-  constructor(compiler: () => RegexCompiler, heap: Heap, spend: (steps: number) => void) {
-    this.compiler = compiler;
+  constructor(heap: Heap, spend: (steps: number) => void) {
     this.heap = heap;
     this.spend = spend;
   }
@@ -55,7 +51,7 @@ export class Patterns {
     this.spend(source.length * Steps.patternByte + atoms * Steps.atom);
     this.spend(foldedClassesOf(source) * Steps.foldedClass);
     this.heap.reserve(atoms * ATOM_BYTES);
-    regex = this.compiler()(source);
+    regex = compileRegex(source);
     if (kept.size === MAX_KEPT) kept.clear();
     kept.set(source, regex);
     return regex;

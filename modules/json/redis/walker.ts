@@ -24,7 +24,7 @@ import { NO_SUCH_PATH, OUT_OF_BOUNDS, PATH_TOO_DEEP } from '../tree/refusals.js'
 import { compareScalars, isEqual } from '../tree/scalars.js';
 import { contentsOf } from '../tree/strings.js';
 import type { FilterOperand, PathQuery, PathSelector, RedisPath, Segment, Test } from './parser.js';
-import { Patterns, type RegexCompiler } from './patterns.js';
+import { Patterns } from './patterns.js';
 import { NOT_STATIC, TOO_MANY_STEPS } from './refusals.js';
 
 const [LEAST_STEPS, STEPS_PER_BYTE] = [4_000_000, 16];
@@ -45,7 +45,6 @@ interface Found {
 
 export class RedisSelection extends PathMatches {
   private readonly root: Place;
-  private readonly compiler: () => RegexCompiler;
   private stepsLeft: number;
   private recursion = 0;
   private patterns: Patterns | null = null;
@@ -53,18 +52,10 @@ export class RedisSelection extends PathMatches {
   private absolute: Map<PathQuery, Found> | null = null;
 
   /** @throws {Refusal} For an invalid path, and at a limit. */
-  constructor(
-    blocks: Blocks,
-    root: Node,
-    path: RedisPath,
-    purpose: Purpose,
-    options: WalkOptions,
-    compiler: () => RegexCompiler,
-  ) {
+  constructor(blocks: Blocks, root: Node, path: RedisPath, purpose: Purpose, options: WalkOptions) {
     super(blocks, path, options);
     if (path.error !== null) throw path.error;
     this.root = new Place(root);
-    this.compiler = compiler;
     this.stepsLeft = LEAST_STEPS + STEPS_PER_BYTE * this.bytesOf(root);
     this.follow(this.root, path.segments, 0, (place) => {
       this.depth = Math.max(this.depth, place.depth);
@@ -155,7 +146,7 @@ export class RedisSelection extends PathMatches {
       return this.compares(left, test.kind, right);
     }
     if (left === null || right === null || !isString(left) || !isString(right)) return false;
-    this.patterns ??= new Patterns(this.compiler, this.blocks.heap, (steps) => this.spend(steps));
+    this.patterns ??= new Patterns(this.blocks.heap, (steps) => this.spend(steps));
     return this.patterns.test(test.kind, contentsOf(left), contentsOf(right));
   }
 

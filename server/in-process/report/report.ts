@@ -1,9 +1,11 @@
 /** Writes the report of a test: the console's page, with a recording in place of a connection. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Report, ReportEvent } from '../../../console/data/setup.js';
 import { countVisibleKeys } from '../../../datatypes/keyspace/slot-keys.js';
 import { A_STRING, check, checkOptions } from '../../../protocol/checks.js';
+import { withOwnErrors } from '../../../protocol/own-error.js';
 import { Page } from '../../http/page.js';
 import type { Server } from '../../server.js';
 import { DataReader, type RunCommand } from './data.js';
@@ -47,8 +49,10 @@ export function writeReport(
     ...timeline,
     ...dataOf(servers, timeline.events ?? []),
   };
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, new Page().saved({ report }));
+  withOwnErrors(() => {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, new Page().saved({ report }));
+  });
   return resolve(path);
 }
 

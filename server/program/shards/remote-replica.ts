@@ -1,11 +1,11 @@
 /** A replica that another supervisor or Valkey runs. It is asked as a client, with the credentials for replication. */
 import net from 'node:net';
+import { connect as connectWithTls } from 'node:tls';
 import type { SavedNode } from '../../../cluster/saved-state.js';
 import { Decoder, ReplyError } from '../../../protocol/reply-decoder.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import { readMaterials } from '../../tls/materials.js';
-import { loadTls } from '../../tls/node-tls.js';
 import type { ReplicaStatus } from '../shard-node.js';
 
 const ANSWER_MS = 2000;
@@ -74,6 +74,6 @@ export class RemoteReplica {
     if (!this.values.tlsReplication) return net.connect({ host, port: ports.tcp });
     const { connecting } = readMaterials(this.values);
     const checkServerIdentity = () => undefined;
-    return loadTls().connect({ host, port: ports.tls, ...connecting, checkServerIdentity });
+    return connectWithTls({ host, port: ports.tls, ...connecting, checkServerIdentity });
   }
 }

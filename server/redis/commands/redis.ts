@@ -32,8 +32,6 @@ const IDEMPOTENCE_FIELDS = [
   ['iids-duplicates', 0],
 ] as const;
 
-export type RedisFor = typeof redisFor;
-
 export function redisFor(context: ServerContext): RedisCore {
   const { keyspace } = context;
   const idempotenceLost = () => keyspace.observer.idempotenceLost();

@@ -118,6 +118,16 @@ t.test('values are those of INFO, and a scrape is no command', async (t) => {
   t.notOk(families.has('nodejs_heap_size_used_bytes'), 'the process is not its own');
 });
 
+t.test('scrapes in quick succession report no lag that was not measured', async (t) => {
+  const { httpPort } = await startWithHttp(t);
+  for (let i = 0; i < 5; i++) {
+    for (const { values } of await Promise.all([1, 2, 3, 4].map(() => scrape(httpPort)))) {
+      const isFalse = ([name, value]) => /eventloop_lag/.test(name) && !(value < 1000);
+      t.strictSame([...values].filter(isFalse), []);
+    }
+  }
+});
+
 t.test('the rate of the hottest key is there, but not its name', async (t) => {
   const port = await freePort();
   const config = { 'http-port': port, 'hotkeys-top-k': 4, 'hotkeys-sampling-percentage': 100 };

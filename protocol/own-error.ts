@@ -1,0 +1,25 @@
+/** The engine may run in another realm than the test, whose `instanceof Error` is false for the engine's errors. */
+import { isError } from './thrown.js';
+
+/** What was thrown; for an error of another realm, a copy of this realm. */
+export function ownError(thrown: unknown): unknown {
+  if (!isError(thrown) || Object.prototype.isPrototypeOf.call(Error.prototype, thrown))
+    return thrown;
+  const Own = [RangeError, TypeError].find((one) => isKindOf(thrown, one.name)) ?? Error;
+  const copy = new Own(thrown.message, 'cause' in thrown ? { cause: thrown.cause } : {});
+  return Object.assign(copy, thrown, { stack: thrown.stack });
+}
+
+/** Returns the result of `work`, and throws its error as `ownError`. */
+export function withOwnErrors<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw ownError(error);
+  }
+}
+
+function isKindOf(value: object | null, className: string): boolean {
+  if (value === null) return false;
+  return value.constructor.name === className || isKindOf(Object.getPrototypeOf(value), className);
+}

@@ -1,0 +1,59 @@
+/** Loads the parts into which scripts/parts.mjs has divided the server, each at its first use. */
+import { createRequire } from 'node:module';
+import { ownPath, readOwnFile } from '../context/own-files.js';
+import { type CompiledScript, runCompiled } from './compiled-script.js';
+
+/** The file of each part. The bundler sets it. Names change with the contents, so two builds are never mixed. */
+declare const PART_FILES: Readonly<Record<string, string>>;
+
+/** The exports of a part's sources, by their paths. */
+export type PartExports = Readonly<Record<string, unknown>>;
+
+/** The value of a part's file. */
+export type Part = (
+  require: NodeJS.Require,
+  exportsOf: (part: string) => PartExports,
+  filename: string,
+) => PartExports;
+
+export class Parts {
+  private readonly loaded = new Map<string, PartExports>();
+  private readonly scripts: CompiledScript[] = [];
+  private readonly readAhead = new Map<string, Buffer>();
+  private readonly onLoad: (script: CompiledScript) => void;
+
+  constructor(onLoad: (script: CompiledScript) => void = () => {}) {
+    this.onLoad = onLoad;
+  }
+
+  fileOf(part: string): string {
+    return PART_FILES[part] as string;
+  }
+
+  /** For a process that may outlive the package's files. */
+  readAll(): void {
+    for (const [part, file] of Object.entries(PART_FILES))
+      this.readAhead.set(part, readOwnFile(file));
+  }
+
+  /** @throws {MissingFile} When the part's file cannot be read. */
+  readonly exportsOf = (part: string): PartExports => this.loaded.get(part) ?? this.load(part);
+
+  private load(part: string): PartExports {
+    const file = this.fileOf(part);
+    const path = ownPath(file);
+    const bytes = this.readAhead.get(part) ?? readOwnFile(file);
+    const script = runCompiled(path, bytes.toString('latin1'));
+    const exports = (script.value as Part)(createRequire(path), this.exportsOf, path);
+    this.loaded.set(part, exports);
+    this.readAhead.delete(part);
+    this.scripts.push(script);
+    this.onLoad(script);
+    return exports;
+  }
+
+  /** Keeps the compiled code of the parts that have been loaded. */
+  keep(): void {
+    for (const script of this.scripts) script.keep();
+  }
+}

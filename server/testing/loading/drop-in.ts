@@ -1,0 +1,47 @@
+/** What makes the drop-ins for ioredis and iovalkey look like their clients. */
+import { join } from 'node:path';
+
+declare const jest: { requireActual(path: string): unknown } | undefined;
+
+type Exports = Record<string, unknown> & { readonly Redis?: object };
+
+/**
+ * The exports of a client, also where a runner has put the drop-in in its place: `jest.requireActual` passes a mock, the
+ * path of the client's file passes `moduleNameMapper`, and a query after the path passes Bun's `mock.module`.
+ *
+ * @throws {Error} When its major version is below `oldest`.
+ */
+export function actualClient(name: string, oldest: number): Exports {
+  const { main, version } = require(`${name}/package.json`) as { main: string; version: string };
+  if (Number.parseInt(version, 10) < oldest) {
+    throw new Error(
+      `valkey-ts/${name} needs ${name} ${oldest} or later, but found ${version}. The option addresses works with any version.`,
+    );
+  }
+  const actual = requireActual(
+    join(require.resolve(`${name}/package.json`), '..', main),
+  ) as Exports;
+  // ioredis before 5.2.5 does not export `Redis` by name.
+  return actual.Redis ? actual : { ...actual, Redis: actual };
+}
+
+function requireActual(file: string): unknown {
+  if (process.versions.bun === undefined) {
+    return typeof jest === 'object' ? jest.requireActual(file) : require(file);
+  }
+  if (require.cache[file] === undefined) {
+    require(`${file}?actual`);
+    require.cache[file] = require.cache[`${file}?actual`];
+  }
+  return require.cache[file]?.exports;
+}
+
+/** What `require` gives for a client: its class, with all exports on it. */
+export function asClass(exports: Exports): object {
+  const Redis = Object.defineProperty(exports.Redis as object, '__esModule', { value: true });
+  for (const name of Object.keys(exports)) {
+    if (Object.hasOwn(Redis, name)) continue;
+    Object.defineProperty(Redis, name, { enumerable: true, get: () => exports[name] });
+  }
+  return Redis;
+}

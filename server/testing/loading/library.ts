@@ -1,0 +1,29 @@
+/**
+ * Loads the library for the realm in which this file runs.
+ *
+ * jest, and vitest's vm pools, give each test file a realm, with a `require` that runs all code anew. There, only the
+ * part `realm` runs, which makes all that a test gets to see. The engine runs once, in the main realm of the worker.
+ */
+import { runInThisContext } from 'node:vm';
+import type { Part, PartExports } from '../../program/parts.js';
+
+import { watchFileEnd } from './file-end.js';
+
+type TestFileModule = typeof import('../../in-process/test-file.js');
+type Engine = typeof import('./engine.js');
+
+function load(): PartExports {
+  const main = runInThisContext('globalThis') as typeof globalThis;
+  if (main === globalThis) return (require('./engine.cjs') as Engine).parts.exportsOf('realm');
+  // Before Node 20.16 and 22.3 only the runner's `require` can be had, and so each file has an engine of its own.
+  const requireOnce = main.process.getBuiltinModule?.('node:module').createRequire(__filename);
+  const { parts } = (requireOnce ?? require)('./engine.cjs') as Engine;
+  const path = require.resolve(`./${parts.fileOf('realm')}`);
+  const realm = (require(path) as Part)(require, parts.exportsOf, path);
+  const { testFile } = realm['server/in-process/test-file.ts'] as TestFileModule;
+  watchFileEnd(() => testFile.begin());
+  return realm;
+}
+
+/** The exports of the sources that entry points import, by their paths. */
+export const library: PartExports = load();
