@@ -1,4 +1,4 @@
-/** The engine may run in another realm than the test, whose `instanceof Error` is false for the engine's errors. */
+/** The engine may run in another realm than the test, where the engine's errors are no instances of `Error`. */
 import { isError } from './thrown.js';
 
 /** What was thrown; for an error of another realm, a copy of this realm. */

@@ -1,8 +1,11 @@
 /** The files that the build has put beside the running code. */
-import { readFileSync } from 'node:fs';
+import fs from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MissingFile } from '../../protocol/misuse.js';
 import { codeOf } from '../../protocol/thrown.js';
+
+/** A test may replace this function later. */
+const { readFileSync } = fs;
 
 /** @param name - Relative to the running bundle; to dist/bundle where the sources are compiled one by one. */
 export function ownPath(name: string): string {

@@ -103,7 +103,7 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 
 t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
   const path = emptyProject(t);
-  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@1.0.0');
+  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@1.6.0');
   cpSync(join(CONSUMERS, 'vitest-pools'), join(path, 'pools'), { recursive: true });
   t.equal(run(join(path, 'pools'), 'npm', 'test', '--silent').match(/2 passed/g).length, 4);
 });

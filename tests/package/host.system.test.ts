@@ -51,39 +51,62 @@ t.test('The library and the program run where nothing can be written or removed'
   t.equal(await exitCodeAfterSigterm(t, folder, process.execPath, words), 0);
 });
 
-t.test('A part of the library runs when it is first needed', async (t) => {
-  // Each part is a function with the name of its entry, and V8's coverage tells which have run since it was last asked.
+t.test('A part of the library is read when it is first needed', async (t) => {
   const body = `
-    const session = new (require('node:inspector/promises').Session)();
-    session.connect();
-    await session.post('Profiler.enable');
-    await session.post('Profiler.startPreciseCoverage', { callCount: true });
-    const { createServer } = require('valkey-ts');
+    const fs = require('node:fs');
+    const [{ readFileSync }, read] = [fs, []];
+    fs.readFileSync = (path, ...more) => (read.push(String(path)), readFileSync(path, ...more));
+    const { createCluster, createServer } = require('valkey-ts');
     const partsOf = async (server, ...words) => {
       await server.call(...words).catch(() => {});
-      const { result } = await session.post('Profiler.takePreciseCoverage');
-      const run = result.flatMap(({ functions }) => functions).filter(({ ranges }) => ranges[0].count > 0);
-      return run.map(({ functionName }) => functionName).filter((name) => name.endsWith('.ts')).sort();
+      return read.splice(0).flatMap((path) => /(\\w+)-[A-Z0-9]{8}\\.cjs$/.exec(path)?.[1] ?? []).sort();
     };
     const valkey = await createServer({ listen: false });
+    valkey.reset();
     const parts = [await partsOf(valkey, 'SET', 'k', 'v', 'IFDEQ', 'x'), await partsOf(valkey, 'EVAL', 'return 1', 0)];
     const redis = await createServer({ emulate: 'redis', listen: false });
-    parts.push(await partsOf(redis, 'JSON.SET', 'k', '$', '["a"]'));
-    return [...parts, await partsOf(redis, 'JSON.GET', 'k', '$[?@ =~ "a"]')];`;
-  const [plain, script, redis, regex] = resultOf(body, [], projectWith(t, tarball));
-  t.same(plain, []);
-  t.same(script, ['scripting/library/libraries.ts', 'scripting/lua-engine.ts']);
-  t.ok(
-    redis.includes('modules/json/redis/dialect.ts') &&
-      redis.includes('server/redis/commands/redis.ts'),
-  );
-  t.same(regex, ['modules/json/regex/regex.ts']);
+    parts.push(await partsOf(redis, 'JSON.SET', 'k', '$', '["a"]'), await partsOf(redis, 'JSON.GET', 'k', '$[?@ =~ "a"]'));
+    const cluster = await createCluster({ shards: 1 });
+    await cluster.close();
+    return [...parts, await partsOf(cluster, 'PING')];`;
+  t.strictSame(resultOf(body, [], projectWith(t, tarball)), [
+    ['core', 'realm'],
+    ['lua'],
+    ['bloom', 'json', 'redis', 'search'],
+    ['regex'],
+    ['cluster'],
+  ]);
 });
 
-t.test('Parts that run late need neither the files of the package nor real timers', async (t) => {
+t.test('A part whose file is gone gives a clear error, and the server goes on', async (t) => {
   const body = `
+    const fs = require('node:fs');
     const { createCluster, createServer } = require('valkey-ts');
-    require('node:fs').rmSync('node_modules', { recursive: true });
+    const server = await createServer({ listen: false, data: { k: 'v' } });
+    fs.renameSync('node_modules', 'replaced');
+    const script = () => server.call('EVAL', 'return 1', 0);
+    const messages = [];
+    for (const fail of [script, createCluster, () => createServer({ modules: ['json'] }), () => server.console()]) {
+      await fail().catch((error) => messages.push(error.message));
+    }
+    fs.renameSync('replaced', 'node_modules');
+    return [messages, await server.call('EVAL', 'return redis.call("GET", "k")', 0)];`;
+  const [messages, reply] = resultOf(body, [], projectWith(t, tarball));
+  t.strictSame(
+    messages.map(
+      (one) => /Cannot read (\w+)-\w+\.cjs of valkey-ts \(ENOENT\)\. .* restart/.exec(one)?.[1],
+    ),
+    ['lua', 'cluster', 'json', 'http'],
+  );
+  t.equal(reply, 'v');
+});
+
+t.test(
+  'Parts that are loaded late need neither real timers nor the real readFileSync',
+  async (t) => {
+    const body = `
+    const { createCluster, createServer } = require('valkey-ts');
+    require('node:fs').readFileSync = () => 'a mock';
     require('node:test').mock.timers.enable();
     const server = await createServer({ listen: false, emulate: 'redis' });
     const cluster = await createCluster({ shards: 1, clock: 'manual' });
@@ -95,8 +118,9 @@ t.test('Parts that run late need neither the files of the package nor real timer
     ];
     await Promise.all([server.close(), cluster.close()]);
     return replies;`;
-  t.same(resultOf(body, [], projectWith(t, tarball)), ['["ab"]', '[1]']);
-});
+    t.same(resultOf(body, [], projectWith(t, tarball)), ['["ab"]', '[1]']);
+  },
+);
 
 t.test('The program needs none of its files once it serves', async (t) => {
   const folder = projectWith(t, tarball);

@@ -48,7 +48,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   t.same(caches(), [], 'a start that fails has compiled too little');
   await start();
   const [name = ''] = caches();
-  t.match(name, /^run-\w+\.cjs\.cache$/);
+  t.match(name, /^core-\w+\.cjs\.cache$/);
   const whole = readFileSync(join(folder, name));
   await start();
   t.ok(readFileSync(join(folder, name)).equals(whole), 'the second start leaves it as it is');
@@ -62,4 +62,23 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
   t.same(caches(), [name]);
+});
+
+t.test('A running program has all of its parts after its files are gone', async (t) => {
+  const folder = mkdtempSync(join(BUILT, 'bundle-'));
+  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+  cpSync(join(BUILT, 'bundle'), folder, { recursive: true });
+  const port = await freePort();
+  const args = ['--port', `${port}`, '--save', '', '--enable-module-command', 'yes'];
+  const server = spawn(process.execPath, [join(folder, 'main.js'), ...args], { cwd: BUILT });
+  t.teardown(() => server.kill('SIGKILL'));
+  for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
+    if (`${text}`.includes('Ready to accept')) break;
+  }
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  await wire.send(['PING']);
+  rmSync(folder, { recursive: true });
+  t.equal(`${await wire.send(['EVAL', 'return 7', '0'])}`, ':7\r\n');
+  t.equal(`${await wire.send(['MODULE', 'LOAD', 'search'])}`, '+OK\r\n');
 });
