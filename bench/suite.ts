@@ -101,7 +101,7 @@ export async function suite({ rounds }: BenchOptions): Promise<void> {
     console.log(
       `\n${FILES} files of ${TESTS} tests in one worker: ms for a file, beyond those of an empty one`,
     );
-    console.log(row('', ['valkey-ts', 'ioredis-mock', 'Valkey'], 'ioredis-mock ÷ valkey-ts'));
+    console.log(row('', ['valkey-ts', 'the mock', 'Valkey'], 'ioredis-mock ÷ valkey-ts'));
     for (const [name, runner] of Object.entries(RUNNERS)) {
       const costs = costsIn(cwd, runner, port, rounds);
       const [ours = Number.NaN, mock = Number.NaN] = costs;

@@ -1,5 +1,5 @@
 /**
- * Runs a large script whose compiled code is kept beside it. V8 takes longer to compile the server than the
+ * Compiles a large script whose compiled code is kept beside it. V8 takes longer to compile the server than the
  * server takes to start, so only the first start does it.
  */
 import { createHash } from 'node:crypto';
@@ -9,8 +9,7 @@ import { threadId } from 'node:worker_threads';
 import { startTimer } from '../../datatypes/true-timers.js';
 
 export interface CompiledScript {
-  /** The value of its last expression. */
-  readonly value: unknown;
+  readonly script: vm.Script;
   /**
    * Keeps the code that has been compiled by now, if there is none yet. To be called once everything has run that is
    * usually needed.
@@ -24,16 +23,15 @@ export interface CompiledScript {
 const WRITE_DELAYS_MS = [20, 100, 500];
 
 /**
- * Runs `text`, which is that of the file at `path`, in the main context.
+ * Compiles `text`, which is that of the file at `path`.
  *
  * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with
  * the contents.
  */
-export function runCompiled(path: string, text: string): CompiledScript {
+export function compileScript(path: string, text: string): CompiledScript {
   const cache = `${path}.cache`;
   const cachedData = readCode(cache);
   const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
-  const value: unknown = script.runInThisContext();
   // V8 refuses what another version of it has written.
   let isWanted = script.cachedDataRejected !== false;
   const keep = () => {
@@ -50,7 +48,7 @@ export function runCompiled(path: string, text: string): CompiledScript {
   const keepSoon = () => {
     keepAfter(WRITE_DELAYS_MS);
   };
-  return { value, keep, keepSoon };
+  return { script, keep, keepSoon };
 }
 
 /** V8 does not look for damage, and would crash: so a digest stands before the code. */

@@ -1,7 +1,8 @@
 /** Loads the parts into which scripts/parts.mjs has divided the server, each at its first use. */
 import { createRequire } from 'node:module';
+import type { Script } from 'node:vm';
 import { ownPath, readOwnFile } from '../context/own-files.js';
-import { type CompiledScript, runCompiled } from './compiled-script.js';
+import { type CompiledScript, compileScript } from './compiled-script.js';
 
 /** The file of each part. The bundler sets it. Names change with the contents, so two builds are never mixed. */
 declare const PART_FILES: Readonly<Record<string, string>>;
@@ -18,7 +19,7 @@ export type Part = (
 
 export class Parts {
   private readonly loaded = new Map<string, PartExports>();
-  private readonly scripts: CompiledScript[] = [];
+  private readonly scripts = new Map<string, CompiledScript>();
   private readonly readAhead = new Map<string, Buffer>();
   private readonly onLoad: (script: CompiledScript) => void;
 
@@ -26,8 +27,8 @@ export class Parts {
     this.onLoad = onLoad;
   }
 
-  fileOf(part: string): string {
-    return PART_FILES[part] as string;
+  pathOf(part: string): string {
+    return ownPath(PART_FILES[part] as string);
   }
 
   /** For a process that may outlive the package's files. */
@@ -40,20 +41,28 @@ export class Parts {
   readonly exportsOf = (part: string): PartExports => this.loaded.get(part) ?? this.load(part);
 
   private load(part: string): PartExports {
-    const file = this.fileOf(part);
-    const path = ownPath(file);
-    const bytes = this.readAhead.get(part) ?? readOwnFile(file);
-    const script = runCompiled(path, bytes.toString('latin1'));
-    const exports = (script.value as Part)(createRequire(path), this.exportsOf, path);
+    const path = this.pathOf(part);
+    const run = this.scriptOf(part).runInThisContext() as Part;
+    const exports = run(createRequire(path), this.exportsOf, path);
     this.loaded.set(part, exports);
-    this.readAhead.delete(part);
-    this.scripts.push(script);
-    this.onLoad(script);
     return exports;
+  }
+
+  /** Its value is a `Part`. All realms that run it share its compiled code. */
+  scriptOf(part: string): Script {
+    let compiled = this.scripts.get(part);
+    if (compiled === undefined) {
+      const bytes = this.readAhead.get(part) ?? readOwnFile(PART_FILES[part] as string);
+      compiled = compileScript(this.pathOf(part), bytes.toString('latin1'));
+      this.readAhead.delete(part);
+      this.scripts.set(part, compiled);
+      this.onLoad(compiled);
+    }
+    return compiled.script;
   }
 
   /** Keeps the compiled code of the parts that have been loaded. */
   keep(): void {
-    for (const script of this.scripts) script.keep();
+    for (const script of this.scripts.values()) script.keep();
   }
 }

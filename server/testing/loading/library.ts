@@ -4,7 +4,7 @@
  * jest, and vitest's vm pools, give each test file a realm, with a `require` that runs all code anew. There, only the
  * part `realm` runs, which makes all that a test gets to see. The engine runs once, in the main realm of the worker.
  */
-import { runInThisContext } from 'node:vm';
+import { type Context, isContext, runInThisContext } from 'node:vm';
 import type { Part, PartExports } from '../../program/parts.js';
 
 import { watchFileEnd } from './file-end.js';
@@ -18,11 +18,25 @@ function load(): PartExports {
   // Before Node 20.16 and 22.3 only the runner's `require` can be had, and so each file has an engine of its own.
   const requireOnce = main.process.getBuiltinModule?.('node:module').createRequire(__filename);
   const { parts } = (requireOnce ?? require)('./engine.cjs') as Engine;
-  const path = require.resolve(`./${parts.fileOf('realm')}`);
-  const realm = (require(path) as Part)(require, parts.exportsOf, path);
+  const [path, context] = [parts.pathOf('realm'), ownContext()];
+  const run = (context ? parts.scriptOf('realm').runInContext(context) : require(path)) as Part;
+  const realm = run(require, parts.exportsOf, path);
   const { testFile } = realm['server/in-process/test-file.ts'] as TestFileModule;
   watchFileEnd(() => testFile.begin());
   return realm;
+}
+
+/** The object that stands for this realm in `node:vm`, if it can be found. Node calls the getters of globals on it. */
+function ownContext(): Context | undefined {
+  const key = Symbol('valkey-ts');
+  let context: Context | undefined;
+  const get = function (this: object) {
+    if (isContext(this)) context = this;
+  };
+  Object.defineProperty(globalThis, key, { configurable: true, get });
+  Reflect.get(globalThis, key);
+  Reflect.deleteProperty(globalThis, key);
+  return context;
 }
 
 /** The exports of the sources that entry points import, by their paths. */
