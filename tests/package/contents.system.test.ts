@@ -24,7 +24,8 @@ t.test('Its dependencies and peers are the packages that it loads', async (t) =>
   const loaded = files
     .filter((file) => /^dist.*\.[cm]?js$/.test(file))
     .flatMap((file) => [...textOf(file).matchAll(loading)].map(([, name]) => name))
-    .filter((name) => !isBuiltin(name) && !/^(node|bun):/.test(name))
+    // jest gives `@jest/globals` to the files that it runs.
+    .filter((name) => !isBuiltin(name) && !/^(node:|bun:|@jest\/globals$)/.test(name))
     .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
   const declared = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies });
   t.same([...new Set(loaded)].sort(), declared.sort());
