@@ -100,7 +100,7 @@ export async function bundleLibrary() {
     {
       outdir: FOLDER,
       inRealm: IN_REALM,
-      plugins: [await standIns(build, FOLDER), keepClassNames],
+      plugins: [await standIns(build), keepClassNames],
     },
   );
   const loaders = await build({

@@ -12,6 +12,7 @@ if (process.argv[2] === 'before') {
   // After a pack that was interrupted, the original is saved already.
   if ('prepare' in manifest.scripts) copyFileSync('package.json', ORIGINAL);
   delete manifest.scripts.prepare;
+  delete manifest.workspaces;
   writeFileSync('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
 } else {
   copyFileSync(ORIGINAL, 'package.json');

@@ -49,33 +49,41 @@ const stdinOf = (contents) => ({ contents, resolveDir: process.cwd() });
  *
  * @param roots - The sources that the loader is asked for. The core exports them; `realm`, if there is that part.
  * @param inRealm - Matches the sources of the part `realm`. Where the engine needs one too, it has a copy.
+ * @param alone - Further parts, by their entries: each holds all that it imports.
  * @returns The option `define` for the loader, and all sources.
  */
-export async function bundleParts(build, roots, { inRealm, plugins = [], ...options }) {
+export async function bundleParts(build, roots, { alone = {}, inRealm, plugins = [], ...options }) {
   const everything = stdinOf(roots.map((root) => `import './${root}';`).join('\n'));
   const inMemory = { ...COMMON_JS, packages: 'bundle', write: false, metafile: true };
   const { inputs } = (await build({ ...inMemory, stdin: everything, plugins })).metafile;
   const layout = new Layout(inputs, roots, inRealm);
   const names = await namesOf(build, layout.exported);
   const files = {};
-  const bundle = async (part, sources) => {
+  const sources = Object.keys(inputs);
+  const bundle = async (part, contents, more) => {
     const { metafile } = await build({
       ...PART,
       ...options,
       entryNames: `${part}-[hash]`,
-      stdin: stdinOf(exportsOf(sources, names)),
-      plugins: [importFromElsewhere(part, layout, names), ...plugins],
+      stdin: stdinOf(contents),
+      plugins: [...more, ...plugins],
     });
     const path = Object.keys(metafile.outputs).find((output) => output.endsWith('.cjs'));
     // The loader reads it as Latin-1, and esbuild escapes all but regular expressions.
     if (!isAscii(readFileSync(path))) throw new Error(`${path} has a character that is not ASCII`);
     files[part] = basename(path);
+    return Object.keys(metafile.inputs);
   };
-  for (const [part, sources] of layout.exported) await bundle(part, sources);
+  for (const [part, exported] of layout.exported) {
+    await bundle(part, exportsOf(exported, names), [importFromElsewhere(part, layout, names)]);
+  }
+  for (const [part, entry] of Object.entries(alone)) {
+    sources.push(...(await bundle(part, `export * as default from './${entry}';`, [])));
+  }
   return {
     define: { ...COMMON_JS.define, PART_FILES: JSON.stringify(files) },
     files,
-    sources: [...Object.keys(inputs), 'scripts/parts.mjs'],
+    sources: [...sources, 'scripts/parts.mjs'],
   };
 }
 

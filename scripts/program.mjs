@@ -1,7 +1,7 @@
 // Bundles the program, unless that was done from the same sources before: dist/bundle, what `npm start` runs.
 // It is made from TypeScript without a look at the types, in a fraction of a second.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { bundleConsole } from './console.mjs';
 import { COMMON_JS } from './options.mjs';
 import { bundleParts } from './parts.mjs';
@@ -10,19 +10,18 @@ import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/bundle';
 
-/** What main.ts loads only when it is needed: each has a file of its own. */
-const ALTERNATIVES = ['usage', 'shards/shards'];
+/** What main.ts loads in place of a server. Each is a part that shares nothing, so that it does without the core. */
+const ALTERNATIVES = {
+  usage: 'server/program/usage.ts',
+  shards: 'server/program/shards/shards.ts',
+};
 
-const splitMain = {
-  name: 'split-main',
+const loadFromParts = {
+  name: 'load-from-parts',
   setup({ onResolve }) {
-    onResolve({ filter: /^\.\/program\// }, ({ path }) => {
-      const name = basename(path, '.js');
-      if (name === 'run') return { path: join(process.cwd(), 'server/program/compiled.ts') };
-      return ALTERNATIVES.some((one) => basename(one) === name)
-        ? { path: `./${name}.js`, external: true }
-        : undefined;
-    });
+    onResolve({ filter: /^\.\/program\/(run|usage|shards\/shards)\.js$/ }, () => ({
+      path: join(process.cwd(), 'server/program/compiled.ts'),
+    }));
   },
 };
 
@@ -33,21 +32,19 @@ export async function bundleProgram() {
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, sourcemap: true, metafile: true };
   mkdirSync(FOLDER, { recursive: true });
-  const plugins = [await standIns(build, FOLDER)];
-  const program = await bundleParts(build, ['server/program/run.ts'], { ...common, plugins });
+  const program = await bundleParts(build, ['server/program/run.ts'], {
+    ...common,
+    alone: ALTERNATIVES,
+    plugins: [await standIns(build)],
+  });
   const start = await build({
     ...COMMON_JS,
     ...common,
-    entryPoints: [
-      ...['server/main.ts', 'server/io-threads/thread.ts'],
-      ...ALTERNATIVES.map((one) => `server/program/${one}.ts`),
-    ],
+    entryPoints: ['server/main.ts', 'server/io-threads/thread.ts'],
     entryNames: '[name]',
-    // The supervisor of --shards logs, and pino is no dependency of the installed package.
     packages: 'bundle',
-    external: ['commander'],
     define: program.define,
-    plugins: [splitMain],
+    plugins: [loadFromParts],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
   const inputs = Object.keys(start.metafile.inputs);
@@ -57,7 +54,7 @@ export async function bundleProgram() {
   writeStamp(FOLDER, [...inputs, 'scripts/program.mjs']);
 }
 
-/** Puts the licenses of the packages in a bundle beside it. */
+/** Puts our license, and those of the packages in a bundle, beside it. */
 export function writeLicenses(folder, inputs) {
   const packages = inputs.flatMap(
     (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
@@ -67,5 +64,8 @@ export function writeLicenses(folder, inputs) {
     const file = readdirSync(path).find((one) => /^licen[cs]e/i.test(one));
     return `${name}\n\n${file === undefined ? license : readFileSync(`${path}/${file}`, 'utf8')}\n`;
   });
-  writeFileSync(`${folder}/LICENSES.txt`, texts.join('\n'));
+  writeFileSync(
+    `${folder}/LICENSES.txt`,
+    [`valkey-ts\n\n${readFileSync('LICENSE')}`, ...texts].join('\n'),
+  );
 }

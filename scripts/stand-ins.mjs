@@ -1,5 +1,4 @@
 // The sources that are replaced in the bundles of the server.
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { OPTIONS } from './options.mjs';
@@ -8,17 +7,12 @@ const PARSER_FILES = 'scripting/compiler/parser-files.ts';
 /** What the stand-ins are made from, beside the sources that they replace. */
 export const STAND_IN_SOURCES = ['scripts/stand-ins.mjs', 'node_modules/fengari/package.json'];
 
-/** Writes what the stand-ins need into `folder`, and returns the plugin. */
-export async function standIns(build, folder) {
-  // The server runs as a `vm.Script`, where `import()` fails, so another file does that.
-  writeFileSync(`${folder}/module-import.cjs`, 'module.exports = (url) => import(url);\n');
-  const importFile = `import { createRequire } from 'node:module';
-    export const importFile = (url) => createRequire(import.meta.url)('./module-import.cjs')(url);`;
+/** Returns the plugin. */
+export async function standIns(build) {
   const parserFiles = `export const parserFiles = () => (${await textOfParserFiles(build)});`;
   return {
     name: 'stand-ins',
     setup({ onLoad }) {
-      onLoad({ filter: /[\\/]import-file\.ts$/ }, () => ({ contents: importFile }));
       onLoad({ filter: /[\\/]parser-files\.ts$/ }, () => ({ contents: parserFiles }));
     },
   };

@@ -13,6 +13,7 @@ import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { compile } from './compile.mjs';
 import { bundleLibrary } from './library.mjs';
+import { installFor } from './packages.mjs';
 import { bundleProgram } from './program.mjs';
 
 const words = process.argv.slice(2);
@@ -157,8 +158,9 @@ async function runAll(files) {
   return fail === 0 && pass > 0;
 }
 
-await Promise.all([compile(), bundleProgram(), bundleLibrary()]);
 const files = (paths.length > 0 ? paths : ['tests']).flatMap(testsIn);
+installFor(files.some(isSystem) ? 'slow' : 'quick');
+await Promise.all([compile(), bundleProgram(), bundleLibrary()]);
 const isOk =
   files.length === 1
     ? (await start([compiled(files[0])], 'inherit').status) === 0

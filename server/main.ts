@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-/** The program `valkey-ts`. */
 import { setFlagsFromString } from 'node:v8';
+/** The program `valkey-ts`. */
+import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { hasShards, isSwitch } from './program/switches.js';
 
 // By default, this signal makes Node open its debugger to all users of the machine. With this listener it ends the
@@ -13,14 +14,12 @@ if (process.env.VALKEY_TS_SHARD === '1') {
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 }
 
-async function main(script: string, args: readonly string[]): Promise<void> {
+async function main(args: readonly string[]): Promise<void> {
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
-  const outcome = hasShards(args)
-    ? 'shards'
-    : await (await import('./program/run.js')).run({ script, args });
+  const outcome = hasShards(args) ? 'shards' : await (await import('./program/run.js')).run(args);
   if (outcome === 'serving') inlineMore();
   else if (outcome === 'shards') {
-    await (await import('./program/shards/shards.js')).runShards({ script, args });
+    await (await import('./program/shards/shards.js')).runShards(args);
   } else if (process.env.VALKEY_TS_SHARD === '1') process.channel?.unref();
 }
 
@@ -34,4 +33,5 @@ function inlineMore(): void {
   setFlagsFromString('--reserve-inline-budget-scale-factor=3');
 }
 
-void main(process.argv[1] ?? '', process.argv.slice(2));
+if (isSendingBack()) sendSocketsBack();
+else void main(process.argv.slice(2));

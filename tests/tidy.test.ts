@@ -126,6 +126,7 @@ const FLOORS = [
   'server/commands',
   'server/program',
   'server/program/shards',
+  'server/program/compiled.ts',
   // These two stand in server/, and above all but the helpers for test runners.
   'server/index.ts server/main.ts',
   'server/testing',
@@ -363,8 +364,8 @@ t.test('the server declares each exported type name once', async (t) => {
 });
 
 t.test('`npm start` installs each package that the sources import', async (t) => {
-  const { config, dependencies, peerDependencies } = JSON.parse(read('package.json'));
-  const known = [...config.bundledWith, ...Object.keys({ ...dependencies, ...peerDependencies })];
+  const { devDependencies, peerDependencies } = JSON.parse(read('package.json'));
+  const known = Object.keys({ ...devDependencies, ...peerDependencies });
   const imported = SOURCES.flatMap((file) =>
     [
       ...read(file).matchAll(

@@ -1,5 +1,9 @@
-/** The files that the build has put beside the running code. */
+/**
+ * The files that the build has made: beside the running code in the package, and within the executable. There, the code
+ * takes the executable's path for that of its folder.
+ */
 import fs from 'node:fs';
+import { dirname, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { MissingFile } from '../../protocol/misuse.js';
 import { codeOf } from '../../protocol/thrown.js';
@@ -14,10 +18,17 @@ export function ownPath(name: string): string {
   return fileURLToPath(new URL(name, base).href);
 }
 
+/** Whether this is the one file of `npm run executable`. */
+export const IS_EXECUTABLE = dirname(ownPath('main.js')) === process.execPath;
+
 /** @throws {MissingFile} When the file cannot be read. */
 export function readOwnFile(name: string): Buffer {
   try {
-    return readFileSync(ownPath(name));
+    if (!IS_EXECUTABLE) return readFileSync(ownPath(name));
+    // This is no copy, and must not be written to.
+    return Buffer.from(
+      process.getBuiltinModule('node:sea').getRawAsset(posix.basename(name)) as ArrayBuffer,
+    );
   } catch (cause) {
     const advice = 'If the package was replaced while this process ran, restart the process';
     throw new MissingFile(`Cannot read ${name} of valkey-ts (${codeOf(cause)}). ${advice}`, {

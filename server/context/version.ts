@@ -14,9 +14,10 @@ export const BUILD = '7661656b65790901';
 /** The name of the memory allocator in INFO and `--version`. */
 export const ALLOCATOR = 'arena';
 
-/** The output of `--version`. It begins as Valkey's does, which tools parse. */
-export function versionLine(): string {
-  return `Valkey server v=${VERSION} sha=${COMMIT}:0 malloc=${ALLOCATOR} bits=64 build=${BUILD} valkey-ts=${PACKAGE_VERSION}`;
+/** The output of `--version`. It begins as Valkey's does, which tools parse. @param node - The one in the executable. */
+export function versionLine(node?: string): string {
+  const inside = node === undefined ? '' : ` node=${node}`;
+  return `Valkey server v=${VERSION} sha=${COMMIT}:0 malloc=${ALLOCATOR} bits=64 build=${BUILD}${inside} valkey-ts=${PACKAGE_VERSION}`;
 }
 
 /** The version of this package. Not read from package.json, which a bundle may lack; a test compares the two. */

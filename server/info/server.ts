@@ -1,13 +1,16 @@
 /** INFO server: versions, the system, uptime and listeners. */
+
 import os from 'node:os';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { secondsBetween } from '../clients/description.js';
+import { IS_EXECUTABLE } from '../context/own-files.js';
+import { PROGRAM_PATH } from '../context/own-program.js';
 import { BUILD, COMMIT, PACKAGE_VERSION, VERSION } from '../context/version.js';
 import type { Server } from '../server.js';
 import type { InfoSection } from './section.js';
 
 const SECONDS_PER_DAY = 86_400;
-const EXECUTABLE = byteString(process.argv[1] ?? process.execPath);
+const EXECUTABLE = byteString(IS_EXECUTABLE ? process.execPath : PROGRAM_PATH);
 const SYSTEM = `${os.type()} ${os.release()} ${os.machine()}`;
 const MULTIPLEXING: Readonly<Record<string, string>> = { linux: 'epoll', win32: 'iocp' };
 

@@ -11,6 +11,7 @@
  * are used again when the number grows. The engine itself serves Unix sockets, connections that it has opened, such as
  * those to its primary and to other nodes, and all of them where threads cannot be used.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
@@ -18,6 +19,8 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
+import { readOwnFile } from '../context/own-files.js';
+import { helperArguments } from '../context/own-program.js';
 import { handleOf } from '../context/sockets.js';
 import type { AcceptingThreads, Listener, ListeningSocket } from '../network/listener.js';
 import type { Turns } from '../network/turns.js';
@@ -125,8 +128,9 @@ export class IoThreads implements AcceptingThreads {
     try {
       const memory = makeLink(this.bellWords);
       const { port1: tlsSettings, port2 } = new MessageChannel();
-      const data: ThreadData = { link: memory, tlsSettings: port2 };
-      const worker = new Worker(new URL('./thread.js', import.meta.url), {
+      const data: ThreadData = { helper: helperArguments(), link: memory, tlsSettings: port2 };
+      const worker = new Worker(readOwnFile('thread.js').toString(), {
+        eval: true,
         workerData: data,
         // Options of this program, such as modules to load first, would only delay the thread.
         execArgv: [],

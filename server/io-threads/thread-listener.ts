@@ -6,24 +6,16 @@
  * its own for the same sockets. Node can only have another process make them: a child that lives for a moment is given
  * the sockets, and sends them back. Starting it takes some 50 ms for each gigabyte that this process has.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import net from 'node:net';
 import { descriptorOf } from '../context/sockets.js';
 import type { SocketToShare } from './link.js';
-
-/** The child has its standard streams and the channel to this thread first. */
-const FIRST_DESCRIPTOR = 4;
-
-/** The program of the child. It neither reads nor accepts anything itself. */
-const SEND_BACK = `
-  const net = require('node:net');
-  for (let i = 0; i < Number(process.argv[1]); i++) {
-    process.send(i, new net.Socket({ fd: ${FIRST_DESCRIPTOR} + i, readable: false, writable: false }));
-  }
-  process.on('disconnect', () => process.exit());
-`;
+import { SOCKET_COUNT } from './send-back.js';
 
 export interface ThreadListenerParts {
+  /** Those of `helperArguments`. */
+  readonly helper: readonly string[];
   /** Called with each connection. It is paused. */
   accept(accepted: net.Socket, isSecure: boolean): void;
   /** Called for each socket when all are listened on. @param descriptor - This thread's own for the socket. */
@@ -59,7 +51,10 @@ export class ThreadListener {
   }
 
   private get(sockets: readonly SocketToShare[]): void {
-    const child = startChild(sockets.map(({ descriptor }) => descriptor));
+    const child = startChild(
+      this.parts.helper,
+      sockets.map(({ descriptor }) => descriptor),
+    );
     this.child = child;
     let missing = sockets.length;
     child.on('message', (index: number, socket: net.Socket) => {
@@ -98,10 +93,15 @@ export class ThreadListener {
   }
 }
 
-function startChild(descriptors: readonly number[]): ChildProcess {
-  return spawn(process.execPath, ['-e', SEND_BACK, `${descriptors.length}`], {
+function startChild(helper: readonly string[], descriptors: readonly number[]): ChildProcess {
+  return spawn(process.execPath, helper, {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...descriptors],
     // Options for this program, such as modules to load first, would only delay the child.
-    env: { ...process.env, NODE_OPTIONS: '' },
+    env: {
+      ...process.env,
+      NODE_OPTIONS: '',
+      VALKEY_TS_SHARD: '',
+      [SOCKET_COUNT]: `${descriptors.length}`,
+    },
   });
 }

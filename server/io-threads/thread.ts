@@ -29,6 +29,8 @@ export interface ThreadData {
   readonly link: LinkMemory;
   /** Brings the settings of TLS whenever they change, before the connections that they are for. */
   readonly tlsSettings: MessagePort;
+  /** Those of `helperArguments`: the thread does not know where the program is. */
+  readonly helper: readonly string[];
 }
 
 class IoThread {
@@ -43,7 +45,7 @@ class IoThread {
   private readonly free: number[] = [];
   private acceptor: Acceptor | null = null;
 
-  constructor({ link, tlsSettings }: ThreadData) {
+  constructor({ helper, link, tlsSettings }: ThreadData) {
     this.bell = new Bell(link.threadBell);
     this.reader = new RingReader(link.toThread);
     this.tlsSettings = tlsSettings;
@@ -66,6 +68,7 @@ class IoThread {
       stalled,
     };
     this.listener = new ThreadListener({
+      helper,
       accept: (accepted, isSecure) => this.accept(accepted, isSecure),
       listening: (socket, descriptor) =>
         sender.send(FromThread.listening, socket, Buffer.from(String(descriptor))),

@@ -5,7 +5,7 @@
  * starts the program again, in a new session without a terminal, with the same arguments and standard input. Then it
  * exits.
  */
-import { spawn } from 'node:child_process';
+import { startAgain } from '../context/own-program.js';
 
 /** An environment variable that is set for the process in the background, so that it does not start another one. */
 const MARK = 'VALKEY_TS_IN_BACKGROUND';
@@ -18,8 +18,7 @@ export function takeBackgroundMark(environment: NodeJS.ProcessEnv): boolean {
 }
 
 export interface BackgroundProgram {
-  /** The script and its arguments. */
-  readonly command: readonly string[];
+  readonly args: readonly string[];
   /** The new process's standard input, as a byte string; undefined for none. */
   readonly stdin: string | undefined;
   /** The new process's working directory, at which relative paths in the arguments start. */
@@ -28,8 +27,8 @@ export interface BackgroundProgram {
 
 /** Starts the process in the background. Resolves when this process may exit. */
 export async function startInBackground(program: BackgroundProgram): Promise<void> {
-  const { command, stdin, directory } = program;
-  const child = spawn(process.execPath, [...process.execArgv, ...command], {
+  const { args, stdin, directory } = program;
+  const child = startAgain(args, {
     cwd: directory,
     detached: true,
     env: { ...process.env, [MARK]: '1' },

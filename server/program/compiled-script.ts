@@ -2,11 +2,13 @@
  * Compiles a large script whose compiled code is kept beside it. V8 takes longer to compile the server than the
  * server takes to start, so only the first start does it.
  */
+
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import vm from 'node:vm';
 import { threadId } from 'node:worker_threads';
 import { startTimer } from '../../datatypes/true-timers.js';
+import { IS_EXECUTABLE, ownPath, readOwnFile } from '../context/own-files.js';
 
 export interface CompiledScript {
   readonly script: vm.Script;
@@ -23,19 +25,19 @@ export interface CompiledScript {
 const WRITE_DELAYS_MS = [20, 100, 500];
 
 /**
- * Compiles `text`, which is that of the file at `path`.
+ * Compiles `text`, which is that of the own file `name`.
  *
  * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with
  * the contents.
  */
-export function compileScript(path: string, text: string): CompiledScript {
-  const cache = `${path}.cache`;
-  const cachedData = readCode(cache);
+export function compileScript(name: string, text: string): CompiledScript {
+  const path = ownPath(name);
+  const cachedData = readCode(`${name}.cache`);
   const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
   // V8 refuses what another version of it has written.
-  let isWanted = script.cachedDataRejected !== false;
+  let isWanted = script.cachedDataRejected !== false && !IS_EXECUTABLE;
   const keep = () => {
-    isWanted &&= writeCode(cache, script.createCachedData());
+    isWanted &&= writeCode(`${path}.cache`, script.createCachedData());
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
     if (!isWanted || delayMs === undefined) return;
@@ -55,9 +57,9 @@ export function compileScript(path: string, text: string): CompiledScript {
 const DIGEST_BYTES = 20;
 const digestOf = (code: Buffer) => createHash('sha1').update(code).digest();
 
-function readCode(path: string): Buffer | undefined {
+function readCode(name: string): Buffer | undefined {
   try {
-    const file = readFileSync(path);
+    const file = readOwnFile(name);
     const code = file.subarray(DIGEST_BYTES);
     return digestOf(code).equals(file.subarray(0, DIGEST_BYTES)) ? code : undefined;
   } catch {

@@ -52,8 +52,9 @@ export class Parts {
   scriptOf(part: string): Script {
     let compiled = this.scripts.get(part);
     if (compiled === undefined) {
-      const bytes = this.readAhead.get(part) ?? readOwnFile(PART_FILES[part] as string);
-      compiled = compileScript(this.pathOf(part), bytes.toString('latin1'));
+      const file = PART_FILES[part] as string;
+      const bytes = this.readAhead.get(part) ?? readOwnFile(file);
+      compiled = compileScript(file, bytes.toString('latin1'));
       this.readAhead.delete(part);
       this.scripts.set(part, compiled);
       this.onLoad(compiled);

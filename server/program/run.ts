@@ -1,4 +1,5 @@
 /** Runs the program: reads the configuration and starts the server. */
+
 import { SystemClock } from '../../datatypes/clock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { DeclaredUsers } from '../acl/declared-users.js';
@@ -25,6 +26,7 @@ import {
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused } from '../context/failures.js';
+import { PROGRAM_PATH } from '../context/own-program.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
@@ -52,14 +54,6 @@ import { loadUsers } from './startup-users.js';
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 
-/** The program's command line. */
-export interface Invocation {
-  /** The path of the script. */
-  readonly script: string;
-  /** The arguments after the script. */
-  readonly args: readonly string[];
-}
-
 /**
  * `serving`: the server runs in this process. `ended`: after an error, or it has gone to the background. `shards`: the
  * configuration asks for a whole cluster, and nothing was started.
@@ -67,12 +61,12 @@ export interface Invocation {
 export type Outcome = 'serving' | 'ended' | 'shards';
 
 /** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
-export async function run(invocation: Invocation): Promise<Outcome> {
-  const args = invocation.args.map(byteString);
+export async function run(given: readonly string[]): Promise<Outcome> {
+  const args = given.map(byteString);
   const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
   const directory = process.cwd();
   const config = new Config();
-  const watches = isSentinel(invocation.script, invocation.args);
+  const watches = isSentinel(PROGRAM_PATH, given);
   const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
   const users = new DeclaredUsers(userSettings(commands, config));
   let loaded: LoadedConfiguration;
@@ -96,14 +90,13 @@ export async function run(invocation: Invocation): Promise<Outcome> {
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
   const isBackground = takeBackgroundMark(process.env);
   if (config.values.daemonize && !isBackground) {
-    const command = [invocation.script, ...invocation.args];
-    await startInBackground({ command, stdin, directory });
+    await startInBackground({ args: given, stdin, directory });
     return 'ended';
   }
   const isServing = await serve(config, {
     commands,
     users,
-    title: byteString(invocation.script),
+    title: byteString(PROGRAM_PATH),
     isBare: args.length === 0,
     readStdin: stdin !== undefined,
     sentinel: watches ? loaded.sentinel : null,

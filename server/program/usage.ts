@@ -4,8 +4,11 @@
  * All other arguments are configuration: see command-line.ts. This file and the package commander are loaded only for
  * these switches, so that the server starts faster.
  */
+
 import { Command } from 'commander';
+import { IS_EXECUTABLE, readOwnFile } from '../context/own-files.js';
 import { versionLine } from '../context/version.js';
+import { ping } from './ping.js';
 
 const SETTINGS_AND_EXAMPLES = `
 Common settings (valkey.conf explains all; each is also a line of the file):
@@ -46,11 +49,25 @@ export function answerSwitch(args: readonly string[]): void {
     .usage('[/path/to/valkey.conf] [--parameter value ...] [-]')
     .description('A Valkey-compatible server in TypeScript, for any client of Valkey or Redis.')
     .argument('[file]', 'configuration file')
-    .version(versionLine(), '-v, --version', 'print the version and exit')
+    .version(
+      versionLine(IS_EXECUTABLE ? process.versions.node : undefined),
+      '-v, --version',
+      'print the version and exit',
+    )
+    .option('--licenses', 'print the licenses of all that is in the program')
+    .option(
+      '--ping [port]',
+      'exit with 0 if a server on this machine is ready; default: $VALKEY_PORT or 6379',
+    )
     .helpOption('-h, --help', 'print this text and exit')
     .addHelpText('after', SETTINGS_AND_EXAMPLES)
     .allowUnknownOption()
     .allowExcessArguments()
-    .action(() => program.error(`error: ${args[0]} ${NOT_SUPPORTED}`, { exitCode: 1 }));
+    .action((_, options: { licenses?: true; ping?: string | true }) => {
+      const fail = (why: string) => program.error(`error: ${why}`, { exitCode: 1 });
+      if (options.licenses) process.stdout.write(readOwnFile('LICENSES.txt'));
+      else if (options.ping === undefined) fail(`${args[0]} ${NOT_SUPPORTED}`);
+      else ping(options.ping === true ? (process.env.VALKEY_PORT ?? '6379') : options.ping, fail);
+    });
   program.parse([...args], { from: 'user' });
 }

@@ -25,7 +25,7 @@ const PORTS = [
 ];
 const PAGE_TIMEOUT_MS = 300_000;
 const STARTS_SERVER =
-  /(?<=^(?:\w+=\S* )*)(?:(?:npx )?valkey-ts|npm start(?: --)?|(valkey-server|valkey-sentinel))(?= |$)/;
+  /(?<=^(?:\w+=\S* )*)(?:valkey-ts|npm start(?: --)?|(valkey-server|valkey-sentinel))(?= |$)/;
 
 const markOf = ({ marks }: Block, name: string) =>
   marks

@@ -66,7 +66,7 @@ export function pack(t: Test): string {
 }
 
 /**
- * A project with the unpacked package, its declared dependencies and some clients. It needs no registry, as those are
+ * A project with the unpacked package and some clients. It needs no registry, as those are
  * links to the ones here.
  */
 export function projectWith(t: Test, tarball: string): string {
@@ -76,7 +76,7 @@ export function projectWith(t: Test, tarball: string): string {
     mkdirSync(dirname(path), { recursive: true });
     symlinkSync(target, path);
   };
-  for (const name of [...Object.keys(MANIFEST.dependencies), ...CLIENTS]) {
+  for (const name of CLIENTS) {
     link(join(ROOT, 'node_modules', name), join(modules, name));
   }
   const installed = join(modules, 'valkey-ts');

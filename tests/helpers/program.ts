@@ -41,8 +41,15 @@ export function temporaryFolder(t: Test): string {
   return folder;
 }
 
-/** The words of a command line that runs the program, before its own arguments. */
+/**
+ * The words of a command line that runs the program, before its own arguments. Unless they ask for something of Node,
+ * `VALKEY_TS_EXECUTABLE` names an executable to run instead.
+ */
 export function programCommand(runtime = process.execPath, node: readonly string[] = []): string[] {
+  const executable = process.env.VALKEY_TS_EXECUTABLE;
+  if (executable !== undefined && runtime === process.execPath && node.length === 0) {
+    return ['/usr/bin/env', '-u', 'NODE_OPTIONS', 'PATH=', executable];
+  }
   // tap sets NODE_OPTIONS for each process that a test starts, and would load 50 MB of its own into the program.
   return ['/usr/bin/env', '-u', 'NODE_OPTIONS', runtime, ...node, MAIN];
 }

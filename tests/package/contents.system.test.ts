@@ -19,7 +19,7 @@ t.test('It has all that is built, and the manual, but no caches and no sources',
   t.same(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
 });
 
-t.test('Its dependencies and peers are the packages that it loads', async (t) => {
+t.test('Its peers are the packages that it loads', async (t) => {
   const loading = /(?:\brequire\d*\(|\.resolve\(|^import .* from )["']([@a-z][\w@./:-]*)["']/gm;
   const loaded = files
     .filter((file) => /^dist.*\.[cm]?js$/.test(file))
@@ -27,7 +27,7 @@ t.test('Its dependencies and peers are the packages that it loads', async (t) =>
     // jest gives `@jest/globals` to the files that it runs.
     .filter((name) => !isBuiltin(name) && !/^(node:|bun:|@jest\/globals$)/.test(name))
     .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
-  const declared = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies });
+  const declared = Object.keys(MANIFEST.peerDependencies);
   t.same([...new Set(loaded)].sort(), declared.sort());
 });
 

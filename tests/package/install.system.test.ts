@@ -12,7 +12,7 @@ import { untilReply } from '../helpers/until.js';
 
 const skip = LONG_RUN_ONLY.skip || offline();
 const VERSION = /^Valkey server v=/;
-/** Lua needs a dependency, and the drop-in its peer. */
+/** Lua is a file of its own, and the drop-in needs its peer. */
 const SMOKE = `
   import { createCluster, createServer } from 'valkey-ts';
   import { Cluster, Redis } from 'valkey-ts/ioredis';
@@ -59,6 +59,11 @@ t.test(
       run(project, 'npx', '--yes', `--package=${tarball}`, 'valkey-ts', '--version'),
       VERSION,
     );
+    const ofTests = /^(@biomejs|@langchain|@valkey|bullmq|playwright-core|tap)$/;
+    t.strictSame(
+      readdirSync(join(clone, 'node_modules')).filter((name) => ofTests.test(name)),
+      [],
+    );
     t.equal(run(clone, 'git', 'status', '--porcelain', '--untracked-files=no'), '');
     t.notMatch(
       run(project, 'sh', '-c', 'npm install --save-dev "$0" ioredis 2>&1', tarball),
@@ -74,7 +79,7 @@ t.test(
 t.test('npm start in a fresh clone serves the console', { skip: skip || noGit }, async (t) => {
   const [clone, port, http] = [freshClone(t), await freePort(), await freePort()];
   t.match(run(clone, 'npm', 'start', '--silent', '--', '--version'), VERSION);
-  t.notOk(existsSync(join(clone, 'node_modules/typescript')));
+  t.notOk(existsSync(join(clone, 'node_modules/tap')));
   const args = ['start', '--', '--port', `${port}`, '--http-port', `${http}`, '--save', ''];
   const child = spawn('npm', args, { cwd: clone, env: USER_ENV, stdio: 'ignore' });
   t.teardown(() => child.kill('SIGTERM') && once(child, 'exit'));
@@ -126,8 +131,8 @@ t.test('A smoke test on the newest Node LTS', { skip: noNewestNode }, async (t) 
 
 const noActionlint =
   spawnSync('actionlint', ['--version']).status !== 0 && 'there is no actionlint';
-t.test('The workflow for hosted CI passes actionlint', { skip: noActionlint }, async (t) => {
-  t.equal(run(ROOT, 'actionlint', '.github/workflows/ci.yml'), '');
+t.test('The hosted workflows pass actionlint', { skip: noActionlint }, async (t) => {
+  t.equal(run(ROOT, 'actionlint', '.github/workflows/ci.yml', '.github/workflows/release.yml'), '');
 });
 
 // With a small package of the same name: the build is that of an install from git, and takes a minute.

@@ -1,5 +1,4 @@
 /** Writes the report of a test: the console's page, with a recording in place of a connection. */
-
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Report, ReportEvent } from '../../../console/data/setup.js';

@@ -1,6 +1,8 @@
 /** The process of one node, and the supervisor's end of the channel to it. */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import type { ChildProcess } from 'node:child_process';
 import type { Clock } from '../../../datatypes/clock.js';
+import { startAgain } from '../../context/own-program.js';
 import type { NodeMessage, NodeRequest, NodeStatus } from '../shard-node.js';
 import type { PlannedNode } from './plan.js';
 
@@ -39,10 +41,10 @@ export class NodeProcess {
   /**
    * Starts the process. Resolves when it has ended.
    *
-   * @param command - The script, and the arguments that all nodes have.
+   * @param args - The arguments that all nodes have.
    */
-  run(command: readonly string[]): Promise<ExitStatus> {
-    const child = spawn(process.execPath, [...process.execArgv, ...command, ...this.plan.args], {
+  run(args: readonly string[]): Promise<ExitStatus> {
+    const child = startAgain([...args, ...this.plan.args], {
       // Ctrl+C in a terminal reaches the supervisor, which passes it on. Nodes notice the end of the channel.
       detached: true,
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

@@ -18,7 +18,6 @@ import { VERSION } from '../../context/version.js';
 import { startInBackground, takeBackgroundMark } from '../background.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { makeLog } from '../program-log.js';
-import type { Invocation } from '../run.js';
 import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from './folders.js';
 import { NodeProcess } from './node-process.js';
 import { type JoinAddress, readShardOptions, type ShardOptions, ShardsRefused } from './options.js';
@@ -57,7 +56,7 @@ function outputFor(values: ConfigValues, clock: SystemClock): Output {
 }
 
 /** Runs the cluster until a signal stops it. On an error, the process exits with code 1. */
-export async function runShards({ args, script }: Invocation): Promise<void> {
+export async function runShards(args: readonly string[]): Promise<void> {
   const config = new Config();
   const clock = new SystemClock();
   let output: Output | undefined;
@@ -72,11 +71,10 @@ export async function runShards({ args, script }: Invocation): Promise<void> {
     const options = readShardOptions(shardLines);
     const plans = planNodes(config, options);
     const isNew = !haveRun(plans, config, options, output.warning);
-    const command = [script, ...args];
     if (config.values.daemonize && !takeBackgroundMark(process.env)) {
-      return await startInBackground({ command, stdin: undefined, directory: process.cwd() });
+      return await startInBackground({ args, stdin: undefined, directory: process.cwd() });
     }
-    await supervise({ clock, command, config, isNew, options, output, plans });
+    await supervise({ clock, args, config, isNew, options, output, plans });
   } catch (error) {
     const known = [ShardsRefused, FatalConfigError, UnreadableConfigFile];
     if (!known.some((kind) => error instanceof kind)) throw error;
@@ -90,7 +88,7 @@ export async function runShards({ args, script }: Invocation): Promise<void> {
 
 interface Start {
   readonly clock: SystemClock;
-  readonly command: readonly string[];
+  readonly args: readonly string[];
   readonly config: Config;
   readonly isNew: boolean;
   readonly options: ShardOptions;
@@ -99,7 +97,7 @@ interface Start {
 }
 
 async function supervise(start: Start): Promise<void> {
-  const { clock, command, config, output, plans } = start;
+  const { clock, args, config, output, plans } = start;
   const dir = config.path('dir');
   const holder = new FileLock().take(dir, 'shard-*');
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
@@ -107,7 +105,7 @@ async function supervise(start: Start): Promise<void> {
   keepPidFile(config.values, output);
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', clock));
-  const supervisor = new Supervisor({ clock, command, config, nodes, warn: output.warning });
+  const supervisor = new Supervisor({ clock, args, config, nodes, warn: output.warning });
   const ended = supervisor.run();
   try {
     const members = await new Readiness(supervisor, target).wait();

@@ -1,15 +1,11 @@
-/** The files of docs/deploy, as far as they can run without an init system and a container engine. */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+/** The files of docs/deploy, as far as they can run without an init system. tests/package/executable.system.test.ts has the Dockerfile. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
-import { startProgram, temporaryFolder } from '../../helpers/program.js';
-import { until } from '../../helpers/until.js';
-import { connect } from '../../helpers/wire.js';
+import { startProgram } from '../../helpers/program.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const UNIT = join(ROOT, 'docs/deploy/valkey-ts.service');
@@ -47,46 +43,4 @@ t.test('the sample sentinel.conf starts a Sentinel, also with its optional lines
     await program.says('+monitor master mymaster');
     t.notMatch(program.stdout(), 'sentinel.conf, line');
   }
-});
-
-// It installs the dependencies from the registry. The folder `root` stands for the image's file system.
-t.test("the Dockerfile's steps give a healthy server of a plain user", LONG_RUN_ONLY, async (t) => {
-  const [root, context] = [temporaryFolder(t), temporaryFolder(t)];
-  chmodSync(root, 0o755);
-  const isRoot = process.getuid() === 0;
-  const owner = isRoot ? '1000:1000' : `${process.getuid()}:${process.getgid()}`;
-  const text = readFileSync(join(ROOT, 'docs/deploy/Dockerfile'), 'utf8')
-    .replaceAll('\\\n', '')
-    .replace(/ \/(tmp|data)\b/g, ` ${root}/$1`)
-    .replaceAll('1000:1000', owner);
-  const step = (name: string) => new RegExp(`^${name} (.*)$`, 'm').exec(text)[1];
-  const port = await freePort();
-  const env = {
-    ...process.env,
-    NODE_OPTIONS: '',
-    PATH: `${root}/bin:${process.env.PATH}`,
-    npm_config_prefix: root,
-    npm_config_prefer_offline: 'true',
-    VALKEY_PORT: `${port}`,
-  };
-  execFileSync('npm', ['pack', '--pack-destination', context], { cwd: ROOT, env, stdio: 'pipe' });
-  mkdirSync(step('COPY').split(' ')[1], { recursive: true });
-  execFileSync('sh', ['-ec', `cp ${step('COPY')}; ${step('RUN')}`], { cwd: context, env });
-
-  const [uid, gid] = step('USER').split(':').map(Number);
-  const options = { cwd: step('WORKDIR'), env, uid, gid };
-  const [checker, ...check] = JSON.parse(step('HEALTHCHECK').split(' CMD ')[1]);
-  const isHealthy = () => spawnSync(checker, check, options).status === 0;
-  t.notOk(isHealthy());
-  const [entry] = JSON.parse(step('ENTRYPOINT'));
-  const server = spawn(entry, ['--port', `${port}`], { ...options, stdio: 'ignore' });
-  t.teardown(() => server.kill('SIGKILL'));
-  await until(isHealthy);
-  const client = await connect(port);
-  await client.send(['CONFIG', 'SET', 'requirepass', 'pw']);
-  client.close();
-  t.ok(isHealthy(), 'with a password too');
-  server.kill('SIGTERM');
-  t.same(await once(server, 'exit'), [0, null]);
-  t.equal(statSync(join(step('VOLUME'), 'dump.rdb')).uid, uid);
 });

@@ -1,0 +1,169 @@
+/** The one file of `npm run executable`, on a machine without Node. */
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { get } from '../helpers/http.js';
+import { ROOT, run, USER_ENV } from '../helpers/packed.js';
+import { freePort } from '../helpers/ports.js';
+import { temporaryFolder } from '../helpers/program.js';
+import { until } from '../helpers/until.js';
+import { connect } from '../helpers/wire.js';
+
+/** The tests of the program that run again with the executable. */
+const PROGRAM_TESTS = [
+  'server/program/main',
+  'server/program/shards',
+  'server/sentinel/file',
+  'server/http/port',
+  'modules/program',
+];
+
+const home = temporaryFolder(t);
+chmodSync(home, 0o755);
+const executable = join(home, 'valkey-ts');
+const make = (...args: string[]) =>
+  spawnSync(process.execPath, ['scripts/executable.mjs', ...args], {
+    cwd: ROOT,
+    env: USER_ENV,
+    encoding: 'utf8',
+  });
+const made = make('--output', executable);
+const skip = /would not stand alone/.test(made.stderr) && 'this Node is linked to a shared library';
+/** Nothing can be found by name, and nothing can be unpacked. */
+const BARE = { PATH: '', HOME: '/nonexistent', TMPDIR: '/nonexistent' };
+const isReady = (port: number) =>
+  spawnSync(executable, ['--ping', `${port}`], { env: BARE }).status === 0;
+
+t.test('It names the Node inside, and prints all licenses', { skip }, async (t) => {
+  t.equal(made.status, 0, made.stderr);
+  const outputOf = (word: string) => `${execFileSync(executable, [word], { env: BARE })}`;
+  t.match(outputOf('--version'), new RegExp(`^Valkey server v=.* node=${process.versions.node} `));
+  for (const name of ['valkey-ts', 'commander', 'fengari', 'Node.js']) {
+    t.ok(outputOf('--licenses').split('\n').includes(name), name);
+  }
+});
+
+t.test('A Node that cannot be used is refused with the reason', async (t) => {
+  const output = join(temporaryFolder(t), 'none');
+  const refusalOf = (...args: string[]) => make(...args, '--output', output).stderr;
+  t.match(refusalOf('--node', '/usr/bin/true'), /^Cannot make the executable: \S+ is no Node/);
+  t.match(refusalOf('--nod', 'x'), /Unknown option '--nod'.*--node FILE/s);
+  // .ci/run takes that one from conda-forge.
+  const { NEWEST_NODE = '' } = process.env;
+  if (existsSync(join(NEWEST_NODE, '../../conda-meta'))) {
+    t.match(
+      refusalOf('--node', NEWEST_NODE),
+      /would not stand alone: its code is in a shared library/,
+    );
+  }
+  t.notOk(existsSync(output));
+});
+
+t.test('It is the whole program, and writes no file', { skip }, async (t) => {
+  const [folder, port, http] = [temporaryFolder(t), await freePort(), await freePort()];
+  const module =
+    "import { command } from 'valkey-ts/module';\nexport default { name: typeof command, version: 1, commands: [] };";
+  writeFileSync(join(folder, 'own.mjs'), module);
+  const args = `--port ${port} --http-port ${http} --rest-token token --io-threads 2 --bundle --loadmodule ./own.mjs --save`;
+  const server = spawn(executable, [...args.split(' '), ''], { cwd: folder, env: BARE });
+  t.teardown(() => server.kill('SIGKILL'));
+  let log = '';
+  server.stdout.on('data', (text) => {
+    log += text;
+  });
+  await until(() => isReady(port));
+  const wire = await connect(port);
+  t.teardown(() => wire.close());
+  t.equal(`${await wire.send(['EVAL', 'return 6 * 7', '0'])}`, ':42\r\n');
+  t.match(`${await wire.send(['MODULE', 'LIST'])}`, /search.*function/s);
+  t.match((await get(http, '/')).body, /<title>valkey-ts/);
+  t.equal((await get(http, '/echo/hello?_token=token')).body, '{"result":"hello"}');
+  server.kill('SIGTERM');
+  t.strictSame(await once(server, 'close'), [0, null]);
+  t.notMatch(log, /I\/O thread/, 'no thread has failed');
+  t.strictSame([readdirSync(folder), readdirSync(home)], [['own.mjs'], ['valkey-ts']]);
+});
+
+t.test(
+  'Under the name valkey-sentinel it is a Sentinel, also in the background',
+  { skip },
+  async (t) => {
+    const [folder, port] = [temporaryFolder(t), await freePort()];
+    symlinkSync(executable, join(folder, 'valkey-sentinel'));
+    writeFileSync(
+      join(folder, 'sentinel.conf'),
+      `port ${port}\ndaemonize yes\npidfile ${folder}/pid\n`,
+    );
+    execFileSync('valkey-sentinel', ['sentinel.conf'], {
+      cwd: folder,
+      env: { ...BARE, PATH: folder },
+    });
+    await until(() => isReady(port));
+    const pid = Number(readFileSync(join(folder, 'pid'), 'utf8'));
+    t.teardown(() => process.kill(pid, 'SIGKILL'));
+    const wire = await connect(port);
+    t.teardown(() => wire.close());
+    t.match(`${await wire.send(['INFO', 'server'])}`, /_mode:sentinel/);
+  },
+);
+
+for (const name of PROGRAM_TESTS) {
+  t.test(`The tests of ${name} pass with it`, { skip }, async (t) => {
+    const variables = ['TAP_TIMEOUT=600', `VALKEY_TS_EXECUTABLE=${executable}`];
+    const output = run(
+      ROOT,
+      'env',
+      ...variables,
+      process.execPath,
+      `dist/tests/${name}.system.test.js`,
+    );
+    t.match(output, /^# \{ total: \d+, pass: \d+(, skip: \d+)? \}/m);
+  });
+}
+
+// The folder `root` stands for the file system of the last stage, whose packages this machine has.
+t.test("The Dockerfile's steps give a healthy server of a plain user", { skip }, async (t) => {
+  const root = temporaryFolder(t);
+  chmodSync(root, 0o755);
+  const owner = process.getuid() === 0 ? '1000:1000' : `${process.getuid()}:${process.getgid()}`;
+  const text = readFileSync(join(ROOT, 'docs/deploy/Dockerfile'), 'utf8')
+    .replaceAll('\\\n', '')
+    .replace(/ \/(usr|data)\b/g, ` ${root}/$1`)
+    .replaceAll('1000:1000', owner);
+  const step = (name: string) => [...text.matchAll(new RegExp(`^${name} (.*)$`, 'gm'))].at(-1)[1];
+  const [, built, bin] = step('COPY').split(' ');
+  t.equal(built, '/source/dist/executable/valkey-ts');
+  mkdirSync(bin, { recursive: true });
+  copyFileSync(executable, join(bin, 'valkey-ts'));
+  execFileSync('sh', ['-ec', step('RUN')]);
+
+  const port = await freePort();
+  const [uid, gid] = step('USER').split(':').map(Number);
+  const options = { cwd: step('WORKDIR'), env: { PATH: bin, VALKEY_PORT: `${port}` }, uid, gid };
+  const [checker, ...check] = JSON.parse(step('HEALTHCHECK').split(' CMD ')[1]);
+  const isHealthy = () => spawnSync(checker, check, options).status === 0;
+  t.notOk(isHealthy());
+  const [entry] = JSON.parse(step('ENTRYPOINT'));
+  const server = spawn(entry, ['--port', `${port}`], { ...options, stdio: 'ignore' });
+  t.teardown(() => server.kill('SIGKILL'));
+  await until(isHealthy);
+  const client = await connect(port);
+  await client.send(['CONFIG', 'SET', 'requirepass', 'pw']);
+  client.close();
+  t.ok(isHealthy(), 'with a password too');
+  server.kill('SIGTERM');
+  t.strictSame(await once(server, 'exit'), [0, null]);
+  t.equal(statSync(join(step('VOLUME'), 'dump.rdb')).uid, uid);
+});
