@@ -14,10 +14,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { noOpenssl, openssl } from '../helpers/certificates.js';
 import { get } from '../helpers/http.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { temporaryFolder } from '../helpers/program.js';
+import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
 
@@ -118,6 +120,22 @@ t.test(
     t.match(`${await wire.send(['INFO', 'server'])}`, /_mode:sentinel/);
   },
 );
+
+t.test('It serves TLS, also with I/O threads', { skip: skip || noOpenssl }, async (t) => {
+  const [folder, port, tlsPort] = [temporaryFolder(t), await freePort(), await freePort()];
+  const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost'.split(' ');
+  openssl(...request, '-keyout', join(folder, 'key'), '-out', join(folder, 'cert'));
+  const args = `--port ${port} --tls-port ${tlsPort} --tls-cert-file cert --tls-key-file key --tls-auth-clients no --io-threads 2`;
+  const server = spawn(executable, args.split(' '), { cwd: folder, env: BARE, stdio: 'ignore' });
+  t.teardown(() => server.kill('SIGKILL'));
+  await until(() => isReady(port));
+  const wire = await connectSecure(tlsPort, {
+    ca: readFileSync(join(folder, 'cert')),
+    servername: 'localhost',
+  });
+  t.teardown(() => wire.close());
+  t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
+});
 
 for (const name of PROGRAM_TESTS) {
   t.test(`The tests of ${name} pass with it`, { skip }, async (t) => {
