@@ -467,7 +467,7 @@ t.test('a template that would leave the title empty is refused', async (t) => {
 t.test('set-proc-title no does not change the title', async (t) => {
   const { program, port } = await started(t, ['--set-proc-title', 'no']);
   t.equal(await configSet(port, 'proc-title-template', 'db {port}'), '+OK\r\n');
-  t.equal(titleOf(program), process.execPath);
+  t.equal(titleOf(program), process.env.VALKEY_TS_EXECUTABLE ?? process.execPath);
 });
 
 t.test('oom-score-adj sets the score of the process', async (t) => {
