@@ -7,7 +7,7 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 class TestFile {
   /** Null unless a runner will tell of the end: a task would then keep its server from being collected. */
   private tasks: Set<() => void> | null = null;
-  private hasEnded = false;
+  hasEnded = false;
 
   /** @returns What to call when the file has ended. */
   begin(): () => void {

@@ -7,6 +7,7 @@ import { type Address, DEFAULT_PORT } from '../in-process/connection/address.js'
 import type { LocalServer } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import type { PlainData } from '../in-process/plain-values.js';
+import { testFile } from '../in-process/test-file.js';
 import type { ValkeyServer } from '../index.js';
 import type { Server } from '../server.js';
 import { isOwnAddress, serverAt } from './server-in-use.js';
@@ -124,6 +125,8 @@ class EngineConnector extends AbstractConnector {
   /** @throws {Error} When the server refuses new connections. */
   private async findEngine(): Promise<Server> {
     const server = await this.findServer();
+    // After its test file, a client that was refused would try again for ever.
+    if (testFile.hasEnded) return new Promise(() => {});
     const refusal = server.refusalAt(this.address);
     if (refusal !== null) throw refusal;
     return server.engine;

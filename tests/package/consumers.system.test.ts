@@ -117,6 +117,7 @@ t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, a
     '--silent',
     tarball,
     'ioredis',
+    'iovalkey',
     'bullmq',
     'redis',
     'jest@29',
