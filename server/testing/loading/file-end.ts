@@ -20,7 +20,7 @@ interface VitestWorker {
   readonly current?: VitestFile & { readonly file?: VitestFile };
 }
 
-/** vitest takes longer to begin the next file. */
+/** vitest mostly takes longer to begin the next file. */
 const POLL_MS = 10;
 
 /** @param begin - Is called if the end can be told, and returns what to call then. */
