@@ -15,6 +15,8 @@ const { timeOrigin } = performance;
 const DATE_CHECK_MS = 100;
 /** Smaller differences are rounding errors: `Date.now` returns whole milliseconds. */
 const DATE_SLACK_MS = 2;
+/** To read both clocks takes microseconds, unless the system interrupts the process. */
+const MAX_READING_MS = 0.5;
 
 /**
  * The time source of a server. `now()` returns the same time until the next `refresh()`, so that a key cannot expire in
@@ -118,8 +120,10 @@ export class SystemClock implements Clock {
 
   /** Adopts the system's date if it was changed. */
   private followDate(elapsedMs: number): void {
-    this.checkAtMs = elapsedMs + DATE_CHECK_MS;
     const offsetMs = this.date() - elapsedMs;
+    // A pause of the process between the two readings would pass for a change of the date: the next refresh tries again.
+    if (elapsedNow() - elapsedMs >= MAX_READING_MS) return;
+    this.checkAtMs = elapsedMs + DATE_CHECK_MS;
     if (Math.abs(offsetMs - this.offsetMs) >= DATE_SLACK_MS) this.offsetMs = offsetMs;
   }
 

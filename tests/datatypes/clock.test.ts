@@ -25,6 +25,19 @@ t.test('SystemClock follows the date of the system when that is changed', async 
   }
 });
 
+t.test(
+  'SystemClock does not jump when the process is paused while it reads the date',
+  async (t) => {
+    const date = () => {
+      const untilMs = performance.now() + 50;
+      while (performance.now() < untilMs);
+      return Date.now();
+    };
+    const clock = new SystemClock({ date });
+    t.ok(clock.nowMicros() / 1000 <= Date.now() + 25);
+  },
+);
+
 t.test('SystemClock.now returns the same time until the next refresh', async (t) => {
   const clock = new SystemClock();
   const startMs = clock.refresh();
