@@ -34,20 +34,28 @@ const KEPT: Readonly<Record<string, readonly [request: (i: number) => Words, ...
     ],
   };
 
-/** Bytes that V8 itself may add during a test, e.g. for compiled code. */
+/** Bytes that V8 itself may add or free during a test, e.g. for compiled code. */
 const OTHERS_BYTES = 800_000;
+/** A test adds objects until they outweigh those. */
+const ADDED_BYTES = 3 * OTHERS_BYTES;
+const MAX_OBJECTS = 200_000;
 
 v8.setFlagsFromString('--expose-gc');
 const collectGarbage = vm.runInNewContext('gc') as () => void;
 
+const file = t;
 for (const [name, [request, ...before]] of Object.entries(KEPT)) {
   t.test(`used_memory counts ${name} with about the memory that they take`, async (t) => {
-    const { server } = await startServer(t);
+    // Each server lives to the end of the file: a closed one would be collected while another is measured.
+    const { server } = await startServer(file);
     const { arena } = server.engine.context;
     const { memoryUsage } = server.engine;
     const client = server.client();
-    const keep = async (from: number, to: number) => {
-      for (let i = from; i < to; i++) await client.call(...request(i));
+    let objects = 0;
+    const keep = async (bytes: number) => {
+      const aim = memoryUsage.usedBytes + bytes;
+      do await client.call(...request(objects++));
+      while (objects % 1000 !== 0 || (memoryUsage.usedBytes < aim && objects < MAX_OBJECTS));
       // Objects with finalizers are freed after the first collection, in the next round of the event loop.
       collectGarbage();
       await new Promise((resolve) => setImmediate(resolve));
@@ -60,11 +68,11 @@ for (const [name, [request, ...before]] of Object.entries(KEPT)) {
     for (const words of before) await client.call(...words);
     // Allocate the reserve for out-of-memory situations now, so that it does not appear in the difference.
     arena.ensureMemory();
-    const first = await keep(0, 1000);
-    const last = await keep(1000, 6000);
+    const first = await keep(0);
+    const last = await keep(ADDED_BYTES);
     const [held, counted] = [last.held - first.held, last.counted - first.counted];
     t.ok(
-      counted > (held - OTHERS_BYTES) * 0.7 && counted < held * 1.5,
+      counted > (held - OTHERS_BYTES) * 0.7 && counted < (held + OTHERS_BYTES) * 1.2,
       `${counted} bytes counted, ${held} held`,
     );
   });
