@@ -22,8 +22,9 @@ export async function outputOf(cwd: string, [program, ...args]: string[], env = 
   });
   endWithParent(child);
   closeSync(file);
-  await once(child, 'exit');
-  return readFileSync(path, 'utf8');
+  const [code, signal] = await once(child, 'exit');
+  const ending = code === 0 ? '' : `\nIt ended with ${signal ?? code}`;
+  return readFileSync(path, 'utf8') + ending;
 }
 
 /** @param node - The words that start Node, which says that it runs on `platform`. */

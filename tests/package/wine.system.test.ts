@@ -10,6 +10,11 @@ import { checkSmoke, outputOf } from '../helpers/smoke.js';
 const node = process.env.WINDOWS_NODE ?? '';
 const isThere = existsSync(node) && spawnSync('wine', ['--version']).status === 0;
 const skip = !isThere && 'it needs wine, and WINDOWS_NODE';
+/**
+ * Debian's Wine has no preloader. With addresses at random, the C heap of a process sometimes lies where Windows has
+ * its shared page, and that process does not start.
+ */
+const WINE = ['setarch', '--addr-no-randomize', 'wine'];
 const inWine = (path: string) => `Z:${path.replaceAll('/', '\\')}`;
 
 t.test('Under Wine', { skip }, async (t) => {
@@ -17,7 +22,7 @@ t.test('Under Wine', { skip }, async (t) => {
     WINEPREFIX: temporaryFolder(t),
     // Wine shows a symbolic link as a folder, so the packages that are linked would not find their own.
     NODE_PATH: inWine(join(ROOT, 'node_modules')),
-    WINEDEBUG: '-all',
+    WINEDEBUG: '-all,err+virtual',
     // Wine would offer to download .NET and a browser engine.
     WINEDLLOVERRIDES: 'mscoree,mshtml=',
   };
@@ -26,17 +31,17 @@ t.test('Under Wine', { skip }, async (t) => {
     spawnSync('wineserver', [option], { env: { ...process.env, ...env } });
   t.teardown(() => void ['--kill', '--wait'].map(wineserver));
   // Node refuses the Windows 7 that Wine claims to be by default.
-  await outputOf(emptyProject(t), ['wine', 'winecfg', '-v', 'win10'], env);
+  await outputOf(emptyProject(t), [...WINE, 'winecfg', '-v', 'win10'], env);
 
   await t.test('the library, a cluster, a replica, a save, an AOF rewrite and a restart', (t) =>
-    checkSmoke(t, 'win32', ['wine', node], env),
+    checkSmoke(t, 'win32', [...WINE, node], env),
   );
 
   await t.test('the script of `npm start` runs in cmd.exe', async (t) => {
     const folder = emptyProject(t);
     symlinkSync(join(ROOT, 'dist'), join(folder, 'dist'));
     const path = [join(ROOT, 'scripts'), dirname(node)].map(inWine);
-    const words = ['wine', 'cmd', '/c', ...MANIFEST.scripts.start.split(' '), '--version'];
+    const words = [...WINE, 'cmd', '/c', ...MANIFEST.scripts.start.split(' '), '--version'];
     t.match(
       await outputOf(folder, words, { ...env, WINEPATH: path.join(';') }),
       /^Valkey server v=/m,
