@@ -53,9 +53,13 @@ export function compileScript(name: string, text: string): CompiledScript {
   return { script, keep, keepSoon };
 }
 
-/** V8 does not look for damage, and would crash: so a digest stands before the code. */
+/**
+ * V8 notices neither damage nor code of the same version for another system, and would crash: so a digest of the code
+ * and of Node's build stands before the code. Windows and WSL, or a host and its container, may share `node_modules`.
+ */
 const DIGEST_BYTES = 20;
-const digestOf = (code: Buffer) => createHash('sha1').update(code).digest();
+const BUILD = JSON.stringify([process.platform, process.arch, process.versions, process.config]);
+const digestOf = (code: Buffer) => createHash('sha1').update(BUILD).update(code).digest();
 
 function readCode(name: string): Buffer | undefined {
   try {

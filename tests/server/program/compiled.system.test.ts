@@ -20,9 +20,10 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   });
   const caches = () => readdirSync(folder).filter((name) => name.includes('.cache'));
   const main = join(folder, 'main.js');
-  const start = async () => {
+  const start = async (...nodeFlags: string[]) => {
     const port = await freePort();
     const server = spawn(process.execPath, [
+      ...nodeFlags,
       main,
       '--port',
       `${port}`,
@@ -52,6 +53,11 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   const whole = readFileSync(join(folder, name));
   await start();
   t.ok(readFileSync(join(folder, name)).equals(whole), 'the second start leaves it as it is');
+  await start(
+    '--import',
+    'data:text/javascript,Object.defineProperty(process, "arch", { value: "other" })',
+  );
+  t.notOk(readFileSync(join(folder, name)).equals(whole), 'another build of Node does not use it');
   for (const damaged of [
     whole.subarray(0, 1000),
     Buffer.alloc(0),
