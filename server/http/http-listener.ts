@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import {
   createServer,
   type Server as HttpServer,
-  type IncomingMessage,
+  IncomingMessage,
   type ServerResponse,
   STATUS_CODES,
 } from 'node:http';
@@ -46,6 +46,23 @@ export interface HttpHandler {
   upgrade(request: IncomingMessage, head: Buffer): HttpResponse | null;
 }
 
+/**
+ * Node hands a request with `upgrade` over as a bare socket, its body unread. Java's client and `curl --http2` offer HTTP/2
+ * with every request, and must be answered as if they had not. (Node's option for this needs Node 22.21.)
+ */
+class WebSocketUpgradesOnly extends IncomingMessage {
+  declare private offersUpgrade: boolean;
+
+  get upgrade(): boolean {
+    const isWebSocket = () => this.headers.upgrade?.toLowerCase() === 'websocket';
+    return this.offersUpgrade && (this.method === 'CONNECT' || isWebSocket());
+  }
+
+  set upgrade(isOffered: boolean) {
+    this.offersUpgrade = isOffered;
+  }
+}
+
 export class HttpListener {
   private readonly handler: HttpHandler;
   private readonly tcp = net.createServer({ noDelay: true }, (socket) => this.accept(socket));
@@ -62,7 +79,10 @@ export class HttpListener {
 
   constructor(handler: HttpHandler) {
     this.handler = handler;
-    this.http = createServer({ maxHeaderSize: MAX_HEADER_BYTES });
+    this.http = createServer({
+      maxHeaderSize: MAX_HEADER_BYTES,
+      IncomingMessage: WebSocketUpgradesOnly,
+    });
     this.http.keepAliveTimeout = IDLE_TIMEOUT_MS;
     // With a listener of its own, `Expect: 100-continue` is not granted before the token is checked.
     for (const event of ['request', 'checkContinue']) {
@@ -71,7 +91,7 @@ export class HttpListener {
         void this.respond(request, response);
       });
     }
-    this.http.on('upgrade', (request, _, head) => void this.upgrade(request, head));
+    this.http.on('upgrade', (request, _, head) => this.upgrade(request, head));
   }
 
   /** Resolves to the port. @throws {Error} With the `code` of the system's error. */
@@ -174,14 +194,10 @@ export class HttpListener {
     response.writeHead(answer.status, headersOf(answer)).end(answer.body);
   }
 
-  private async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
+  private upgrade(request: IncomingMessage, head: Buffer): void {
     const { socket } = request;
     socket.on('error', () => {});
-    // Some clients, such as Java's, offer HTTP/2 with every request. They get the usual answer.
-    const isWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
-    const answer = isWebSocket
-      ? this.handler.upgrade(request, head)
-      : await this.handler.answer(request);
+    const answer = this.handler.upgrade(request, head);
     if (answer === null) return void this.release(socket);
     const headers = Object.entries(headersOf(answer)).map((pair) => `${pair.join(': ')}\r\n`);
     const statusLine = `HTTP/1.1 ${answer.status} ${STATUS_CODES[answer.status]}`;

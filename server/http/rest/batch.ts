@@ -1,6 +1,8 @@
 /** Runs one command, a pipeline or a transaction, and answers when all replies are there. */
+
 import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
+import { restError } from './errors.js';
 import { JsonAnswer } from './json-answer.js';
 import { Kind, ReplyScanner, type ReplyVisitor } from './reply-scanner.js';
 import type { Commands } from './request.js';
@@ -62,9 +64,11 @@ export class RestBatch extends RestTransport implements ReplyVisitor {
   }
 
   begin(kind: number, text: Buffer, depth: number, index: number): void {
-    if (kind === Kind.error && depth === 0)
-      this.error ??= text.toString('utf8', 0, MAX_ERROR_BYTES);
-    this.json?.begin(kind, text, depth, index);
+    if (kind !== Kind.error || depth > 0) return this.json?.begin(kind, text, depth, index);
+    const original = text.toString('utf8', 0, MAX_ERROR_BYTES);
+    const error = restError(this.exchange.server, original);
+    this.error ??= error;
+    this.json?.begin(kind, error === original ? text : Buffer.from(error), depth, index);
   }
 
   finish(kind: number, depth: number): void {

@@ -30,15 +30,20 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 /** One UTF-16 unit, or a surrogate pair. */
 const UNICODE_ESCAPE = /^(?:\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4})/i;
-const LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+const LITERAL = /^(?:null|true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const MAX_LITERAL_BYTES = 1024;
 const FIRST_BYTES = 256;
+
+/** A command with a null is replaced by this unknown one. So it fails in its place, and aborts a transaction around it. */
+export const NULL_ARGUMENT = '(null argument)';
 
 /** The commands of one HTTP request. */
 export class Commands {
   /** All of them in RESP. */
   readonly resp = new GrowingBytes(FIRST_BYTES);
   count = 0;
+  /** Whether the command that is being read has a null, which Upstash's client sends for `undefined` and NaN. */
+  hasNull = false;
   /** The arguments of the command that is being read. */
   readonly text = new GrowingBytes(FIRST_BYTES);
 
@@ -67,6 +72,10 @@ export class Commands {
   endCommand(): void {
     const { request, resp, text } = this;
     if (request.argc === 0) throw new BadRequest('ERR empty command');
+    if (this.hasNull) {
+      this.forgetCommand();
+      this.addArgument(NULL_ARGUMENT);
+    }
     request.bytes = text.bytes;
     this.check(request);
     resp.text(`*${request.argc}\r\n`);
@@ -76,9 +85,14 @@ export class Commands {
       resp.copy(text.bytes, start, end);
       resp.text('\r\n');
     }
-    request.argc = 0;
-    text.used = 0;
+    this.forgetCommand();
     this.count++;
+  }
+
+  private forgetCommand(): void {
+    this.request.argc = 0;
+    this.text.used = 0;
+    this.hasNull = false;
   }
 }
 
@@ -129,9 +143,11 @@ class JsonReader {
     let end = start;
     const isEnd = (byte = COMMA) => byte === COMMA || byte === CLOSE || BLANKS.has(byte);
     while (!isEnd(body[end]) && end - start <= MAX_LITERAL_BYTES) end++;
-    if (end - start > MAX_LITERAL_BYTES || !LITERAL.test(toLatin1(body, start, end))) {
+    const literal = toLatin1(body, start, end);
+    if (literal.length > MAX_LITERAL_BYTES || !LITERAL.test(literal)) {
       throw this.expected('a string, a number or a boolean');
     }
+    this.into.hasNull ||= literal === 'null';
     this.into.text.copy(body, start, end);
     this.at = end;
   }

@@ -166,7 +166,7 @@ t.test('a body that is no command, too deep or too large is refused whole', asyn
     '{}',
     '[]',
     '["GET"',
-    '["GET", null]',
+    '["GET", nul]',
     '["GET", {}]',
     '["PING"] x',
     '["\\x"]',
@@ -294,4 +294,47 @@ t.test('server.rest outlasts a restart, and needs its option', async (t) => {
   t.throws(() => without.rest, /the option rest is not set/);
   await t.rejects(createServer({ rest: { token: 'two words' } }), /without blanks/);
   await t.rejects(createServer({ rest: { port: Number(new URL(before.url).port) } }), /EADDRINUSE/);
+});
+
+t.test('an offer of HTTP/2 is passed over, also on a connection that stays open', async (t) => {
+  const { send } = await startWithRest(t);
+  const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': '' };
+  for (const value of ['short', 'long'.repeat(100_000)]) {
+    t.equal(brief(await send('/', ['SET', 'a', value], { headers })), '200 {"result":"OK"}');
+    const answer = await send('/get/a', '', { headers, method: 'GET' });
+    t.equal(JSON.parse(answer.body).result, value);
+  }
+});
+
+t.test('a null fails its own command, and a transaction around it', async (t) => {
+  const { call, send } = await startWithRest(t);
+  const error = 'ERR null args are not supported';
+  const commands = [['SET', 'a', 'null'], ['HSET', 'h', 'f', null], [null], ['GET', 'a']];
+  t.equal(brief(await send('/multi-exec', commands)), `400 {"error":"${error}"}`);
+  const within = await send('/pipeline', [['MULTI'], ...commands, ['EXEC']]);
+  t.match(JSON.parse(within.body).at(-1).error, /^EXECABORT/);
+  t.equal(await call('DBSIZE'), 0);
+  t.strictSame(JSON.parse((await send('/pipeline', commands)).body), [
+    { result: 'OK' },
+    { error },
+    { error },
+    { result: 'null' },
+  ]);
+  t.equal(brief(await send('/', ['GET', null])), `400 {"error":"${error}"}`);
+});
+
+t.test('the error of an unknown command names the remedy', async (t) => {
+  const { run, send } = await startWithRest(t);
+  for (const [words, remedy] of [
+    ['BF.ADD k a', /^ERR unknown command 'BF.ADD': .* "loadmodule bloom"$/],
+    ['ft.search i *', /"loadmodule search"$/],
+    ['JSON.NUMPOWBY k $ 2', /with "emulate redis"$/],
+    ['DIGEST k', /with "emulate redis"$/],
+    ['VSIM k ELE a', /does not support vector sets$/],
+    ['JSON.NOPE k', /^ERR unknown command 'JSON.NOPE', with args/],
+  ]) {
+    t.match((await run(...words.split(' '))).error, remedy);
+  }
+  for (const path of ['/pipeline', '/multi-exec'])
+    t.match((await send(path, [['PING'], ['DIGEST', 'k']])).body, /emulate redis/);
 });
