@@ -62,6 +62,8 @@ export type ModuleSettings = Readonly<Record<string, number | boolean | string>>
 export type ModuleParameter<Value = number | boolean | string> = ParameterOf<Value> & {
   /** It exists only so that a configuration loads. To set it logs a warning. */
   readonly hasNoEffect?: boolean;
+  /** It exists only under this value of `emulate`. @internal */
+  readonly only?: Emulated;
 };
 
 type ParameterOf<Value> = Value extends number
@@ -136,8 +138,6 @@ export interface ModuleHost<Settings = ModuleSettings> {
   readonly emulate: Emulated;
   /** Tells the operator of `emulate redis`, once. @param sign - What a client did: `sent SCORER`. @internal */
   expectsRedis(sign: string): void;
-  /** Whether a request is from a primary that is a Redis, and so means what it means there. @internal */
-  isFromRedis(call: Call): boolean;
   /** For steps that change data. @internal */
   readonly writer: BackgroundWriter;
   /** Null without `cluster-enabled`. @internal */

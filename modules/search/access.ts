@@ -62,5 +62,6 @@ export function indexAt(
   if (index === undefined) throw state.dialect.noSuchIndex(name, call.db, use);
   checkAccess(host.callerOf(call), index.schema);
   host.reportKeyChanges();
+  index.touch();
   return index;
 }

@@ -5,21 +5,22 @@ import { latin1 } from '../../protocol/bytes/bytes.js';
 import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { type Call, EventClass, type ReplyWriter, type Steps } from '../module.js';
+import { type Call, EventClass, type ReplyWriter } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
 import { clusterInfo, primaryInfo } from './cluster/info.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
-import { deleteDocuments } from './index/deletion.js';
+import { dropInSteps } from './index/deletion.js';
 import { checkPaths } from './index/document-readers.js';
 import { countsOf, type IndexCounts } from './index/info.js';
 import { checkAccess } from './index/rights.js';
 import { type Field, isSameWords, type Schema, schemaWords } from './index/schema.js';
 import type { SearchIndex } from './index/search-index.js';
 import { parseStoredDefinition } from './redis/create.js';
+import { leftOut } from './redis/left-out.js';
 import type { SearchHost, SearchState } from './state.js';
 import { finish } from './store/work-budget.js';
 import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
-import { OK, type PendingReply, writeInfo } from './syntax/replies.js';
+import { writeInfo } from './syntax/replies.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
 
@@ -74,6 +75,12 @@ const create = searchCommand(
       ? parseStoredDefinition(words)
       : parseCreate(words, limits, dialect.grammar);
     checkAccess(host.callerOf(call), schema);
+    if (schema.idleSeconds !== undefined && !call.mustObey) {
+      // One shard cannot tell whether the index is idle on the others.
+      if (state.peer !== undefined) throw leftOut('TEMPORARY in a cluster');
+      // Its end deletes the documents.
+      checkAccess(host.callerOf(call), schema, 'write');
+    }
     checkNewFields(call, host, schema, schema.fields);
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {
@@ -103,14 +110,16 @@ const dropIndex = searchCommand(
     const deletesDocuments = call.argc === 3 && call.is(2, 'dd');
     if (call.argc !== 2 && !deletesDocuments) throw wrongArity('FT.DROPINDEX');
     const index = indexAt(call, 1, host, state);
-    if (!deletesDocuments) return dropAtOnce(call, state, index, []);
+    // A primary propagates the deletions, and FT.ALTER a drop that must keep the documents.
+    const isTemporary = index.schema.idleSeconds !== undefined && !call.mustObey;
+    if (!deletesDocuments && !isTemporary) return dropAtOnce(call, state, index, []);
     checkAccess(host.callerOf(call), index.schema, 'write');
     const { peer } = state;
     const isSliced = (call.mayBlock && host.writer.isPrimary) || peer?.isSpread(index);
     if (call.mustObey || !isSliced) return dropAtOnce(call, state, index, index.keys());
     // The steps propagate what they do.
     call.effects.propagateNothing();
-    if (peer === undefined) host.replyInSteps(call, dropInSteps(host, state, index));
+    if (peer === undefined) host.replyInSteps(call, dropInSteps(host, state.registry, index));
     else peer.dropWithDocuments(call, index);
   },
 );
@@ -127,18 +136,6 @@ function dropAtOnce(
     call.effects.propagateAs([call.bytes(0), latin1(index.schema.name)]);
     deleteKeys(call, keys);
   });
-}
-
-/** The index goes last, so a command that is cut short can be repeated. */
-function* dropInSteps(
-  host: SearchHost,
-  { registry }: SearchState,
-  index: SearchIndex,
-): Steps<PendingReply> {
-  yield* deleteDocuments(host, index);
-  registry.drop(index);
-  host.writer.propagate(index.database, ['FT.DROPINDEX', index.schema.name]);
-  return OK;
 }
 
 function deleteKeys({ db, effects }: Call, keys: Iterable<string>): void {

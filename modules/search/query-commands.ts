@@ -88,7 +88,7 @@ function* aggregateSteps(
   const loaded = yield* gather === null
     ? loadRows(scope, plan)
     : onAllShards(gather, splitAggregate(plan), plan.query);
-  const rows = yield* runStages(plan.stages, loaded);
+  const rows = yield* runStages(plan.stages, loaded, scope.index.keyspace.heap);
   const answer = yield* plan.cursor === null
     ? state.dialect.rowsReply(target, plan, rows)
     : state.cursors.open(target, scope.index, plan, rows, plan.cursor);

@@ -4,6 +4,7 @@ import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
 import { SearchCluster } from './cluster/cluster.js';
 import { DIALECTS, type Dialect } from './dialects/dialect.js';
+import { IndexExpiry } from './index/deletion.js';
 import { countsOf } from './index/info.js';
 import { metricsOf } from './index/metrics.js';
 import { Registry } from './index/registry.js';
@@ -23,10 +24,12 @@ export class SearchState implements ModuleState {
   /** Counts of queries. One that was started, and is neither running nor successful, has failed. */
   readonly requests = { started: 0, running: 0, successful: 0, hybrid: 0, nonvector: 0, vector: 0 };
   private readonly host: SearchHost;
+  private readonly expiry: IndexExpiry;
 
   constructor(host: SearchHost) {
     this.host = host;
     this.registry = new Registry(host);
+    this.expiry = new IndexExpiry(host, this.registry);
     this.dialect = DIALECTS[host.emulate];
     this.cursors = new Cursors(host.keyspace);
     this.aux = auxiliaryData(host.keyspace, this.registry);
@@ -81,6 +84,7 @@ export class SearchState implements ModuleState {
         if (clock.elapsedMs() >= untilMs) return false;
         this.registry.attempt(index, () => index.backfillStep());
       }
+      if (index.schema.idleSeconds !== undefined && !this.expiry.run(index, untilMs)) return false;
     }
     return true;
   }

@@ -72,6 +72,7 @@ export class CommandRights {
     }
     this.change(name, allows);
     this.record(name, allows);
+    if (this.commands.lacked?.has(name)) this.commands.lacked.warnOf(rule);
   }
 
   /** An earlier rule for the same command has no effect any more, nor do those for its subcommands. */
@@ -120,8 +121,17 @@ export class CommandRights {
     }
     const entry = this.commands.originals.get(name);
     if (entry !== undefined) this.changeCommand(entry, isAllowed);
+    else if (this.commands.lacked?.has(name)) this.changeLacked(name, isAllowed);
     else if (isAllowed) this.allowFirstArgument(name);
     else throw new InvalidRule(RuleFault.unknownCommand);
+  }
+
+  /** A subcommand of Redis may be a first argument here. That cannot be denied alone, so the whole command is. */
+  private changeLacked(name: string, isAllowed: boolean): void {
+    const entry = this.commands.originals.get(name.split('|')[0] as string);
+    if (entry?.subcommands !== null) return;
+    if (isAllowed) this.allowFirstArgument(name);
+    else this.changeCommand(entry, false);
   }
 
   private changeCategory(category: string, isAllowed: boolean): void {

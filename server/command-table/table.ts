@@ -11,6 +11,13 @@ import type { Demands } from './demands.js';
 import { ACL_CATEGORIES, aclCategories } from './facts.js';
 import { onlyKeyOf } from './keys.js';
 
+export interface LackedNames {
+  /** @param name - In lower case: `arset`, `ft.cursor|del` or `@array`. */
+  has(name: string): boolean;
+  /** A rule with such a name was accepted. */
+  warnOf(rule: string): void;
+}
+
 const SERVER_GROUPS: readonly string[] = ['server', 'connection', 'cluster', 'sentinel'];
 
 /** The index of a command's first key, if it is the same in all requests; otherwise 0. */
@@ -216,6 +223,8 @@ export class CommandTable {
   categories: readonly string[] = ACL_CATEGORIES;
   /** Called when commands were added or removed. */
   onAdded: () => void = () => {};
+  /** Under `emulate redis`: what ACL rules may name although this server lacks it. */
+  lacked: LackedNames | null = null;
   /** Called before a request is looked up among the commands that clients do not have. It may add some. */
   beforeObeyedOnly: ((request: Request) => void) | null = null;
   /** A hash table with open addressing: `names[i]` is the name of `slots[i]`, in lower case. */

@@ -90,7 +90,7 @@ function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = 
     return (reply) => reply.error(MODULE_NOT_LOADED);
   };
   const install = (module: AnyModule): DeferredReply => {
-    const unused = unusedSetting(settings, [module]);
+    const unused = unusedSetting(settings, [module], context.emulation.name);
     if (unused !== undefined) return failed(`it has no parameter ${unused}`);
     try {
       modules.load({ module, path, args }, settings);

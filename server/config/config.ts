@@ -19,6 +19,7 @@ import {
   type ParameterName,
   parameterNamed,
 } from './parameters/table.js';
+import { MODULE_ALIASES } from './redis-settings.js';
 
 /**
  * Called after settings changed; reads the new ones from `values`.
@@ -102,7 +103,8 @@ export class Config {
 
   /** The parameter with this name or alias, in any case. */
   nameOf(given: string): AnyName | undefined {
-    const name = given.toLowerCase();
+    const lower = given.toLowerCase();
+    const name = (this.values.emulate === 'redis' && MODULE_ALIASES.get(lower)) || lower;
     return this.ofModules.has(name) ? (name as ModuleParameterName) : parameterNamed(name);
   }
 
@@ -268,7 +270,7 @@ export class Config {
   /** The names and aliases that match a glob pattern. */
   private namesLike(pattern: string): string[] {
     const glob = latin1(pattern);
-    return [...ALL_NAMES, ...this.ofModules.keys()].filter((name) => {
+    return [...ALL_NAMES, ...this.ofModules.keys(), ...MODULE_ALIASES.keys()].filter((name) => {
       const parameter = this.nameOf(name);
       if (parameter === undefined || this.parameterOf(parameter).hidden) return false;
       return globMatch(glob, 0, glob.length, latin1(name), 0, name.length, true);

@@ -19,6 +19,7 @@ import { InvalidSetting } from './parameters/parameter.js';
 import { splitWords } from './parameters/quoting.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from './parameters/table.js';
 import { expandGlob } from './path-glob.js';
+import { OF_REDIS, translated } from './redis-settings.js';
 import { SHARD_DIRECTIVES, SIGNATURE } from './rewrite.js';
 import { sentinelUnitAdvice, unitAdvice } from './units.js';
 
@@ -95,6 +96,7 @@ interface Line {
 const MAX_INCLUDE_DEPTH = 64;
 
 const UNBALANCED = 'Unbalanced quotes in configuration line';
+const NEEDS_REDIS = 'this line is for Redis, and needs "emulate redis"';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
 /** What `bundle` stands for: the words after `loadmodule` for each built-in module. */
@@ -109,25 +111,6 @@ const OBSOLETE = [
   'list-max-ziplist-value',
   'lua-replicate-commands',
   'sanitize-dump-payload',
-];
-
-/** Parameters of Redis 8, each with one value, for what this server lacks: accepted with a warning. */
-const OF_REDIS = [
-  'aof-load-corrupt-tail-max-size',
-  'array-slice-size',
-  'array-sparse-kmax',
-  'array-sparse-kmin',
-  'cluster-compatibility-sample-ratio',
-  'cluster-slot-migration-handoff-max-lag-bytes',
-  'cluster-slot-migration-write-pause-timeout',
-  'key-memory-histograms',
-  'lookahead',
-  'replica-full-sync-buffer-limit',
-  'slowlog-entry-max-argc',
-  'slowlog-entry-max-string-len',
-  'stream-idmp-duration',
-  'stream-idmp-maxsize',
-  'vset-force-single-threaded-execution',
 ];
 
 /** @param wordCount - Words of the line, its name included. */
@@ -246,6 +229,8 @@ class Loader {
   private readonly sentinelLines: WordsOfLine[] = [];
   /** The `user` and `role` lines that a rewrite may have repeated. */
   private readonly savedAcl: Record<'role' | 'user', WordsOfLine[]> = { role: [], user: [] };
+  /** Lines that need `emulate redis`, which may be set after them. */
+  private readonly redisLines: { readonly line: Line; readonly warning: string }[] = [];
   /** The number of the main file's line after which rewrites append. */
   private signatureLine = Number.POSITIVE_INFINITY;
   private includeDepth = 0;
@@ -273,6 +258,7 @@ class Loader {
    * CONFIG REWRITE repeats users too. As with parameters, the command line goes first, and then the main file.
    */
   finish(): void {
+    this.finishRedisLines();
     for (const directive of ['role', 'user'] as const) {
       const declared = new Set(this.directives[directive].map(([name]) => name));
       const saved = this.savedAcl[directive];
@@ -307,6 +293,13 @@ class Loader {
     if (this.config.isShardNode) this.finishShardNode();
   }
 
+  private finishRedisLines(): void {
+    for (const { line, warning } of this.redisLines) {
+      if (this.config.values.emulate === 'redis') this.warn(line, warning);
+      else this.check(line, this.loadWords(splitWords(line.text) ?? [], line), NEEDS_REDIS);
+    }
+  }
+
   /** All nodes have the same `requirepass`, so that is also the password of a replica's primary. */
   private finishShardNode(): void {
     const { config } = this;
@@ -317,9 +310,11 @@ class Loader {
     config.notRewritten = [...config.notRewritten, 'primaryauth'];
   }
 
-  private check(line: Line, reason: string | undefined): void {
+  /** @param cause - What to say of the line, in place of a guess. */
+  private check(line: Line, reason: string | undefined, cause?: string): void {
     if (reason === undefined) return;
-    const advice = suspicionOf(line) ?? unitAdvice(reason, splitWords(line.text)?.slice(1) ?? []);
+    const advice =
+      cause ?? suspicionOf(line) ?? unitAdvice(reason, splitWords(line.text)?.slice(1) ?? []);
     const { place, origin } = errorFrame(line, advice);
     throw new FatalConfigError(fatalText(this.sources.version, place + reason + origin));
   }
@@ -331,6 +326,13 @@ class Loader {
   private loadLine(line: Line): string | undefined {
     const words = splitWords(line.text);
     if (words === null) return UNBALANCED;
+    const translation = translated(words);
+    if (translation === undefined) return this.loadWords(words, line);
+    this.redisLines.push({ line, warning: translation.warning });
+    return translation.words.length === 0 ? undefined : this.loadWords(translation.words, line);
+  }
+
+  private loadWords(words: readonly string[], line: Line): string | undefined {
     const [given = '', ...values] = words;
     const name = given.toLowerCase();
     const parameter = parameterNamed(name);

@@ -2,7 +2,7 @@
  * The parameter `emulate`: which server this one answers as. Code that differs between the two looks its replies and
  * texts up by `Emulation.name`, or takes them from here. What is stored and propagated never depends on it.
  */
-import type { Emulated } from '../../modules/module.js';
+import type { Emulated, ModuleCommandSpec } from '../../modules/module.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { LogWriter } from '../log/log.js';
 import { VERSION } from './version.js';
@@ -32,6 +32,8 @@ interface Profile {
   readonly infoNames: ReadonlyMap<string, string>;
   /** What MODULE LIST says of a module, where that differs from its declaration. Null leaves it out. */
   readonly listed: ReadonlyMap<string, Listed | null>;
+  /** Commands of modules that `-@dangerous` denies in this mode alone. */
+  readonly dangerous: readonly string[];
 }
 
 const PROFILES: Readonly<Record<Emulated, Profile>> = {
@@ -42,6 +44,7 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
     namesScripts: false,
     infoNames: new Map(),
     listed: new Map(),
+    dangerous: [],
   },
   redis: {
     identity: { name: 'redis', title: 'Redis', version: '8.8.0' },
@@ -61,6 +64,7 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
       ['bf', { name: 'bf', version: 80800 }],
       ['search', { name: 'search', version: 80800 }],
     ]),
+    dangerous: ['FT.DROPINDEX', 'FT.TAGVALS'],
   },
 };
 
@@ -98,6 +102,13 @@ export class Emulation {
   listed(module: Listed): Listed | null {
     const listed = this.profile.listed.get(module.name);
     return listed === undefined ? module : listed;
+  }
+
+  /** A command of a module, with the ACL categories of the emulated server. */
+  categorized<Declared extends { readonly spec: ModuleCommandSpec }>(command: Declared): Declared {
+    const { spec } = command;
+    if (!this.profile.dangerous.includes(spec.name) || spec.acl === undefined) return command;
+    return { ...command, spec: { ...spec, acl: [...spec.acl, 'dangerous'] } };
   }
 
   /** The text of INFO, with the names of the emulated server. */

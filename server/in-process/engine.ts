@@ -10,6 +10,7 @@ import { CommandTable } from '../command-table/table.js';
 import { Config } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from '../config/parameters/table.js';
+import { MODULE_ALIASES } from '../config/redis-settings.js';
 import { SystemNetwork } from '../context/network.js';
 import type { LogWriter } from '../log/log.js';
 import { builtInModule } from '../modules/code.js';
@@ -65,7 +66,7 @@ export class Warnings implements LogWriter {
 export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { clock, commands, network } = options;
   const { exit, log, member, seed } = parts;
-  const config = configOf(options.config ?? {});
+  const config = configOf(options.config ?? {}, options.emulate);
   if (options.emulate !== undefined) apply(config, 'emulate', options.emulate);
   if (options.sharesDir || givenValue(options.config, 'dir') === undefined) {
     config.sharedDir = config.values.dir;
@@ -105,10 +106,11 @@ export function textOfSetting(bytes: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-function configOf(settings: GivenConfig): Config {
+function configOf(settings: GivenConfig, emulate: unknown = settings.emulate): Config {
   const config = new Config();
   config.override('save', '');
-  for (const [given, value] of Object.entries(settings)) {
+  for (const [written, value] of Object.entries(settings)) {
+    const given = (emulate === 'redis' && MODULE_ALIASES.get(written)) || written;
     const name = parameterNamed(given);
     if (name === undefined && !given.includes('.')) throw unknownParameter(given);
     check('start server', name ?? given, { ...A_SETTING, isSecret: isSecret(name) }, value);
@@ -143,6 +145,7 @@ function loadModules({ context, modules, sentinel }: Server, given: readonly Giv
   const unused = unusedSetting(
     settings,
     modules.loaded.map(({ module }) => module),
+    context.emulation.name,
   );
   if (unused !== undefined) throw unknownParameter(unused);
 }

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import type { Link } from '../../cluster/node.js';
 import type { Packet } from '../../cluster/packet.js';
 import { FIRST_MODULE_TYPE, TYPE_CODES } from '../../datatypes/store/entry.js';
-import type { ModuleParameter, ModuleState } from '../../modules/module.js';
+import type { Emulated, ModuleParameter, ModuleState } from '../../modules/module.js';
 import { ModuleFormats } from '../../persistence/values/module.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { withoutPromise } from '../../protocol/misuse.js';
@@ -115,7 +115,7 @@ export class Modules implements ModuleTraffic {
   copyFrom(original: Modules): void {
     const { config } = original.context;
     for (const source of original.loaded) {
-      const names = parameterNames(source.module);
+      const names = parameterNames(source.module, this.context.emulation.name);
       this.install(source, new Map(names.map((name) => [name, [config.text(name)]])));
     }
   }
@@ -239,6 +239,7 @@ export class Modules implements ModuleTraffic {
     const declared = (areOffered: boolean) =>
       module.commands
         .filter(({ only = host.emulate }) => (only === host.emulate) === areOffered)
+        .map((one) => context.emulation.categorized(one))
         .map((one) => commandOf(module, one, (command, call) => host.run(command, call, own)));
     this.parts.commands.add(...declared(true));
     this.parts.commands.addObeyedOnly(declared(false));
@@ -253,10 +254,10 @@ export class Modules implements ModuleTraffic {
 
   private addParameters(module: AnyModule, host: Host, given: GivenSettings): void {
     const { config } = this.context;
-    for (const [shortName, declared] of Object.entries(module.parameters ?? {})) {
+    for (const [shortName, declared] of parametersOf(module, host.emulate)) {
       const name: ModuleParameterName = `${module.name}.${shortName}`;
       try {
-        const parameter = parameterOf(declared as ModuleParameter);
+        const parameter = parameterOf(declared);
         config.addModuleParameter(name, parameter, host.settings, shortName);
         const words = given.get(name);
         if (words !== undefined) config.load(name, words);
@@ -268,7 +269,8 @@ export class Modules implements ModuleTraffic {
   }
 
   private removeParameters(module: AnyModule): void {
-    for (const name of parameterNames(module)) this.context.config.removeModuleParameter(name);
+    const { config, emulation } = this.context;
+    for (const name of parameterNames(module, emulation.name)) config.removeModuleParameter(name);
   }
 
   /** A module that has more to do is called again after a millisecond, in which clients are served. */
@@ -285,13 +287,22 @@ export class Modules implements ModuleTraffic {
   }
 }
 
-export function parameterNames({ name, parameters = {} }: AnyModule): ModuleParameterName[] {
-  return Object.keys(parameters).map((one) => `${name}.${one}` as const);
+function parametersOf({ parameters = {} }: AnyModule, emulate: Emulated) {
+  const all = Object.entries(parameters as Record<string, ModuleParameter>);
+  return all.filter(([, { only = emulate }]) => only === emulate);
+}
+
+function parameterNames(module: AnyModule, emulate: Emulated): ModuleParameterName[] {
+  return parametersOf(module, emulate).map(([one]) => `${module.name}.${one}` as const);
 }
 
 /** The first of `settings` that is no parameter of these modules. */
-export function unusedSetting(settings: GivenSettings, modules: readonly AnyModule[]) {
-  const known = new Set<string>(modules.flatMap(parameterNames));
+export function unusedSetting(
+  settings: GivenSettings,
+  modules: readonly AnyModule[],
+  emulate: Emulated,
+) {
+  const known = new Set<string>(modules.flatMap((module) => parameterNames(module, emulate)));
   return [...settings.keys()].find((name) => !known.has(name));
 }
 

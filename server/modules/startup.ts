@@ -13,7 +13,7 @@ interface StartingServer {
  * @returns Whether the server may start. If not, the log says why. Valkey: moduleLoadFromQueue.
  */
 export async function loadModules(
-  { context: { config, log }, modules, sentinel }: StartingServer,
+  { context: { config, emulation, log }, modules, sentinel }: StartingServer,
   lines: readonly (readonly string[])[],
 ): Promise<boolean> {
   if (sentinel !== null) {
@@ -23,6 +23,11 @@ export async function loadModules(
   for (const [path = '', ...args] of lines) {
     try {
       const module = builtInAt(path) ?? (await modules.import(path));
+      if (args.length > 0 && module === builtInAt(path)) {
+        log.warning(
+          `The arguments of the module ${path} have no effect: set its parameters instead`,
+        );
+      }
       // CONFIG REWRITE puts a module into the file that the command line names too.
       if (modules.loaded.some((one) => one.module === module)) continue;
       modules.load({ module, path, args }, config.moduleSettings);
@@ -39,7 +44,7 @@ export async function loadModules(
     return false;
   }
   const loaded = modules.loaded.map(({ module }) => module);
-  const unused = unusedSetting(config.moduleSettings, loaded);
+  const unused = unusedSetting(config.moduleSettings, loaded, emulation.name);
   if (unused === undefined) return true;
   log.warning(`Unused Module Configuration: ${unused}`);
   log.warning(

@@ -2,14 +2,15 @@
  * Gives a server the commands of the mode that `emulate` names, and keeps those of the other mode for a primary and an
  * AOF: what they send is always understood. In the default mode, Redis' commands are loaded when such a request comes.
  */
+
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
-import { leftOut } from '../../protocol/refusals/redis.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
 import type { ClientCall } from '../clients/call.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import { type RedisCore, redisFor } from './commands/redis.js';
+import { acceptRulesOfRedis, leftOutCommand } from './left-out.js';
 
 /** The commands that Redis has otherwise, or alone, with the words that only its clients use. */
 const DIFFERENT = new Map([
@@ -22,24 +23,6 @@ const DIFFERENT = new Map([
   ...withWords('xdelex xackdel hsetex hgetex hexpire hpexpire hexpireat hpexpireat'),
   ...withWords('digest xnack xcfgset xidmprecord'),
 ]);
-
-/** What Redis 8 has and this server lacks in both modes, by the names of its commands. */
-const LEFT_OUT: readonly (readonly [names: RegExp, feature: string])[] = [
-  [/^ar(count|del|get|grep|info|insert|lastitems|len|mget|mset|next|op|ring|scan|se)/, 'arrays'],
-  [
-    /^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)\|/,
-    'vector sets',
-  ],
-  [/^(xcfgset|xidmprecord)\|/, 'idempotent XADD'],
-  [/^(trimslots\||cluster\|migration$)/, "Redis' slot migration (it has CLUSTER MIGRATESLOTS)"],
-  [/^hotkeys\|(start|stop)$/, "Redis' HOTKEYS (it has that of Valkey)"],
-  [/^cf\./, 'cuckoo filters'],
-  [/^cms\./, 'count-min sketches'],
-  [/^topk\./, 'Top-K'],
-  [/^tdigest\./, 't-digests'],
-  [/^ts\./, 'time series'],
-  [/^bf\.(scandump|loadchunk)\|/, "RedisBloom's format of filters"],
-];
 
 const MAX_WORD_BYTES = 32;
 
@@ -56,9 +39,7 @@ function wordOf({ argc, bytes, starts, ends }: Request, i: number): string {
 
 /** The error for a request about a feature of Redis that this server lacks; null for other requests. */
 export function leftOutError(request: Request): Refusal | null {
-  const name = wordOf(request, 0);
-  const [, feature] = LEFT_OUT.find(([names]) => names.test(`${name}|${wordOf(request, 1)}`)) ?? [];
-  return feature === undefined ? null : leftOut(name, feature);
+  return leftOutCommand(wordOf(request, 0), wordOf(request, 1));
 }
 
 export class OtherCommands {
@@ -75,6 +56,7 @@ export class OtherCommands {
     if (context.emulation.name === 'redis') {
       this.redis = redisFor(context);
       this.redis.offer(commands);
+      acceptRulesOfRedis(commands, context.log);
       return;
     }
     commands.beforeObeyedOnly = (request) => {

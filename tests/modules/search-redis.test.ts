@@ -1,7 +1,9 @@
 /** Search under `emulate redis`: its syntax, replies and texts. */
+
 import t from 'tap';
+import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
-import { ExactClient } from '../helpers/modules.js';
+import { ExactClient, propagatedBy } from '../helpers/modules.js';
 import { folder } from '../helpers/replicas.js';
 import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
@@ -113,7 +115,6 @@ t.test('errors have the texts that libraries match, or name what is left out', a
     'FT.CREATE i SCHEMA a TAG': /^Index already exists$/,
     'FT.DROPINDEX x': /^Unknown index name$/,
     'FT.SEARCH x *': /^x: no such index$/,
-    'FT.SEARCH i @note:shoes': /has NOINDEX/,
     'FT.SEARCH i @kind:{$k}': /No such parameter `k`/,
     'FT.AGGREGATE i * GROUPBY 1 @kind FILTER @price': /`price` not loaded/,
     [`FT.SEARCH i ${'('.repeat(990)}`]: /too complex/,
@@ -148,7 +149,7 @@ t.test('fields that are missing or empty', async (t) => {
   ]);
   t.same([await keys('ismissing(@t)'), await keys('-ismissing(@t)')], ['a', 'bc']);
   t.same([await keys('@t:{""|blue}'), await keys('@x:""')], ['bc', 'a']);
-  await t.rejects(keys('ismissing(@x)'), /lacks INDEXMISSING/);
+  await t.rejects(keys('ismissing(@x)'), /to be defined with 'INDEXMISSING'/);
 });
 
 t.test('VECTOR_RANGE, and the attributes of KNN', async (t) => {
@@ -238,3 +239,166 @@ for (const [form, config, save] of [
     await t.rejects(server.call('FT.CREATE', 'x', 'SCHEMA', 'at', 'GEO'), /Unknown argument `GEO`/);
   });
 }
+
+t.test('case, lengths and edits are about characters', async (t) => {
+  const { call, keys, run } = await start(t, ['FT.CREATE i SCHEMA voilà TEXT town TAG']);
+  await call('HSET', 'a', 'voilà', 'Große Straße 東京都', 'town', 'ÉVORA');
+  await call('HSET', 'b', 'voilà', 'strasse café ΟΔΟΣ', 'town', 'Örebro');
+  for (const [query, expected] of Object.entries({
+    '@voilà:CAFÉ': 'b',
+    straße: 'a',
+    '%cafe%': 'b',
+    '%東京%': 'a',
+    '%grose%': 'a',
+    '%cfaé%': '',
+    '%%cfaé%%': 'b',
+    "w'stra?e'": 'a',
+    '"w\'?京?\'"': 'a',
+    "w'caf??'": '',
+    '*ÖSSE | *ΟΣ': 'b',
+    'οδοσ*': 'b',
+    '@town:{évora}': 'a',
+    '@town:{ÖRE*}': 'b',
+    "@town:{w'?vora'}": 'a',
+  })) {
+    t.equal(await keys(query, 'DIALECT', 2), expected, query);
+    t.equal(await keys(`(${query})`, 'INKEYS', 2, 'a', 'b', 'DIALECT', 2), expected);
+  }
+  t.strictSame((await run('FT.TAGVALS i town')).sort(), ['évora', 'örebro']);
+});
+
+t.test('SLOP counts through the text fields of a document, and a phrase does not', async (t) => {
+  const { keys } = await start(t, [
+    'FT.CREATE i SCHEMA title TEXT note TEXT SORTABLE NOINDEX body TEXT',
+    "HSET a title 'copper pot' note 'one two three' body 'old kettle'",
+    "HSET b title kettle body 'copper'",
+  ]);
+  t.equal(await keys('copper kettle', 'SLOP', 1), 'b');
+  t.equal(await keys('copper kettle', 'SLOP', 2, 'INORDER'), 'a');
+  t.equal(await keys('"kettle copper"'), '');
+});
+
+t.test('a prefix finds all of its words, and a field with NOINDEX nothing', async (t) => {
+  const { call, run } = await start(t, [
+    'FT.CREATE i SCHEMA name TEXT note TEXT NOINDEX n NUMERIC SORTABLE NOINDEX tag TAG NOINDEX',
+  ]);
+  for (let i = 0; i < 250; i++) await run(`HSET k${i} name bolt${i} note spare n ${i} tag x`);
+  const count = async (query: string) =>
+    (await call('FT.SEARCH', 'i', query, 'LIMIT', 0, 0, 'DIALECT', 2))[0];
+  for (const query of ['bolt*', '*olt*', '-@note:spare', '@name|note:bolt*']) {
+    t.equal(await count(query), 250, query);
+  }
+  for (const query of ['spare', '@note:spa*', '@n:[0 9]', '@n>1', '@tag:{x}']) {
+    t.equal(await count(query), 0, query);
+  }
+});
+
+for (const algorithm of ['FLAT', 'HNSW']) {
+  t.test(`${algorithm}: a document is as near as the nearest of its vectors`, async (t) => {
+    const { call, run } = await start(t, [
+      `FT.CREATE i ON JSON SCHEMA $.v[*] AS v VECTOR ${algorithm} 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 $.n AS n NUMERIC`,
+    ]);
+    const random = new Random(60);
+    const model = new Map<number, number[]>();
+    const options = ['PARAMS', 2, 'q', floats(0), 'SORTBY', 'd', 'RETURN', 1, 'd', 'DIALECT', 2];
+    const distances = async (query: string) =>
+      (await call('FT.SEARCH', 'i', query, ...options, 'LIMIT', 0, 99))
+        .filter(Array.isArray)
+        .map(([, distance]) => Number(distance));
+    const least = (below: number) =>
+      [...model]
+        .flatMap(([n, all]) => (n < below && all.length > 0 ? Math.min(...all) ** 2 : []))
+        .sort((a, b) => a - b);
+    for (let step = 0; step < 150; step++) {
+      const n = random.int(20);
+      const all = Array.from({ length: random.int(9) }, () => random.int(200));
+      model.set(n, all);
+      const document = JSON.stringify({ n, v: [null, ...all.map((x) => [x])] });
+      await (all.length === 0 ? call('DEL', n) : call('JSON.SET', n, '$', document));
+      t.strictSame(await distances('*=>[KNN 5 @v $q AS d]'), least(20).slice(0, 5));
+      t.strictSame(await distances('@n<9=>[KNN 3 @v $q AS d]'), least(9).slice(0, 3));
+    }
+    t.strictSame(
+      await distances('@v:[VECTOR_RANGE 900 $q]=>{$yield_distance_as: d}'),
+      least(20).filter((distance) => distance <= 900),
+    );
+    t.equal(await run('FT.DROPINDEX i'), 'OK');
+  });
+}
+
+t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
+  const { call, run } = await start(t);
+  const applied = async (expression: string, query = '@kind:{coat}') =>
+    (await call('FT.AGGREGATE', 'i', query, 'APPLY', expression, 'AS', 'x'))[1].at(-1);
+  for (const [expression, expected] of Object.entries({
+    '19.9 * 3': '59.7',
+    'sqrt(13)': '3.60555127546',
+    '2 ^ 62': '4611686018427387904',
+    '2 ^ 64': '1.84467440737e+19',
+    'format("%s", 0.1 + 0.2)': '0.3',
+    'strlen("größe")': '5',
+    'UPPER("évora")': 'ÉVORA',
+    'lower("ÖL")': 'öl',
+    'substr("東京都庁", 1, 2)': '京都',
+    'substr("größe", -3, -1)': 'öße',
+    'substr("größe", 1, -2)': 'rö',
+    'contains("öl", "")': '3',
+    'parsetime("1970-01-02T00:00:00Z")': '86400',
+    'split(" a, b c ,,d")': ['a', 'b c', 'd'],
+    'split("«a»、«ü»", "、", "«»")': ['a', 'ü'],
+  })) {
+    t.strictSame(await applied(expression), expected, expression);
+  }
+  t.strictSame(await applied('matched_terms()', '(hat | coa*) rain'), ['rain', 'coat']);
+  t.equal((await applied('matched_terms(1)', 'coat rain')).length, 1);
+  const facets = 'APPLY split(@kind) AS k GROUPBY 1 @k REDUCE SUM 1 @price AS n SORTBY 1 @k';
+  t.strictSame(
+    (await run(`FT.AGGREGATE i * ${facets}`)).slice(1).map(([, kind, , sum]) => `${kind} ${sum}`),
+    ['coat 120', 'dark-blue 120', 'hat 80', 'shoe 80'],
+  );
+});
+
+t.test('LOAD shows a JSON field whole, and stages get its first value', async (t) => {
+  const { call, run } = await start(t, [
+    'FT.CREATE i ON JSON SCHEMA $.sizes AS sizes NUMERIC $.price AS price NUMERIC $.kinds[*] AS kind TAG',
+  ]);
+  await call('JSON.SET', 'k', '$', '{"sizes":[40,41],"price":2.50,"kinds":["a","b"]}');
+  const row = async (stages: string) =>
+    (await run(`FT.AGGREGATE i * LOAD 3 @sizes @price @kind ${stages}`))[1].join(' ');
+  t.equal(await row('APPLY @sizes+1 AS x'), 'sizes [40,41] price 2.5 kind a x 41');
+  t.equal(await row('APPLY @sizes+1 AS sizes'), 'sizes 41 price 2.5 kind a');
+  t.equal(
+    await row('APPLY upper(@kind) AS x DIALECT 3'),
+    'sizes [[40,41]] price [2.50] kind ["a","b"] x A',
+  );
+});
+
+t.test('a TEMPORARY index goes with its documents when it has been idle', async (t) => {
+  const lines = ['FT.CREATE i PREFIX 1 d TEMPORARY 10 SCHEMA t TAG', 'HSET d1 t x', 'HSET o t x'];
+  const config = { 'enable-debug-command': 'yes', dir: folder(t) };
+  const { clock, run, server } = await start(t, lines, { config });
+  for (const use of [
+    'DEBUG RELOAD',
+    'FT.SEARCH i *',
+    'HSET d2 t y',
+    'FT.ALTER i SCHEMA ADD n NUMERIC',
+  ]) {
+    await run(use);
+    await clock.advance(9000);
+    t.strictSame(await run('FT._LIST'), ['i'], use);
+  }
+  const propagated = propagatedBy(server);
+  await run('CLIENT PAUSE 5000 WRITE');
+  await clock.advance(4000);
+  t.equal(await run('DBSIZE'), 3, 'not while writes are paused');
+  await clock.advance(2000);
+  t.strictSame([await run('FT._LIST'), await run('KEYS *')], [[], ['o']]);
+  t.strictSame(
+    propagated()
+      .filter((request) => !/^(MULTI|EXEC)$/.test(request))
+      .sort(),
+    ['DEL d1', 'DEL d2', 'FT.DROPINDEX i'],
+  );
+  for (const line of [...lines, 'FT.DROPINDEX i']) await run(line);
+  t.strictSame(await run('KEYS *'), ['o'], 'and when it is dropped');
+});

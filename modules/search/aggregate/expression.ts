@@ -16,7 +16,7 @@ export interface ExpressionContext {
   readonly maxBytes: number;
   readonly heap: Heap;
   readonly operators: OperatorTable;
-  readonly functions: ReadonlyMap<string, ExpressionFunction>;
+  readonly functions: Pick<ReadonlyMap<string, ExpressionFunction>, 'get'>;
 }
 
 /** Each level takes several frames of the stack. */
@@ -172,6 +172,10 @@ class ExpressionParser {
     }
     if (length > max) {
       throw failure(`${expects} no more than ${max} arguments, but ${length} were found.`);
+    }
+    if (called.reads !== undefined) {
+      const column = this.context.columnOf(called.reads);
+      operands.unshift((values) => values[column]);
     }
     const { heap } = this.context;
     return (values) => {

@@ -50,6 +50,8 @@ export interface ExpressionFunction {
   readonly maxArguments: number;
   /** The heap that it needs for each byte of its arguments, if that is more than one. */
   readonly growth?: number;
+  /** A column whose value it gets before its arguments. */
+  readonly reads?: string;
   run(values: readonly RowValue[]): RowValue;
 }
 
@@ -110,7 +112,7 @@ function substring([value, offsetValue, lengthValue]: readonly RowValue[]): RowV
   return -offset > text.length ? '' : text.slice(offset).slice(0, length);
 }
 
-function occurrences(text: string, part: string): number {
+export function occurrences(text: string, part: string): number {
   if (part === '') return text.length + 1;
   let count = 0;
   for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++;

@@ -29,9 +29,11 @@ export interface StoredValue {
 export interface RowColumn {
   readonly name: string;
   /** Where its values come from; null if a stage makes them. */
-  readonly source: Field | StoredValue | 'key' | 'distance' | 'score' | null;
+  readonly source: Field | StoredValue | 'key' | 'distance' | 'score' | 'words' | null;
   /** Whether replies have it. */
   readonly isShown: boolean;
+  /** Set if it is only for replies, where it replaces the column of its name: the JSON that stages have the first value of. */
+  readonly shownForm?: ValueForm;
 }
 
 export interface AggregatePlan {
@@ -41,6 +43,8 @@ export interface AggregatePlan {
   readonly columns: readonly RowColumn[];
   readonly stages: readonly AggregateStage[];
   readonly valueForm: ValueForm;
+  /** A distance is a 32-bit float, so further digits would be noise. */
+  readonly distanceDigits: number;
   /** WITHCURSOR: the rows of one reply, and how long the others are kept. */
   readonly cursor: { readonly count: number; readonly maxIdleMs: number } | null;
 }
@@ -57,7 +61,7 @@ export function parseAggregate(scope: QueryScope, given: readonly string[]): Agg
 
 export class AggregateParser implements ExpressionContext {
   readonly operators: OperatorTable = OPERATORS;
-  readonly functions = FUNCTIONS;
+  readonly functions: ExpressionContext['functions'] = FUNCTIONS;
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   readonly heap: Heap;
@@ -144,7 +148,15 @@ export class AggregateParser implements ExpressionContext {
       const isStored = loadsAll && typeof source === 'object' && !named.has(name);
       return { name, source, isShown: !isStored };
     });
-    return { query, loadsAll, columns, stages, valueForm: 'value', cursor: null };
+    return {
+      query,
+      loadsAll,
+      columns,
+      stages,
+      valueForm: 'value',
+      distanceDigits: 11,
+      cursor: null,
+    };
   }
 
   protected sourceOf(name: string): NonNullable<RowColumn['source']> {

@@ -1,7 +1,6 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
 
 import type { Arena, ReplyWriter } from '../../module.js';
-import type { ValueForm } from '../index/document-readers.js';
 import type { NumericFieldIndex } from '../index/fields.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { listReply } from '../query/list-reply.js';
@@ -11,27 +10,37 @@ import { formatNumber, parseNumber } from '../syntax/numbers.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
 import type { AggregatePlan, RowColumn } from './parser.js';
 import type { AggregateRow } from './stages.js';
-import { asText, type RowValue } from './values.js';
+import { asNumber, asText, type RowValue } from './values.js';
 
-/** As in valkey-search. A distance is a 32-bit float, so further digits would be noise. */
-const DISTANCE_DIGITS = 11;
+/** The most that `matched_terms` gives. */
+const MAX_MATCHED_WORDS = 100;
 
 type Reader = (document: number, distance: number | undefined) => RowValue;
 
 /** Numbers come from the index; other fields from the key, which must be open. */
 function readerOf(
   index: SearchIndex,
-  { source }: RowColumn,
-  form: ValueForm,
+  { shownForm, source }: RowColumn,
+  { distanceDigits, valueForm }: AggregatePlan,
   matches: Matches,
 ): Reader {
   if (source === null) return () => undefined;
   if (source === 'key') return (document) => index.documents.keyOf(document);
   if (source === 'score') return (document) => matches.scoreOf(document);
   if (source === 'distance') {
-    return (_, distance) => distance && parseNumber(formatNumber(distance, DISTANCE_DIGITS));
+    return (_, distance) => distance && parseNumber(formatNumber(distance, distanceDigits));
   }
-  if (source.type !== 'NUMERIC') return () => index.source[form](source.identifier);
+  if (source === 'words') {
+    // As text, in which it can travel between shards.
+    return (document) => JSON.stringify(matches.matchedWords(document, MAX_MATCHED_WORDS));
+  }
+  if (shownForm !== undefined) {
+    return () => {
+      const json = index.source[shownForm](source.identifier);
+      return asNumber(json) ?? json;
+    };
+  }
+  if (source.type !== 'NUMERIC') return () => index.source[valueForm](source.identifier);
   const numbers = index.field<NumericFieldIndex>(source.alias).numbers.first;
   return (document) => (Number.isNaN(numbers.get(document)) ? undefined : numbers.get(document));
 }
@@ -43,13 +52,17 @@ export function loadRows(scope: QueryScope, plan: AggregatePlan): CpuSteps<Aggre
 
 function* rowsOf(
   index: SearchIndex,
-  { columns, loadsAll, valueForm }: AggregatePlan,
+  plan: AggregatePlan,
   matches: Matches,
 ): CpuSteps<AggregateRow[]> {
-  const readers = columns.map((column) => readerOf(index, column, valueForm, matches));
+  const { columns, loadsAll } = plan;
+  const readers = columns.map((column) => readerOf(index, column, plan, matches));
   const readsKeys =
     loadsAll ||
-    columns.some(({ source }) => typeof source === 'object' && source && source.type !== 'NUMERIC');
+    columns.some(
+      ({ shownForm, source }) =>
+        shownForm || (typeof source === 'object' && source && source.type !== 'NUMERIC'),
+    );
   const rows: AggregateRow[] = [];
   yield* matches.visit((document, distance) => {
     if (readsKeys && !index.open(document)) return true;

@@ -1,4 +1,5 @@
 /** The stages of FT.AGGREGATE. They work on rows alone, wherever those were loaded. */
+import { type Heap, HeapBytes } from '../../../datatypes/heap.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import type { Expression } from './expression.js';
@@ -48,13 +49,14 @@ type StageOf<Kind> = AggregateStage & { kind: Kind };
 export function* runStages(
   stages: readonly AggregateStage[],
   loaded: readonly AggregateRow[],
+  heap: Heap,
 ): CpuSteps<readonly AggregateRow[]> {
   const budget = new WorkBudget();
   let rows = loaded;
   for (const stage of stages) {
     if (stage.kind === 'limit') rows = rows.slice(stage.first, stage.first + stage.count);
     else if (stage.kind === 'sort') rows = yield* sorted(stage, rows, budget);
-    else if (stage.kind === 'group') rows = yield* grouped(stage, rows, budget);
+    else if (stage.kind === 'group') rows = yield* grouped(stage, rows, budget, heap);
     else rows = yield* evaluated(stage, rows, budget);
     if (budget.shouldYield(rows.length)) yield;
   }
@@ -115,15 +117,16 @@ interface Group {
   readonly accumulators: readonly Accumulator[];
 }
 
-/** Rows that lack a value form a group of their own. */
+/** Rows that lack a value form a group of their own. A row with a list is in the group of each element. */
 function* grouped(
   stage: StageOf<'group'>,
   rows: readonly AggregateRow[],
   budget: WorkBudget,
+  heap: Heap,
 ): CpuSteps<AggregateRow[]> {
   const { columns, cost, reductions } = stage;
   const groups = new Map<RowValue, Group>();
-  for (const { values } of rows) {
+  for (const values of withListsSpread(rows, columns, heap)) {
     budget.copied(values);
     const name = groupName(columns, values);
     let group = groups.get(name);
@@ -146,14 +149,29 @@ function* grouped(
   return results;
 }
 
-function groupName(columns: readonly number[], values: readonly RowValue[]): RowValue {
-  const only = values[columns[0] as number];
-  if (columns.length === 1 && typeof only !== 'object') return only;
-  const parts = columns.map((column) => values[column]);
-  return parts.map(encoded).join();
+/** The values of each row: once for each combination of the elements of the lists in `columns`. */
+function* withListsSpread(
+  rows: readonly AggregateRow[],
+  columns: readonly number[],
+  heap: Heap,
+): Generator<RowValue[], void> {
+  for (const row of rows) {
+    for (const pending = [row.values]; pending.length > 0; ) {
+      const values = pending.pop() as RowValue[];
+      const column = columns.find((one) => typeof values[one] === 'object');
+      if (column === undefined) yield values;
+      else {
+        const list = values[column] as readonly RowValue[];
+        heap.reserve(list.length * (HeapBytes.object + 8 * values.length));
+        for (const one of list.length === 0 ? [undefined] : list.toReversed())
+          pending.push(values.with(column, one));
+      }
+    }
+  }
 }
 
-function encoded(value: RowValue): string | number | undefined {
-  if (typeof value === 'object') return `[${value.map(encoded).join()}]`;
-  return typeof value === 'string' ? `${value.length}:${value}` : value;
+function groupName(columns: readonly number[], values: readonly RowValue[]): RowValue {
+  if (columns.length === 1) return values[columns[0] as number];
+  const parts = columns.map((column) => values[column]);
+  return parts.map((part) => (typeof part === 'string' ? `${part.length}:${part}` : part)).join();
 }

@@ -1,7 +1,7 @@
 /** The values of FT.AGGREGATE, and how they convert and compare. */
 import { formatExactly, parseNumber } from '../syntax/numbers.js';
 
-/** Undefined is nil. Conditions are 1 and 0. Only reducers make lists. */
+/** Undefined is nil. Conditions are 1 and 0. Only Redis' reducers and functions make lists. */
 export type RowValue = number | string | undefined | readonly RowValue[];
 
 export function asNumber(value: RowValue): number | undefined {

@@ -1,6 +1,6 @@
 /**
- * The one place that knows how `emulate valkey` and `emulate redis` differ in Search: syntax, shapes of replies, and
- * texts. A dialect parses into the same schemas and plans, so indexes and their evaluation know nothing of it.
+ * How `emulate valkey` and `emulate redis` differ in Search: syntax, shapes of replies, and texts. A dialect parses into
+ * the same schemas and plans. Indexes and their evaluation know only the differences in `MatchingRules`.
  */
 
 import type { Refusal } from '../../../protocol/refusals/refusal.js';

@@ -44,7 +44,7 @@ type Draft = { -readonly [Name in keyof Schema]: Schema[Name] } & { stemsFields?
 /** The parts of FT.CREATE in which the dialects differ. */
 export interface CreateGrammar {
   /** Consumes an option before SCHEMA that valkey-search lacks. Returns false if there is none. */
-  readIndexOption(words: ArgumentReader): boolean;
+  readIndexOption(words: ArgumentReader, schema: Draft): boolean;
   checkPrefixes(schema: Schema): void;
   /** Reads what follows the names of a field. */
   readField(
@@ -133,7 +133,7 @@ function readSchema(words: ArgumentReader, limits: SearchSettings, grammar: Crea
     fields: [],
   };
   while (!words.accept('SCHEMA')) {
-    if (!grammar.readIndexOption(words)) readOption(words, schema, limits);
+    if (!grammar.readIndexOption(words, schema)) readOption(words, schema, limits);
   }
   grammar.checkPrefixes(schema);
   if (words.remaining === 0) throw failure('Index schema must have at least one attribute');

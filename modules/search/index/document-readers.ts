@@ -33,8 +33,12 @@ export interface DocumentReader {
   allValues(identifier: string): string | undefined;
   /** The texts of a field: more than one for a JSON array, or a path with several matches. A null is none. */
   values(identifier: string): string[];
-  /** The value as 32-bit floats, valid until the next call; null if it is no list of numbers. */
-  vector(identifier: string, dimensions: number): Uint8Array | null | undefined;
+  /**
+   * The value as 32-bit floats, valid until the next call. What is no list of numbers gives an empty vector.
+   *
+   * @param isList - Whether each array that a path matches is a vector of its own.
+   */
+  vectors(identifier: string, dimensions: number, isList: boolean): Uint8Array[];
   /** Names and values of all fields, in turns. */
   everything(): string[];
 }
@@ -43,6 +47,9 @@ export interface DocumentReader {
 const MAX_BYTES_PER_FLOAT = 128;
 /** A string's header, and its place in a list. */
 const BYTES_PER_TEXT = 64;
+/** A typed array, and its buffer. */
+const BYTES_PER_VECTOR = 256;
+const NO_VECTOR = new Uint8Array(0);
 
 /** Copies bytes of a document to the heap. There is room for one more copy, such as that in lower case. */
 function textOf(
@@ -96,9 +103,9 @@ export class HashDocumentReader implements DocumentReader {
     return value === undefined ? [] : [value];
   }
 
-  vector(identifier: string): Uint8Array | undefined {
+  vectors(identifier: string): Uint8Array[] {
     const view = this.find(identifier);
-    return view?.bytes.subarray(view.start, view.end);
+    return view === undefined ? [] : [view.bytes.subarray(view.start, view.end)];
   }
 
   everything(): string[] {
@@ -211,15 +218,23 @@ export class JsonDocumentReader implements DocumentReader {
     return texts;
   }
 
-  /** From an array of numbers, or a string with the text of one. */
-  vector(identifier: string, dimensions: number): Uint8Array | null | undefined {
-    const text = this.value(identifier);
-    if (text === undefined) return undefined;
-    if (text.length > MAX_BYTES_PER_FLOAT * dimensions) return null;
-    this.keyspace.heap.reserve(16 * text.length);
+  vectors(identifier: string, dimensions: number, isList: boolean): Uint8Array[] {
+    const matches = isList ? this.select(identifier) : [];
+    const texts = matches.some(isArray)
+      ? matches.map((node) => this.json(node)).filter((text) => text !== 'null')
+      : [this.value(identifier) ?? []].flat();
+    return texts.map((text) => this.vectorOf(text, dimensions));
+  }
+
+  /** From the text of an array of numbers. */
+  private vectorOf(text: string, dimensions: number): Uint8Array {
+    if (text.length > MAX_BYTES_PER_FLOAT * dimensions) return NO_VECTOR;
+    this.keyspace.heap.reserve(BYTES_PER_VECTOR + 16 * text.length);
     const parts = text.replace(/^\[|\]$/g, '').split(',');
     const numbers = parts.filter((part) => trimBlanks(part) !== '').map(parseNumber);
-    return numbers.some(Number.isNaN) ? null : new Uint8Array(Float32Array.from(numbers).buffer);
+    return numbers.some(Number.isNaN)
+      ? NO_VECTOR
+      : new Uint8Array(Float32Array.from(numbers).buffer);
   }
 
   everything(): string[] {

@@ -4,10 +4,11 @@ import type { Keyspace } from '../../module.js';
 import { InvertedIndex } from '../store/inverted-index.js';
 import { NumberLists } from '../store/number-lists.js';
 import type { CpuSteps } from '../store/work-budget.js';
-import { lowerAscii, trimBlanks } from '../syntax/arguments.js';
+import { trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { isValidText } from '../text/analyzer.js';
-import { VectorIndex } from '../vector/index.js';
+import { isValidText } from '../text/characters.js';
+import type { MatchingRules } from '../text/matching-rules.js';
+import { VectorLists } from '../vector/lists.js';
 import type { DocumentReader } from './document-readers.js';
 import { parsePoint } from './geo.js';
 import type { GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
@@ -51,8 +52,8 @@ export class NumericFieldIndex implements FieldIndex {
   }
 }
 
-export function foldTag(field: TagField, tag: string): string {
-  return field.isCaseSensitive ? tag : lowerAscii(tag);
+export function foldTag(field: TagField, tag: string, rules: MatchingRules): string {
+  return field.isCaseSensitive ? tag : rules.foldTag(tag);
 }
 
 /** The parts of a value between its separators, one by one: there may be millions. */
@@ -72,8 +73,10 @@ export function hasEmptyTag(field: TagField, value: string): boolean {
 export class TagFieldIndex implements FieldIndex {
   readonly terms: InvertedIndex;
   private readonly field: TagField;
+  private readonly rules: MatchingRules;
 
-  constructor(keyspace: Keyspace, field: TagField) {
+  constructor(keyspace: Keyspace, field: TagField, rules: MatchingRules) {
+    this.rules = rules;
     this.terms = new InvertedIndex(keyspace, 1);
     this.field = field;
   }
@@ -92,7 +95,8 @@ export class TagFieldIndex implements FieldIndex {
   private *tagsOf(values: readonly string[]): Generator<string, void> {
     const { field } = this;
     for (const value of values) {
-      for (const tag of partsOf(field, value)) if (tag !== '') yield foldTag(field, tag);
+      for (const tag of partsOf(field, value))
+        if (tag !== '') yield foldTag(field, tag, this.rules);
     }
   }
 
@@ -132,31 +136,29 @@ export class TextFieldIndex implements FieldIndex {
 }
 
 export class VectorFieldIndex implements FieldIndex {
-  readonly vectors: VectorIndex;
+  readonly vectors: VectorLists;
   private readonly field: VectorField;
+  private readonly rules: MatchingRules;
 
-  constructor(keyspace: Keyspace, field: VectorField) {
-    this.vectors = new VectorIndex(keyspace, field);
+  constructor(keyspace: Keyspace, field: VectorField, rules: MatchingRules) {
+    this.vectors = new VectorLists(keyspace, field);
     this.field = field;
+    this.rules = rules;
   }
 
   get usage() {
-    return { documents: this.vectors.size, bytes: this.vectors.bytes };
+    return this.vectors.usage;
   }
 
   update(document: number, source: DocumentReader | null): boolean {
-    const { field, vectors } = this;
-    const vector = source?.vector(field.identifier, field.dimensions);
-    if (vector?.length !== 4 * field.dimensions) {
-      vectors.remove(document);
-      return vector === undefined;
-    }
-    vectors.set(document, vector);
-    return true;
+    const { dimensions, identifier } = this.field;
+    const vectors = source?.vectors(identifier, dimensions, this.rules.hasVectorLists) ?? [];
+    const isValid = vectors.every(({ length }) => length === 4 * dimensions);
+    this.vectors.set(document, isValid ? vectors : []);
+    return isValid;
   }
 
-  *free(): CpuSteps {
-    this.vectors.close();
-    yield;
+  free(): CpuSteps {
+    return this.vectors.free();
   }
 }

@@ -1,7 +1,9 @@
 /** The indexes and aliases of one server. Names belong to a database. */
+
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
+import { MATCHING_RULES } from '../text/matching-rules.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
 import { type Schema, schemaWords } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
@@ -98,7 +100,13 @@ export class Registry {
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace)
         : new JsonDocumentReader(keyspace);
-    const index = new SearchIndex(schema, database, source, needsBackfill);
+    const index = new SearchIndex(
+      schema,
+      MATCHING_RULES[this.host.emulate],
+      database,
+      source,
+      needsBackfill,
+    );
     keyspace.arena.outsideBytes += bytes;
     return index;
   }

@@ -82,6 +82,8 @@ export interface Schema extends TextOptions {
   /** At least one. The empty prefix stands for all keys. */
   readonly prefixes: readonly string[];
   readonly skipsInitialScan: boolean;
+  /** TEMPORARY: after so long without use, the index is dropped with its documents. */
+  readonly idleSeconds?: number;
   /** In the order of FT.INFO: valkey-search sorts them by alias, and Redis does not. */
   readonly fields: readonly Field[];
 }
@@ -114,6 +116,7 @@ export function schemaWords(schema: Schema): string[] {
   return [
     [schema.name, 'ON', schema.keyType, 'PREFIX', prefixes.length, prefixes],
     schema.skipsInitialScan ? ['SKIPINITIALSCAN'] : [],
+    schema.idleSeconds === undefined ? [] : ['TEMPORARY', schema.idleSeconds],
     ['MINSTEMSIZE', schema.minStemSize, schema.hasOffsets ? 'WITHOFFSETS' : 'NOOFFSETS'],
     ['PUNCTUATION', schema.punctuation, 'STOPWORDS', stopWords.length, stopWords, 'SCHEMA'],
     schema.fields.flatMap((one) => [

@@ -17,6 +17,7 @@ import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
+import type { MatchingRules } from '../text/matching-rules.js';
 import type { DocumentReader } from './document-readers.js';
 import {
   type FieldIndex,
@@ -53,6 +54,7 @@ const newBackfill = (): Backfill => ({ cursor: 0, scanned: 0, pending: [] });
 
 export class SearchIndex {
   readonly schema: Schema;
+  readonly rules: MatchingRules;
   readonly keyspace: Keyspace;
   /** Changes with SWAPDB. */
   database: Database;
@@ -67,6 +69,8 @@ export class SearchIndex {
   isClosed = false;
   /** Whether it was closed to be rebuilt with more fields. */
   isAltered = false;
+  /** For TEMPORARY: when a command last named it, or a document was indexed. In terms of `elapsedMs`. */
+  private usedAtMs: number;
   private readonly scratch = new NameBuffer();
   private readonly fields: ReadonlyMap<string, FieldIndex>;
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
@@ -77,13 +81,21 @@ export class SearchIndex {
   private lapsedAtMs = -Infinity;
   private backfill: Backfill | null;
 
-  constructor(schema: Schema, database: Database, source: DocumentReader, needsBackfill: boolean) {
+  constructor(
+    schema: Schema,
+    rules: MatchingRules,
+    database: Database,
+    source: DocumentReader,
+    needsBackfill: boolean,
+  ) {
     const { keyspace } = database;
     this.schema = schema;
+    this.rules = rules;
+    this.usedAtMs = keyspace.clock.elapsedMs();
     this.database = database;
     this.keyspace = keyspace;
     this.documents = new Documents(keyspace);
-    this.textIndex = new TextIndex(keyspace, schema);
+    this.textIndex = new TextIndex(keyspace, schema, rules);
     this.source = source;
     this.fields = new Map(schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]));
     this.deadlines = new NumberIndex(keyspace.arena);
@@ -94,14 +106,24 @@ export class SearchIndex {
     if (field.type === 'NUMERIC' || field.type === 'GEO') {
       return new NumericFieldIndex(this.keyspace, field);
     }
-    if (field.type === 'TAG') return new TagFieldIndex(this.keyspace, field);
+    if (field.type === 'TAG') return new TagFieldIndex(this.keyspace, field, this.rules);
     if (field.type === 'TEXT') return new TextFieldIndex(this.textIndex, field);
-    return new VectorFieldIndex(this.keyspace, field);
+    return new VectorFieldIndex(this.keyspace, field, this.rules);
   }
 
   /** The index of a field of the schema, whose type the caller knows. */
   field<T extends FieldIndex>(alias: string): T {
     return this.fields.get(alias) as T;
+  }
+
+  touch(): void {
+    if (this.schema.idleSeconds !== undefined) this.usedAtMs = this.keyspace.clock.elapsedMs();
+  }
+
+  /** Whether it is TEMPORARY, and has been idle for its time. */
+  get hasExpired(): boolean {
+    const { idleSeconds = Infinity } = this.schema;
+    return this.keyspace.clock.elapsedMs() - this.usedAtMs >= 1000 * idleSeconds;
   }
 
   /** Whether a key has one of the prefixes. */
@@ -149,6 +171,7 @@ export class SearchIndex {
       if (known >= 0) this.remove(known);
       return;
     }
+    this.touch();
     const document = known >= 0 ? known : documents.add(key);
     for (const changed of this.watchers) changed.add(document);
     for (const field of this.fields.values()) if (!field.update(document, source)) this.failures++;

@@ -1,12 +1,14 @@
 /** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
+
 import { NONE } from '../../../datatypes/store/arena.js';
-import { globMatch, latin1 } from '../../../protocol/bytes/bytes.js';
 import type { Arena, Keyspace } from '../../module.js';
 import { InvertedIndex, type TermListener } from '../store/inverted-index.js';
 import { newName, TermList } from '../store/names.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { Analyzer } from '../text/analyzer.js';
+import { fitsPattern } from '../text/characters.js';
 import { EditDistance } from '../text/edit-distance.js';
+import type { MatchingRules } from '../text/matching-rules.js';
 import { type Schema, type TextField, textFields } from './schema.js';
 
 /** Sorts after every byte of a word, as UTF-8 never has it. */
@@ -25,8 +27,7 @@ interface Expansion {
 export function fitsAffix(form: string, text: string, word: string): boolean {
   if (form === 'prefix') return word.startsWith(text);
   if (form === 'suffix') return word.endsWith(text);
-  if (form === 'pattern')
-    return globMatch(latin1(text), 0, text.length, latin1(word), 0, word.length, false);
+  if (form === 'pattern') return fitsPattern(text, word);
   return form === 'infix' ? word.includes(text) : word === text;
 }
 
@@ -42,11 +43,11 @@ export class TextIndex implements TermListener {
   /** Each word backwards. Null if no field has WITHSUFFIXTRIE. */
   private readonly endings: TermList | null;
 
-  constructor(keyspace: Keyspace, schema: Schema) {
+  constructor(keyspace: Keyspace, schema: Schema, rules: MatchingRules) {
     const { arena } = keyspace;
     this.arena = arena;
     this.heap = keyspace.heap;
-    this.analyzer = new Analyzer(schema);
+    this.analyzer = new Analyzer(schema, rules);
     this.fields = textFields(schema);
     this.terms = new InvertedIndex(keyspace, this.fields.length, this);
     this.stems = this.fields.some((one) => one.isStemmed) ? new TermList(arena) : null;
@@ -102,7 +103,7 @@ export class TextIndex implements TermListener {
   /** Words within an edit distance. It skips all words with a beginning that is too far already. */
   private *near(pattern: string, distance: number): Generator<string | null, void> {
     const { sorted } = this.terms;
-    const edits = new EditDistance(pattern, distance);
+    const edits = new EditDistance(pattern, distance, this.analyzer.rules);
     for (let word = sorted.from(''); word !== undefined; ) {
       yield edits.isNear(word) ? word : null;
       const { hopelessLength } = edits;

@@ -45,7 +45,7 @@ export class QueryEvaluator {
     this.index = index;
     this.matcher = matcher;
     this.budget = budget;
-    this.maxExpansions = maxExpansions;
+    this.maxExpansions = index.rules.limitsExpansions ? maxExpansions : Infinity;
   }
 
   *run(filter: QueryNode): CpuSteps<DocumentSet> {
@@ -121,6 +121,7 @@ export class QueryEvaluator {
       if (budget.shouldYield(Cost.document)) yield;
       if (name === null || !(hasAllFields || (yield* terms.occursIn(name, fields, budget))))
         continue;
+      textIndex.heap.reserve(BYTES_PER_LOOKUP + name.length);
       if (lookups.push({ terms, name, fields }) <= maxExpansions) continue;
       throw failure(
         `Query term \`${text}\` matches more than ${maxExpansions} words, the limit of search.max-term-expansions`,

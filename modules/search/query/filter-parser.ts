@@ -16,7 +16,7 @@ import { findField, type Schema, type TagField, textFields } from '../index/sche
 import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
-import { type Analyzer, foldCase } from '../text/analyzer.js';
+import type { Analyzer } from '../text/analyzer.js';
 import {
   ALL,
   hasPositions,
@@ -39,7 +39,7 @@ export interface FilterContext {
   readonly parameters: ReadonlyMap<string, string>;
 }
 
-const ADJACENT: Proximity = { slop: 0, isInOrder: true };
+const ADJACENT: Proximity = { slop: 0, isInOrder: true, isPhrase: true };
 /** These end a text, whatever the punctuation of the index is. */
 const OPERATORS = '()|@-';
 /** These must be escaped in a text. */
@@ -206,7 +206,7 @@ export class FilterParser {
   }
 
   protected fieldNames(): string[] {
-    const name = this.match(/[^:\s]*/y) ?? '';
+    const name = this.match(/[^: \t-\r]*/y) ?? '';
     this.at += name.length;
     return [name];
   }
@@ -222,7 +222,7 @@ export class FilterParser {
     return this.quoted() ?? this.textOperand();
   }
 
-  protected counted<T extends QueryNode>(term: T): T {
+  protected counted(term: QueryNode): QueryNode {
     const max = this.context.settings['query-string-terms-count'];
     if (++this.terms > max) {
       throw failure(`${TOO_COMPLEX}: max number of terms can't exceed ${max}`);
@@ -304,7 +304,7 @@ export class FilterParser {
     // Without PARAMS, `{$usd}` is a tag, as it is in valkey-search.
     const isParameter = parameters.has(written.slice(1)) || /^.[a-z_]\w*$/i.test(written);
     if (written.startsWith('$') && parameters.size > 0 && isParameter) throw NO_PARAMETERS;
-    const text = foldTag(field, trimBlanks(unescaped(untrimmed)));
+    const text = foldTag(field, trimBlanks(unescaped(untrimmed)), this.context.analyzer.rules);
     const marks = written.replace(/\\./gs, '_');
     if (marks.endsWith('**')) throw failure(`Tag string \`${written}\` ends with multiple *.`);
     if (!marks.endsWith('*')) return { form: 'exact', text };
@@ -400,14 +400,13 @@ export class FilterParser {
     return [];
   }
 
-  protected node(form: TermNode['form'], text: string, distance = 0): TermNode {
-    return this.counted({
-      kind: 'word',
-      form,
-      text,
-      distance,
-      fields: this.fields ?? this.defaultFields,
-    });
+  protected node(
+    form: TermNode['form'],
+    text: string,
+    distance = 0,
+    fields = this.fields ?? this.defaultFields,
+  ): QueryNode {
+    return this.counted({ kind: 'word', form, text, distance, fields });
   }
 
   /** Without `@field:`, it is looked for in the fields that have WITHSUFFIXTRIE. */
@@ -423,7 +422,7 @@ export class FilterParser {
       );
     }
     if (isInfix) throw failure('Unsupported query operation');
-    return { ...this.node('suffix', text), fields };
+    return this.node('suffix', text, 0, fields);
   }
 
   /** Consumes a run of one character, and returns its length. */
@@ -451,7 +450,7 @@ export class FilterParser {
         this.at++;
       } else break;
     }
-    return foldCase(word);
+    return analyzer.rules.foldWord(word);
   }
 }
 

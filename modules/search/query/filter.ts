@@ -26,11 +26,13 @@ export interface TagNode {
   readonly patterns: readonly TagPattern[];
 }
 
-/** How near each other the words of a conjunction must be, in one field. */
+/** How near each other the words of a conjunction must be. */
 export interface Proximity {
   /** How many other words may stand between them, in all. */
   readonly slop: number;
   readonly isInOrder: boolean;
+  /** A phrase is in one field, whatever the `MatchingRules` say. */
+  readonly isPhrase?: boolean;
 }
 
 export interface AndNode {

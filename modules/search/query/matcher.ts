@@ -47,7 +47,7 @@ export function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: stri
   const { form, text } = filter;
 
   if (form === 'fuzzy') {
-    const edits = new EditDistance(text, filter.distance);
+    const edits = new EditDistance(text, filter.distance, analyzer.rules);
     return (word) => edits.isNear(word);
   }
   if (form !== 'root' && form !== 'stemmed') return (word) => fitsAffix(form, text, word);
@@ -61,6 +61,8 @@ function initialsOf({ form, text }: TermNode): number[] | null {
   if (['suffix', 'infix', 'pattern', 'fuzzy'].includes(form)) return null;
   return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
 }
+
+type WordVisitor = (position: number, word: Ref) => boolean;
 
 class WordMatcher {
   private readonly textIndex: TextIndex;
@@ -80,7 +82,7 @@ class WordMatcher {
   }
 
   /** Visits the positions of the term's words in a document, until `visit` returns false. */
-  visit(document: number, matcher: { work: number }, visit: (position: number) => boolean): void {
+  visit(document: number, matcher: { work: number }, visit: WordVisitor): void {
     const { fields, terms } = this.textIndex;
     const { form, text } = this.filter;
     if (this.removals !== terms.removals || this.cache.size > MAX_CACHED_TERMS) this.cache.clear();
@@ -95,7 +97,7 @@ class WordMatcher {
       for (let i = 0, first = number * FIELD_STRIDE; i < list.length; i++) {
         if (list[i] === GAP) first += GAP_POSITIONS - 1;
         else if (isExact ? list[i] === itself : this.fits(list[i] as Ref)) {
-          if (!visit(first + i)) return;
+          if (!visit(first + i, list[i] as Ref)) return;
         }
       }
     }
@@ -201,7 +203,7 @@ export class DocumentMatcher {
   }
 
   /** See `WordMatcher.visit`. */
-  visitPositions(term: TermNode, document: number, visit: (position: number) => boolean): void {
+  visitPositions(term: TermNode, document: number, visit: WordVisitor): void {
     const matcher = this.words.get(term) ?? new WordMatcher(this.index.textIndex, term);
     this.words.set(term, matcher);
     matcher.visit(document, this, visit);
@@ -233,8 +235,25 @@ export class DocumentMatcher {
     if (count * placed.length > MAX_PROXIMITY_WORK) throw TOO_MANY_POSITIONS;
     this.index.keyspace.heap.reserve(count * BYTES_PER_RANGE);
     this.work += count * placed.length;
-    const spans = nearSpans(placed, proximity);
+    const isJoined = this.index.rules.joinsFields && !proximity.isPhrase;
+    const spans = nearSpans(placed, proximity, isJoined ? this.joinedPlaces() : undefined);
     return spans.length > 0 && spans;
+  }
+
+  /** Numbers the words of the document through all of its text fields. */
+  private joinedPlaces(): (position: number) => number {
+    const { fields, terms } = this.index.textIndex;
+    let length = 0;
+    const starts = fields.map(({ flags }, field) => {
+      const start = length;
+      if (flags?.includes('NOINDEX')) return start;
+      for (const term of terms.termsOf(this.document, field))
+        length += term === GAP ? GAP_POSITIONS : 1;
+      return start;
+    });
+    this.work += length;
+    return (position) =>
+      (starts[Math.floor(position / FIELD_STRIDE)] ?? 0) + (position % FIELD_STRIDE);
   }
 
   private or(operands: readonly QueryNode[]): Outcome {

@@ -130,6 +130,21 @@ export class Matches {
     return score;
   }
 
+  /** The words of a match that terms of the query stand for, in the order of the query. */
+  matchedWords(document: number, max: number): string[] {
+    const { heap, terms } = this.scope.index.textIndex;
+    const words = new Set<string>();
+    for (const term of positiveTerms(this.filter)) {
+      this.matcher.visitPositions(term, document, (_, word) => {
+        const name = terms.nameOf(word);
+        heap.reserve(name.length);
+        return words.size < max && words.add(name).size < max;
+      });
+      this.budget.spend(Cost.document);
+    }
+    return [...words];
+  }
+
   private *filtered(): CpuSteps<DocumentSet> {
     const { changed, matcher, budget } = this;
     const { accepts, index, settings } = this.scope;

@@ -22,10 +22,12 @@ const nextStartOf = ({ at, spans }: Cursor) => spans[at + 1]?.[0] ?? Number.MAX_
  * between the beginnings of the operands, so the further words of a phrase count towards it.
  *
  * @param operands - The spans of each, in order.
+ * @param placeOf - Gives the number by which the distance of a position is measured.
  */
 export function nearSpans(
   operands: readonly (readonly PositionRange[])[],
   proximity: Proximity,
+  placeOf = (position: number) => position,
 ): PositionRange[] {
   const cursors = operands.map((spans) => ({ spans, at: 0 }));
   const maxDistance = Math.min(proximity.slop, MAX_SLOP) + cursors.length - 1;
@@ -39,7 +41,7 @@ export function nearSpans(
     const early = cursors.find(
       (one, i) => i > 0 && startOf(one) <= endOf(cursors[i - 1] as Cursor),
     );
-    if (early === undefined && startOf(last) - startOf(first) <= maxDistance) {
+    if (early === undefined && placeOf(startOf(last)) - placeOf(startOf(first)) <= maxDistance) {
       found.push([startOf(first), endOf(last)]);
     }
     const moved = early ?? first;

@@ -16,7 +16,7 @@ import {
 } from '../syntax/arguments.js';
 import { formatNumber } from '../syntax/numbers.js';
 import type { PendingReply } from '../syntax/replies.js';
-import { foldCase } from '../text/analyzer.js';
+import { foldCase } from '../text/characters.js';
 import { listReply } from './list-reply.js';
 import { type Matches, type QueryScope, withMatches } from './matches.js';
 import { type Query, QueryOptions } from './query.js';

@@ -29,6 +29,7 @@ const SCHEMA = {
   /** Numbers from 1000 on are valkey-ts only. A reader of protobuf passes over a field that it does not know. */
   aliases: 1000,
   isUnsorted: 1001,
+  idleSeconds: 1002,
 };
 const ATTRIBUTE = { alias: 1, identifier: 2, index: 3, flags: 1000 };
 const INDEX = { vector: 1, numeric: 2, tag: 3, text: 4, geo: 1000 };
@@ -62,6 +63,7 @@ export function schemaMessage({ aliases, database, schema }: SavedIndex): string
     schema.stopWords.map((word) => bytesField(SCHEMA.stopWords, word)),
     integerField(SCHEMA.minStemSize, schema.minStemSize),
     integerField(SCHEMA.skipsInitialScan, schema.skipsInitialScan),
+    integerField(SCHEMA.idleSeconds, schema.idleSeconds ?? 0),
     aliases.map((alias) => bytesField(SCHEMA.aliases, alias)),
     integerField(
       SCHEMA.isUnsorted,
@@ -135,12 +137,14 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
   const fields = message
     .strings(SCHEMA.attributes)
     .map((text) => readField(new ProtobufMessage(text)));
+  const idleSeconds = message.integer(SCHEMA.idleSeconds);
   const schema: Schema = {
     name: message.string(SCHEMA.name),
     keyType,
     prefixes: prefixes.length === 0 ? [''] : prefixes,
     skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
     fields: message.integer(SCHEMA.isUnsorted) ? fields : sortedByAlias(fields),
+    ...(idleSeconds > 0 && { idleSeconds }),
     ...DEFAULT_TEXT_OPTIONS,
     ...(hasTextOptions && {
       punctuation: message.string(SCHEMA.punctuation),

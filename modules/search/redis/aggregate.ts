@@ -1,9 +1,11 @@
 /** FT.AGGREGATE in the syntax of Redis. */
+
 import type { Random } from '../../../datatypes/random.js';
 import type { Expression } from '../aggregate/expression.js';
 import { AggregateParser, type AggregatePlan, type RowColumn } from '../aggregate/parser.js';
 import { type Accumulator, Distinct, REDUCERS } from '../aggregate/reducers.js';
 import type { AggregateStage, Reduction, SortKey } from '../aggregate/stages.js';
+import type { ValueForm } from '../index/document-readers.js';
 import { findField } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
 import {
@@ -15,7 +17,7 @@ import {
   upperAscii,
 } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { REDIS_FUNCTIONS, REDIS_OPERATORS } from './expressions.js';
+import { MATCHED_WORDS, REDIS_FUNCTIONS, REDIS_OPERATORS } from './expressions.js';
 import { leftOut } from './left-out.js';
 import { RedisQueryOptions } from './query.js';
 import { FirstValue, Quantile, RandomSample, ValueList } from './reducers.js';
@@ -50,9 +52,29 @@ export class RedisAggregateParser extends AggregateParser {
     return {
       ...plan,
       query: { ...plan.query, scorer: hasScores ? scorer : null },
-      valueForm,
+      columns: [
+        ...plan.columns.map((one) => (one.source === 'words' ? { ...one, isShown: false } : one)),
+        ...this.jsonColumns(plan, valueForm),
+      ],
+      valueForm: 'firstValue',
+      distanceDigits: 12,
       cursor: this.cursor,
     };
+  }
+
+  /** Stages get the first value of a JSON field, and replies all of it: an array of numbers, or under DIALECT 3 all matches. */
+  private jsonColumns({ columns, stages }: AggregatePlan, shownForm: ValueForm): RowColumn[] {
+    if (this.schema.keyType !== 'JSON' || this.grouped !== null) return [];
+    const applied = new Set(
+      stages.flatMap((stage) => (stage.kind === 'apply' ? stage.column : [])),
+    );
+    return columns
+      .filter(({ isShown, source }, i) => {
+        if (!isShown || applied.has(i) || typeof source !== 'object' || source === null)
+          return false;
+        return shownForm === 'allValues' || source.type === 'NUMERIC';
+      })
+      .map((column) => ({ ...column, shownForm }));
   }
 
   protected override readOption(): void {
@@ -94,6 +116,7 @@ export class RedisAggregateParser extends AggregateParser {
   }
 
   protected override sourceOf(name: string): NonNullable<RowColumn['source']> {
+    if (name === MATCHED_WORDS) return 'words';
     const isKnown =
       name === this.scoreName || name === '__key' || findField(this.schema, name) !== undefined;
     return isKnown ? super.sourceOf(name) : { type: 'STORED', identifier: name };

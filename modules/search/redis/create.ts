@@ -12,7 +12,13 @@ import {
   WIDEST_LIMITS,
 } from '../index/create.js';
 import { type Field, flagsOf, type Schema } from '../index/schema.js';
-import { ArgumentReader, failure, unlessRefused, upperAscii } from '../syntax/arguments.js';
+import {
+  ArgumentReader,
+  failure,
+  optionValue,
+  unlessRefused,
+  upperAscii,
+} from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { leftOut, readLanguage, refuseOptions } from './left-out.js';
@@ -33,10 +39,13 @@ const OPTIONS: Readonly<Record<string, { flags: string[]; valued: string[] }>> =
 const PHONETIC_MATCHER = /^dm:(en|fr|pt|es)$/;
 
 export const REDIS_GRAMMAR: CreateGrammar = {
-  readIndexOption(words) {
-    refuseOptions(words, ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY']);
-    if (!words.accept('LANGUAGE')) return ECONOMIES.some((option) => words.accept(option));
-    readLanguage(words);
+  readIndexOption(words, schema) {
+    refuseOptions(words, ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD']);
+    if (words.accept('LANGUAGE')) readLanguage(words);
+    else if (words.accept('TEMPORARY')) schema.idleSeconds = readIdleSeconds(words);
+    // It only speeds up `*` and negations in Redis.
+    else if (words.accept('INDEXALL')) words.choice(['ENABLE', 'DISABLE']);
+    else return ECONOMIES.some((option) => words.accept(option));
     return true;
   },
   checkPrefixes() {},
@@ -44,6 +53,12 @@ export const REDIS_GRAMMAR: CreateGrammar = {
   sharesIdentifiers: true,
   ordered: (fields) => fields,
 };
+
+function readIdleSeconds(words: ArgumentReader): number {
+  const seconds = optionValue('TEMPORARY', () => words.count(Number.MAX_SAFE_INTEGER));
+  if (seconds === 0) throw failure('TEMPORARY must be a positive number of seconds');
+  return seconds;
+}
 
 /**
  * Reads a definition that this server must obey, in either mode. A request is propagated as it came only if this gives

@@ -19,15 +19,15 @@ import {
 import { type FilterContext, FilterParser, unescaped } from '../query/filter-parser.js';
 import { failure, isSyntaxError, lowerAscii, parseCount, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { foldCase } from '../text/analyzer.js';
 import { leftOut } from './left-out.js';
 
-const NAME = /(?:\\.|[^\\\s:|=!<>])*/sy;
-const COMPARISON = /-?\s*@(?:\\.|[^\\\s:|=!<>])+\s*(?:[=!]=|[<>])/sy;
-const PATTERN = /w'(?:\\.|[^\\'])*'/sy;
+const NAME = /(?:\\.|[^\\ \t-\r:|=!<>])*/sy;
+const COMPARISON = /-?\s*@(?:\\.|[^\\ \t-\r:|=!<>])+\s*(?:[=!]=|[<>])/sy;
+/** Redis' documentation writes it within double quotes too. */
+const PATTERN = /("?)w'(?:\\.|[^\\'])*'\1/sy;
 const PARAMETER = /\$\w+/y;
 /** A word of a range, a circle or a comparison. */
-const ARGUMENT = /[^\s,\])|]*/y;
+const ARGUMENT = /[^ \t-\r,\])|]*/y;
 const ATTRIBUTES = /\s*=>\s*\{[^}]*\}/y;
 /** The longest vector. A query can name a parameter many times, and each makes a copy. */
 const MAX_PARAMETER_BYTES = 256 * 1024;
@@ -43,14 +43,16 @@ export function attributesIn(text: string): [name: string, value: string][] {
     .map(trimBlanks)
     .filter((part) => part !== '')
     .map((part) => {
-      const [, name, value = ''] = /^\$(\w+)\s*:\s*(\S+)$/.exec(part) ?? [];
+      const [, name, value = ''] = /^\$(\w+)\s*:\s*([^ \t-\r]+)$/.exec(part) ?? [];
       if (name === undefined) throw failure(`Invalid attribute \`${part}\``);
       return [lowerAscii(name), value];
     });
 }
 
 export class RedisFilterParser extends FilterParser {
+  private readonly rules = this.context.analyzer.rules;
   private readonly dialect: number;
+  private readonly hasUnindexed: boolean;
   /** Whether the list of tags that is being read has `""`. */
   private hasEmptyTag = false;
 
@@ -64,11 +66,8 @@ export class RedisFilterParser extends FilterParser {
     super(text, context);
     this.dialect = dialect;
     this.maxDepth = Math.min(this.maxDepth, MAX_DEPTH);
-    const all = textFields(context.schema);
-    const indexed = all
-      .filter(({ flags }) => !flags?.includes('NOINDEX'))
-      .map(({ alias }) => alias);
-    this.defaultFields = inFields ?? (indexed.length < all.length ? indexed : null);
+    this.defaultFields = inFields;
+    this.hasUnindexed = context.schema.fields.some(({ alias }) => !this.isIndexed(alias));
   }
 
   /** redis-om recognizes the beginning of the error. */
@@ -164,9 +163,22 @@ export class RedisFilterParser extends FilterParser {
     for (const name of names) {
       const field = findField(this.context.schema, name);
       if (field === undefined && this.dialect > 1) throw failure(`Unknown field \`${name}\``);
-      if (field?.flags?.includes('NOINDEX')) throw failure(`The field \`${name}\` has NOINDEX`);
     }
     return names;
+  }
+
+  private isIndexed(alias: string): boolean {
+    return !findField(this.context.schema, alias)?.flags?.includes('NOINDEX');
+  }
+
+  /** Every condition passes here. A field with NOINDEX matches nothing, although the index has it for SORTBY. */
+  protected override counted(node: QueryNode): QueryNode {
+    super.counted(node);
+    if (!this.hasUnindexed) return node;
+    if (node.kind !== 'word')
+      return 'field' in node && !this.isIndexed(node.field) ? NOTHING : node;
+    const fields = node.fields ?? textFields(this.context.schema).map(({ alias }) => alias);
+    return { ...node, fields: fields.filter((alias) => this.isIndexed(alias)) };
   }
 
   /** In DIALECT 1, a field that the index lacks matches nothing. LangGraph's savers count on that. */
@@ -178,11 +190,11 @@ export class RedisFilterParser extends FilterParser {
     this.skipBlanks();
     if (this.fields === null && this.take(/\*(?=[\s)|]|$)/y) !== undefined) return [ALL];
     if (this.take(/ismissing\(\s*@/y) !== undefined) {
-      const field = unescaped(this.take(/(?:\\.|[^\\\s)])*/sy) ?? '');
+      const field = unescaped(this.take(/(?:\\.|[^\\ \t-\r)])*/sy) ?? '');
       if (!this.accept(')')) throw this.unexpected();
       return [this.absence(field, 'INDEXMISSING')];
     }
-    if (this.fields !== null && this.take(/""|''/y) !== undefined) {
+    if (this.fields !== null && this.takeEmptyText()) {
       this.checkTextFields();
       return [
         { kind: 'or', operands: this.fields.map((field) => this.absence(field, 'INDEXEMPTY')) },
@@ -191,23 +203,30 @@ export class RedisFilterParser extends FilterParser {
     const pattern = this.take(PATTERN);
     if (pattern === undefined) return super.value();
     this.checkTextFields();
-    return [this.node('pattern', foldCase(this.glob(pattern)))];
+    return [this.node('pattern', this.rules.foldWord(this.glob(pattern.replace(/^"|"$/g, ''))))];
+  }
+
+  private takeEmptyText(): boolean {
+    const parameter = this.match(PARAMETER);
+    const isEmpty = parameter !== undefined && this.resolved(parameter) === '';
+    return this.take(isEmpty ? PARAMETER : /""|''/y) !== undefined;
   }
 
   /** The glob of `w'pattern'`, in which only `*` and `?` are special. */
   private glob(written: string): string {
     const pattern = written.slice(2, -1);
-    return (/^\$\w+$/.test(pattern) ? this.resolved(pattern) : pattern).replace(
-      /\\.|\[/gs,
-      (one) => (one === '[' ? '\\[' : one),
-    );
+    return /^\$\w+$/.test(pattern) ? this.resolved(pattern) : pattern;
   }
 
   /** As in Redis, the field must have been made for this. */
   private absence(field: string, flag: AbsenceNode['flag']): QueryNode {
     if (findField(this.context.schema, field)?.flags?.includes(flag))
       return this.counted({ kind: 'absence', field, flag });
-    throw failure(`The field \`${field}\` lacks ${flag}`);
+    throw failure(
+      flag === 'INDEXEMPTY'
+        ? `Use \`INDEXEMPTY\` in field creation to search \`${field}\` for an empty text`
+        : `'ismissing' requires field '${field}' to be defined with 'INDEXMISSING'`,
+    );
   }
 
   protected override checkTextFields(): void {
@@ -222,7 +241,7 @@ export class RedisFilterParser extends FilterParser {
     const words = () => {
       const isPlain = this.dialect === 1 && this.char !== '"';
       const nodes = super.textOperand();
-      while (isPlain && this.take(/\s+(?!w'|ismissing\()(?=[\w\x80-\xff\\$%]|\*\w)/y))
+      while (isPlain && this.take(/\s+(?!w'|ismissing\()(?=[\w\x80-\xff\\$%]|\*[\w\x80-\xff])/y))
         nodes.push(...super.textOperand());
       return nodes;
     };
@@ -231,7 +250,9 @@ export class RedisFilterParser extends FilterParser {
 
   protected override termText(): string {
     const parameter = this.take(PARAMETER);
-    return parameter === undefined ? super.termText() : foldCase(this.resolved(parameter));
+    return parameter === undefined
+      ? super.termText()
+      : this.rules.foldWord(this.resolved(parameter));
   }
 
   protected override suffix(text: string, isInfix: boolean): QueryNode {
@@ -243,7 +264,7 @@ export class RedisFilterParser extends FilterParser {
       this.hasEmptyTag = false;
       const node = super.tags(alias);
       return this.hasEmptyTag
-        ? { kind: 'or', operands: [node, this.absence(alias, 'INDEXEMPTY')] }
+        ? { kind: 'or', operands: [this.counted(node), this.absence(alias, 'INDEXEMPTY')] }
         : node;
     }
     if (this.take(/(?:\\.|[^\\}])*\}/sy) === undefined) throw this.unexpected();
@@ -255,8 +276,9 @@ export class RedisFilterParser extends FilterParser {
   }
 
   protected override tag(field: TagField, written: string, untrimmed: string): TagPattern {
-    const fold = (text: string) => foldTag(field, trimBlanks(text));
-    if (written === '""' || written === "''") {
+    const fold = (text: string) => foldTag(field, trimBlanks(text), this.rules);
+    const isEmptyParameter = /^\$\w+$/.test(written) && this.resolved(written) === '';
+    if (written === '""' || written === "''" || isEmptyParameter) {
       this.hasEmptyTag = true;
       return { form: 'exact', text: '' };
     }

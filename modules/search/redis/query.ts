@@ -10,12 +10,12 @@ import { leftOut, readLanguage } from './left-out.js';
 import { DEFAULT_SCORER, SCORERS } from './scorers.js';
 
 /** These only choose how Redis executes a filtered KNN query. */
-const KNN_HINTS = /\s(?:HYBRID_POLICY|BATCH_SIZE|EPSILON)\s+[^\s\]]+/gi;
+const KNN_HINTS = /\s(?:HYBRID_POLICY|BATCH_SIZE|EPSILON)\s+[^ \t-\r\]]+/gi;
 const KNN_OPTIONS: Readonly<Record<string, string>> = { yield_distance_as: 'AS' };
 
 export class RedisQueryOptions extends QueryOptions {
   scorer = DEFAULT_SCORER;
-  protected override dialect = 1;
+  protected override dialect = this.settings['default-dialect'];
   protected inFields: readonly string[] | null = null;
 
   /** DIALECT 3 returns all matches of a JSON path. */
@@ -59,7 +59,7 @@ export class RedisQueryOptions extends QueryOptions {
 
   /** FT.AGGREGATE asks before its PARAMS are known, so the filter cannot be parsed yet. */
   override scoreNameIn(text: string): string | undefined {
-    return super.scoreNameIn(text) ?? /\$yield_distance_as\s*:\s*([^\s;}]+)/i.exec(text)?.[1];
+    return super.scoreNameIn(text) ?? /\$yield_distance_as\s*:\s*([^ \t-\r;}]+)/i.exec(text)?.[1];
   }
 
   /** A parameter that it names may still follow. */

@@ -4,8 +4,12 @@ import type { Expression } from '../aggregate/expression.js';
 import { type Accumulator, Distinct } from '../aggregate/reducers.js';
 import { asNumber, compare, type RowValue } from '../aggregate/values.js';
 
-/** TOLIST: the distinct values, in the order in which they came. */
+/** TOLIST: the distinct values, in the order in which they came. A list adds its elements. */
 export class ValueList extends Distinct {
+  override add(value: RowValue): void {
+    for (const one of typeof value === 'object' ? value : [value]) super.add(one);
+  }
+
   override result(): RowValue {
     return [...this.values];
   }

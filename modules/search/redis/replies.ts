@@ -1,4 +1,5 @@
 /** Replies in the shapes of Redis, which has maps in RESP3 and flat arrays in RESP2. */
+
 import type { ReplyWriter } from '../../module.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
 import { shownValues } from '../aggregate/rows.js';
@@ -8,6 +9,7 @@ import { listReply, type ReplyTarget } from '../query/list-reply.js';
 import type { SearchHit, SearchPlan, SearchResult } from '../query/search.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
+import { textOf } from './expressions.js';
 
 /** A number is an integer, and a `Map` is a map. */
 export type ReplyTree =
@@ -111,7 +113,7 @@ export function redisSearchReply(
 }
 
 function writeValue(reply: ReplyWriter, value: RowValue): void {
-  if (typeof value !== 'object') return reply.latin1(asText(value));
+  if (typeof value !== 'object') return reply.latin1(textOf(value));
   reply.array(value.length);
   for (const one of value) writeValue(reply, one);
 }

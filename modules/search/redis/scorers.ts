@@ -16,11 +16,16 @@ function tfIdf({ documentFrequency, documents, frequency }: TermMatch): number {
   return frequency * Math.log2(1 + documents / documentFrequency);
 }
 
+/** Redis' older BM25, which takes the mean length of documents for that of each. */
+function legacyBm25(match: TermMatch): number {
+  return tfIdf(match) / (match.frequency + (K1 * (1 + match.meanLength)) / 2);
+}
+
 export const DEFAULT_SCORER: Scorer = { ofTerm: bm25 };
 
 export const SCORERS: ReadonlyMap<string, Scorer> = new Map<string, Scorer>([
   ['BM25STD', DEFAULT_SCORER],
-  ['BM25', DEFAULT_SCORER],
+  ['BM25', { ofTerm: legacyBm25 }],
   ['BM25STD.TANH', { ofTerm: bm25, finish: (sum) => Math.tanh(sum / TANH_FACTOR) }],
   ['TFIDF', { ofTerm: (match) => tfIdf(match) / match.maxFrequency() }],
   ['TFIDF.DOCNORM', { ofTerm: (match) => tfIdf(match) / match.length }],

@@ -22,6 +22,7 @@ export const MAX_TIMEOUT_MS = 60_000;
 
 const EFFECTIVE = {
   'backfill-batch-size': integer(10240, 1),
+  'default-dialect': { ...integer(1, 1, 4), only: 'redis' } as ModuleParameter<number>,
   'default-timeout-ms': integer(50_000, 1, MAX_TIMEOUT_MS),
   'ft-info-timeout-ms': integer(5000, 1),
   'fuzzy-max-distance': integer(3, 1, 50),

@@ -1,10 +1,9 @@
 /** Turns text into the words of an index: cuts it at punctuation, folds case, and drops stop words. */
 
-import { isUtf8 } from 'node:buffer';
-import { StringDecoder } from 'node:string_decoder';
-import { byteString, latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
-import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
-import { isAscii, lowerAscii } from '../syntax/arguments.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
+import { isAscii } from '../syntax/arguments.js';
+import { countCharacters, decoded } from './characters.js';
+import type { MatchingRules } from './matching-rules.js';
 import { stem } from './stemmer.js';
 
 export interface TextOptions {
@@ -28,36 +27,8 @@ export const DEFAULT_TEXT_OPTIONS: TextOptions = {
 
 const BACKSLASH = 0x5c;
 const DELETE = 0x7f;
-/** A text without separators is one word. One longer than this is not stemmed, and is folded in pieces. */
+/** A text without separators is one word. One longer than this is not stemmed. */
 const LONG_WORD = 1024;
-
-export function isValidText(text: string): boolean {
-  return isAscii(text) || isUtf8(Buffer.from(text, 'latin1'));
-}
-
-function decoded(text: string): string {
-  return Buffer.from(text, 'latin1').toString();
-}
-
-/**
- * Unicode's full case folding: `Straße` and `STRASSE` become the same. The way through upper case expands ß and
- * ligatures; the dotless i has no folding, and the final sigma is an ordinary one.
- */
-export function foldCase(word: string): string {
-  if (isAscii(word) || !isValidText(word)) return lowerAscii(word);
-  if (word.length <= LONG_WORD) return byteString(folded(decoded(word)));
-  // In one piece, `replace` would keep each match on V8's heap.
-  const [bytes, decoder, out] = [latin1(word), new StringDecoder(), new GrowingBytes(word.length)];
-  for (let at = 0; at < bytes.length; at += LONG_WORD) {
-    out.utf8(folded(decoder.write(bytes.subarray(at, at + LONG_WORD))));
-  }
-  return toLatin1(out.bytes, 0, out.used);
-}
-
-function folded(text: string): string {
-  const fold = (run: string) => run.toLowerCase().toUpperCase().toLowerCase();
-  return text.replace(/[^\u0131]+/g, fold).replaceAll('ς', 'σ');
-}
 
 export function stemOf(word: string): string {
   if (word.length > LONG_WORD) return word;
@@ -75,17 +46,19 @@ function unescaped(word: string): string {
 }
 
 export class Analyzer {
+  readonly rules: MatchingRules;
   private readonly separators = new Uint8Array(256);
   private readonly stopWords: ReadonlySet<string>;
   private readonly minStemSize: number;
 
-  constructor({ minStemSize, punctuation, stopWords }: TextOptions) {
+  constructor({ minStemSize, punctuation, stopWords }: TextOptions, rules: MatchingRules) {
+    this.rules = rules;
     this.separators.fill(1, 0, 0x21);
     this.separators[DELETE] = 1;
     // A byte above ASCII would cut other characters in two.
     for (const code of Buffer.from(punctuation, 'latin1'))
       if (code < DELETE) this.separators[code] = 1;
-    this.stopWords = new Set(stopWords.map(foldCase));
+    this.stopWords = new Set(stopWords.map(rules.foldWord));
     this.minStemSize = minStemSize;
   }
 
@@ -99,7 +72,8 @@ export class Analyzer {
 
   /** The stem under which a word of a document is found. */
   indexedStem(word: string): string {
-    return word.length < this.minStemSize ? word : stemOf(word);
+    const length = this.rules.unit === 'byte' ? word.length : countCharacters(word);
+    return length < this.minStemSize ? word : stemOf(word);
   }
 
   /** Whether a backslash before this character makes it a part of the word. */
@@ -135,6 +109,6 @@ export class Analyzer {
   /** A word as it is indexed: without its backslashes, and with its case folded. */
   wordAt(text: string, start: number, end: number): string {
     const word = text.slice(start, end);
-    return foldCase(word.includes('\\') ? unescaped(word) : word);
+    return this.rules.foldWord(word.includes('\\') ? unescaped(word) : word);
   }
 }

@@ -1,0 +1,40 @@
+/** Where the same index and query find other documents in Redis than in valkey-search. */
+import type { Emulated } from '../../module.js';
+import { lowerAscii } from '../syntax/arguments.js';
+import { foldCase, foldLetters } from './characters.js';
+
+export interface MatchingRules {
+  foldWord(word: string): string;
+  foldTag(tag: string): string;
+  /** What lengths and edits count. */
+  readonly unit: 'byte' | 'character';
+  /** Whether a swap of two neighbors is one edit, and not two. */
+  readonly hasSwaps: boolean;
+  /** Whether a prefix, suffix or fuzzy word is refused beyond `search.max-term-expansions`. */
+  readonly limitsExpansions: boolean;
+  /** Whether SLOP and INORDER count positions through all text fields of a document. */
+  readonly joinsFields: boolean;
+  /** Whether each match of a JSON path is a vector of its own. */
+  readonly hasVectorLists: boolean;
+}
+
+export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
+  valkey: {
+    foldWord: foldCase,
+    foldTag: lowerAscii,
+    unit: 'byte',
+    hasSwaps: true,
+    limitsExpansions: true,
+    joinsFields: false,
+    hasVectorLists: false,
+  },
+  redis: {
+    foldWord: foldLetters,
+    foldTag: foldLetters,
+    unit: 'character',
+    hasSwaps: false,
+    limitsExpansions: false,
+    joinsFields: true,
+    hasVectorLists: true,
+  },
+};
