@@ -3,7 +3,14 @@ import type { Change } from './changes.js';
 import { memberChanges } from './json-edits.js';
 import type { CommandWords } from './replies.js';
 import { textOf, wordsOf } from './text.js';
-import { BLOOM_TYPE, isUnchanged, JSON_TYPE, type Row, type Shown } from './values.js';
+import {
+  BLOOM_TYPE,
+  isUnchanged,
+  JSON_TYPE,
+  REDIS_BLOOM_TYPE,
+  type Row,
+  type Shown,
+} from './values.js';
 
 export interface KeyKind {
   readonly label: string;
@@ -188,6 +195,7 @@ export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
   ['pathhash', PATH_HASH],
   [JSON_TYPE, DOCUMENT],
   [BLOOM_TYPE, BLOOM],
+  [REDIS_BLOOM_TYPE, BLOOM],
 ]);
 
 export function createKey(key: string, kind: KeyKind, inputs: readonly string[]): Change {

@@ -52,7 +52,7 @@ export class RightsReader {
    * a reader, until a key turns out to be writable.
    */
   *ofDatabase(sample: string): Reading<AllowedActions> {
-    const adds = [...KINDS.values()].flatMap(
+    const adds = [...new Set(KINDS.values())].flatMap(
       (kind) =>
         kind.add(
           sample,

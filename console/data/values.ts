@@ -50,6 +50,8 @@ export interface Value {
 
 export const JSON_TYPE = 'ReJSON-RL';
 export const BLOOM_TYPE = 'bloomfltr';
+/** What TYPE says under `emulate redis`. SCAN knows both names there. */
+export const REDIS_BLOOM_TYPE = 'MBbloom--';
 
 const PAGE_BYTES = 64 * 1024;
 const PAGE_ROWS = 100;
@@ -289,4 +291,5 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   ['pathhash', readPathHash],
   [JSON_TYPE, readJson],
   [BLOOM_TYPE, readBloom],
+  [REDIS_BLOOM_TYPE, readBloom],
 ]);

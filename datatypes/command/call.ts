@@ -116,6 +116,14 @@ export abstract class Call extends RequestArguments {
     return false;
   }
 
+  /**
+   * Whether the request means what it means in Redis, where that differs: it comes from a client under `emulate redis`,
+   * or from a primary that is a Redis. Any other primary and the AOF speak as Valkey does, in both modes.
+   */
+  get speaksRedis(): boolean {
+    return false;
+  }
+
   /** Whether the client's user may read every key. SORT asks: it finds keys by patterns, not by its arguments. */
   get mayReadAllKeys(): boolean {
     return true;
@@ -200,15 +208,18 @@ export abstract class Call extends RequestArguments {
     effects.notify(this.db, eventClass, event, key);
   }
 
-  /** Reports a change of the key in argument `i` that has no keyspace event, such as that of XACK. */
-  changedWithoutEvent(i: number, changes: number): void {
+  /** As `changed`, for the groups or the last ID of a stream. Redis hides such a change from WATCH and tracking. */
+  changedMetadata(i: number, event: string | null, changes = 1): void {
     const { effects } = this;
-    if (effects.hasListeners) effects.changed(this.db, this.bytes(i), changes);
+    if (effects.hasListeners && !this.speaksRedis) effects.changed(this.db, this.bytes(i), changes);
     else effects.dirty += changes;
+    if (effects.hasListeners && event !== null)
+      effects.notify(this.db, EventClass.stream, event, this.bytes(i));
   }
 
-  /** As `changed`, but without notifying WATCH and client-side caching, as Valkey does for some commands. */
+  /** As `changed`, for a write without lasting effect. Valkey hides that from WATCH and tracking. */
   countAndNotify(i: number, eventClass: EventClass, event: string, changes = 1): void {
+    if (this.speaksRedis) return this.changed(i, eventClass, event, changes);
     const { effects } = this;
     effects.dirty += changes;
     if (effects.hasListeners) effects.notify(this.db, eventClass, event, this.bytes(i));

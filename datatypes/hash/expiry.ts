@@ -173,8 +173,9 @@ function expireBy(form: SetterForm): Command['run'] {
  */
 export function reportExpired(call: Call, hash: HashValue, deleted: ArgumentList): void {
   call.keyspace.stats.expiredFields += deleted.length;
-  if (deleted.length > 0) call.changed(1, EventClass.hash, 'hexpired', deleted.length);
-  else call.countAndNotify(1, EventClass.hash, 'hexpired', 0);
+  const event = call.speaksRedis ? 'hdel' : 'hexpired';
+  if (deleted.length > 0) call.changed(1, EventClass.hash, event, deleted.length);
+  else call.countAndNotify(1, EventClass.hash, event, 0);
   if (hash.size === 0) call.removeEmptied(1);
   propagateFields(call, ['HDEL', call.bytes(1)], deleted);
 }

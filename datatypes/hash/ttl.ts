@@ -1,6 +1,8 @@
 /** Commands that return the expiry of fields: HTTL, HEXPIRETIME and their like. */
+
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { block, integer, key, keyArg, text } from '../../protocol/spec.js';
+import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import type { TimeForm } from '../keys/expiry.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
@@ -15,29 +17,30 @@ function replyTimes(form: TimeForm): Command['run'] {
     requireFieldsAt(call, 2);
     const count = readFieldCount(call, 2, 1, SYNTAX_ERROR);
     const hash = readHash(call, 1);
-    const nowMs = call.clock.now();
     call.reply.array(count);
     for (let i = 4; i < call.argc; i++) {
       if (!hash.find(call.buffer, call.start(i), call.end(i))) {
         call.reply.integer(FieldReply.absent);
       } else if (hash.foundExpireTime === NEVER) call.reply.integer(FieldReply.persistent);
-      else call.reply.integer(inForm(hash.foundExpireTime, form, nowMs));
+      else call.reply.integer(inForm(hash.foundExpireTime, form, call));
     }
   };
 }
 
-/** An expire time as a TTL or a Unix time, in ms or rounded to seconds. */
+/** An expire time as a TTL or a Unix time, in ms or in seconds: Valkey rounds those to the nearest, and Redis up. */
 function inForm(
   expireTime: FieldExpireTime,
   { inSeconds, relative }: TimeForm,
-  nowMs: number,
+  call: Call,
 ): FieldExpireTime {
+  const nowMs = call.clock.now();
+  const rounding = call.speaksRedis ? 999 : 500;
   if (typeof expireTime === 'bigint') {
     const ms = relative ? expireTime - BigInt(nowMs) : expireTime;
-    return inSeconds ? (ms + 500n) / 1000n : ms;
+    return inSeconds ? (ms + BigInt(rounding)) / 1000n : ms;
   }
   const ms = relative ? Math.max(0, expireTime - nowMs) : expireTime;
-  return inSeconds ? Math.floor((ms + 500) / 1000) : ms;
+  return inSeconds ? Math.floor((ms + rounding) / 1000) : ms;
 }
 
 export const httl = command(

@@ -116,7 +116,7 @@ function removeAll(call: Call, { hash, first, count }: ExpiryRequest): void {
   }
   hash.writeBack(call.db);
   call.countAndNotify(1, EventClass.hash, 'hset', count);
-  call.effects.notify(call.db, EventClass.hash, 'hexpire', call.bytes(1));
+  if (!call.speaksRedis) call.effects.notify(call.db, EventClass.hash, 'hexpire', call.bytes(1));
   reportExpired(call, hash, deleted);
   call.keyspace.stats.expiredFields += count - deleted.length;
 }

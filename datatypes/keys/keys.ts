@@ -1,4 +1,5 @@
 /** Commands for keys of any type: DEL, UNLINK, EXISTS, TOUCH, TYPE, RANDOMKEY, KEYS. */
+
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { key, keyArg, pattern } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -8,6 +9,7 @@ import { OnExpiry } from '../keyspace/expired-keys.js';
 import { RemovalReason } from '../keyspace/removal-reason.js';
 import { scanKeys } from '../keyspace/slot-keys.js';
 import { NONE, type Ref } from '../store/arena.js';
+import { typeNameOf } from './type-names.js';
 
 export const del = command(
   {
@@ -120,8 +122,7 @@ export const type = command(
   },
   (call) => {
     const ref = call.inspect(1);
-    const { entries, typeNames } = call.keyspace;
-    call.reply.simple(ref === NONE ? 'none' : (typeNames[entries.type(ref)] as string));
+    call.reply.simple(ref === NONE ? 'none' : typeNameOf(call, ref));
   },
   FAST_PATH,
 );

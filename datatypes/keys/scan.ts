@@ -24,6 +24,7 @@ import { patternSlot, SLOT_COUNT } from '../keyspace/slots.js';
 import type { Ref } from '../store/arena.js';
 import type { Type } from '../store/entry.js';
 import { isStar, replyKey } from './keys.js';
+import { storedTypeName, typeNameOf } from './type-names.js';
 
 /** The kind of elements that a command scans; `cluster`: keys slot by slot. It decides which options the command has. */
 export type ScanFamily = 'keys' | 'cluster' | 'hash' | 'set' | 'zset';
@@ -107,9 +108,8 @@ export function readSlot(call: Call, i: number): number {
 
 function readType(call: Call, i: number): Type {
   const name = call.text(i);
-  const index = call.keyspace.typeNames.findIndex(
-    (one) => one.toLowerCase() === name.toLowerCase(),
-  );
+  const wanted = (call.speaksRedis ? storedTypeName(name) : name).toLowerCase();
+  const index = call.keyspace.typeNames.findIndex((one) => one.toLowerCase() === wanted);
   if (index < 0) throw unknownTypeName(name);
   return index as Type;
 }
@@ -181,11 +181,10 @@ export function replyKeys(
   });
   call.reply.array(2);
   call.reply.text(next);
-  const { entries, typeNames } = call.keyspace;
   call.reply.array(found.length * (options.withType ? 2 : 1));
   for (const ref of found) {
     replyKey(call, ref);
-    if (options.withType) call.reply.text(typeNames[entries.type(ref)] as string);
+    if (options.withType) call.reply.text(typeNameOf(call, ref));
   }
   if (call.keyspace.onExpiry !== OnExpiry.remove || expired.length === 0) return;
   call.effects.propagateSeparately();

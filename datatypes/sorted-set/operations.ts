@@ -42,8 +42,10 @@ interface Combination {
   readonly inputs: readonly WeightedInput[];
   readonly aggregate: Aggregate;
   readonly withScores: boolean;
-  /** Whether AGGREGATE COUNT was given. */
-  readonly counts: boolean;
+  /** Whether 0 times infinity stays NaN until it is aggregated, as in Redis' intersection. In Valkey it is 0. */
+  readonly keepsNaN: boolean;
+  /** Whether Valkey would refuse the request, for its AGGREGATE COUNT, or compute other scores. */
+  isOfRedis: boolean;
 }
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
@@ -83,7 +85,7 @@ function readCombination(
     input: counts ? unscored(input) : input,
     weight: weights[n] ?? 1,
   }));
-  return { inputs: weighted, aggregate, withScores, counts };
+  return { inputs: weighted, aggregate, withScores, keepsNaN: call.speaksRedis, isOfRedis: counts };
 }
 
 function readAggregate(call: Call, i: number): Aggregate {
@@ -115,7 +117,10 @@ function intersect(result: LargeSortedSet, combination: Combination): void {
     for (const { input, weight } of others) {
       const other = input.find(bytes, start, end);
       if (Number.isNaN(other)) return;
-      score = combination.aggregate(score, notNaN(other * weight));
+      const weighted = other * weight;
+      const staysNaN = Number.isNaN(weighted) && combination.keepsNaN;
+      if (staysNaN) combination.isOfRedis = true;
+      score = combination.aggregate(score, staysNaN ? weighted : notNaN(weighted));
     }
     if (!Number.isNaN(result.find(bytes, start, end))) return;
     result.addToDict(bytes, start, end, score);
@@ -152,12 +157,12 @@ export function replyCombined(call: Call, operation: Operation, mayCount = false
   result.free();
 }
 
-/** Returns whether AGGREGATE COUNT was given. */
+/** Returns whether Valkey would not store the same. */
 export function storeCombined(call: Call, operation: Operation, mayCount = false): boolean {
   const name = `z${operation}store`;
   const combination = readCombination(call, 2, name, operation, mayCount);
   storeSortedSet(call, 1, combine(call, operation, combination), name);
-  return combination.counts;
+  return combination.isOfRedis;
 }
 
 export const zunion = command(

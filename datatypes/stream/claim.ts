@@ -124,7 +124,7 @@ export const xclaim = command(
     call.reply.resolveArray(deferred, entries);
     if (isNew) propagateIfIdle(call, 1, group, 3);
     if (!hasAdvanced) return;
-    call.changedWithoutEvent(1, 1);
+    call.changedMetadata(1, null);
     // A propagated claim contains the group's last ID, so XGROUP SETID is needed only without one.
     if (entries + dropped === 0) propagateGroupId(call, call.bytes(1), group);
   },
@@ -288,7 +288,7 @@ function advanceLastId(group: ConsumerGroup, lastId: StreamId | null): boolean {
 /** Removes a pending entry that is no longer in the stream. */
 function dropDeleted(call: Call, group: ConsumerGroup, place: RecordPlace, id: StreamId): void {
   propagateClaim(call, call.bytes(1), group, place, id);
-  call.changedWithoutEvent(1, 1);
+  call.changedMetadata(1, null);
   group.drop(place, id);
 }
 
@@ -318,7 +318,7 @@ function claimEntry(call: Call, claim: Claim, place: RecordPlace, id: StreamId):
       call.keyspace.singleton(StreamReports).oneMore(group.deliveries(place)),
     );
   consumer.activeAtMs = nowMs;
-  call.changedWithoutEvent(1, 1);
+  call.changedMetadata(1, null);
   propagateClaim(call, call.bytes(1), group, place, id);
   return true;
 }

@@ -132,7 +132,7 @@ class Deletion {
     const { call, changes, deleted } = this;
     if (changes > 0) call.effects.usedNewerSyntax('translated');
     if (deleted.length > 0) call.changed(1, EventClass.stream, 'xdel', changes);
-    else if (changes > 0) call.changedWithoutEvent(1, changes);
+    else if (changes > 0) call.changedMetadata(1, null, changes);
     for (const [group, ids] of this.acknowledged)
       this.propagate(['XACK', call.bytes(1), group], ids);
     if (deleted.length > 0) this.propagate(['XDEL', call.bytes(1)], deleted);

@@ -1,6 +1,6 @@
 /** Delivers entries to a consumer of a group: new ones, and again those that are pending. */
 
-import { type Call, EventClass } from '../command/call.js';
+import type { Call } from '../command/call.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import type { Consumer } from './consumers.js';
@@ -54,7 +54,7 @@ export function createConsumer(
   i: number,
 ): Consumer {
   const consumer = group.addConsumer(call.buffer, call.start(i), call.end(i), call.clock.now());
-  call.changed(keyAt, EventClass.stream, 'xgroup-createconsumer');
+  call.changedMetadata(keyAt, 'xgroup-createconsumer');
   return consumer;
 }
 

@@ -55,7 +55,8 @@ const create = command(
     };
     if (found === null) createStream(call, 2, addGroup);
     else addGroup(found);
-    call.changed(2, EventClass.stream, 'xgroup-create');
+    if (found === null) call.changed(2, EventClass.stream, 'xgroup-create');
+    else call.changedMetadata(2, 'xgroup-create');
     call.reply.ok();
   },
 );
@@ -84,7 +85,7 @@ const setid = command(
     if (call.argc > 7) throw wrongSubcommandArity(call.text(1), 'XGROUP');
     group.lastId = readPosition(call, stream, false);
     group.entriesRead = entriesRead;
-    call.changed(2, EventClass.stream, 'xgroup-setid');
+    call.changedMetadata(2, 'xgroup-setid');
     call.reply.ok();
   },
 );
@@ -108,7 +109,7 @@ const destroy = command(
     if (group !== undefined) {
       const removed = stream.groups.take(group);
       call.keyspace.free(removed.size, () => removed.freeSome());
-      call.changed(2, EventClass.stream, 'xgroup-destroy');
+      call.changedMetadata(2, 'xgroup-destroy');
       call.keyspace.observer.streamChanged(call.db, call.buffer, call.start(2), call.end(2));
     }
     call.reply.integer(group === undefined ? 0 : 1);
@@ -155,7 +156,7 @@ const delconsumer = command(
     if (consumer === undefined) return call.reply.integer(0);
     const pending = consumer.pending.size;
     group.removeConsumer(consumer);
-    call.changed(2, EventClass.stream, 'xgroup-delconsumer');
+    call.changedMetadata(2, 'xgroup-delconsumer');
     call.reply.integer(pending);
   },
 );
@@ -231,7 +232,7 @@ export const xack = command(
       group.drop(pendingPlace, id);
       acknowledged++;
     }
-    if (acknowledged > 0) call.changedWithoutEvent(1, acknowledged);
+    if (acknowledged > 0) call.changedMetadata(1, null, acknowledged);
     call.reply.integer(acknowledged);
   },
   FAST_PATH,

@@ -10,7 +10,7 @@ import {
   XSETID_FEWER_THAN_LENGTH,
 } from '../../protocol/refusals/streams.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
-import { type Call, EventClass } from '../command/call.js';
+import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import {
@@ -144,7 +144,7 @@ export const xsetid = command(
     stream.lastId = id;
     if (added !== null) stream.entriesAdded = added;
     if (maxDeleted !== null && !maxDeleted.isZero) stream.maxDeletedId = maxDeleted;
-    call.changed(1, EventClass.stream, 'xsetid');
+    call.changedMetadata(1, 'xsetid');
     call.reply.ok();
   },
 );

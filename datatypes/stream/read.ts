@@ -330,7 +330,7 @@ function serveConsumer(
   if (!source.wantsNew) {
     replyKey(call, source.keyAt);
     const delivered = replyHistory(call, stream, consumer, group, after, request.count);
-    if (delivered > 0) call.changedWithoutEvent(source.keyAt, 0);
+    if (delivered > 0) call.changedMetadata(source.keyAt, null, 0);
     return true;
   }
   const hasNew = hasNewEntries(stream, group, after);
@@ -340,7 +340,7 @@ function serveConsumer(
   if (!hasNew) return false;
   replyKey(call, source.keyAt);
   deliverNew(call, call.bytes(source.keyAt), delivery);
-  call.changedWithoutEvent(source.keyAt, 0);
+  call.changedMetadata(source.keyAt, null, 0);
   return true;
 }
 

@@ -23,10 +23,13 @@ export class ClientCall extends Call {
   /** The blocked request that is run again by this call; null for a request that just came. */
   blocked: BlockedRequest | null = null;
 
+  private readonly emulation: ServerContext['emulation'];
+
   constructor(context: ServerContext, client: Client, reply: ReplyWriter) {
     super();
     this.keyspace = context.keyspace;
     this.effects = context.effects;
+    this.emulation = context.emulation;
     this.client = client;
     this.db = client.db;
     this.reply = reply;
@@ -38,6 +41,13 @@ export class ClientCall extends Call {
 
   override get isRest(): boolean {
     return this.client.origin.isRest;
+  }
+
+  override get speaksRedis(): boolean {
+    const { emulation } = this;
+    return this.mustObey
+      ? emulation.followsRedis && this.client.isPrimary
+      : emulation.name === 'redis';
   }
 
   /** @throws {Refusal} HEAP_FULL, in a command about the server. */

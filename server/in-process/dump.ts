@@ -1,5 +1,6 @@
 /** Reads keys as plain values: see plain-values.ts. */
 
+import { storedTypeName } from '../../datatypes/keys/type-names.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { InternalClient } from './internal-client.js';
 import { JSON_TYPE_NAME, JsonValue, Serialized } from './module-values.js';
@@ -29,7 +30,7 @@ function dumpKey(client: InternalClient, key: Uint8Array): PlainValue {
 }
 
 function keyValueOf(client: InternalClient, key: Uint8Array): PlainValue {
-  const type = client.text('TYPE', key);
+  const type = storedTypeName(client.text('TYPE', key));
   switch (type) {
     case 'string':
       return textOf(client.run('GET', key));

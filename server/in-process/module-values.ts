@@ -100,7 +100,7 @@ export function bloom(items: readonly RequestArgument[], options: BloomOptions =
 
 /** A value of any other type of a module. */
 export class Serialized {
-  /** The reply of TYPE. */
+  /** The reply of TYPE, as Valkey gives it. */
   readonly type: string;
   /** The reply of DUMP. */
   readonly payload: Uint8Array;

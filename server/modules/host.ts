@@ -70,10 +70,6 @@ export class Host implements ModuleHost<unknown> {
     return this.context.emulation.name;
   }
 
-  isFromRedis(call: Call): boolean {
-    return this.context.emulation.followsRedis && (call as ClientCall).client.isPrimary;
-  }
-
   expectsRedis(sign: string): void {
     this.context.emulation.expectsRedis(sign);
   }

@@ -1,6 +1,6 @@
 /**
- * Sends random requests of every command to Valkey and to ours, and to Redis and to ours under `emulate redis`, and compares the replies, the keyspace events
- * and the data.
+ * Sends random requests of every command to Valkey and to ours, and to Redis and to ours under `emulate redis`. Compares
+ * the replies, the keyspace events and the data, and with Redis whether a request aborts a transaction that watches it.
  *
  * A new command is tested automatically, with the weight of its group. The tables below have the exceptions: other
  * weights, values for arguments, and replies that may differ in some bytes. The environment variables `SEED` and
@@ -56,6 +56,7 @@ const COUNT = Number(process.env.COUNT ?? runSize(3000, 20_000));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
+const WATCHED_EXEC = ['EXEC'];
 
 /** The weights of commands, by their group: how often they are sent. */
 const GROUP_WEIGHTS: Readonly<Record<string, number>> = {
@@ -185,6 +186,13 @@ const TEMPLATES: readonly (readonly [number, string])[] = [
   [4, 'scan 0 type {type-name} count 1000'],
   [1, 'scan {integer} count {integer}'],
   [4, 'set {key} {string}'],
+  [4, 'pexpireat {key} {fixed-time}'],
+  [4, 'hpexpireat {key} {fixed-time} fields 2 {field} {field}'],
+  [4, 'hexpiretime {key} fields 2 {field} {field}'],
+  [4, 'zadd {key} {extreme} {member} {extreme} a'],
+  [6, 'zinter 2 {key} {key} weights {extreme} {extreme} aggregate {aggregate} withscores'],
+  [3, 'zunion 2 {key} {key} weights {extreme} {extreme} aggregate {aggregate} withscores'],
+  [3, 'zinterstore {key} 2 {key} {key} weights {extreme} {extreme}'],
   [8, 'zadd {key} {score} {member} {score} {member} {score} {member}'],
   [6, 'zadd {key} 0 {member} 0 {member} 0 {member} 0 {member}'],
   [4, 'zscan {key} 0 count 1000'],
@@ -260,6 +268,9 @@ const POOLS: Readonly<Record<string, Pool>> = {
   field: oneOf('a', 'b', '7', '', '\u00ff\u0000', 'field', 'x'.repeat(70)),
   numfields: mixed(between(1, 3), between(1, 3), between(1, 3), COMMON_POOLS.integer as Pool),
   few: between(0, 5),
+  'fixed-time': oneOf(...['000', '001', '499', '500', '999'].map((ms) => `4102444800${ms}`)),
+  extreme: oneOf('inf', '-inf', '0', '1', '-1'),
+  aggregate: oneOf('sum', 'min', 'max'),
   side: oneOf('left', 'RIGHT', 'left', 'right', 'up'),
   where: oneOf('before', 'AFTER', 'before', 'in'),
   'list-element': oneOf('a', '1', '', 'hello'),
@@ -365,12 +376,16 @@ function comparisonOf(words: Words): Comparison {
   return COMPARISONS[`${name}|${subcommand}`] ?? COMPARISONS[name ?? ''] ?? exact;
 }
 
+/** Whether a reply has a time of the templates, in the year 2100. It does not depend on the clock, so it must be exact. */
+const isFixedTime = ([name]: Words, reply: string) =>
+  /expiretime$/i.test(name) && /:41024448/.test(reply) && !/:(?!41024448|-)/.test(reply);
+
 /** Describes the difference between two replies to a request; null when there is none. */
 function difference(words: Words, ours: string, real: string): string | null {
   if (helpSyntax(ours) === helpSyntax(real)) return null;
   const refused = ours.startsWith('-') || real.startsWith('-');
   const comparison = refused ? exact : comparisonOf(words);
-  if (comparison.same(ours, real, words)) return null;
+  if (!isFixedTime(words, real) && comparison.same(ours, real, words)) return null;
   const [mine, other] = [comparison.lines(ours), comparison.lines(real)];
   const at = mine.findIndex((line, i) => line !== other[i]);
   const part = (lines: readonly string[]) => cut(lines.slice(Math.max(0, at - 1)).join(' | '));
@@ -574,8 +589,10 @@ interface Peer {
   leavesOut(words: Words): boolean;
   /** Whether two replies are not compared. */
   excuses(words: Words, ours: string, theirs: string): boolean;
+  /** Whether it is compared if a request aborts a transaction that watches its keys. */
+  watches(words: Words): boolean;
   /** The events that are compared. */
-  events(all: readonly string[]): readonly string[];
+  events(all: readonly string[], requests: readonly Words[]): readonly string[];
   /** The requests that show a key's value and its encoding. */
   describe(key: string, hasGroups: boolean): Words[];
 }
@@ -589,6 +606,8 @@ const VALKEY: Peer = {
   facts: async () => storedFacts(),
   leavesOut: (words) => meetsKnownFault(words) || usesNewerSyntax(words),
   excuses: () => false,
+  // `several-clients.system.test.ts` does.
+  watches: () => false,
   events: (all) => all,
   describe: (key, hasGroups) => [
     // DUMP of a stream with groups includes times, which differ between the servers.
@@ -656,11 +675,15 @@ async function compare(t: Test, peer: Peer): Promise<void> {
     for (const wire of [ours, reference.wire]) await ask(wire, [['HELLO', resp]]);
     for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
-      const [mine, real] = await Promise.all([ask(ours, requests), ask(reference.wire, requests)]);
-      for (const [at, words] of requests.entries()) {
+      const sent = requests.flatMap((words) =>
+        peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
+      );
+      const [mine, real] = await Promise.all([ask(ours, sent), ask(reference.wire, sent)]);
+      for (const [at, words] of sent.entries()) {
         if (peer.excuses(words, mine[at] ?? '', real[at] ?? '')) continue;
         const shown = difference(words, mine[at] ?? '', real[at] ?? '');
-        if (shown !== null) differences.push(`${i + at} ${shown}`);
+        const cause = words === WATCHED_EXEC ? `WATCH, ${cut(sent[at - 2].join(' '))}, ` : '';
+        if (shown !== null) differences.push(`${i} ${cause}${shown}`);
       }
       const [events = [], realEvents = []] = await Promise.all([
         heard(listeners[0], ours),
@@ -668,12 +691,15 @@ async function compare(t: Test, peer: Peer): Promise<void> {
       ]);
       const unseen = new Set(
         requests
-          .filter(changesStreamUnseen)
+          .filter((words) => peer === VALKEY && changesStreamUnseen(words))
           .flat()
           .map((word) => `changed ${word}`),
       );
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
-      const shown = eventDifference(peer.events(expected), peer.events(realEvents));
+      const shown = eventDifference(
+        peer.events(expected, requests),
+        peer.events(realEvents, requests),
+      );
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }

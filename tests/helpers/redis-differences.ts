@@ -12,13 +12,13 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
     /^(acl|client|command|config|debug|info|latency|memory|slowlog|module|function stats|role|pfselftest)/,
   "payloads are in Valkey's format, which Redis refuses": /^(dump|restore|function (dump|restore))/,
   'what only Valkey has stays available':
-    /^(delifeq|readonly|readwrite|(move|sismember) \S* \S* |increx .* [nx]x|geosearch.* bypolygon|zscan .* noscores|script show)/,
+    /^(delifeq|bitcount \S* \S*$|readonly|readwrite|(move|sismember) \S* \S* |increx .* [nx]x|geosearch.* bypolygon|zscan .* noscores|script show)/,
   'Redis replies twice to GET with an invalid digest': /^set(?=.* get)(?=.* ifd)/,
   'XNACK forgets a pending entry that was deleted': /^xnack (?!released)/,
   'Redis may not reply to a wrong password in a pipeline': /^(auth|hello .* auth)/,
   'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
   'Redis gives hash fields no TTL beyond the year 4199':
-    /^h\w*(expire|ex)\w* (?!.*4102444800000).*\d{11}/,
+    /^h\w*(expire|ex)\w* (?!.*4102444800\d{3}).*\d{11}/,
   'Redis lowers ENTRIESREAD to the number of entries that were added': / entries(read|added)/,
   'Redis takes a score bound that is empty, or begins with a blank':
     /^z\w*(score|count|range\w*) .*( |\()([ _]|$)/,
@@ -28,18 +28,27 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
 const EXCUSED: Readonly<Record<string, RegExp>> = {
   'HELLO lists other modules': /^hello[^\n]*\n[*%]/,
   'short strings, and hashes with TTLs, have other encodings':
-    /\n(embstr|raw|hashtable)\r\n\n\$\d+\r\n(embstr|raw|int|listpackex|listpack)\r\n$/,
+    /\n(embstr|raw|hashtable|listpack(?=.*listpackex))\r\n\n\$\d+\r\n(embstr|raw|int|listpackex|listpack)\r\n$/s,
   'the help is in our own words': /^\w+ help\n/,
   'the lag of a group is unknown in other cases': /^xinfo .*\n.*lag\r\n(\$-1|_)/s,
   'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
   'GETEX checks its time also for a missing key': /^getex [^\n]*\n-[^\n]*\n\n(\$-1|_)/,
   'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,
   'of two mistakes in a request, the other one is reported':
-    /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set) [^\n]*\n-[^\n]*\n\n-/,
+    /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set|xnack) [^\n]*\n-[^\n]*\n\n-/,
 };
+
+/** Redis has other rules for `keymiss` in some writes, and sends it before it refuses some requests. */
+const OTHER_MISSES = /^(delex|xackdel|h?getex|hp?ttl|hp?expiretime)$/i;
 
 const matches = (patterns: Readonly<Record<string, RegExp>>, text: string) =>
   Object.values(patterns).some((pattern) => pattern.test(text));
+const isExpire = (event: string) => /:expire | expire$/.test(event);
+function isMissOf(keys: ReadonlySet<string>, event: string): boolean {
+  const [, one, other] =
+    /^__keyevent@\d+__:keymiss (.*)$|^__keyspace@\d+__:(.*) keymiss$/s.exec(event) ?? [];
+  return keys.has(one ?? other);
+}
 const lineOf = (words: Words) =>
   words.map((word) => word.toLowerCase().replace(/\s/g, '_')).join(' ');
 
@@ -48,7 +57,7 @@ export const REDIS = {
   settings: {
     'proto-max-bulk-len': '1mb',
     'enable-debug-command': 'yes',
-    'notify-keyspace-events': 'KEg$lshzxetn',
+    'notify-keyspace-events': 'KEg$lshzxetmn',
   },
   pools: {
     digest: oneOf('e6c632b61e964e1f', '2d06800538d394c2', '0000000000000000'),
@@ -93,13 +102,15 @@ export const REDIS = {
   leavesOut: (words: Words) => matches(LEFT_OUT, lineOf(words)),
   excuses: (words: Words, ours: string, theirs: string) =>
     matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')),
-  // A time in the past has the events `expired` and `hexpired` here, and `del` and `hdel` there.
-  // MSETEX sends its two events in the other order. XNACK tells WATCH and client-side caching here.
-  events: (all: readonly string[]) =>
-    all
-      .filter((event) => event !== 'changed released')
-      .map((event) => event.replace(/([ :]h?)expired/, '$1del'))
-      .sort(),
+  watches: ([name]: Words) => !/^(exec|discard|reset|watch|unwatch)$/i.test(name),
+  events(all: readonly string[], requests: readonly Words[]) {
+    const excused = new Set(
+      requests.filter(([name]) => OTHER_MISSES.test(name)).map(([, key]) => key),
+    );
+    const kept = all.filter((event) => !isMissOf(excused, event));
+    // MSETEX sends its two events for a key in the other order.
+    return [...kept.filter((event) => !isExpire(event)), ...kept.filter(isExpire)];
+  },
   describe: (key: string, hasGroups: boolean) => [
     hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['TYPE', key],
     ['TYPE', key],

@@ -1,10 +1,12 @@
 /** The Keys page: the tree beside the selected key. */
+
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeySource } from '../../connection/key-source.js';
 import { applyChange, type Change } from '../../data/changes.js';
 import { type KeyKind, KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
+import { REDIS_BLOOM_TYPE } from '../../data/values.js';
 import { Bar, Empty, KeyLink, Problem } from '../../parts/basics.js';
 import { DatabaseChoice } from '../../parts/database-choice.js';
 import { FilterInput } from '../../parts/filter-input.js';
@@ -164,11 +166,13 @@ function NoKeys({
 function TypeOptions() {
   return (
     <>
-      {[...KINDS].map(([type, { label }]) => (
-        <option key={type} value={type}>
-          {label}
-        </option>
-      ))}
+      {[...KINDS]
+        .filter(([type]) => type !== REDIS_BLOOM_TYPE)
+        .map(([type, { label }]) => (
+          <option key={type} value={type}>
+            {label}
+          </option>
+        ))}
     </>
   );
 }

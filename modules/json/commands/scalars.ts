@@ -212,6 +212,7 @@ function isEmpty({ blocks }: JsonSession, node: Node): boolean {
 
 function emptyScalar(call: Call, session: JsonSession, place: Place): Node {
   if (!isNumber(place)) return isString(place) ? EMPTY_STRING : FALSE;
+  if (!session.dialect.isValkey) return INTEGER_ZERO;
   return resultFor(call, session, place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
 }
 

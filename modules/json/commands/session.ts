@@ -69,7 +69,6 @@ export class JsonSession implements ModuleState {
   private readonly settings: JsonSettings;
   /** That of the running command. */
   dialect: JsonDialect<JsonSession>;
-  private readonly host: ModuleHost<JsonSettings>;
   private readonly redisDialect: DialectMaker;
   private readonly dialects: {
     readonly valkey: JsonDialect<JsonSession>;
@@ -84,7 +83,6 @@ export class JsonSession implements ModuleState {
 
   constructor(host: ModuleHost<JsonSettings>, redisDialect: DialectMaker) {
     const { keyspace, settings } = host;
-    this.host = host;
     this.redisDialect = redisDialect;
     this.workspace = workspaceOf(keyspace);
     this.blocks = this.workspace.blocks;
@@ -124,11 +122,9 @@ export class JsonSession implements ModuleState {
     }
   }
 
-  /** A primary and an AOF speak as valkey-json does in both modes, unless the primary is a Redis. */
   private dialectOf(call: Call): JsonDialect<JsonSession> {
-    const { dialects, host } = this;
-    const isOfRedis = call.mustObey ? host.isFromRedis(call) : host.emulate === 'redis';
-    if (!isOfRedis) return dialects.valkey;
+    const { dialects } = this;
+    if (!call.speaksRedis) return dialects.valkey;
     if (call.mustObey) call.effects.usedNewerSyntax('translated');
     dialects.redis ??= this.redisDialect(this.workspace);
     return dialects.redis;

@@ -1,4 +1,4 @@
-/** AGGREGATE COUNT of ZUNION, ZINTER and their STORE forms. */
+/** ZUNION, ZINTER and their STORE forms with AGGREGATE COUNT. A result that Valkey would not compute is propagated. */
 import type { Call } from '../../../datatypes/command/call.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import {

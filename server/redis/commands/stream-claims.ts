@@ -109,7 +109,7 @@ export const xnack = command(
       propagateClaim(call, call.bytes(1), group, place, id);
     }
     if (released > 0) {
-      call.changedWithoutEvent(1, released);
+      call.changedMetadata(1, null, released);
       call.keyspace.observer.streamChanged(call.db, call.buffer, call.start(1), call.end(1));
     }
     call.reply.integer(released);
@@ -206,7 +206,7 @@ class Claiming implements GroupReading {
       consumer.activeAtMs = nowMs;
       propagateClaim(call, name, group, place, id);
     }
-    call.changedWithoutEvent(keyAt, idle.length);
+    call.changedMetadata(keyAt, null, idle.length);
     const rest = { ...delivery, count: count - idle.length };
     const delivered = hasNew && rest.count > 0 ? deliverEntries(call, name, rest, 2) : 0;
     reply.resolveArray(deferred, idle.length + delivered);

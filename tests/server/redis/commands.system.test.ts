@@ -5,7 +5,7 @@ import { REDIS_PAYLOADS } from '../../helpers/redis-requests.js';
 import { startServer } from '../../helpers/server.js';
 
 async function start(t: Test, emulate: 'valkey' | 'redis' = 'redis') {
-  const started = await startServer(t, { emulate });
+  const started = await startServer(t, { emulate, modules: ['json', 'bloom'] });
   const run = async (lines: string) => {
     let last: unknown;
     for (const line of lines.split('; ')) last = await started.call(...line.split(' '));
@@ -50,6 +50,10 @@ t.test("Redis' writes are propagated as Valkey's", async (t) => {
     'DEL z',
     'ZADD z 1 m 3 n',
   ]);
+  await run('ZADD i inf m');
+  t.same(await effectsOf('ZINTERSTORE d 2 i z WEIGHTS 1 0'), ['ZINTERSTORE d 2 i z WEIGHTS 1 0']);
+  t.same(await effectsOf('ZINTERSTORE d 2 i i WEIGHTS 1 0'), ['DEL d', 'ZADD d 0 m']);
+  t.same(await effectsOf('EXPIRE d -1'), ['DEL d']);
   t.same(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
   await run('XREADGROUP GROUP g c COUNT 3 STREAMS x >; XACK x g 1 3');
@@ -141,4 +145,38 @@ t.test("INFO has Redis' names", async (t) => {
   const info = await (await start(t)).run('SET k v; INFO');
   t.match(info, /\nexpired_subkeys:0\r[\s\S]*name=ReJSON,[\s\S]*,subexpiry=0\r/);
   t.notMatch(info, /valkey_version|server_name/);
+});
+
+t.test('small replies follow the mode', async (t) => {
+  const watched = (lines: string) => `WATCH k; ${lines}; MULTI; EXEC`;
+  const replies: [lines: string, valkey: unknown, redis: unknown][] = [
+    [`RPUSH k a; ${watched('LTRIM k 0 -1')}`, [], null],
+    [`XADD k 1 f v; ${watched('XGROUP CREATE k g 0')}`, null, []],
+    [watched('XGROUP CREATE k g 0 MKSTREAM'), null, null],
+    ['ZADD k inf m; ZINTER 2 k k WEIGHTS 1 0 WITHSCORES', ['m', 'inf'], ['m', '0']],
+    [
+      'HSETEX k PXAT 4102444800001 FIELDS 1 f v; HEXPIRETIME k FIELDS 1 f',
+      [4102444800],
+      [4102444801],
+    ],
+    ['JSON.SET k $ {"x":2.5}; JSON.CLEAR k $.x; JSON.GET k', '{"x":0.0}', '{"x":0}'],
+    ['BF.ADD k a; TYPE k', 'bloomfltr', 'MBbloom--'],
+    ['BF.ADD k a; SCAN 0 TYPE bloomfltr', ['0', ['k']], ['0', ['k']]],
+  ];
+  for (const [at, emulate] of (['valkey', 'redis'] as const).entries()) {
+    const { run } = await start(t, emulate);
+    for (const [lines, ...expected] of replies) {
+      t.strictSame(await run(`FLUSHALL; ${lines}`), expected[at], `${emulate}: ${lines}`);
+    }
+  }
+});
+
+t.test("a filter has Redis' name in SCAN, and its own in a dump", async (t) => {
+  const { run, server } = await start(t);
+  t.strictSame(await run('BF.ADD k a; SCAN 0 TYPE MBbloom--'), ['0', ['k']]);
+  const dump = server.dump();
+  t.equal(dump.k.type, 'bloomfltr');
+  await run('FLUSHALL');
+  await server.load(dump);
+  t.equal(await run('BF.EXISTS k a'), 1);
 });
