@@ -41,17 +41,17 @@ const create = command(
     summary: 'Adds a consumer group to a stream.',
   },
   (call) => {
-    const { createsStream, entriesRead } = readOptions(call, true);
+    const options = readOptions(call, true);
     const found = writeStream(call, 2);
-    if (found === null && !createsStream) throw XGROUP_NEEDS_KEY;
+    if (found === null && !options.createsStream) throw XGROUP_NEEDS_KEY;
     if (call.argc > 8) throw wrongSubcommandArity(call.text(1), 'XGROUP');
     const id = readPosition(call, found, true);
     if (found?.groups.find(call.buffer, call.start(3), call.end(3)) !== undefined)
       throw GROUP_EXISTS;
-    const addGroup = ({ groups }: Stream) => {
-      const group = groups.add(call.buffer, call.start(3), call.end(3));
+    const addGroup = (stream: Stream) => {
+      const group = stream.groups.add(call.buffer, call.start(3), call.end(3));
       group.lastId = id;
-      group.entriesRead = entriesRead;
+      group.entriesRead = entriesReadOf(call, stream, options);
     };
     if (found === null) createStream(call, 2, addGroup);
     else addGroup(found);
@@ -80,11 +80,11 @@ const setid = command(
     summary: 'Sets how far a group has read.',
   },
   (call) => {
-    const { entriesRead } = readOptions(call, false);
+    const options = readOptions(call, false);
     const [stream, group] = requireGroup(call);
     if (call.argc > 7) throw wrongSubcommandArity(call.text(1), 'XGROUP');
     group.lastId = readPosition(call, stream, false);
-    group.entriesRead = entriesRead;
+    group.entriesRead = entriesReadOf(call, stream, options);
     call.changedMetadata(2, 'xgroup-setid');
     call.reply.ok();
   },
@@ -268,16 +268,32 @@ function readPosition(call: Call, stream: Stream | null, isStrict: boolean): Str
   return id;
 }
 
+interface GroupOptions {
+  readonly createsStream: boolean;
+  readonly entriesRead: Count;
+  /** The argument that has `entriesRead`. */
+  readonly countAt: number;
+}
+
+/** ENTRIESREAD as it is stored. Redis lowers it to the number of entries that were ever added. */
+function entriesReadOf(call: Call, { entriesAdded }: Stream, options: GroupOptions): Count {
+  if (!call.speaksRedis || options.entriesRead <= entriesAdded) return options.entriesRead;
+  call.effects.propagateArgumentAs(options.countAt, `${entriesAdded}`);
+  return entriesAdded;
+}
+
 /** Reads `[MKSTREAM] [ENTRIESREAD count]` from argument 5 on. */
-function readOptions(call: Call, creates: boolean): { createsStream: boolean; entriesRead: Count } {
+function readOptions(call: Call, creates: boolean): GroupOptions {
   let createsStream = false;
   let entriesRead: Count = UNKNOWN_READ;
+  let countAt = 0;
   for (let i = 5; i < call.argc; i++) {
     if (creates && call.is(i, 'mkstream')) createsStream = true;
     else if (call.is(i, 'entriesread') && i + 1 < call.argc) {
-      entriesRead = countOf(call.bigint(++i));
+      countAt = ++i;
+      entriesRead = countOf(call.bigint(i));
       if (entriesRead < 0 && entriesRead !== UNKNOWN_READ) throw ENTRIES_READ_NEGATIVE;
     } else throw wrongSubcommandArity(call.text(1), 'XGROUP');
   }
-  return { createsStream, entriesRead };
+  return { createsStream, entriesRead, countAt };
 }

@@ -302,7 +302,7 @@ function replyProgress(call: Call, found: Stream, group: ConsumerGroup): void {
   if (group.entriesRead === UNKNOWN_READ) reply.nil();
   else reply.integer(group.entriesRead);
   label(call, 'lag');
-  const lag = lagOf(found, group);
+  const lag = lagOf(found, group, call.speaksRedis);
   if (lag === null) reply.nil();
   else reply.integer(lag);
 }

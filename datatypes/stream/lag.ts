@@ -34,16 +34,23 @@ export function addedUpTo(stream: Stream, id: StreamId): Count {
   return UNKNOWN_READ;
 }
 
-/** How many entries the group has not read yet; null when that is unknown. */
-export function lagOf(stream: Stream, group: ConsumerGroup): Count | null {
-  if (stream.entriesAdded === 0) return 0;
+/**
+ * How many entries the group has not read yet; null when that is unknown.
+ *
+ * @param asRedis - Redis lets a group before the first entry lag by the whole stream, whatever it has counted.
+ */
+export function lagOf(stream: Stream, group: ConsumerGroup, asRedis: boolean): Count | null {
+  const { entriesAdded, firstId, length, maxDeletedId } = stream;
+  if (entriesAdded === 0) return 0;
+  const isBehindAll = group.lastId.compare(firstId) < 0 && maxDeletedId.compare(firstId) < 0;
+  if (asRedis && (length === 0 || isBehindAll)) return length;
   if (group.entriesRead !== UNKNOWN_READ && !hasGapsAfter(stream, group.lastId)) {
-    // Entries that were trimmed before the group read them are no lag.
-    const lag = minus(stream.entriesAdded, group.entriesRead);
-    return lag < 0 ? lag : Math.min(Number(lag), stream.length);
+    // To Valkey, entries that were trimmed before the group read them are no lag.
+    const lag = minus(entriesAdded, group.entriesRead);
+    return lag < 0 || asRedis ? lag : Math.min(Number(lag), length);
   }
   const read = addedUpTo(stream, group.lastId);
-  return read === UNKNOWN_READ ? null : minus(stream.entriesAdded, read);
+  return read === UNKNOWN_READ ? null : minus(entriesAdded, read);
 }
 
 /** Records that a group has read entry `id`, which is above its last ID. */

@@ -141,7 +141,7 @@ const getuser = command(
     const user = server.acl.users.get(call.text(2));
     if (user === undefined) return reply.nil();
     // Programs written for Valkey 9.1 expect seven fields.
-    reply.map(user.roles.length === 0 ? 7 : 8);
+    reply.map(fieldsOf(call, user.ownSelectors[0]).length + (user.roles.length === 0 ? 3 : 4));
     reply.text('flags');
     reply.set(user.flags.length);
     for (const flag of user.flags) reply.text(flag);
@@ -161,29 +161,34 @@ function replyNames(call: ServerCall, all: readonly Rights[]): void {
   );
 }
 
-/** Writes five fields with their values. */
+/** Writes the fields of the first selector, and the field `selectors`. */
 function replyRights(call: ServerCall, { ownSelectors: [first, ...others] }: Rights): void {
   const { reply } = call;
   replySelector(call, first);
   reply.text('selectors');
   reply.array(others.length);
   for (const selector of others) {
-    reply.map(4);
+    reply.map(fieldsOf(call, selector).length);
     replySelector(call, selector);
   }
 }
 
-/** Writes four fields with their values. */
-function replySelector({ reply }: ServerCall, selector: Selector): void {
-  const fields = [
+/** Redis has no rules for databases, so its clients are told only of one that restricts. */
+function fieldsOf(call: ServerCall, selector: Selector): [name: string, value: string][] {
+  const { databaseRule } = selector;
+  const fields: [string, string][] = [
     ['commands', `${selector.commands}`],
     ['keys', selector.keys.rules.join(' ')],
     ['channels', selector.channels.rules.join(' ')],
-    ['databases', selector.databaseRule],
-  ] as const;
-  for (const [name, value] of fields) {
-    reply.text(name);
-    reply.bulk(latin1Bytes(value));
+  ];
+  if (!call.speaksRedis || databaseRule !== 'alldbs') fields.push(['databases', databaseRule]);
+  return fields;
+}
+
+function replySelector(call: ServerCall, selector: Selector): void {
+  for (const [name, value] of fieldsOf(call, selector)) {
+    call.reply.text(name);
+    call.reply.bulk(latin1Bytes(value));
   }
 }
 
@@ -281,7 +286,7 @@ const getrole = command(
     const { reply, server } = call;
     const role = server.acl.users.roles.get(call.text(2));
     if (role === undefined) return reply.nil();
-    reply.map(6);
+    reply.map(fieldsOf(call, role.ownSelectors[0]).length + 2);
     replyRights(call, role);
     reply.text('users');
     replyNames(call, server.acl.users.membersOf(role.name));

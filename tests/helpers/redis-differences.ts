@@ -19,7 +19,6 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
   'Redis gives hash fields no TTL beyond the year 4199':
     /^h\w*(expire|ex)\w* (?!.*4102444800\d{3}).*\d{11}/,
-  'Redis lowers ENTRIESREAD to the number of entries that were added': / entries(read|added)/,
   'Redis takes a score bound that is empty, or begins with a blank':
     /^z\w*(score|count|range\w*) .*( |\()([ _]|$)/,
 };
@@ -30,7 +29,6 @@ const EXCUSED: Readonly<Record<string, RegExp>> = {
   'short strings, and hashes with TTLs, have other encodings':
     /\n(embstr|raw|hashtable|listpack(?=.*listpackex))\r\n\n\$\d+\r\n(embstr|raw|int|listpackex|listpack)\r\n$/s,
   'the help is in our own words': /^\w+ help\n/,
-  'the lag of a group is unknown in other cases': /^xinfo .*\n.*lag\r\n(\$-1|_)/s,
   'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
   'GETEX checks its time also for a missing key': /^getex [^\n]*\n-[^\n]*\n\n(\$-1|_)/,
   'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,

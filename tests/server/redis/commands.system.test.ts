@@ -56,6 +56,7 @@ t.test("Redis' writes are propagated as Valkey's", async (t) => {
   t.same(await effectsOf('EXPIRE d -1'), ['DEL d']);
   t.same(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
+  t.same(await effectsOf('XGROUP SETID x g 0 ENTRIESREAD 9'), ['XGROUP SETID x g 0 ENTRIESREAD 4']);
   await run('XREADGROUP GROUP g c COUNT 3 STREAMS x >; XACK x g 1 3');
   t.same(await effectsOf('XTRIM x MAXLEN 0 ACKED'), ['XDEL x 3-0', 'XTRIM x MAXLEN 2']);
   t.same(await effectsOf('XADD x DELREF MAXLEN 1 5-* f v'), [
@@ -179,4 +180,11 @@ t.test("a filter has Redis' name in SCAN, and its own in a dump", async (t) => {
   await run('FLUSHALL');
   await server.load(dump);
   t.equal(await run('BF.EXISTS k a'), 1);
+});
+
+t.test('ACL GETUSER names databases only where they are restricted', async (t) => {
+  const { run } = await start(t);
+  const user = await run('ACL SETUSER u (db=1); ACL GETUSER u');
+  const selector = ['commands', '-@all', 'keys', '', 'channels', ''];
+  t.strictSame(user.slice(4), [...selector, 'selectors', [[...selector, 'databases', 'db=1']]]);
 });
