@@ -188,7 +188,7 @@ t.test('there are sources to look at', async (t) => {
 });
 
 t.test('each source stands in a folder of the list', async (t) => {
-  t.same(
+  t.strictSame(
     SOURCES.filter((file) => floorOf(file) < 0),
     [],
   );
@@ -200,7 +200,7 @@ t.test('imports lead into the own folder or to a floor below', async (t) => {
       .filter((imported) => floorOf(imported) > floorOf(file))
       .map((imported) => `${file} -> ${imported}`),
   );
-  t.same(upward, []);
+  t.strictSame(upward, []);
 });
 
 /** Files of one folder that import each other, types included, each circle with its reason. */
@@ -289,18 +289,18 @@ function circles(): string[][] {
 
 t.test('files import each other only in circles with a reason, within one folder', async (t) => {
   const known = CIRCLES.map(({ files }) => files);
-  t.same(circles().sort(), known);
+  t.strictSame(circles().sort(), known);
   for (const files of known) t.equal(new Set(files.map(posix.dirname)).size, 1);
 });
 
 t.test('no module keeps state: there is no `let` outside a function', async (t) => {
-  t.same(linesWith(/^(export )?(let|var) /, SOURCES), []);
+  t.strictSame(linesWith(/^(export )?(let|var) /, SOURCES), []);
 });
 
 t.test('only these modules have an object that lives as long as the process', async (t) => {
   // Constants are written in capitals. Each of these files says why it must be so.
   const living = linesWith(/^(export )?const [a-z]\w* = new /, SOURCES);
-  t.same(living.map((place) => place.split(':')[0]).sort(), [
+  t.strictSame(living.map((place) => place.split(':')[0]).sort(), [
     'datatypes/heap.ts',
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
@@ -320,13 +320,13 @@ t.test('time is handed in: only the clocks read it', async (t) => {
   // The console runs in a browser, in real time.
   const files = SOURCES.filter((file) => !CLOCKS.includes(file) && !file.startsWith('console/'));
   const reading = /\bDate\.now\(|\bnew Date\(\)|\bperformance\.now\(|\bhrtime\b/;
-  t.same(linesWith(reading, files), []);
+  t.strictSame(linesWith(reading, files), []);
   // A socket's own is how long its owner waits for the other end.
-  t.same(linesWith(/(?<!\bsocket\.)\b(setTimeout|setInterval)\((?!\w+: )/, files), []);
+  t.strictSame(linesWith(/(?<!\bsocket\.)\b(setTimeout|setInterval)\((?!\w+: )/, files), []);
 });
 
 t.test('chance is handed in: nothing asks Math for it', async (t) => {
-  t.same(linesWith(/\bMath\.random\b/, SOURCES), []);
+  t.strictSame(linesWith(/\bMath\.random\b/, SOURCES), []);
 });
 
 t.test(
@@ -334,19 +334,19 @@ t.test(
   async (t) => {
     const builtIn =
       /\binstanceof (Array|(Shared)?ArrayBuffer|Buffer|DataView|Date|(Range|Reference|Syntax|Type)?Error|Function|Map|Object|Promise|RegExp|Set|Weak(Map|Set)|(Big)?(Uint|Int|Float)\d+(Clamped)?Array)\b/;
-    t.same(linesWith(builtIn, SOURCES), []);
+    t.strictSame(linesWith(builtIn, SOURCES), []);
   },
 );
 
 t.test('nothing is left for later, and no type is waved through', async (t) => {
-  t.same(linesWith(/\b(TODO|FIXME|XXX)\b/, OTHERS), []);
-  t.same(linesWith(/\bas any\b(?! \w)/, OTHERS), []);
-  t.same(linesWith(/@ts-(ignore|expect-error|nocheck)|biome-ignore/, OTHERS), []);
+  t.strictSame(linesWith(/\b(TODO|FIXME|XXX)\b/, OTHERS), []);
+  t.strictSame(linesWith(/\bas any\b(?! \w)/, OTHERS), []);
+  t.strictSame(linesWith(/@ts-(ignore|expect-error|nocheck)|biome-ignore/, OTHERS), []);
 });
 
 t.test('`!` after an element is left to the structures that know their bounds', async (t) => {
   const files = SOURCES.filter((file) => !file.startsWith('datatypes/store/'));
-  t.same(linesWith(/\w\]!/, files), []);
+  t.strictSame(linesWith(/\w\]!/, files), []);
 });
 
 /** The public API has its own face of these, under the same name and with the same meaning. */
@@ -360,7 +360,7 @@ t.test('the server declares each exported type name once', async (t) => {
       ([, name]) => name,
     ),
   );
-  t.same(names.filter((name, i) => names.indexOf(name) !== i).sort(), PUBLIC_TWINS);
+  t.strictSame(names.filter((name, i) => names.indexOf(name) !== i).sort(), PUBLIC_TWINS);
 });
 
 t.test('`npm start` installs each package that the sources import', async (t) => {
@@ -374,7 +374,7 @@ t.test('`npm start` installs each package that the sources import', async (t) =>
     ].map(([, name]) => name),
   );
   t.ok(imported.includes('pino'));
-  t.same(
+  t.strictSame(
     imported.filter((name) => !known.includes(name)),
     [],
   );
@@ -402,11 +402,11 @@ t.test(
     );
     t.ok(optional.length > 0);
     // Missing ones come back by `npm install --package-lock-only` where there is no node_modules.
-    t.same(
+    t.strictSame(
       optional.filter(({ name, folder }) => !isThere(name, folder)),
       [],
     );
     const hosts = Object.values(packages).filter(({ resolved = '' }) => resolved.includes('://'));
-    t.same(hosts, [], 'it names no registry: each of us may use another');
+    t.strictSame(hosts, [], 'it names no registry: each of us may use another');
   },
 );

@@ -61,8 +61,8 @@ t.test('strangers that meet one node get to know all, and take epochs of their o
     if (primary !== undefined) change(node, (state) => replicate(state, known(node, primary)));
   }
   world.time.advance(10_000);
-  t.same(world.disagreements, []);
-  t.same([...world.faults], []);
+  t.strictSame(world.disagreements, []);
+  t.strictSame([...world.faults], []);
 });
 
 t.test('a node that was reset is not taken for the old one', async (t) => {
@@ -158,7 +158,7 @@ t.test('a slot on the move is served where its keys are', async (t) => {
   world.time.advance(2000);
   t.equal(type(source, {}), 'moved');
   t.equal(type(target, {}), 'here');
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
 });
 
 t.test('a new replica gets to know the slots on the move', async (t) => {
@@ -173,8 +173,8 @@ t.test('a new replica gets to know the slots on the move', async (t) => {
   const { id } = target.state.myself;
   t.equal(text, `9000<${id},7>${id},`, 'as Valkey writes it');
   change(replica, (state) => readOpenSlots(state, `${text}16384>${id},1>unknown,nonsense`));
-  t.same([...replica.state.slots.migrating], [[7, known(replica, target)]]);
-  t.same([...replica.state.slots.importing], [[9000, known(replica, target)]]);
+  t.strictSame([...replica.state.slots.migrating], [[7, known(replica, target)]]);
+  t.strictSame([...replica.state.slots.importing], [[9000, known(replica, target)]]);
 });
 
 t.test('a slot has an owner after a move that the nodes could not talk about', async (t) => {
@@ -196,7 +196,7 @@ t.test('a slot has an owner after a move that the nodes could not talk about', a
   world.time.advance(5000);
   for (const { state } of world.nodes) t.equal(state.slots.ownerOf(0)?.ip, target.ip);
   t.equal(target.deletedSlots, 0, 'it has kept the keys');
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
 });
 
 t.test('a report that a node does not answer is taken back by later gossip', async (t) => {
@@ -207,7 +207,7 @@ t.test('a report that a node does not answer is taken back by later gossip', asy
   world.bus.cut(second.ip, third.ip);
   world.bus.cut(third.ip, second.ip);
   world.time.advance(3 * TIMEOUT_MS);
-  t.same([...known(first, third).failureReports.keys()], [known(first, second)]);
+  t.strictSame([...known(first, third).failureReports.keys()], [known(first, second)]);
   world.bus.heal();
   world.time.advance(2 * TIMEOUT_MS);
   t.equal(known(first, third).failureReports.size, 0);
@@ -224,7 +224,7 @@ t.test('a node that another one has lost is met again', async (t) => {
   t.equal(second.state.nodes.size, 1);
   world.time.advance(3 * TIMEOUT_MS);
   t.equal(second.state.nodes.size, 2);
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
 });
 
 t.test('of two primaries with the same slots and epoch, the one with more data wins', async (t) => {
@@ -242,7 +242,7 @@ t.test('of two primaries with the same slots and epoch, the one with more data w
     world.time.advance(5000);
     t.equal(replica.state.myself.isPrimary, ahead === 1);
     t.equal(primary.state.myself.isPrimary, ahead === 0);
-    t.same(world.disagreements, []);
+    t.strictSame(world.disagreements, []);
   }
 });
 
@@ -259,7 +259,7 @@ t.test('a replica that seemed to have failed is not replaced once it is the prim
   world.time.advance(5000);
   t.ok(winner.state.myself.isPrimary);
   t.equal(winner.state.currentEpoch, winner.state.myself.configEpoch, 'there was one election');
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
 });
 
 t.test('a shard that loses its last slot follows the new owner, if it may', async (t) => {
@@ -278,7 +278,7 @@ t.test('a shard that loses its last slot follows the new owner, if it may', asyn
     t.equal(last.follows, mayFollow ? first.ip : '');
     t.equal(replica.follows, mayFollow ? first.ip : last.ip);
     t.equal(last.deletedSlots, mayFollow ? 0 : Math.ceil(SLOT_COUNT / 3 / 8) * 8);
-    t.same(world.disagreements, []);
+    t.strictSame(world.disagreements, []);
   }
 });
 
@@ -373,7 +373,7 @@ t.test('gossip in the MEET of an unknown node adds no nodes', async (t) => {
     cluster.received(cluster.accepted(), packet);
   });
   const added = first.state.nodes.list.slice(3);
-  t.same(
+  t.strictSame(
     added.map(({ isInHandshake }) => isInHandshake),
     [true, true],
     'the sender, and one node that is probed',
@@ -419,7 +419,7 @@ t.test('of replicas with the same offset, that with the smaller priority takes o
     world.toggle(primary);
     world.time.advance(TIMEOUT_MS * 4);
     t.equal(one.offset > 0 && other.offset > 0, true);
-    t.same(
+    t.strictSame(
       replicas.map(({ state }) => state.myself.isPrimary),
       [preferred === 0, preferred === 1],
     );

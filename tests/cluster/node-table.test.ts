@@ -7,7 +7,7 @@ t.test('The replicas of a primary are in the order of their ids', async (t) => {
   const node = (id: string) => new ClusterNode(id, '', 0, 0);
   const primary = node('primary');
   for (const id of ['b', 'c', 'a']) table.setPrimary(node(id), primary);
-  t.same(
+  t.strictSame(
     [...primary.replicas].map(({ id }) => id),
     ['a', 'b', 'c'],
   );

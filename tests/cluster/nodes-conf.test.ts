@@ -46,7 +46,7 @@ t.test('A file tells all about a node', async (t) => {
   const { nodes, currentEpoch, lastVoteEpoch } = conf;
   const ids = new Map(RECORDED.nodes.map(({ name, id }) => [name, id]));
   const self = nodes.find(({ flags }) => flags & NodeFlag.myself);
-  t.match(self, {
+  t.matchStrict(self, {
     id: ids.get('a'),
     ip: '127.0.0.1',
     ports: { tcp: 45_300, tls: 0, bus: 45_500 },
@@ -64,20 +64,20 @@ t.test('A file tells all about a node', async (t) => {
     configEpoch: 1,
     isConnected: true,
   });
-  t.same(slotRanges(self?.slots ?? new Uint8Array()), [[0, 5460]]);
-  t.same([...conf.migrating], [[100, ids.get('c')]]);
-  t.same([...conf.importing], [[5461, ids.get('c')]]);
+  t.strictSame(slotRanges(self?.slots ?? new Uint8Array()), [[0, 5460]]);
+  t.strictSame([...conf.migrating], [[100, ids.get('c')]]);
+  t.strictSame([...conf.importing], [[5461, ids.get('c')]]);
   t.equal(nodes.find(({ id }) => id === ids.get('b'))?.primaryId, ids.get('a'));
-  t.same([currentEpoch, lastVoteEpoch], [7, 0]);
+  t.strictSame([currentEpoch, lastVoteEpoch], [7, 0]);
 });
 
 t.test('Lines of older and of newer servers are understood', async (t) => {
   const read = (address: string, flags = 'myself,primary', usesTls = false): SavedNode =>
     readNodesConf(`\n${ID} ${address} ${flags} - 0 0 1 connected\n\n`, usesTls)
       .nodes[0] as SavedNode;
-  t.same(read('10.0.0.1:7000').ports, { tcp: 7000, tls: 0, bus: 17_000 });
-  t.same(read('10.0.0.1:7000@8000', 'myself', true).ports, { tcp: 0, tls: 7000, bus: 8000 });
-  t.same(read('::1:7000@8000,,tcp-port=7001').ports, { tcp: 7001, tls: 7000, bus: 8000 });
+  t.strictSame(read('10.0.0.1:7000').ports, { tcp: 7000, tls: 0, bus: 17_000 });
+  t.strictSame(read('10.0.0.1:7000@8000', 'myself', true).ports, { tcp: 0, tls: 7000, bus: 8000 });
+  t.strictSame(read('::1:7000@8000,,tcp-port=7001').ports, { tcp: 7001, tls: 7000, bus: 8000 });
   t.equal(read('::1:7000@8000,,tcp-port=7001').ip, '::1');
   t.equal(read(`h:1@2,name,shard-id=${SHARD}`).extensions.shardId, SHARD);
   t.equal(read('h:1@2', 'myself,REPLICA').flags, NodeFlag.myself | NodeFlag.replica);

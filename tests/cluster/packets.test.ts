@@ -33,7 +33,7 @@ t.test('Every recorded packet is read, and tells the truth about its sender', as
     t.equal(packet.sender === null, type >= 0x8000);
     if (!packet.sender) continue;
     t.equal(packet.sender.id, from.id);
-    t.same(packet.sender.ports, { tcp: from.port, tls: 0, bus: from.busPort });
+    t.strictSame(packet.sender.ports, { tcp: from.port, tls: 0, bus: from.busPort });
     const readsExtensions = (packet.sender.flags & NodeFlag.extensionsSupported) !== 0;
     if (packet.type === 'ping') t.equal(readsExtensions, from.version !== 'Redis 7.0');
   }
@@ -66,7 +66,7 @@ t.test('Gossip tells the ports of the other nodes', async (t) => {
     const packet = readRecorded(recorded);
     for (const { id, ip, ports, pongReceivedAt } of 'gossip' in packet ? packet.gossip : []) {
       const { port, busPort } = nodeById(id) ?? {};
-      t.same({ ip, ports }, { ip: '127.0.0.1', ports: { tcp: port, tls: 0, bus: busPort } });
+      t.strictSame({ ip, ports }, { ip: '127.0.0.1', ports: { tcp: port, tls: 0, bus: busPort } });
       t.ok(pongReceivedAt === 0 || pongReceivedAt > 1_700_000_000);
     }
   }
@@ -79,7 +79,7 @@ t.test('Extensions tell how a node announces itself', async (t) => {
   const [forgotten] = told?.forgotten ?? [];
   t.equal(nodeById(forgotten?.id ?? '')?.name, 'g');
   t.ok((forgotten?.seconds ?? 0) > 50 && (forgotten?.seconds ?? 0) <= 60);
-  t.same(told, {
+  t.strictSame(told, {
     hostname: 'a.example.com',
     nodename: 'first',
     shardId: nodeById(recordedOf('a', 0)[0]?.from.id ?? '')?.shardId,
@@ -108,7 +108,7 @@ t.test('Failures, owners and messages are read as they were', async (t) => {
       const slots = Array.from({ length: 16_384 }, (_, slot) => slot).filter(
         (slot) => (packet.ownerSlots[slot >> 3] ?? 0) & (1 << (slot & 7)),
       );
-      t.same([slots.length, slots[0], slots[1]], [385, 10_001, 16_000]);
+      t.strictSame([slots.length, slots[0], slots[1]], [385, 10_001, 16_000]);
     }
     if (packet.type === 'publish') {
       t.equal(textOf(packet.channel), 'news');
@@ -123,9 +123,9 @@ t.test('A message of Pub/Sub without a sender has the light header', async (t) =
   const message = Buffer.alloc(100_000, 'x');
   const { sender } = readRecorded(oneOf(seeded(t), recordedOf('a', 0)));
   const packet = { type: 'shardPublish', sender, channel, message } as const;
-  t.same(reader.read(writer.write(packet)), packet);
+  t.strictSame(reader.read(writer.write(packet)), packet);
   const light = { ...packet, sender: null };
-  t.same(reader.read(writer.write(light)), light);
+  t.strictSame(reader.read(writer.write(light)), light);
 });
 
 t.test('Gossip that a healthy node is healthy is left out', async (t) => {
@@ -143,8 +143,8 @@ t.test('Gossip that a healthy node is healthy is left out', async (t) => {
   const known = gossip.filter(() => random.int(2) === 0);
   const news = gossip.filter((one) => !known.includes(one) || one.flags !== NodeFlag.primary);
   const bytes = writer.write({ ...ping, gossip });
-  t.same(reader.read(bytes, new IdSet(known.map(({ id }) => id))), { ...ping, gossip: news });
-  t.same(reader.read(bytes, new IdSet([])), { ...ping, gossip });
+  t.strictSame(reader.read(bytes, new IdSet(known.map(({ id }) => id))), { ...ping, gossip: news });
+  t.strictSame(reader.read(bytes, new IdSet([])), { ...ping, gossip });
 });
 
 t.test('With TLS the first port is the TLS port', async (t) => {
@@ -156,8 +156,8 @@ t.test('With TLS the first port is the TLS port', async (t) => {
     ...packet,
     sender: { ...packet.sender, ports },
   });
-  t.same(new PacketReader(settings).read(bytes)?.sender?.ports, ports);
-  t.same(reader.read(bytes)?.sender?.ports, { ...ports, tcp: 7001, tls: 7000 });
+  t.strictSame(new PacketReader(settings).read(bytes)?.sender?.ports, ports);
+  t.strictSame(reader.read(bytes)?.sender?.ports, { ...ports, tcp: 7001, tls: 7000 });
 });
 
 t.test('The stream gives whole packets, however they arrive', async (t) => {
@@ -280,7 +280,7 @@ t.test('the priority of a replica is extension 9, of 16 bytes', async (t) => {
   const extensions = { ...NO_EXTENSIONS, replicaPriority: 0x01020304 };
   const bytes = Buffer.concat(writeExtensions(extensions));
   t.equal(bytes.toString('hex'), '00000010000900000102030400000000');
-  t.same(readExtensions(bytes, 0, 1), extensions);
+  t.strictSame(readExtensions(bytes, 0, 1), extensions);
 });
 
 t.test('the denied vote of Valkey 9.2, type 11, is passed over without a warning', async (t) => {
@@ -288,5 +288,5 @@ t.test('the denied vote of Valkey 9.2, type 11, is passed over without a warning
   const denial = Buffer.concat([vote.bytes, Buffer.alloc(16, 1)]);
   denial.writeUInt32BE(denial.length, 4);
   denial.writeUInt16BE(11, 12);
-  t.same([reader.read(denial), reader.refusal, reader.hasInvalidId], [null, '', false]);
+  t.strictSame([reader.read(denial), reader.refusal, reader.hasInvalidId], [null, '', false]);
 });

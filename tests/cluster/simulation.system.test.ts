@@ -20,7 +20,7 @@ const CALM_MS = 5 * TIMEOUT_MS + 10_000;
 t.test('a primary that stops is replaced by its replica', async (t) => {
   const world = new World(1, { primaries: 3, replicas: 3 });
   world.time.advance(5000);
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
   const [primary, , , replica] = world.nodes;
   if (primary === undefined || replica === undefined) throw new Error('Nodes are missing');
   world.toggle(primary);
@@ -29,9 +29,9 @@ t.test('a primary that stops is replaced by its replica', async (t) => {
   t.ok(replica.state.isOk);
   world.toggle(primary);
   world.time.advance(2 * TIMEOUT_MS);
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
   t.equal(primary.follows, replica.ip);
-  t.same([...world.faults], []);
+  t.strictSame([...world.faults], []);
 });
 
 t.test(
@@ -49,7 +49,7 @@ t.test(
     world.time.advance(3 * TIMEOUT_MS);
     world.toggle(second);
     world.time.advance(3 * TIMEOUT_MS);
-    t.same(reasons, [
+    t.strictSame(reasons, [
       'warning: Cluster is currently down: At least one hash slot is not s',
       'warning: Cluster is currently down: I am part of a minority partiti',
     ]);
@@ -69,7 +69,7 @@ t.test('a manual failover loses nothing', async (t) => {
   t.notOk(primary.process.isPaused);
   world.time.advance(5000);
   t.equal(primary.lostBytes, 0);
-  t.same(world.disagreements, []);
+  t.strictSame(world.disagreements, []);
 });
 
 t.test('a slot that is moved with its keys has a new owner for all nodes', async (t) => {
@@ -81,7 +81,7 @@ t.test('a slot that is moved with its keys has a new owner for all nodes', async
   world.time.advance(15_000);
   const moved = target.state.myself.slotCount - SLOT_COUNT / 3;
   t.ok(moved > 5 && moved < 20, 'some grants come too late');
-  t.same([...world.faults, ...world.disagreements], []);
+  t.strictSame([...world.faults, ...world.disagreements], []);
 });
 
 t.test(
@@ -106,7 +106,7 @@ t.test(
     first.process.sleep(5 * TIMEOUT_MS);
     world.time.advance(9 * TIMEOUT_MS);
     t.ok(first.state.myself.isReplica, 'one of its replicas has taken over');
-    t.same([...world.faults, ...world.disagreements], []);
+    t.strictSame([...world.faults, ...world.disagreements], []);
   },
 );
 
@@ -119,7 +119,7 @@ t.test('a spare replica moves to a primary that has lost its own', async (t) => 
   world.time.advance(15_000);
   t.equal(second.state.myself.replicas.size, 2, 'the one that is down, and a new one');
   t.equal(first?.state.myself.replicas.size, 1);
-  t.same([...world.faults], []);
+  t.strictSame([...world.faults], []);
 });
 
 t.test('whatever happens, no rule is broken, and calm brings order', async (t) => {
@@ -137,8 +137,8 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
     }
     world.calm();
     world.time.advance(CALM_MS);
-    t.same([...world.faults], [], `SEED=${seed}`);
-    t.same(world.disagreements, [], `all agree: SEED=${seed}`);
+    t.strictSame([...world.faults], [], `SEED=${seed}`);
+    t.strictSame(world.disagreements, [], `all agree: SEED=${seed}`);
     if (count === 1) for (const line of world.trace) t.comment(line);
   }
 });

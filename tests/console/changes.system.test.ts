@@ -16,7 +16,7 @@ t.test('a change undoes nothing of another client, and revives no key', WITH_BRO
   await call('HSET', 'user', 'name', 'Grace');
   await save(page, 'new');
   await shows(page, 'tbody', /name Grace token new/);
-  t.same(await call('HTTL', 'user', 'FIELDS', 1, 'token'), [500]);
+  t.strictSame(await call('HTTL', 'user', 'FIELDS', 1, 'token'), [500]);
 
   await press(page, 'Expiry');
   await call('EXPIRE', 'user', 900);
@@ -88,6 +88,6 @@ t.test(
     await shows(page, 'dialog', /Deleted 700 of 700 keys.* Close/);
     await press(page, 'Close');
     await until(async () => (await textIn(page, 'output')) === '2 keys');
-    t.same((await call('KEYS', '*')).sort(), ['a tmp:1', 'tmp:later']);
+    t.strictSame((await call('KEYS', '*')).sort(), ['a tmp:1', 'tmp:later']);
   },
 );

@@ -41,7 +41,7 @@ t.test('it has the database of the pages, also after Stop or a loss', WITH_BROWS
   await shows(page, '.question', /^FLUSHDB deletes all keys of db3 \(1 key\) on 127/);
   await page.keyboard.press('Escape');
   await shows(page, LOG, /It was not run.$/);
-  t.same(server.dump({ db: 3 }), { scratch: 'one,two' });
+  t.strictSame(server.dump({ db: 3 }), { scratch: 'one,two' });
   await enter(page, 'flushdb');
   await enter(page, 'yes');
   await shows(page, 'main', /This database is empty.*No such key/);
@@ -53,7 +53,7 @@ t.test('it has the database of the pages, also after Stop or a loss', WITH_BROWS
   await shows(page, '#place', /db99/);
   await enter(page, 'del orders');
   await shows(page, LOG, /not sent, as db99 cannot be selected/);
-  t.same([server.dump(), server.dump({ db: 3 })], [{ orders: 'kept' }, {}]);
+  t.strictSame([server.dump(), server.dump({ db: 3 })], [{ orders: 'kept' }, {}]);
 });
 
 t.test('a transaction that was cut off does not run in pieces', WITH_BROWSER, async (t) => {
@@ -73,7 +73,7 @@ t.test('a transaction that was cut off does not run in pieces', WITH_BROWSER, as
   }
   await enter(page, 'ping');
   await shows(page, LOG, /PONG$/);
-  t.same([server.dump(), server.dump({ db: 1 })], [{}, {}]);
+  t.strictSame([server.dump(), server.dump({ db: 1 })], [{}, {}]);
 });
 
 t.test(

@@ -60,10 +60,17 @@ t.test('the tree counts all keys, keeps the first, and shows a rare prefix', asy
       kind === 'key' ? label : `${kind} ${label} ${kind === 'more' ? folder.hidden : folder.count}`,
     );
   const closed = shown(() => false);
-  t.same(closed.slice(0, 6), ['folder rare:a: 2', 'folder user: 5000', '', ':', 'flat0', 'flat1']);
-  t.same(closed.slice(-3), ['flat498', 'lone:x:y', 'more  4501']);
+  t.strictSame(closed.slice(0, 6), [
+    'folder rare:a: 2',
+    'folder user: 5000',
+    '',
+    ':',
+    'flat0',
+    'flat1',
+  ]);
+  t.strictSame(closed.slice(-3), ['flat498', 'lone:x:y', 'more  4501']);
   const users = shown(({ prefix }) => prefix === 'user:').slice(2, 503);
-  t.same(users, [...Array.from({ length: 500 }, (_, i) => `${i}`), 'more  4500']);
+  t.strictSame(users, [...Array.from({ length: 500 }, (_, i) => `${i}`), 'more  4500']);
   root.remove('rare:a:1');
   t.ok(shown(() => false).includes('rare:a:2'));
   t.equal(root.count, 10_004);
@@ -79,13 +86,15 @@ t.test('rates and percentiles are those of the last interval', async (t) => {
   };
   add(0, 1000, [1, 1000]);
   add(2000, 1100, [1, 1000, 4, 1090, 66, 1100]);
-  t.match(samples.points, [{ requests: 50, p50: 4, p99: 66 }]);
-  t.same(samples.commands, [{ name: 'get', rate: 50, share: 1, p99: 66, calls: 1100, errors: 1 }]);
+  t.matchStrict(samples.points, [{ requests: 50, p50: 4, p99: 66 }]);
+  t.strictSame(samples.commands, [
+    { name: 'get', rate: 50, share: 1, p99: 66, calls: 1100, errors: 1 },
+  ]);
   add(3000, 5, [1, 5]);
   add(4000, 15, [1, 15]);
   samples.miss(5000);
   for (const atMs of [6000, 7000, 60_000]) add(atMs, 15, [1, 15]);
-  t.same(
+  t.strictSame(
     samples.points.map(({ requests }) => `${requests}`).join(' '),
     '50 NaN 10 NaN NaN 0 NaN',
     'a reset of the statistics, an outage and a long pause are gaps',
@@ -133,7 +142,7 @@ t.test('a page of large elements has fewer, so that its reply is not refused', a
   for (const type of ['list', 'zset', 'stream']) {
     const first = await run(readValue(type, type, ''));
     const second = await run(readValue(type, type, first.next));
-    t.same([first.rows.length + second.rows.length, second.next], [11, null], type);
+    t.strictSame([first.rows.length + second.rows.length, second.next], [11, null], type);
     t.ok(first.rows.length <= 10, type);
   }
 });
@@ -151,13 +160,15 @@ t.test('pages have each element once', async (t) => {
   for (const type of ['hash', 'list', 'set', 'zset', 'stream', 'pathhash']) {
     const { length, rows } = await readAll(type, type);
     const distinct = new Set(rows.map(({ cells }) => cells.join())).size;
-    t.same([length, rows.length, distinct], [type === 'pathhash' ? 51 : 650, 650, 650], type);
+    t.strictSame([length, rows.length, distinct], [type === 'pathhash' ? 51 : 650, 650, 650], type);
   }
   const long = 'abc'.repeat(50_000);
   await call('SET', 'string', long);
   t.equal((await readAll('string', 'string')).text, long);
   await call('HSET', 'wide', 'f', long);
-  t.match((await readAll('wide', 'hash')).rows, [{ cells: ['f', /^$/], hiddenBytes: 150_000 }]);
+  t.matchStrict((await readAll('wide', 'hash')).rows, [
+    { cells: ['f', /^$/], hiddenBytes: 150_000 },
+  ]);
 });
 
 const EDITS = [
@@ -206,7 +217,7 @@ for (const [type, inputs, edited, interference] of EDITS.slice(1)) {
     await run(applyChange(createKey('k', kind, inputs)));
     await run(applyChange(kind.edit('k', await row(), edited)), touch);
     const seen = await row();
-    t.same([seen.cells[kind.editedCell ?? 0], await call('TTL', 'k')], [edited, 70]);
+    t.strictSame([seen.cells[kind.editedCell ?? 0], await call('TTL', 'k')], [edited, 70]);
 
     const changes = [kind.edit('k', seen, '5'), type !== 'set' && kind.remove?.('k', seen)];
     const late = (requests) =>
@@ -288,13 +299,13 @@ t.test("a user's rights are found without a change", async (t) => {
     await call('ACL', 'SETUSER', 'default', 'resetkeys', '-@all', ...rules.split(' '));
     const reader = new RightsReader();
     const found = [await run(reader.ofKey('k', 'hash')), await run(reader.ofDatabase('k'))];
-    t.same(
+    t.strictSame(
       found.map((rights) => [...rights].join(' ')),
       [ofKey, ofDatabase],
       rules,
     );
   }
-  t.same(server.dump(), { k: { 0: '0' } });
+  t.strictSame(server.dump(), { k: { 0: '0' } });
 });
 
 for (const emulate of ['valkey', 'redis']) {
@@ -303,14 +314,14 @@ for (const emulate of ['valkey', 'redis']) {
     await stockIndex(call);
     await clock.advance(1000);
     const index = await run(readIndex('catalog', false));
-    t.match(index, { documents: 30, prefixes: ['item:'], keyType: 'HASH', backfill: null });
+    t.matchStrict(index, { documents: 30, prefixes: ['item:'], keyType: 'HASH', backfill: null });
     t.ok(index.bytes > 0 && index.failures > 0);
-    t.match(
+    t.matchStrict(
       index.fields.find(({ name }) => name === 'kind'),
       { type: 'TAG', options: ['separator ,'] },
     );
     const options = 'SORTBY price WITHSORTKEYS RETURN 1 kind'.split(' ');
-    t.match(await run(runQuery('catalog', 'kettle', options, 1)), {
+    t.matchStrict(await run(runQuery('catalog', 'kettle', options, 1)), {
       total: 5,
       hits: [
         {
@@ -330,30 +341,34 @@ t.test('special edits', async (t) => {
   const { ask, call, clock, readAll, run } = await withRunner(t);
   await call('HSETEX', 'h', 'EX', 50, 'FIELDS', 1, 'f', 'old');
   await run(applyChange(KINDS.get('hash').edit('h', (await readAll('h', 'hash')).rows[0], 'new')));
-  t.same(await call('HTTL', 'h', 'FIELDS', 1, 'f'), [50], 'a field keeps its time to live');
+  t.strictSame(await call('HTTL', 'h', 'FIELDS', 1, 'f'), [50], 'a field keeps its time to live');
 
   const edit = KINDS.get('hash').edit('h', { cells: ['f', 'new'] }, 'newer');
   await call('HSET', 'h', 'other', 'v');
   const expire = ([[name]]) => name === 'MULTI' && clock.advance(51_000);
   await t.rejects(run(applyChange(edit), expire), /has expired/);
-  t.same(await call('HKEYS', 'h'), ['other'], 'and stays expired');
+  t.strictSame(await call('HKEYS', 'h'), ['other'], 'and stays expired');
 
   await call('RPUSH', 'l', 'a', 'b', 'a');
   const remove = () => applyChange(KINDS.get('list').remove('l', { cells: ['2', 'a'] }));
   await call('ACL', 'SETUSER', 'default', '-lrem');
   await t.rejects(run(remove()), /NOPERM/);
-  t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b', 'a'], 'half a removal is not done');
+  t.strictSame(await call('LRANGE', 'l', 0, -1), ['a', 'b', 'a'], 'half a removal is not done');
   await call('ACL', 'SETUSER', 'default', '+lrem');
   await run(remove());
-  t.same(await call('LRANGE', 'l', 0, -1), ['a', 'b'], 'the element at that index is removed');
+  t.strictSame(
+    await call('LRANGE', 'l', 0, -1),
+    ['a', 'b'],
+    'the element at that index is removed',
+  );
   t.throws(() => expireKey('l', '0', -1), /above 0/);
 
   const names = readCommandNames(await ask(['COMMAND', 'LIST']));
   t.equal(lookUp(names, ' client  kill id').named, 'CLIENT KILL');
-  t.same(lookUp(names, 'client no-t'), { named: undefined, begun: ['CLIENT NO-TOUCH'] });
+  t.strictSame(lookUp(names, 'client no-t'), { named: undefined, begun: ['CLIENT NO-TOUCH'] });
   t.equal(readCommandDoc(await ask(['COMMAND', 'DOCS', 'HSET'])).syntax, 'key field value …');
   const lines = ['auth u p', 'hello 3 auth u p', 'config set requirepass p', 'get pass'];
-  t.same(lines.map(text.wordsOf).map(passwordsIn), [[1, 2], [3, 4], [3], []]);
+  t.strictSame(lines.map(text.wordsOf).map(passwordsIn), [[1, 2], [3, 4], [3], []]);
   t.equal(encodeRequest(['GET', '\xff']), '*2\r\n$3\r\nGET\r\n$1\r\n\xff\r\n');
   t.type(await ask(['NOPE']), ReplyError);
 });

@@ -17,7 +17,11 @@ t.test('a filter finds any name, typed as the page shows it', async (t) => {
   };
   const names = fc.array(part, { minLength: 1 });
   t.doesNotThrow(() => fc.assert(fc.property(names, isFound), { seed: 1, numRuns: 1000 }));
-  t.same(['user:1', 'a user:1', 'a user:*'].map(filterOf('user:*').test), [true, false, true]);
+  t.strictSame(['user:1', 'a user:1', 'a user:*'].map(filterOf('user:*').test), [
+    true,
+    false,
+    true,
+  ]);
   t.equal(globOf('\\x2a\\\\x41\\*'), '\\*\\\\x41\\*');
 });
 
@@ -48,7 +52,7 @@ t.test('what only looks encoded is not decoded, and what is has a limit', async 
   }
   t.match(decode(`${'\x91'.repeat(5000)}\x01`).problem, /nested/);
   const gzip = stringOfBytes(gzipSync(Buffer.alloc(5_000_000, 'a')));
-  t.match(decode(gzip, 10), { bytes: /^a{10}$/, problem: /larger than/ });
+  t.matchStrict(decode(gzip, 10), { bytes: /^a{10}$/, problem: /larger than/ });
   t.match(decode(gzip.slice(0, 40)).problem, /damaged/);
 });
 
@@ -63,6 +67,9 @@ t.test('the command line asks before commands that destroy', async (t) => {
     'cluster reset',
     'FT.DROPINDEX i DD',
   ];
-  t.same(lines.filter(asks), lines);
-  t.same(['get flushdb', 'shutdown abort', 'cluster nodes', 'script exists a'].filter(asks), []);
+  t.strictSame(lines.filter(asks), lines);
+  t.strictSame(
+    ['get flushdb', 'shutdown abort', 'cluster nodes', 'script exists a'].filter(asks),
+    [],
+  );
 });

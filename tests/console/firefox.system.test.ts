@@ -41,5 +41,5 @@ t.test('each page works', WITH_FIREFOX, async (t) => {
 
   await open(pathToFileURL(server.report(join(temporaryFolder(t), 'report.html'))).href);
   await shows('.events', /SET packed/);
-  t.same(problems, []);
+  t.strictSame(problems, []);
 });

@@ -73,7 +73,7 @@ t.test('keys of each type are created, edited and removed', WITH_BROWSER, async 
   await press(page, 'Rename');
   await submit(page, 'a:b');
   await shows(page, '.key-view', /^a:b .* g second/);
-  t.same(await call('HGETALL', 'a:b'), ['g', 'second']);
+  t.strictSame(await call('HGETALL', 'a:b'), ['g', 'second']);
 
   await press(page, 'Edit g');
   await call('HSET', 'a:b', 'g', 'theirs');
@@ -108,7 +108,7 @@ t.test('keys and values stay text, and keep their bytes', WITH_BROWSER, async (t
   await press(page, 'Edit');
   await submit(page, `${await page.locator('textarea').inputValue()}é\\x00`);
   const [stored] = Object.values(server.dump({ match: '<*' }));
-  t.same(Buffer.from(stored), Buffer.concat([value, Buffer.from('é\0')]));
+  t.strictSame(Buffer.from(stored), Buffer.concat([value, Buffer.from('é\0')]));
 });
 
 t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROWSER, async (t) => {

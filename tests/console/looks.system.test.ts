@@ -29,7 +29,7 @@ async function looksRight(t, page, name: string) {
   for (const [colorScheme, width] of LOOKS.slice(0, runSize(1, 2))) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 720 });
-    t.same(await findings(page), [], `${name}, ${colorScheme}, ${width} px`);
+    t.strictSame(await findings(page), [], `${name}, ${colorScheme}, ${width} px`);
   }
 }
 

@@ -208,7 +208,7 @@ t.test('--shards 3 with a password', LONG_WITH_BROWSER, async (t) => {
   await shows(page, '[role=tree]', /^a string b string c string$/);
   const call = await callerAt(t, port + 2);
   await call('AUTH', 'secret');
-  t.same(await call('KEYS', '*'), ['a']);
+  t.strictSame(await call('KEYS', '*'), ['a']);
   await page.getByLabel('Node', { exact: true }).selectOption({ index: 2 });
   await enter(page, 'config get port');
   await shows(page, '[role=log]', new RegExp(`"${port + 2}"`));

@@ -329,10 +329,10 @@ for (const resp of [2, 3] as const) {
     if (both === null) return;
     const { ours, real } = both;
     const paired = (replies: string[]) => replies.map((reply, i) => [FIXED[i]?.join(' '), reply]);
-    t.same(paired(ours.replies), paired(real.replies));
-    t.same(ours.events, real.events);
-    t.same(ours.propagated, real.propagated);
-    t.same(ours.stored, real.stored);
+    t.strictSame(paired(ours.replies), paired(real.replies));
+    t.strictSame(ours.events, real.events);
+    t.strictSame(ours.propagated, real.propagated);
+    t.strictSame(ours.stored, real.stored);
   });
 }
 
@@ -344,8 +344,8 @@ t.test('Bitmap commands in random order reply as Valkey', async (t) => {
   const { ours, real } = both;
   const differing = script.findIndex((_, i) => ours.replies[i] !== real.replies[i]);
   const request = `reply ${differing}: ${script[differing]?.join(' ')}`;
-  t.same(ours.replies[differing], real.replies[differing], request);
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(ours.replies[differing], real.replies[differing], request);
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });

@@ -43,7 +43,7 @@ t.test('BitopsWasm counts the set bits of any range of bytes', (t) => {
     const count = wasm.countOnes(bytes, start, start + length);
     if (count !== ones(text)) wrong.push(`${length} bytes from ${start} on: ${count}`);
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.equal(wasm.countOnes(new Uint8Array(100_000).fill(255), 1, 99_999), 799_984);
   t.end();
 });
@@ -80,7 +80,7 @@ t.test('countBits and findBit agree with a text of bits in any range', (t) => {
     const expected = [ones(range), at('0'), at('1')];
     if (`${found}` !== `${expected}`) wrong.push(`${first} to ${last}: ${found}, not ${expected}`);
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.end();
 });
 
@@ -108,7 +108,7 @@ t.test('BitopsWasm combines strings byte by byte, missing bytes being zero', (t)
     );
     if (Buffer.compare(into, expected) !== 0) wrong.push(`${operation} of ${length} bytes`);
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.end();
 });
 
@@ -118,7 +118,7 @@ t.test('BitopsWasm inverts the bits it holds', (t) => {
   wasm.begin(Uint8Array.of(0, 255, 0x0f), 0, 3, 18);
   wasm.invert(18);
   wasm.finish(into, 0, 18);
-  t.same([...into], [255, 0, 0xf0, ...new Array(15).fill(255), 0, 0]);
+  t.strictSame([...into], [255, 0, 0xf0, ...new Array(15).fill(255), 0, 0]);
   t.end();
 });
 
@@ -162,7 +162,7 @@ t.test(
       if (bitText(bytes, 0, 20) !== expected || BigInt(read) !== value)
         wrong.push(`${type.bits} bits at ${offset}: ${read}, not ${value}`);
     }
-    t.same(wrong, []);
+    t.strictSame(wrong, []);
     t.end();
   },
 );
@@ -196,7 +196,7 @@ t.test('sumOf and valueToSet handle overflow of every type', (t) => {
     if (`${sum} ${set}` !== `${expectedSum} ${expectedSet}`)
       wrong.push(`${signed ? 'i' : 'u'}${type.bits} ${held} ${operand} ${overflow}: ${sum} ${set}`);
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.end();
 });
 
@@ -212,7 +212,7 @@ t.test('SETBIT in random order gives the same string as a list of bits', async (
     bits[offset] = bit;
     if (i % 500 === 250) await call('COPY', 'k', 'copy', 'REPLACE');
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.equal(await call('BITCOUNT', 'k'), ones(bits.join('')));
   const database = server.engine.context.keyspace.databases[0] as Database;
   const { bytes, start, length } = database.stringAt(database.peek(Buffer.from('k'), 0, 1));
@@ -280,7 +280,7 @@ t.test(
     t.equal(await call('BITCOUNT', 'k'), 1);
     t.equal(await call('BITPOS', 'k', 1), 4_294_967_295);
     t.equal(await call('GETBIT', 'k', 4_294_967_295), 1);
-    t.same(await call('BITFIELD', 'k', 'GET', 'u8', 4_294_967_288), [1]);
+    t.strictSame(await call('BITFIELD', 'k', 'GET', 'u8', 4_294_967_288), [1]);
     t.match(
       await refusalOf(call('SETBIT', 'k', 4_294_967_296, 1)),
       'ERR bit offset is not an integer or out of range',
@@ -292,7 +292,7 @@ t.test('BITFIELD GET far after the end of a string takes no time', async (t) => 
   const { call } = await startServer(t, { config: { 'proto-max-bulk-len': `${2n ** 63n - 1n}` } });
   await call('SET', 'k', 'v');
   const last = `${2n ** 63n - 1n}`;
-  t.same(await call('BITFIELD', 'k', 'GET', 'u8', last, 'GET', 'i64', `${2 ** 53}`), [0, 0]);
+  t.strictSame(await call('BITFIELD', 'k', 'GET', 'u8', last, 'GET', 'i64', `${2 ** 53}`), [0, 0]);
   t.equal(await call('GETBIT', 'k', last), 0);
   await t.rejects(call('SETBIT', 'k', last, 1), { message: /exceeds maximum/ });
   await t.rejects(call('BITFIELD', 'k', 'SET', 'u8', last, 1), { message: /exceeds maximum/ });

@@ -99,7 +99,7 @@ async function compare(
   if (!IS_LONG_RUN) return;
   t.ok(server.engine.context.arena.relocations.moved > 100, 'blocks were moved');
   forms.delete(null);
-  t.same([...forms].sort(), expectedForms);
+  t.strictSame([...forms].sort(), expectedForms);
 }
 
 /** A step with its reply as text, as the model goes on changing. */

@@ -21,8 +21,8 @@ t.test('DELEX deletes a string that is equal, or one that differs', async (t) =>
     ['DELEX l IFNE 2', WRONG_TYPE],
     ['DELEX l NX 2', SYNTAX],
   ]);
-  t.same(propagated(), ['DEL a', 'DEL b']);
-  t.same(await events(), ['del', 'del']);
+  t.strictSame(propagated(), ['DEL a', 'DEL b']);
+  t.strictSame(await events(), ['del', 'del']);
 });
 
 t.test(
@@ -44,7 +44,7 @@ t.test(
       ['SET k v IFEQ x IFNE y', SYNTAX],
       ['SET k v IFNE', SYNTAX],
     ]);
-    t.same(propagated(), [
+    t.strictSame(propagated(), [
       'SET k a',
       'SET k get',
       `SET k c PXAT ${at}`,
@@ -81,7 +81,10 @@ t.test('INCREX adds within bounds, and replies with the value and the amount', a
       'ERR applied increment would be Infinity',
     ],
   ]);
-  t.same(await inBothProtocols('INCREX f BYFLOAT 9 UBOUND 0'), ['*2 $4 -1.5 $1 0', '*2 ,-1.5 ,0']);
+  t.strictSame(await inBothProtocols('INCREX f BYFLOAT 9 UBOUND 0'), [
+    '*2 $4 -1.5 $1 0',
+    '*2 ,-1.5 ,0',
+  ]);
 });
 
 t.test('INCREX keeps, sets or removes the expiry, and is propagated as SET', async (t) => {
@@ -98,7 +101,7 @@ t.test('INCREX keeps, sets or removes the expiry, and is propagated as SET', asy
     ['INCREX n PXAT 1', [6, 1]],
     ['EXISTS n', 0],
   ]);
-  t.same(propagated(), [
+  t.strictSame(propagated(), [
     `SET n 1 PXAT ${clock.now() + 10_000}`,
     'SET n 2 KEEPTTL',
     'SET n 3 KEEPTTL',
@@ -106,7 +109,7 @@ t.test('INCREX keeps, sets or removes the expiry, and is propagated as SET', asy
     'SET n 5',
     'UNLINK n',
   ]);
-  t.same(
+  t.strictSame(
     (await events()).join(' '),
     'incrby expire incrby incrby incrby persist incrbyfloat expired',
   );
@@ -158,8 +161,8 @@ t.test('MOVE REPLACE overwrites the target, and is propagated without the option
     ['GET k', 'v'],
     ['TTL k', -1],
   ]);
-  t.same(propagated(), ['MULTI', 'UNLINK k', 'MOVE k 1', 'EXEC', 'MOVE j 1']);
-  t.same(await events(), ['move_from', 'move_to', 'move_from', 'move_to']);
+  t.strictSame(propagated(), ['MULTI', 'UNLINK k', 'MOVE k 1', 'EXEC', 'MOVE j 1']);
+  t.strictSame(await events(), ['move_from', 'move_to', 'move_from', 'move_to']);
 });
 
 t.test('XX tells a missing key from an empty result', async (t) => {
@@ -184,8 +187,8 @@ t.test('XX tells a missing key from an empty result', async (t) => {
     'ZRANGEBYLEX k [x +',
     'ZREVRANGEBYLEX k + [x',
   ]) {
-    t.same(await inBothProtocols(`${range} XX`), ['*-1', '_'], range);
-    t.same(await say(`${range.replace(' k ', ' z ')} XX`), []);
+    t.strictSame(await inBothProtocols(`${range} XX`), ['*-1', '_'], range);
+    t.strictSame(await say(`${range.replace(' k ', ' z ')} XX`), []);
   }
 });
 
@@ -213,13 +216,13 @@ t.test('XDELEX keeps or clears references, or spares entries that a group needs'
     ['XDELEX s ACKED IDS 3 1 4 9', [2, 2, -1]],
     ['XDELEX s IDS 2 1 1', [1, -1]],
   ]);
-  t.same(await pending('h'), ['1-0', '2-0']);
+  t.strictSame(await pending('h'), ['1-0', '2-0']);
   await expect([
     ['XDELEX s DELREF IDS 2 1 2', [-1, 1]],
     ['XLEN s', 2],
   ]);
-  t.same([await pending('g'), await pending('h')], [['3-0'], []]);
-  t.same(propagated(), [
+  t.strictSame([await pending('g'), await pending('h')], [['3-0'], []]);
+  t.strictSame(propagated(), [
     'XDEL s 1-0',
     'MULTI',
     'XACK s g 1-0 2-0',
@@ -227,7 +230,7 @@ t.test('XDELEX keeps or clears references, or spares entries that a group needs'
     'XDEL s 2-0',
     'EXEC',
   ]);
-  t.same(await events(), ['xdel', 'xdel']);
+  t.strictSame(await events(), ['xdel', 'xdel']);
   await expect([
     ['XADD alone 1 f v', '1-0'],
     ['XDELEX alone ACKED IDS 1 1', [1]],
@@ -242,12 +245,12 @@ t.test('XACKDEL acknowledges, and then deletes', async (t) => {
     ['MULTI', 'OK'],
     ['EXEC', null],
   ]);
-  t.same([propagated(), await events()], [['XACK s g 1-0 3-0'], []]);
+  t.strictSame([propagated(), await events()], [['XACK s g 1-0 3-0'], []]);
   await expect([
     ['XACKDEL s h ACKED IDS 1 1', [1]],
     ['XACKDEL s g IDS 1 2', [1]],
   ]);
-  t.same(await pending('h'), ['2-0']);
+  t.strictSame(await pending('h'), ['2-0']);
   await expect([
     ['XACKDEL s h DELREF IDS 2 2 2', [1, -1]],
     ['XLEN s', 2],

@@ -32,7 +32,7 @@ t.test('a cycle reports each key before it deletes it', async (t) => {
   set('two', 'v', 10);
   await clock.advance(11);
   keyspace.activeExpiry.startCycle(10);
-  t.same(expired.sort(), ['one', 'two']);
+  t.strictSame(expired.sort(), ['one', 'two']);
 });
 
 t.test('a cycle scans every database', async (t) => {

@@ -14,7 +14,7 @@ for (const order of ['ASC', 'DESC']) {
     }
     const all = await call(...SEARCH, order);
     for (const count of [1, 2, 9, 64, 65, 299, 300, 1000]) {
-      t.same(await call(...SEARCH, order, 'COUNT', count), (all as string[]).slice(0, count));
+      t.strictSame(await call(...SEARCH, order, 'COUNT', count), (all as string[]).slice(0, count));
     }
     t.equal((all as string[]).length, 300);
   });

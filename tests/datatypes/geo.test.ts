@@ -48,7 +48,7 @@ t.test('geohashOfScore is the inverse of firstScore', async (t) => {
   const random = seeded(t);
   for (let i = 0; i < 500; i++) {
     const cell = { column: random.int(2 ** 26), row: random.int(2 ** 26), step: 26 };
-    t.same(geohashOfScore(firstScore(cell)), cell);
+    t.strictSame(geohashOfScore(firstScore(cell)), cell);
   }
 });
 
@@ -73,8 +73,8 @@ t.test('a geohash contains the scores of the positions inside it, and no others'
 });
 
 t.test('neighbour wraps around the edges of the map', async (t) => {
-  t.same(neighbour({ column: 7, row: 0, step: 3 }, 1, 0), { column: 0, row: 0, step: 3 });
-  t.same(neighbour({ column: 0, row: 0, step: 3 }, -1, 1), { column: 7, row: 1, step: 3 });
+  t.strictSame(neighbour({ column: 7, row: 0, step: 3 }, 1, 0), { column: 0, row: 0, step: 3 });
+  t.strictSame(neighbour({ column: 0, row: 0, step: 3 }, -1, 1), { column: 7, row: 1, step: 3 });
 });
 
 t.test('geohashText is the geohash of a position', async (t) => {
@@ -82,9 +82,9 @@ t.test('geohashText is the geohash of a position', async (t) => {
 });
 
 t.test('any score has a position', async (t) => {
-  t.same(positionOfScore(-1), { longitude: 180, latitude: LATITUDE_MAX });
-  t.same(positionOfScore(-Infinity).longitude, 180);
-  t.same(positionOfScore(Infinity), positionOfScore(0));
+  t.strictSame(positionOfScore(-1), { longitude: 180, latitude: LATITUDE_MAX });
+  t.strictSame(positionOfScore(-Infinity).longitude, 180);
+  t.strictSame(positionOfScore(Infinity), positionOfScore(0));
 });
 
 /** The positions inside a shape that its geohashes do not cover. */
@@ -105,13 +105,13 @@ t.test('geohashesCovering cover the whole shape', async (t) => {
   for (let i = 0; i < 200; i++) {
     const centre = anywhere(random, 70);
     const size = () => 10 ** between(random, 4, 6.5);
-    t.same(missedBy(circle(centre, size()), places), []);
-    t.same(missedBy(box(centre, size(), size()), places), []);
+    t.strictSame(missedBy(circle(centre, size()), places), []);
+    t.strictSame(missedBy(box(centre, size(), size()), places), []);
     const corner = () => ({
       longitude: Math.max(-180, Math.min(180, centre.longitude + between(random, -30, 30))),
       latitude: Math.max(-80, Math.min(80, centre.latitude + between(random, -30, 30))),
     });
-    t.same(missedBy(polygon([corner(), corner(), corner(), corner()]), places), []);
+    t.strictSame(missedBy(polygon([corner(), corner(), corner(), corner()]), places), []);
   }
 });
 

@@ -69,7 +69,7 @@ t.test('HSETEX with a time in the past changes a key only if it deletes fields',
   await call('HSET', 'h', 'a', '1', 'b', '2');
   t.equal(await runs(() => set('c', '1', 'd', '1')), true);
   t.equal(await runs(() => set('c', '1', 'a', '1')), false);
-  t.same(await call('HGETALL', 'h'), ['b', '2']);
+  t.strictSame(await call('HGETALL', 'h'), ['b', '2']);
   t.equal(await runs(() => set('b', '1')), false);
   t.equal(await call('EXISTS', 'h'), 0);
 });

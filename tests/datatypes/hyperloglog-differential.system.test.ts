@@ -164,10 +164,10 @@ for (const resp of [2, 3] as const) {
     const { ours, real } = both;
     const named = (replies: string[]) =>
       replies.map((reply, i) => `${i} ${FIXED[i]?.join(' ').slice(0, 60)}: ${reply.slice(0, 900)}`);
-    t.same(named(ours.replies), named(real.replies));
-    t.same(ours.events, real.events);
-    t.same(ours.propagated, real.propagated);
-    t.same(ours.stored, real.stored);
+    t.strictSame(named(ours.replies), named(real.replies));
+    t.strictSame(ours.events, real.events);
+    t.strictSame(ours.propagated, real.propagated);
+    t.strictSame(ours.stored, real.stored);
   });
 }
 
@@ -211,9 +211,9 @@ t.test('HyperLogLogs have the bytes of Valkey after each random command', async 
   const differing = script.findIndex((_, i) => ours.replies[i] !== real.replies[i]);
   const shown = script.slice(Math.max(0, differing - 1), differing + 1);
   t.equal(differing, -1, `reply ${differing}: ${shown.map((one) => one.join(' ').slice(0, 200))}`);
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });
 
 /** Whether the last run of the sparse registers in the reply of a GET has two bytes, of which one is there. */

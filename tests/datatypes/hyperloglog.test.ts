@@ -41,7 +41,7 @@ t.test('hashElement agrees with the published hash for elements of every length'
     const { register, count } = placeByRule(bytes.subarray(start, end));
     if ((place & 16383) !== register || place >>> 14 !== count) wrong.push(`${bytes}`);
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   t.end();
 });
 
@@ -82,20 +82,20 @@ t.test('BitopsWasm merges, writes and counts dense registers', (t) => {
   for (const count of greater) expected[count] = (expected[count] as number) + 1;
   const counts = new Int32Array(64);
   wasm.countRegisters(counts);
-  t.same(counts, expected);
+  t.strictSame(counts, expected);
   t.end();
 });
 
 t.test('joinRuns joins up to four registers of a value, among five runs', (t) => {
   const of = (...bytes: number[]) => Uint8Array.from(bytes);
   const joined = (bytes: Uint8Array) => [...bytes.subarray(0, joinRuns(bytes, 0, bytes.length))];
-  t.same(joined(of(0x80, 0x80)), [0x81]);
-  t.same(joined(of(0x82, 0x81)), [0x82, 0x81]);
-  t.same(joined(of(0x80, 0x84)), [0x80, 0x84]);
-  t.same(joined(of(0x00, 0x00)), [0x00, 0x00]);
-  t.same(joined(of(0x80, 0x80, 0x80, 0x80, 0x80)), [0x83, 0x80]);
-  t.same(joined(of(0x40, 0x80, 0x80)), [0x40, 0x80, 0x80]);
-  t.same(joined(of(0x80, 0, 0x80, 0, 0x80, 0x80, 0x80)), [0x80, 0, 0x80, 0, 0x81, 0x80]);
+  t.strictSame(joined(of(0x80, 0x80)), [0x81]);
+  t.strictSame(joined(of(0x82, 0x81)), [0x82, 0x81]);
+  t.strictSame(joined(of(0x80, 0x84)), [0x80, 0x84]);
+  t.strictSame(joined(of(0x00, 0x00)), [0x00, 0x00]);
+  t.strictSame(joined(of(0x80, 0x80, 0x80, 0x80, 0x80)), [0x83, 0x80]);
+  t.strictSame(joined(of(0x40, 0x80, 0x80)), [0x40, 0x80, 0x80]);
+  t.strictSame(joined(of(0x80, 0, 0x80, 0, 0x80, 0x80, 0x80)), [0x80, 0, 0x80, 0, 0x81, 0x80]);
   t.end();
 });
 
@@ -119,10 +119,10 @@ t.test(
         if (changed !== (raises ? 1 : 0)) wrong.push(`${round} ${i}`);
       }
       await call('COPY', `k${round}`, 'copy', 'REPLACE');
-      t.same(await call('PFDEBUG', 'GETREG', 'copy'), [...registers]);
+      t.strictSame(await call('PFDEBUG', 'GETREG', 'copy'), [...registers]);
       t.equal(await call('PFCOUNT', `k${round}`), await call('PFCOUNT', 'copy'));
     }
-    t.same(wrong, []);
+    t.strictSame(wrong, []);
   },
 );
 
@@ -145,7 +145,7 @@ t.test('PFMERGE and PFCOUNT of several keys take the maximum of each register', 
     t.equal(await call('PFCOUNT', 'k0', 'k1', 'none', 'k2'), expected);
     t.equal(await call('PFMERGE', 'k0', 'k1', 'none', 'k2', 'k0'), 'OK');
     t.equal(await call('PFCOUNT', 'k0'), expected);
-    t.same(await call('PFDEBUG', 'GETREG', 'k0'), await call('PFDEBUG', 'GETREG', 'all'));
+    t.strictSame(await call('PFDEBUG', 'GETREG', 'k0'), await call('PFDEBUG', 'GETREG', 'all'));
   }
 });
 
@@ -169,7 +169,7 @@ t.test('PFADD does not change a copy, and keeps the expiry', async (t) => {
   t.equal(await call('PFCOUNT', 'copy'), 2);
   t.equal(await call('PFCOUNT', 'k'), 5);
   await clock.advance(101);
-  t.same(await call('EXISTS', 'k', 'copy'), 1);
+  t.strictSame(await call('EXISTS', 'k', 'copy'), 1);
 });
 
 t.test('PFCOUNT caches its estimate until a register changes', async (t) => {

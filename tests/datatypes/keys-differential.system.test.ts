@@ -374,16 +374,16 @@ t.test('Key commands reply like Valkey in a list of edge cases', async (t) => {
   const both = await runOnBoth(t, FIXED);
   if (both === null) return;
   const { ours, real } = both;
-  t.same(comparable(FIXED, ours.replies), comparable(FIXED, real.replies));
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(comparable(FIXED, ours.replies), comparable(FIXED, real.replies));
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });
 
 t.test('Key commands reply like Valkey in RESP3', async (t) => {
   const both = await runOnBoth(t, FIXED, 3);
   if (both === null) return;
-  t.same(comparable(FIXED, both.ours.replies), comparable(FIXED, both.real.replies));
+  t.strictSame(comparable(FIXED, both.ours.replies), comparable(FIXED, both.real.replies));
 });
 
 t.test('Key commands reply like Valkey in random sequences', async (t) => {
@@ -393,8 +393,8 @@ t.test('Key commands reply like Valkey in random sequences', async (t) => {
   const both = await runOnBoth(t, script);
   if (both === null) return;
   const { ours, real } = both;
-  t.same(comparable(script, ours.replies), comparable(script, real.replies));
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(comparable(script, ours.replies), comparable(script, real.replies));
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });

@@ -40,7 +40,7 @@ t.test(
     t.equal(await call('EXISTS', 'k'), 1);
     await clock.advance(1);
     t.equal(await call('DBSIZE'), 1);
-    t.same(await call('KEYS', '*'), []);
+    t.strictSame(await call('KEYS', '*'), []);
     t.equal(await call('DBSIZE'), 1);
     t.equal(await call('EXISTS', 'k'), 0);
     t.equal(await call('DBSIZE'), 0);
@@ -69,7 +69,7 @@ t.test(
     await clock.advance(2);
     const reported = listen(started);
     await call('RENAME', 'b', 'a');
-    t.same(reported, ['0 > UNLINK a', '0 expired a', '0 rename_from b', '0 rename_to a']);
+    t.strictSame(reported, ['0 > UNLINK a', '0 expired a', '0 rename_from b', '0 rename_to a']);
     t.equal(await call('GET', 'a'), '2');
   },
 );
@@ -80,7 +80,7 @@ t.test('DEL of an expired key deletes it and counts nothing', async (t) => {
   await started.clock.advance(2);
   const reported = listen(started);
   t.equal(await started.call('DEL', 'a'), 0);
-  t.same(reported, ['0 > UNLINK a', '0 expired a']);
+  t.strictSame(reported, ['0 > UNLINK a', '0 expired a']);
   t.equal(started.server.engine.context.effects.dirty, 1);
 });
 
@@ -92,7 +92,7 @@ t.test('Expired keys are propagated as DEL when lazyfree-lazy-expire is off', as
   const reported = listen(started);
   t.equal(await started.call('GET', 'a'), null);
   t.equal(await started.call('EXPIRE', 'b', 0), 1);
-  t.same(reported, ['0 > DEL a', '0 expired a', '0 > DEL b', '0 expired b']);
+  t.strictSame(reported, ['0 > DEL a', '0 expired a', '0 > DEL b', '0 expired b']);
 });
 
 const MEMBERS = Array.from({ length: 1000 }, (_, i) => `member:${i}`);
@@ -142,7 +142,7 @@ t.test('EXPIRE is propagated with an absolute time and its conditions', async (t
   await started.call('EXPIRE', 'k', 100, 'NX');
   await started.call('PEXPIREAT', 'k', START_MS + 5000);
   await started.call('EXPIREAT', 'k', START_MS / 1000 + 7);
-  t.same(reported, [
+  t.strictSame(reported, [
     `> PEXPIREAT k ${START_MS + 100_000} NX`,
     '0 expire k',
     '0 expire k',
@@ -164,7 +164,7 @@ t.test('Expire times above 2^53 stay exact through RENAME, COPY and APPEND', asy
   (databases[0] as Database).keys.forEach((ref) => {
     times.push(entries.exactExpireAtMs(ref));
   });
-  t.same(times, [BigInt(far), BigInt(far)]);
+  t.strictSame(times, [BigInt(far), BigInt(far)]);
 });
 
 t.test('COPY and MOVE put an equal value into another database', async (t) => {
@@ -175,8 +175,8 @@ t.test('COPY and MOVE put an equal value into another database', async (t) => {
   t.equal(await call('COPY', 'k', 'k', 'DB', 3), 1);
   t.equal(await call('MOVE', 'k', 3), 0);
   t.equal(await call('MOVE', 'k', 5), 1);
-  t.same(reported, ['3 copy_to k', '0 move_from k', '5 move_to k']);
-  t.same(
+  t.strictSame(reported, ['3 copy_to k', '0 move_from k', '5 move_to k']);
+  t.strictSame(
     server.engine.context.keyspace.databases.map((database) => database.keys.size).slice(0, 6),
     [0, 0, 0, 1, 0, 1],
   );
@@ -192,7 +192,7 @@ t.test('RANDOMKEY returns every key in time, and no expired one', async (t) => {
   await clock.advance(2);
   const met = new Set<unknown>();
   for (let i = 0; i < 600; i++) met.add(await call('RANDOMKEY'));
-  t.same([...met].sort(), Array.from({ length: 20 }, (_, i) => `k${i}`).sort());
+  t.strictSame([...met].sort(), Array.from({ length: 20 }, (_, i) => `k${i}`).sort());
 });
 
 t.test('SCAN deletes expired keys that match, and no others', async (t) => {
@@ -200,9 +200,9 @@ t.test('SCAN deletes expired keys that match, and no others', async (t) => {
   await call('SET', 'a', '1', 'PX', 1);
   await call('SET', 'b', '1', 'PX', 1);
   await clock.advance(2);
-  t.same(await call('SCAN', 0, 'TYPE', 'hash'), ['0', []]);
+  t.strictSame(await call('SCAN', 0, 'TYPE', 'hash'), ['0', []]);
   t.equal(await call('DBSIZE'), 2);
-  t.same(await call('SCAN', 0, 'MATCH', 'a*'), ['0', []]);
+  t.strictSame(await call('SCAN', 0, 'MATCH', 'a*'), ['0', []]);
   t.equal(await call('DBSIZE'), 1);
 });
 
@@ -236,7 +236,7 @@ t.test(
     });
     const ofLasting = met.filter((key) => key.startsWith('lasting:'));
     t.equal(ofLasting.length, lasting.length);
-    t.same(new Set(ofLasting), new Set(lasting));
+    t.strictSame(new Set(ofLasting), new Set(lasting));
   },
 );
 
@@ -307,7 +307,7 @@ t.test('RESTORE sets an expire time and propagates it as an absolute time', asyn
   const hello = dumpPayload(0, Buffer.from('\u0005hello'));
   await started.call('RESTORE', 'k', 100, hello);
   const shown = Buffer.from(hello).toString('latin1');
-  t.same(reported, [`> RESTORE k ${START_MS + 100} ${shown} ABSTTL`, '0 restore k']);
+  t.strictSame(reported, [`> RESTORE k ${START_MS + 100} ${shown} ABSTTL`, '0 restore k']);
   await started.clock.advance(101);
   t.equal(await started.call('GET', 'k'), null);
 });
@@ -340,7 +340,7 @@ t.test('FLUSHALL frees tables in the background, FLUSHALL SYNC at once', async (
   await call('MSET', 'a', '1', 'b', '2');
   await call('COPY', 'a', 'a', 'DB', 1);
   await call('FLUSHALL', 'SYNC');
-  t.same(sizes, []);
+  t.strictSame(sizes, []);
   const keys = 20_000;
   await call('MSET', ...Array.from({ length: keys }, (_, i) => [`k:${i}`, '1']).flat());
   await call('FLUSHALL');
@@ -358,18 +358,18 @@ t.test('In import mode reads hide expired keys, and writes delete them', async (
   await clock.advance(2);
   const reported = listen(started);
   t.equal(await call('GET', 'a'), null);
-  t.same(await call('SCAN', 0), ['0', []]);
+  t.strictSame(await call('SCAN', 0), ['0', []]);
   t.ok(await call('RANDOMKEY'));
   t.equal(await call('DBSIZE'), 3);
   t.equal(await call('DEL', 'a'), 1);
   t.equal(await call('EXPIRE', 'b', 100), 0);
   t.equal(await call('DBSIZE'), 1);
-  t.same(reported, ['0 del a', '0 > UNLINK b', '0 expired b']);
+  t.strictSame(reported, ['0 del a', '0 > UNLINK b', '0 expired b']);
   await call('CLIENT', 'IMPORT-SOURCE', 'ON');
   t.equal(await call('GET', 'c'), '3');
   t.equal(await call('EXPIRE', 'c', -100_000_000_000), 1);
   t.equal(await call('PEXPIRETIME', 'c'), 0);
-  t.match(reported.slice(3), ['> PEXPIREAT c 0', '0 expire c']);
+  t.matchStrict(reported.slice(3), ['> PEXPIREAT c 0', '0 expire c']);
 });
 
 t.test('Keys, fields and members with equal hashes are found, scanned and deleted', async (t) => {
@@ -403,5 +403,5 @@ t.test('Keys, fields and members with equal hashes are found, scanned and delete
   t.equal(await call('SREM', 'set', ...names), 2000);
   t.equal(await call('HDEL', 'hash', ...names), 2000);
   t.equal(await call('ZREM', 'zset', ...names), 2000);
-  t.same(await call('KEYS', '*'), ['copy']);
+  t.strictSame(await call('KEYS', '*'), ['copy']);
 });

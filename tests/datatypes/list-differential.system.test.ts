@@ -158,12 +158,12 @@ t.test(`${COUNT} random list commands do what they do on Valkey, SEED=${SEED}`, 
       ];
     });
   }
-  t.same(differences.slice(0, 2), []);
+  t.strictSame(differences.slice(0, 2), []);
   const [digest, other] = [
     await ask(ours, [['DEBUG', 'DIGEST']]),
     await ask(reference.wire, [['DEBUG', 'DIGEST']]),
   ];
-  t.same(digest, other);
+  t.strictSame(digest, other);
   await server.close();
   for (const database of server.engine.context.keyspace.databases) database.clear();
   server.engine.context.keyspace.lazyFree.drain();

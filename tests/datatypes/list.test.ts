@@ -193,10 +193,10 @@ for (const resp of [2, 3] as const) {
     if (both === null) return;
     const shown = (replies: readonly string[]) =>
       replies.map((reply, i) => `${SCRIPT[i]?.join(' ')}: ${reply}`);
-    t.same(shown(both.ours.replies), shown(both.real.replies));
-    t.same(both.ours.events, both.real.events);
-    t.same(both.ours.propagated, both.real.propagated);
-    t.same(both.ours.stored, both.real.stored);
+    t.strictSame(shown(both.ours.replies), shown(both.real.replies));
+    t.strictSame(both.ours.events, both.real.events);
+    t.strictSame(both.ours.propagated, both.real.propagated);
+    t.strictSame(both.ours.stored, both.real.stored);
   });
 }
 
@@ -210,7 +210,7 @@ t.test('compressed nodes take less memory and read as before', async (t) => {
   t.equal(await call('LINSERT', 'list', 'AFTER', `${element}700`, 'next'), 1001);
   t.equal(await call('LINDEX', 'list', '701'), 'next');
   t.equal(await call('LREM', 'list', '-1', `${element}300`), 1);
-  t.same(await call('LRANGE', 'list', '299', '300'), [`${element}299`, `${element}301`]);
+  t.strictSame(await call('LRANGE', 'list', '299', '300'), [`${element}299`, `${element}301`]);
   t.ok(Number(await call('MEMORY', 'USAGE', 'list', 'SAMPLES', '0')) < 200_000);
 });
 
@@ -221,7 +221,7 @@ t.test('elements of many megabytes have nodes of their own and can be moved', as
   t.equal(await call('LINDEX', 'list', '1'), huge);
   await call('LMOVE', 'list', 'other', 'RIGHT', 'LEFT');
   await call('LMOVE', 'list', 'other', 'RIGHT', 'LEFT');
-  t.same(await call('LRANGE', 'other', '0', '-1'), [huge, 'b']);
+  t.strictSame(await call('LRANGE', 'other', '0', '-1'), [huge, 'b']);
   t.equal(await call('LSET', 'other', '0', 'small'), 'OK');
   t.equal(await call('OBJECT', 'ENCODING', 'other'), 'listpack');
 });

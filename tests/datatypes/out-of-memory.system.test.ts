@@ -129,7 +129,7 @@ t.test('a command that gets no memory for a long value changes nothing', async (
       const expected = refused === null ? after : before;
       if (contents(server) !== expected) wrong.push(`${count}: ${refused}`);
     }
-    t.same(wrong, [], name);
+    t.strictSame(wrong, [], name);
   }
   t.ok(refusals > 30, `${refusals} refusals`);
 });

@@ -35,8 +35,8 @@ t.test('writes raise their events, and the key goes with its last path', async (
     ['PHPATHDEL k a WITHSUBPATHS', 2],
     ['EXISTS k', 0],
   ]);
-  t.same((await events()).join(' '), 'phset phset phmset phdel phdel phpathdel del');
-  t.same(propagated(), [
+  t.strictSame((await events()).join(' '), 'phset phset phmset phdel phdel phpathdel del');
+  t.strictSame(propagated(), [
     ...writes.map(([line]) => line.replace('""', '')),
     'PHPATHDEL k a WITHSUBPATHS',
   ]);
@@ -66,12 +66,12 @@ t.test('PHPREFIXES and PHPATHSCAN with their options, in both protocols', async 
     ['PHSCAN k a 0 MATCH f*', ['0', ['f', '2']]],
     ['PHSCAN k none 0', ['0', []]],
   ]);
-  t.same(await inBothProtocols('PHGETALL k a'), [
+  t.strictSame(await inBothProtocols('PHGETALL k a'), [
     '*4 $1 z $1 1 $1 f $1 2',
     '%2 $1 z $1 1 $1 f $1 2',
   ]);
-  t.same(await inBothProtocols('PHGETALL k none'), ['*0', '%0']);
-  t.same(await inBothProtocols('PHPREFIXES k x WITHVALUES'), [
+  t.strictSame(await inBothProtocols('PHGETALL k none'), ['*0', '%0']);
+  t.strictSame(await inBothProtocols('PHPREFIXES k x WITHVALUES'), [
     '*1 *2 $0  *2 $1 r $1 0',
     '*1 *2 $0  %1 $1 r $1 0',
   ]);
@@ -133,20 +133,20 @@ t.test('the digest has one part for each field, made of its path, name and value
   const mixed = (...parts) => parts.reduce((sum, part) => sha1(xor(sum, part)), Buffer.alloc(20));
   const fields = [mixed('a', 'f', '1'), mixed('a', 'g', '2'), mixed('b', 'f', '3')];
   const expected = fields.reduce(xor, mixed(Buffer.from([0, 0, 0, 7])));
-  t.same(await say('DEBUG DIGEST-VALUE k'), [expected.toString('hex')]);
+  t.strictSame(await say('DEBUG DIGEST-VALUE k'), [expected.toString('hex')]);
 });
 
 t.test('load() and dump() know path hashes', async (t) => {
   const { call, server } = await startServer(t);
-  const binary = Buffer.from([0xff]);
+  const binary = Uint8Array.of(0xff);
   const many = Object.fromEntries(Array.from({ length: 700 }, (_, i) => [`f${i}`, 'v']));
   const data = {
     bytes: expiring(pathHash(new Map([[binary, [[binary, 'v']]]])), 1000),
     tree: pathHash({ '': { f: 'root' }, é: many }),
   };
   server.load(data);
-  t.same(await call('PHGET', 'tree', '', 'f'), ['root']);
-  t.same(server.dump(), data);
+  t.strictSame(await call('PHGET', 'tree', '', 'f'), ['root']);
+  t.strictSame(server.dump(), data);
   t.throws(() => server.load({ k: pathHash({ p: 'x' }) }), /the fields of a path/);
 });
 
@@ -255,11 +255,14 @@ t.test(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t
       models.set(other, new Map([...model].map(([name, one]) => [name, new Map(one)])));
     }
   }
-  t.same(differences, []);
+  t.strictSame(differences, []);
   t.ok(mostPaths > 640, `${mostPaths} paths: more than one chunk of the index`);
   const plain = (model) =>
     pathHash(new Map([...model].map(([name, one]) => [name, Object.fromEntries(one)])));
-  t.same(server.dump(), Object.fromEntries([...models].map(([key, model]) => [key, plain(model)])));
+  t.strictSame(
+    server.dump(),
+    Object.fromEntries([...models].map(([key, model]) => [key, plain(model)])),
+  );
 });
 
 t.test('a snapshot has a large path hash as it was, whatever changes meanwhile', async (t) => {

@@ -80,8 +80,8 @@ for (const resp of [2, 3] as const) {
     SCRIPT.forEach((words, i) => {
       t.equal(ours.replies[i], real.replies[i], words.join(' '));
     });
-    t.same(ours.events, real.events);
-    t.same(ours.propagated, real.propagated);
-    t.same(ours.stored, real.stored);
+    t.strictSame(ours.events, real.events);
+    t.strictSame(ours.propagated, real.propagated);
+    t.strictSame(ours.stored, real.stored);
   });
 }

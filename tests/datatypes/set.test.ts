@@ -18,7 +18,7 @@ t.test(
     t.equal(await call('SADD', 's', 'a', 'b', 'a'), 2);
     t.equal(await call('SADD', 's', 'b', 'c'), 1);
     t.equal(await call('SREM', 's', 'a', 'x', 'a'), 1);
-    t.same(await members(call, 's'), ['b', 'c']);
+    t.strictSame(await members(call, 's'), ['b', 'c']);
     t.equal(await call('SREM', 's', 'b', 'c'), 2);
     t.equal(await call('EXISTS', 's'), 0);
   },
@@ -40,7 +40,7 @@ t.test('OBJECT ENCODING differs for a set of integers, a small set and a large s
   await call('SADD', 's', '1');
   await call('SADD', 's', 'x'.repeat(65));
   t.equal(await encoding(), 'hashtable');
-  t.same(await members(call, 's'), ['1', 'x'.repeat(65)]);
+  t.strictSame(await members(call, 's'), ['1', 'x'.repeat(65)]);
 });
 
 t.test('members may be any bytes, and integers of up to 64 bits', async (t) => {
@@ -50,7 +50,7 @@ t.test('members may be any bytes, and integers of up to 64 bits', async (t) => {
     await call('SADD', 's', ...all, ...range(size, 'm'));
     for (const member of all) t.equal(await call('SISMEMBER', 's', member), 1, member);
     t.equal(await call('SISMEMBER', 's', '0'), 0);
-    t.same(await call('SMISMEMBER', 's', '-0', '00'), [1, 0]);
+    t.strictSame(await call('SMISMEMBER', 's', '-0', '00'), [1, 0]);
   }
 });
 
@@ -73,7 +73,7 @@ t.test('a reply of long members is complete even if the set is deleted at once',
     call('DEL', 's'),
     call('SADD', 's', 'a'),
   ]);
-  t.same([...(all as Iterable<string>)].sort(), long);
+  t.strictSame([...(all as Iterable<string>)].sort(), long);
 });
 
 t.test(
@@ -85,7 +85,7 @@ t.test(
       await call('SADD', 's', ...all);
       const drawn = (await call('SRANDMEMBER', 's', -all.length * 30)) as string[];
       t.equal(drawn.length, all.length * 30);
-      t.same([...new Set(drawn)].sort(), [...all].sort());
+      t.strictSame([...new Set(drawn)].sort(), [...all].sort());
       for (const count of [1, 5, all.length - 1]) {
         const some = (await call('SRANDMEMBER', 's', count)) as string[];
         t.equal(new Set(some).size, count);
@@ -95,7 +95,7 @@ t.test(
       for (const count of [3, all.length - 10, 1000]) {
         popped.push(...((await call('SPOP', 's', count)) as Iterable<string>));
       }
-      t.same(popped.sort(), [...all].sort());
+      t.strictSame(popped.sort(), [...all].sort());
       t.equal(await call('EXISTS', 's'), 0);
     }
   },
@@ -210,7 +210,7 @@ t.test('sets agree with a model of sets', async (t) => {
           ['SDIFF', SUBTRACT],
         ] as const) {
           const found = [...((await call(name, ...sources)) as Iterable<string>)];
-          t.same(found.sort(), [...work(sets)].sort(), name);
+          t.strictSame(found.sort(), [...work(sets)].sort(), name);
         }
         break;
       }
@@ -227,7 +227,7 @@ t.test('sets agree with a model of sets', async (t) => {
       }
     }
     if (i % 50 === 0) {
-      for (const one of KEYS) t.same(await members(call, one), [...setOf(one)].sort());
+      for (const one of KEYS) t.strictSame(await members(call, one), [...setOf(one)].sort());
     }
   }
 });
@@ -241,6 +241,6 @@ t.test('random commands refuse counts that no reply can hold', async (t) => {
   t.equal(await refusalOf(call('SRANDMEMBER', 's', '-9223372036854775807')), refused);
   t.equal(await refusalOf(call('ZRANDMEMBER', 'z', '-9223372036854775807')), refused);
   t.equal(await refusalOf(call('HRANDFIELD', 'h', '-4611686018427387903', 'WITHVALUES')), refused);
-  t.same(await call('SRANDMEMBER', 'absent', '-9223372036854775807'), []);
-  t.same(await call('SRANDMEMBER', 's', '-3'), ['a', 'a', 'a']);
+  t.strictSame(await call('SRANDMEMBER', 'absent', '-9223372036854775807'), []);
+  t.strictSame(await call('SRANDMEMBER', 's', '-3'), ['a', 'a', 'a']);
 });

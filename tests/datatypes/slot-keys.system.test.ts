@@ -29,10 +29,10 @@ function namesInSlot(database: Database, most = Number.MAX_SAFE_INTEGER): string
 t.test('the keys of a slot are counted and listed', async (t) => {
   const { database, keyspace, set } = startInCluster(t);
   t.equal(countKeysInSlot(database, SLOT), 0);
-  t.same(namesInSlot(database), []);
+  t.strictSame(namesInSlot(database), []);
   for (const name of ['a{user}', 'b{user}', 'c{user}', 'user', 'other']) set(name, 'v');
   t.equal(countKeysInSlot(database, SLOT), 4);
-  t.same(namesInSlot(database), ['a{user}', 'b{user}', 'c{user}', 'user']);
+  t.strictSame(namesInSlot(database), ['a{user}', 'b{user}', 'c{user}', 'user']);
   t.equal(namesInSlot(database, 2).length, 2);
   t.equal(countKeysInSlot(keyspace.databases[1] as Database, SLOT), 0);
 });
@@ -147,9 +147,9 @@ t.test('a server with cluster-enabled finds, scans, evicts, saves and moves keys
 });
 
 t.test('each slot has a short hash tag', async (t) => {
-  t.same([0, 1, 50, 8192, 16_383].map(slotTag), ['06S', 'Qi', '4ZG', '8YG', '6ZJ']);
+  t.strictSame([0, 1, 50, 8192, 16_383].map(slotTag), ['06S', 'Qi', '4ZG', '8YG', '6ZJ']);
   const wrong = Array.from({ length: SLOT_COUNT }, (_, slot) => slot).filter(
     (slot) => keySlot(Buffer.from(`x{${slotTag(slot)}}y`)) !== slot,
   );
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 });

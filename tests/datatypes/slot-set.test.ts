@@ -17,9 +17,9 @@ function setOf(slots: Iterable<number>): Uint8Array {
 }
 
 t.test('ranges end within bytes, at their edges, and with the last slot', async (t) => {
-  t.same(slotRanges(setOf([])), []);
-  t.same(slotRanges(new Uint8Array(2048).fill(255)), [[0, 16_383]]);
-  t.same(slotRanges(setOf([0, 2, 3, 7, 8, 15, 24, 16_383])), [
+  t.strictSame(slotRanges(setOf([])), []);
+  t.strictSame(slotRanges(new Uint8Array(2048).fill(255)), [[0, 16_383]]);
+  t.strictSame(slotRanges(setOf([0, 2, 3, 7, 8, 15, 24, 16_383])), [
     [0, 0],
     [2, 3],
     [7, 8],

@@ -32,7 +32,7 @@ t.test('SORT replies, notifies and propagates as Valkey does', async (t) => {
   SCRIPT.forEach((words, i) => {
     t.equal(ours.replies[i], real.replies[i], words.join(' '));
   });
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });

@@ -98,11 +98,11 @@ for (const resp of [2, 3] as const) {
     const { ours, real } = both;
     for (const [i, words] of FIXED.entries())
       t.equal(ours.replies[i], real.replies[i], words.join(' '));
-    t.same(ours.events, real.events);
-    t.same(
+    t.strictSame(ours.events, real.events);
+    t.strictSame(
       ours.propagated,
       real.propagated.map((line) => withoutTrimLimit(line.split(' ')).join(' ')),
     );
-    t.same(ours.stored, real.stored);
+    t.strictSame(ours.stored, real.stored);
   });
 }

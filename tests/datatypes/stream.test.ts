@@ -25,7 +25,7 @@ t.test('IDs are exact to 64 bits in both halves', async (t) => {
   ];
   for (const id of ids) t.equal(await call('XADD', 's', id, 'f', 'v'), id);
   const entries = (await call('XRANGE', 's', '-', '+')) as unknown as Entry[];
-  t.same(
+  t.strictSame(
     entries.map(([id]) => id),
     ids,
   );
@@ -58,9 +58,9 @@ t.test('a copy of a stream is independent', async (t) => {
   await call('XACK', 'copy', 'g', '1-1', '2-1');
   t.equal(await call('XLEN', 's'), 298);
   t.equal(await call('XLEN', 'copy'), 301);
-  t.same(((await call('XPENDING', 's', 'g')) as unknown[])[0], 150);
-  t.same(((await call('XPENDING', 'copy', 'g')) as unknown[])[0], 148);
-  t.same(await call('XRANGE', 'copy', '5', '5'), [['5-1', ['f', '5']]]);
+  t.strictSame(((await call('XPENDING', 's', 'g')) as unknown[])[0], 150);
+  t.strictSame(((await call('XPENDING', 'copy', 'g')) as unknown[])[0], 148);
+  t.strictSame(await call('XRANGE', 'copy', '5', '5'), [['5-1', ['f', '5']]]);
 });
 
 t.test('XAUTOCLAIM continues from its cursor, and drops deleted entries', async (t) => {
@@ -71,24 +71,24 @@ t.test('XAUTOCLAIM continues from its cursor, and drops deleted entries', async 
   await call('XDEL', 's', '2-0');
   await clock.advance(100);
   const first = await call('XAUTOCLAIM', 's', 'g', 'two', '100', '0', 'COUNT', '2', 'JUSTID');
-  t.same(first, ['3-0', ['1-0'], ['2-0']]);
+  t.strictSame(first, ['3-0', ['1-0'], ['2-0']]);
   const second = await call('XAUTOCLAIM', 's', 'g', 'two', '100', '3-0', 'JUSTID');
-  t.same(second, ['0-0', ['3-0', '4-0', '5-0'], []]);
+  t.strictSame(second, ['0-0', ['3-0', '4-0', '5-0'], []]);
   const third = await call('XAUTOCLAIM', 's', 'g', 'two', '100', '0');
-  t.same(third, ['0-0', [], []]);
+  t.strictSame(third, ['0-0', [], []]);
 });
 
 t.test('XREAD BLOCK does not block when there are entries', async (t) => {
   const { call } = await startServer(t);
   await call('XADD', 's', '1-1', 'f', 'v');
   const read = await call('XREAD', 'BLOCK', '0', 'STREAMS', 's', '0');
-  t.same(read, [['s', [['1-1', ['f', 'v']]]]]);
+  t.strictSame(read, [['s', [['1-1', ['f', 'v']]]]]);
 });
 
 t.test('XREAD + reads the last entry only while the last ID is its own', async (t) => {
   const { call } = await startServer(t);
   for (const id of ['34-0', '44-0', '50-0']) await call('XADD', 's', id, 'f', 'v');
-  t.same(await call('XREAD', 'STREAMS', 's', '+'), [['s', [['50-0', ['f', 'v']]]]]);
+  t.strictSame(await call('XREAD', 'STREAMS', 's', '+'), [['s', [['50-0', ['f', 'v']]]]]);
   await call('XDEL', 's', '50-0');
   t.equal(await call('XREAD', 'STREAMS', 's', '+'), null);
   await call('XADD', 'set', '1-0', 'f', 'v');
@@ -128,13 +128,16 @@ t.test('streams agree with a list of entries over random changes', async (t) => 
       const inside = model.filter(
         ([id]) => Number.parseInt(id, 10) >= from && Number.parseInt(id, 10) <= to,
       );
-      t.same(await call('XRANGE', 's', `${from}`, `${to}`, 'COUNT', '20'), inside.slice(0, 20));
+      t.strictSame(
+        await call('XRANGE', 's', `${from}`, `${to}`, 'COUNT', '20'),
+        inside.slice(0, 20),
+      );
       const backwards = inside.reverse().slice(0, 20);
-      t.same(await call('XREVRANGE', 's', `${to}`, `${from}`, 'COUNT', '20'), backwards);
+      t.strictSame(await call('XREVRANGE', 's', `${to}`, `${from}`, 'COUNT', '20'), backwards);
     }
   }
   t.equal(await call('XLEN', 's'), model.length);
-  t.same(await call('XRANGE', 's', '-', '+'), model);
+  t.strictSame(await call('XRANGE', 's', '-', '+'), model);
 });
 
 t.test('XGROUP DESTROY frees a long list of pending entries in slices', async (t) => {
@@ -144,7 +147,7 @@ t.test('XGROUP DESTROY frees a long list of pending entries in slices', async (t
   await call('XREADGROUP', 'GROUP', 'g', 'one', 'STREAMS', 's', '>');
   t.equal(await call('XGROUP', 'DESTROY', 's', 'g'), 1);
   t.equal(server.engine.context.keyspace.lazyFree.pendingObjects, 1);
-  t.same(await call('XINFO', 'GROUPS', 's'), []);
+  t.strictSame(await call('XINFO', 'GROUPS', 's'), []);
 });
 
 t.test('a stream of many groups and consumers is freed in slices', async (t) => {

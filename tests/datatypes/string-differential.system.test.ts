@@ -411,16 +411,16 @@ t.test('String commands reply as Valkey in edge cases', async (t) => {
   if (both === null) return;
   const { ours, real } = both;
   const paired = (replies: string[]) => replies.map((reply, i) => [FIXED[i]?.join(' '), reply]);
-  t.same(paired(ours.replies), paired(real.replies));
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(paired(ours.replies), paired(real.replies));
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });
 
 t.test('String commands reply as Valkey in RESP3', async (t) => {
   const both = await runOnBoth(t, FIXED, 3);
   if (both === null) return;
-  t.same(both.ours.replies, both.real.replies);
+  t.strictSame(both.ours.replies, both.real.replies);
 });
 
 t.test('String commands in random order reply as Valkey', async (t) => {
@@ -430,14 +430,14 @@ t.test('String commands in random order reply as Valkey', async (t) => {
   if (both === null) return;
   const { ours, real } = both;
   const differing = script.findIndex((_, i) => ours.replies[i] !== real.replies[i]);
-  t.same(
+  t.strictSame(
     ours.replies[differing],
     real.replies[differing],
     `reply ${differing}: ${script[differing]}`,
   );
-  t.same(ours.events, real.events);
-  t.same(ours.propagated, real.propagated);
-  t.same(ours.stored, real.stored);
+  t.strictSame(ours.events, real.events);
+  t.strictSame(ours.propagated, real.propagated);
+  t.strictSame(ours.stored, real.stored);
 });
 
 t.test('LCS finds the same subsequence as Valkey, of several of the same length', async (t) => {
@@ -451,5 +451,5 @@ t.test('LCS finds the same subsequence as Valkey, of several of the same length'
   }
   const both = await runOnBoth(t, script);
   if (both === null) return;
-  t.same(both.ours.replies, both.real.replies);
+  t.strictSame(both.ours.replies, both.real.replies);
 });

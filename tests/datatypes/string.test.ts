@@ -36,8 +36,11 @@ t.test('values of every length come back as they are', async (t) => {
   );
   await call('MSET', ...values.flatMap((value, length) => [`string:${length}`, value]));
   await call('HSET', 'hash', ...values.flatMap((value, length) => [`field:${length}`, value]));
-  t.same(await call('MGET', ...values.map((_, length) => `string:${length}`)), values);
-  t.same(await call('HMGET', 'hash', ...values.map((_, length) => `field:${length}`)), values);
+  t.strictSame(await call('MGET', ...values.map((_, length) => `string:${length}`)), values);
+  t.strictSame(
+    await call('HMGET', 'hash', ...values.map((_, length) => `field:${length}`)),
+    values,
+  );
 });
 
 t.test('a value of a megabyte can be overwritten while a reply reads it', async (t) => {
@@ -54,9 +57,9 @@ t.test('SET EX and PX keep the key through the last millisecond', async (t) => {
   await call('SET', 's', 'v', 'EX', '1');
   await call('SET', 'ms', 'v', 'px', '1000');
   await clock.advance(1000);
-  t.same(await call('MGET', 's', 'ms'), ['v', 'v']);
+  t.strictSame(await call('MGET', 's', 'ms'), ['v', 'v']);
   await clock.advance(1);
-  t.same(await call('MGET', 's', 'ms'), [null, null]);
+  t.strictSame(await call('MGET', 's', 'ms'), [null, null]);
 });
 
 t.test('A zero byte ends an option, as some clients send one', async (t) => {
@@ -72,7 +75,7 @@ t.test('SET removes the expiry without KEEPTTL', async (t) => {
   await call('SET', 'kept', '2', 'KEEPTTL');
   await call('SET', 'plain', '2');
   await clock.advance(101);
-  t.same(await call('MGET', 'kept', 'plain'), [null, '2']);
+  t.strictSame(await call('MGET', 'kept', 'plain'), [null, '2']);
 });
 
 t.test('SET on an expired key sends the event expired first', async (t) => {
@@ -120,8 +123,8 @@ t.test('SET EX sends the events set and expire, and is propagated with PXAT', as
   const started = await startServer(t);
   const { events, sent } = listen(started);
   await started.call('SET', 'k', 'v', 'EX', '10');
-  t.same(events, ['set:k', 'expire:k']);
-  t.same(sent, [`SET k v PXAT ${started.clock.now() + 10_000}`]);
+  t.strictSame(events, ['set:k', 'expire:k']);
+  t.strictSame(sent, [`SET k v PXAT ${started.clock.now() + 10_000}`]);
 });
 
 t.test(
@@ -133,8 +136,8 @@ t.test(
     const { events, sent } = listen(started);
     t.equal(await call('GETEX', 'k', 'PX', '100'), 'v');
     t.equal(await call('GETEX', 'k', 'PERSIST'), 'v');
-    t.same(events, ['expire:k', 'persist:k']);
-    t.same(sent, [`PEXPIREAT k ${clock.now() + 100}`, 'PERSIST k']);
+    t.strictSame(events, ['expire:k', 'persist:k']);
+    t.strictSame(sent, [`PEXPIREAT k ${clock.now() + 100}`, 'PERSIST k']);
     await clock.advance(101);
     t.equal(await call('GET', 'k'), 'v');
   },
@@ -146,7 +149,7 @@ t.test('SET with GET is propagated without it, but keeps the comparison value GE
   const { sent } = listen(started);
   await started.call('SET', 'k', 'v', 'IFEQ', 'GET', 'GET');
   await started.call('SET', 'k', 'w', 'get', 'XX');
-  t.same(sent, ['SET k v IFEQ GET', 'SET k w XX']);
+  t.strictSame(sent, ['SET k v IFEQ GET', 'SET k w XX']);
 });
 
 t.test('GETDEL and DELIFEQ are propagated as DEL', async (t) => {
@@ -157,15 +160,15 @@ t.test('GETDEL and DELIFEQ are propagated as DEL', async (t) => {
   t.equal(await call('GETDEL', 'a'), '1');
   t.equal(await call('DELIFEQ', 'b', '1'), 0);
   t.equal(await call('DELIFEQ', 'b', '2'), 1);
-  t.same(sent, ['DEL a', 'DEL b']);
-  t.same(await call('MGET', 'a', 'b'), [null, null]);
+  t.strictSame(sent, ['DEL a', 'DEL b']);
+  t.strictSame(await call('MGET', 'a', 'b'), [null, null]);
 });
 
 t.test('MSETNX sets all keys or none', async (t) => {
   const { call } = await startServer(t);
   t.equal(await call('MSETNX', 'a', '1', 'b', '2'), 1);
   t.equal(await call('MSETNX', 'b', '3', 'c', '4'), 0);
-  t.same(await call('MGET', 'a', 'b', 'c'), ['1', '2', null]);
+  t.strictSame(await call('MGET', 'a', 'b', 'c'), ['1', '2', null]);
 });
 
 t.test('MSETEX refuses counts that do not fit its arguments', async (t) => {
@@ -205,7 +208,7 @@ t.test('INCRBYFLOAT adds long doubles, and is propagated as its result', async (
   const { sent } = listen(started);
   t.equal(await started.call('INCRBYFLOAT', 'f', '10.5'), '10.5');
   t.equal(await started.call('INCRBYFLOAT', 'f', '0.1'), '10.6');
-  t.same(sent, ['SET f 10.5 KEEPTTL', 'SET f 10.6 KEEPTTL']);
+  t.strictSame(sent, ['SET f 10.5 KEEPTTL', 'SET f 10.6 KEEPTTL']);
   t.equal(
     await refusalOf(started.call('INCRBYFLOAT', 'absent', 'inf')),
     'ERR increment would produce NaN or Infinity',
@@ -256,7 +259,7 @@ t.test('LCS returns the subsequence, its length or its matches', async (t) => {
     [[4, 7], [5, 8], 4],
     [[2, 3], [0, 1], 2],
   ];
-  t.same(await call('LCS', 'a', 'b', 'IDX', 'WITHMATCHLEN'), ['matches', matches, 'len', 6]);
+  t.strictSame(await call('LCS', 'a', 'b', 'IDX', 'WITHMATCHLEN'), ['matches', matches, 'len', 6]);
 });
 
 t.test('LCS refuses strings whose table would exceed proto-max-bulk-len', async (t) => {
@@ -277,7 +280,7 @@ t.test('string commands send string events, and generic ones for expiries', asyn
   server.engine.context.effects.notify = (_database, eventClass, event) =>
     classes.push([event, eventClass]);
   await call('SETEX', 'k', '10', 'v');
-  t.same(classes, [
+  t.strictSame(classes, [
     ['set', EventClass.string],
     ['expire', EventClass.generic],
   ]);
@@ -287,7 +290,7 @@ t.test('In RESP3, LCS IDX replies with a map, and a missing string is null', asy
   const { call } = await startServer(t);
   await call('HELLO', '3');
   await call('MSET', 'a', 'xab', 'b', 'aby');
-  t.same(
+  t.strictSame(
     await call('LCS', 'a', 'b', 'IDX'),
     new Map<string, unknown>([
       [
@@ -302,7 +305,7 @@ t.test('In RESP3, LCS IDX replies with a map, and a missing string is null', asy
       ['len', 2],
     ]),
   );
-  t.same(await call('MGET', 'a', 'none'), ['xab', null]);
+  t.strictSame(await call('MGET', 'a', 'none'), ['xab', null]);
 });
 
 t.test('no string is longer than an int32 can count', async (t) => {

@@ -703,9 +703,9 @@ async function compare(t: Test, peer: Peer): Promise<void> {
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }
-  t.same(differences.slice(0, MAX_REPORTED), []);
+  t.strictSame(differences.slice(0, MAX_REPORTED), []);
   const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer)];
-  t.same([...mine.keys()].sort(), [...real.keys()].sort());
+  t.strictSame([...mine.keys()].sort(), [...real.keys()].sort());
   const wrong = [...mine].filter(([key, [dump = '', encoding, moment = '', digest]]) => {
     const other = real.get(key);
     const sameMoment = near(30_000).same(moment, other?.[2] ?? '', []);
@@ -713,7 +713,7 @@ async function compare(t: Test, peer: Peer): Promise<void> {
     const sameDump = (isDump ? dumped : moments).same(dump, other?.[0] ?? '', []);
     return !sameDump || encoding !== other?.[1] || digest !== other?.[3] || !sameMoment;
   });
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
   await server.close();
   for (const database of server.engine.context.keyspace.databases) database.clear();
   server.engine.context.keyspace.lazyFree.drain();

@@ -217,7 +217,7 @@ for (const [name, observe, right] of FAULTS) {
     t.teardown(() => server.close());
     const wire = await connect(server.port);
     t.teardown(() => wire.close());
-    t.match(await observe(new Subject(wire, server.port, config.dir)), right);
+    t.matchStrict(await observe(new Subject(wire, server.port, config.dir)), right);
 
     await t.test('Valkey 9.1.2 has the fault', { skip: reference === undefined }, async (t) => {
       const settings = settingsIn(folder(t));
@@ -236,7 +236,7 @@ t.test('stream commands that change nothing leave WATCH alone', async (t) => {
   await call('XGROUP', 'CREATECONSUMER', 'x', 'g', 'c');
   await call('XCLAIM', 'x', 'g', 'c', 1000, '1-1');
   await call('MULTI');
-  t.same(await call('EXEC'), []);
+  t.strictSame(await call('EXEC'), []);
 });
 
 t.test(
@@ -248,7 +248,7 @@ t.test(
     );
     writeFileSync(join(dir, 'appendonly.aof'), Buffer.concat(requests));
     const { call } = await startServer(t, { config: { dir, appendonly: 'yes' } });
-    t.same(await call('LRANGE', 'l', 0, -1), ['a', 'x']);
+    t.strictSame(await call('LRANGE', 'l', 0, -1), ['a', 'x']);
   },
 );
 
@@ -289,7 +289,7 @@ t.test('server.log() writes one line', async (t) => {
 t.test('BYPOLYGON searches a polygon whose centre is beyond latitude 85.05', async (t) => {
   const { call } = await startServer(t);
   await call('GEOADD', 'g', 10, 84, 'inside', 70, 84, 'outside');
-  t.same(await call('GEOSEARCH', 'g', 'BYPOLYGON', 4, -60, 80, 60, 80, 60, 85, -60, 85), [
+  t.strictSame(await call('GEOSEARCH', 'g', 'BYPOLYGON', 4, -60, 80, 60, 80, 60, 85, -60, 85), [
     'inside',
   ]);
 });
@@ -300,8 +300,8 @@ t.test('the host of replicaof cannot damage the configuration file', async (t) =
     t.equal(await refusalOf(call('REPLICAOF', host, 1)), 'ERR Invalid master host');
   }
   const { lines } = primaryAddress({ alias: 'slaveof' });
-  t.same(lines({ text: '::1 6379' }), ['::1 6379']);
-  t.same(lines({ text: 'a"b 6379' }), ['"a\\"b" 6379']);
+  t.strictSame(lines({ text: '::1 6379' }), ['::1 6379']);
+  t.strictSame(lines({ text: 'a"b 6379' }), ['"a\\"b" 6379']);
 });
 
 t.test('error texts obey hide-user-data-from-log', async (t) => {

@@ -270,7 +270,7 @@ t.test('the append-only file and replicas get the same commands as on Valkey', a
       `${words.join(' ').slice(0, 200)} -> ${replies[0].slice(0, 60)} / ${replies[1].slice(0, 60)}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
     );
   }
-  t.same(differences, []);
+  t.strictSame(differences, []);
   const streams: (readonly Words[])[] = [];
   for (const [i, one] of [wire, reference.wire].entries()) {
     await ask(one, ['PUBLISH', 'channel', 'last message']);

@@ -79,6 +79,6 @@ t.test('no command treats the inherited property names of objects specially', as
     ours[i] === real[i] ? [] : [`${words.join(' ')}: ${ours[i]} | ${real[i]}`],
   );
   t.ok(requests.length > 5000, `${requests.length} requests`);
-  t.same(different.slice(0, 20), []);
+  t.strictSame(different.slice(0, 20), []);
   t.equal(server.engine.context.stats.unexpectedErrors, 0);
 });

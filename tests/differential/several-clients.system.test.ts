@@ -218,17 +218,17 @@ t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`,
       ? []
       : [`${i} ours ${JSON.stringify(line)}`, `${i} real ${JSON.stringify(real[i])}`],
   );
-  t.same(differences.slice(0, MAX_REPORTED), []);
-  t.same(events, await eventsOf(listener), 'keyspace events');
+  t.strictSame(differences.slice(0, MAX_REPORTED), []);
+  t.strictSame(events, await eventsOf(listener), 'keyspace events');
   const writesOf = (lines: readonly string[]) =>
     withoutConsumers(['SELECT 0', ...lines].map((line) => line.split(' '))).map((words) =>
       words.join(' '),
     );
-  t.same(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
+  t.strictSame(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
   const wire = await connect(server.port);
   t.teardown(() => wire.close());
   const digest = ['DEBUG', 'DIGEST'];
-  t.same(await wire.send(digest), await reference.wire.send(digest));
+  t.strictSame(await wire.send(digest), await reference.wire.send(digest));
   const { blockedClients, watchedKeys } = server.engine;
-  t.same([blockedClients.count, blockedClients.keyCount, watchedKeys.keyCount], [0, 0, 0]);
+  t.strictSame([blockedClients.count, blockedClients.keyCount, watchedKeys.keyCount], [0, 0, 0]);
 });

@@ -104,13 +104,17 @@ function page(): string {
 }
 
 t.test('docs/commands.md is current', async (t) => {
-  t.same(
+  t.strictSame(
     SPECS.filter(({ group }) => !(group in TITLES)),
     [],
     'each group has a section',
   );
   if (process.env.UPDATE_DOCS === '1') writeFileSync(PAGE, page());
-  t.same(readFileSync(PAGE, 'utf8').split(/\r?\n/), page().split('\n'), `otherwise run ${UPDATE}`);
+  t.strictSame(
+    readFileSync(PAGE, 'utf8').split(/\r?\n/),
+    page().split('\n'),
+    `otherwise run ${UPDATE}`,
+  );
 });
 
 t.test('the syntax shows options, choices and repetition', async (t) => {

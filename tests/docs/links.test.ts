@@ -34,14 +34,14 @@ for (const page of PAGES) {
         !existsSync(join(ROOT, file)) ||
         (anchor !== undefined && !anchorsOf(file).includes(anchor)),
     );
-    t.same(broken, []);
+    t.strictSame(broken, []);
   });
 }
 
 t.test('The README leads to each page of the manual', async (t) => {
   const linked = linksOf('README.md').map(({ file }) => file);
   const manual = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
-  t.same(
+  t.strictSame(
     manual.filter((page) => !linked.includes(page)),
     [],
   );

@@ -40,7 +40,7 @@ t.test('shrink reduces a failing trial to the steps and texts that are needed', 
     const words = shorter.flatMap(({ texts }) => texts.flat());
     return words.includes('GET') && words.some((word) => word.includes('17'));
   };
-  t.same(await shrink(steps, fails, 1000), [ask(2, ['GET', '17'])]);
+  t.strictSame(await shrink(steps, fails, 1000), [ask(2, ['GET', '17'])]);
 });
 
 /** For each watcher, an action that it must detect. */

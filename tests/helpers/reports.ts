@@ -19,15 +19,15 @@ export function leavesReports(t: Test, cwd: string, program: string, ...args: st
   const { status, stderr, stdout } = spawnSync(program, args, { cwd, env, encoding: 'utf8' });
   t.equal(status, 1);
   const files = readdirSync(folder).sort();
-  t.match(files, [/a-login-ends-2.html$/, /a-login-ends.html$/]);
+  t.matchStrict(files, [/a-login-ends-2.html$/, /a-login-ends.html$/]);
   t.equal(files.length, 2);
   for (const file of files) t.match(stdout + stderr, `file://${join(folder, file)}`);
   const [closed, first] = files.map((file) => recordingIn(join(folder, file)));
-  t.match(first, {
+  t.matchStrict(first, {
     title: /a login ends$/,
     failure: /'open' !== null|open[\s\S]*null/,
     events: [{ words: ['SET'] }, { words: ['GET', 'session'], reply: '$4\r\nopen\r\n' }],
     keys: [{ name: 'session', ttlMs: 1000 }],
   });
-  t.same([closed.failure, closed.events], ['closed early', []]);
+  t.strictSame([closed.failure, closed.events], ['closed early', []]);
 }

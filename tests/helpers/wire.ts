@@ -212,3 +212,6 @@ export function connect(target: number | string): Promise<WireConnection> {
     });
   });
 }
+
+/** The error of a request whose connection the server has ended, in any of the ways that TCP and TLS report it. */
+export const CONNECTION_LOST = /closed the connection|ECONNRESET|EPIPE|alert/;

@@ -20,37 +20,37 @@ async function useNodeRedis(t: Test, client) {
     const [other, filter] = [`{${key}}other`, `{${key}}filter`];
     t.equal(await json.set(key, '$', DOCUMENT), 'OK');
     t.equal(await json.set(key, '$', 1, { NX: true }), null);
-    t.same(await json.get(key), DOCUMENT);
-    t.same(await json.get(key, { path: '$..city' }), ['Köln']);
-    t.same(await json.arrAppend(key, '$.tags', 'b', 'c'), [3]);
-    t.same(await json.arrInsert(key, '$.tags', 0, 'z'), [4]);
-    t.same(await json.arrIndex(key, '$.tags', 'b'), [2]);
-    t.same(await json.arrPop(key, { path: '$.tags' }), ['c']);
-    t.same(await json.arrTrim(key, '$.tags', 1, 1), [1]);
-    t.same(await json.arrLen(key, { path: '$.tags' }), [1]);
-    t.same(await json.numIncrBy(key, '$.age', 1), [37]);
-    t.same(await json.numMultBy(key, '$.age', 2), [74]);
-    t.same(await json.strAppend(key, ' L', { path: '$.name' }), [5]);
-    t.same(await json.strLen(key, { path: '$.name' }), [5]);
-    t.same(await json.toggle(key, '$.admin'), [1]);
+    t.strictSame(await json.get(key), DOCUMENT);
+    t.strictSame(await json.get(key, { path: '$..city' }), ['Köln']);
+    t.strictSame(await json.arrAppend(key, '$.tags', 'b', 'c'), [3]);
+    t.strictSame(await json.arrInsert(key, '$.tags', 0, 'z'), [4]);
+    t.strictSame(await json.arrIndex(key, '$.tags', 'b'), [2]);
+    t.strictSame(await json.arrPop(key, { path: '$.tags' }), ['c']);
+    t.strictSame(await json.arrTrim(key, '$.tags', 1, 1), [1]);
+    t.strictSame(await json.arrLen(key, { path: '$.tags' }), [1]);
+    t.strictSame(await json.numIncrBy(key, '$.age', 1), [37]);
+    t.strictSame(await json.numMultBy(key, '$.age', 2), [74]);
+    t.strictSame(await json.strAppend(key, ' L', { path: '$.name' }), [5]);
+    t.strictSame(await json.strLen(key, { path: '$.name' }), [5]);
+    t.strictSame(await json.toggle(key, '$.admin'), [1]);
     t.equal(await json.merge(key, '$', { admin: null, age: 1 }), 'OK');
-    t.same(await json.objKeys(key), ['name', 'age', 'tags', 'address']);
+    t.strictSame(await json.objKeys(key), ['name', 'age', 'tags', 'address']);
     t.equal(await json.objLen(key), 4);
     t.equal(await json.type(key), 'object');
     t.equal(await json.mSet([{ key: other, path: '$', value: { age: 2 } }]), 'OK');
-    t.same(await json.mGet([key, other], '$.age'), [[1], [2]]);
+    t.strictSame(await json.mGet([key, other], '$.age'), [[1], [2]]);
     t.equal(await json.clear(key, { path: '$.tags' }), 1);
     t.ok((await json.debugMemory(key)) > 0);
     t.equal(await json.del(key), 1);
 
     t.equal(await bf.reserve(filter, 0.001, 50, { EXPANSION: 3 }), 'OK');
     t.equal(await bf.add(filter, 'x'), true);
-    t.same(await bf.mAdd(filter, ['x', 'y']), [false, true]);
-    t.same(await bf.insert(filter, ['z'], { NOCREATE: true }), [true]);
+    t.strictSame(await bf.mAdd(filter, ['x', 'y']), [false, true]);
+    t.strictSame(await bf.insert(filter, ['z'], { NOCREATE: true }), [true]);
     t.equal(await bf.exists(filter, 'z'), true);
-    t.same(await bf.mExists(filter, ['y', 'no']), [true, false]);
+    t.strictSame(await bf.mExists(filter, ['y', 'no']), [true, false]);
     t.equal(await bf.card(filter), 3);
-    t.match(await bf.info(filter), { Capacity: 50, 'Number of items inserted': 3 });
+    t.matchStrict(await bf.info(filter), { Capacity: 50, 'Number of items inserted': 3 });
   }
   await client.close();
 }
@@ -62,28 +62,28 @@ async function useGlide(t: Test, Client, url: string) {
   for (const key of KEYS) {
     t.equal(await json.set(client, key, '$', JSON.stringify(DOCUMENT)), 'OK');
     t.equal(await json.get(client, key, { path: '$..city', indent: ' ' }), '[ "Köln"]');
-    t.same(await json.arrappend(client, key, '$.tags', ['"b"']), [2]);
-    t.same(await json.arrinsert(client, key, '$.tags', 0, ['"z"']), [3]);
-    t.same(await json.arrindex(client, key, '$.tags', '"b"'), [2]);
+    t.strictSame(await json.arrappend(client, key, '$.tags', ['"b"']), [2]);
+    t.strictSame(await json.arrinsert(client, key, '$.tags', 0, ['"z"']), [3]);
+    t.strictSame(await json.arrindex(client, key, '$.tags', '"b"'), [2]);
     t.equal(await json.arrpop(client, key, { path: '.tags' }), '"b"');
-    t.same(await json.arrtrim(client, key, '$.tags', 0, 0), [1]);
+    t.strictSame(await json.arrtrim(client, key, '$.tags', 0, 0), [1]);
     t.equal(await json.arrlen(client, key, { path: '.tags' }), 1);
     t.equal(await json.numincrby(client, key, '$.age', 1), '[37]');
     t.equal(await json.nummultby(client, key, '.age', 2), '74');
-    t.same(await json.strappend(client, key, '"!"', { path: '$.name' }), [4]);
-    t.same(await json.strlen(client, key, { path: '$.name' }), [4]);
-    t.same(await json.toggle(client, key, { path: '$.admin' }), [true]);
+    t.strictSame(await json.strappend(client, key, '"!"', { path: '$.name' }), [4]);
+    t.strictSame(await json.strlen(client, key, { path: '$.name' }), [4]);
+    t.strictSame(await json.toggle(client, key, { path: '$.admin' }), [true]);
     t.equal(await json.toggle(client, key, { path: '.admin' }), false);
-    t.same(await json.objkeys(client, key, { path: '.address' }), ['city']);
+    t.strictSame(await json.objkeys(client, key, { path: '.address' }), ['city']);
     t.equal(await json.objlen(client, key), 5);
-    t.same(await json.type(client, key, { path: '$.age' }), ['integer']);
-    t.same(await json.resp(client, key, { path: '.tags' }), ['[', 'z']);
+    t.strictSame(await json.type(client, key, { path: '$.age' }), ['integer']);
+    t.strictSame(await json.resp(client, key, { path: '.tags' }), ['[', 'z']);
     t.equal(await json.debugFields(client, key), 7);
     t.ok((await json.debugMemory(client, key)) > 0);
     t.equal(await json.clear(client, key, { path: '$.tags' }), 1);
     t.equal(await json.forget(client, key, { path: '$.name' }), 1);
   }
-  t.same(await json.mget(client, [...KEYS, 'missing'], '.age'), ['74', '74', '74', null]);
+  t.strictSame(await json.mget(client, [...KEYS, 'missing'], '.age'), ['74', '74', '74', null]);
   client.close();
 }
 
@@ -119,15 +119,15 @@ t.test('node-redis 4 at its default settings, under emulate redis', async (t) =>
   const client = await redis4.createClient({ url: server.url }).connect();
   const { bf, json } = client;
   t.equal(await json.set('k', '$', DOCUMENT), 'OK');
-  t.same(await json.get('k', { path: '$[?@.city =~ "^K"]' }), [DOCUMENT.address]);
-  t.same(await json.numIncrBy('k', '$.age', 0.5), [36.5]);
-  t.same(await json.arrAppend('k', '$.tags', 'b'), [2]);
-  t.same(await json.arrPop('k', '$.tags'), ['b']);
-  t.same(await json.type('k', '$.age'), ['number']);
-  t.same(await json.mGet(['k', 'none'], '$.name'), [['Ada'], null]);
+  t.strictSame(await json.get('k', { path: '$[?@.city =~ "^K"]' }), [DOCUMENT.address]);
+  t.strictSame(await json.numIncrBy('k', '$.age', 0.5), [36.5]);
+  t.strictSame(await json.arrAppend('k', '$.tags', 'b'), [2]);
+  t.strictSame(await json.arrPop('k', '$.tags'), ['b']);
+  t.strictSame(await json.type('k', '$.age'), ['number']);
+  t.strictSame(await json.mGet(['k', 'none'], '$.name'), [['Ada'], null]);
   t.equal(await bf.reserve('f', 0.01, 50, { EXPANSION: 3 }), 'OK');
-  t.same(await bf.mAdd('f', ['x', 'x']), [true, false]);
-  t.match(await bf.info('f'), { capacity: 50, numberOfInsertedItems: 1, expansionRate: 3 });
+  t.strictSame(await bf.mAdd('f', ['x', 'x']), [true, false]);
+  t.matchStrict(await bf.info('f'), { capacity: 50, numberOfInsertedItems: 1, expansionRate: 3 });
   await client.quit();
 });
 
@@ -139,7 +139,7 @@ t.test('ioredis, under emulate redis', async (t) => {
     lua: "return redis.call('DELEX', KEYS[1], 'IFDEQ', ARGV[1])",
   });
   const [, [, digest]] = await client.multi().set('lock', 'mine').call('DIGEST', 'lock').exec();
-  t.same(
+  t.strictSame(
     [await client.release('lock', '0'.repeat(16)), await client.release('lock', digest)],
     [0, 1],
   );

@@ -48,7 +48,11 @@ t.test('paths follow RFC 9535', async (t) => {
     '?match(@.name, "(")': [],
     '?(@.name =~ "(?i)^é")': [first],
   })) {
-    t.same(JSON.parse(await call('JSON.GET', 'k', `$.items[${filter}].name`)), expected, filter);
+    t.strictSame(
+      JSON.parse(await call('JSON.GET', 'k', `$.items[${filter}].name`)),
+      expected,
+      filter,
+    );
   }
   t.equal(
     await call('JSON.GET', 'k', '$[?@ == 10]'),
@@ -113,9 +117,9 @@ t.test("commands act as RedisJSON's", async (t) => {
   ]) {
     await call('JSON.SET', 'k', '$', JSON.stringify(document));
     const [name, ...words] = line.split(' ');
-    t.same(await call(`JSON.${name}`, 'k', ...words), reply, line);
+    t.strictSame(await call(`JSON.${name}`, 'k', ...words), reply, line);
     for (const [member, value] of Object.entries(after ?? {})) {
-      t.same(JSON.parse(await call('JSON.GET', 'k', member)), value);
+      t.strictSame(JSON.parse(await call('JSON.GET', 'k', member)), value);
     }
   }
   t.equal(await call('TTL', 'k'), 1000, 'a write to the root keeps the TTL');

@@ -16,7 +16,7 @@ t.test('JSON.MSET applies all triples or none', async (t) => {
   await call('JSON.SET', 'k', '$', '{"a":{}}');
   await t.rejects(call('JSON.MSET', 'new', '$', '1', 'k', '$.b', long, 'k', '$.c', long), /^LIMIT/);
   await t.rejects(call('JSON.MSET', 'k', '$.a', '1', 'k', '$.a.b', '2'), /^ERROR Cannot insert/);
-  t.same(await call('JSON.MGET', 'k', 'new', '.'), ['{"a":{}}', null]);
+  t.strictSame(await call('JSON.MGET', 'k', 'new', '.'), ['{"a":{}}', null]);
   t.match(await call('INFO', 'json'), /json_num_documents:1\r/);
 });
 
@@ -63,7 +63,7 @@ t.test(
     const propagated = propagatedBy(server);
     t.equal(await call('JSON.DEL', 'k', '$[?(@.m!=null && @.m)]'), 3);
     const deletions = ['$[4:5]', '$[3:4]', '$[1:2]'].map((path) => `JSON.DEL k ${path}`);
-    t.same(propagated(), ['MULTI', ...deletions, 'EXEC']);
+    t.strictSame(propagated(), ['MULTI', ...deletions, 'EXEC']);
     // The replay at the end of the test compares the results of these.
     await call('JSON.SET', 'k', '$', JSON.stringify(Array(500).fill({ m: { 'a"\\': [1, 2] } })));
     await call('EXPIRE', 'k', 1000);
@@ -100,7 +100,7 @@ t.test('a result over a limit is refused before it is built', async (t) => {
   await t.rejects(call('JSON.RESP', 'k', repeated), /^LIMIT Reply size/);
   await t.rejects(call('JSON.GET', 'k', 'INDENT', megabyte), /^LIMIT Reply size/);
   await t.rejects(call('JSON.MGET', ...Array(3000).fill('k'), '.b'), /^LIMIT Reply size/);
-  t.same([blockCount, longest <= 16 * 2 ** 20], [0, true]);
+  t.strictSame([blockCount, longest <= 16 * 2 ** 20], [0, true]);
 });
 
 t.test('the meter counts what the writer writes', async (t) => {
@@ -125,7 +125,10 @@ t.test('a large object that one command searches often gives the same answers', 
   const text = JSON.stringify(object);
   await call('JSON.SET', 'k', '$', `[${text.slice(0, -1)},"k7":"again"}]`);
   const reversed = Object.entries({ ...object, k7: 'again' }).reverse();
-  t.same(await call('JSON.ARRINDEX', 'k', '$', JSON.stringify(Object.fromEntries(reversed))), [0]);
+  t.strictSame(
+    await call('JSON.ARRINDEX', 'k', '$', JSON.stringify(Object.fromEntries(reversed))),
+    [0],
+  );
   const patch = members(6000, (i) => (i % 2 === 0 ? null : -i));
   await call('JSON.MERGE', 'k', '$[0]', JSON.stringify(patch));
   const expected = Object.entries(patch).filter(([, value]) => value !== null);

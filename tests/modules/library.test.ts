@@ -15,7 +15,7 @@ t.test('modules are off by default', async (t) => {
   const { call, server } = await startServer(t, { data: { k: 'kept' } });
   await t.rejects(call('JSON.GET', 'k'), /unknown command/);
   t.throws(() => server.load({ k: 'new', ...data }), /key user: .*no type ReJSON-RL.*`modules`/);
-  t.same(server.dump(), { k: 'kept' });
+  t.strictSame(server.dump(), { k: 'kept' });
 });
 
 t.test('their settings are given in config', async (t) => {
@@ -24,7 +24,7 @@ t.test('their settings are given in config', async (t) => {
   await t.rejects(call('JSON.SET', 'k', '$', '[[[1]]]'), /^LIMIT/);
   await call('CONFIG', 'SET', 'json.max-path-limit', 9);
   await server.reset();
-  t.same(await call('CONFIG', 'GET', 'json.max-path-limit'), ['json.max-path-limit', '2']);
+  t.strictSame(await call('CONFIG', 'GET', 'json.max-path-limit'), ['json.max-path-limit', '2']);
   const refused = (options: object, error: RegExp) =>
     t.rejects(createServer({ listen: false, ...options }), error);
   await refused({ modules: ['json'], config }, /no parameter is called "bf\..*`modules`/);
@@ -37,7 +37,7 @@ t.test('their settings are given in config', async (t) => {
 t.test('load and dump', async (t) => {
   const { call, server } = await startServer(t, { modules, data });
   t.equal(await call('JSON.GET', 'user', '$.tags[0]'), '["é"]');
-  t.same(await call('BF.MEXISTS', 'seen', 'a', '1', 'b'), [1, 1, 0]);
+  t.strictSame(await call('BF.MEXISTS', 'seen', 'a', '1', 'b'), [1, 1, 0]);
   t.equal(await call('BF.INFO', 'seen', 'CAPACITY'), 10);
   const { seen, ...documents } = server.dump();
   assert.deepEqual(documents, { session: data.session, user: data.user });
@@ -48,7 +48,7 @@ t.test('load and dump', async (t) => {
   const dumped = server.dump();
   const other = await startServer(t, { modules, data: dumped });
   t.equal(await other.call('JSON.GET', 'exact'), exact, 'what JavaScript cannot hold is kept');
-  t.same(await other.call('DUMP', 'seen'), await call('DUMP', 'seen'));
+  t.strictSame(await other.call('DUMP', 'seen'), await call('DUMP', 'seen'));
   dumped.exact.value.b = 1;
   other.server.load(dumped);
   t.equal(await other.call('JSON.GET', 'exact', '.b'), '1', 'a changed value counts');
@@ -65,15 +65,15 @@ t.test('reset, restore, restart and a replica have the values', async (t) => {
   const [initial, snapshot] = [server.dump(), server.snapshot()];
   await call('FLUSHALL');
   server.restore(snapshot);
-  t.same(server.dump(), initial);
+  t.strictSame(server.dump(), initial);
   await call('JSON.DEL', 'user', '$.name');
   await server.reset();
-  t.same(server.dump({ match: 'user' }), { user: data.user });
+  t.strictSame(server.dump({ match: 'user' }), { user: data.user });
   await server.restart();
   const replica = await startServer(t, { replicaOf: server });
   await call('BF.ADD', 'seen', 'b');
   await replica.server.inSync();
-  t.same(replica.server.dump(), server.dump());
+  t.strictSame(replica.server.dump(), server.dump());
   t.equal(await replica.call('BF.CARD', 'seen'), 3);
 });
 
@@ -86,7 +86,7 @@ t.test('a cluster keeps the values through a slot move and a failover', async (t
   await cluster.moveSlots(['user', 'seen'], target);
   await cluster.failover(target);
   const { seen, user } = cluster.dump();
-  t.same([seen, user], [initial.seen, initial.user]);
+  t.strictSame([seen, user], [initial.seen, initial.user]);
   await t.rejects(cluster.call('JSON.MGET', 'user', 'seen', '$'), /CROSSSLOT/);
   await t.rejects(cluster.nodes[0].call('BF.ADD'), /wrong number of arguments/);
 });

@@ -98,9 +98,9 @@ t.test('a command gets one reply: in a pipeline, a transaction and a script', as
     requests.push(['EVAL', "return server.pcall('DO', 'k')", '0'], ['ECHO', 'last']);
     const replies = await Promise.all(requests.map((words) => settle(client.call(...words))));
     const [alone, multi, , , [queued, echo], scripted, last] = replies;
-    t.same([multi, echo, last], ['OK', 'in', 'last'], name);
+    t.strictSame([multi, echo, last], ['OK', 'in', 'last'], name);
     for (const reply of [alone, queued, scripted]) {
-      if (wanted instanceof RegExp) t.match(reply.message, wanted, name);
+      if (wanted instanceof RegExp) t.matchStrict(reply.message, wanted, name);
       else t.strictSame(reply, wanted, name);
     }
   }
@@ -114,7 +114,10 @@ t.test(
     const value = { one: new Set([1.5]), other: true };
     t.strictSame(await run(() => value), await run(endingWith(value)));
     t.equal(await run(() => true), true);
-    await t.rejects(run(({ reply }) => reply.error(refusal('MINE', 'no'))));
+    await t.rejects(
+      run(({ reply }) => reply.error(refusal('MINE', 'no'))),
+      /^MINE no$/,
+    );
     t.match(await call('INFO', 'errorstats'), 'errorstat_MINE:count=1');
     t.match(await refusalOf(run(({ reply }) => reply.push(0))), /not valid in RESP3/);
   },
@@ -212,7 +215,7 @@ t.test('the functions of a type are synchronous too', async (t) => {
   for (const [owner, name, broken, use, wanted] of cases) {
     const before = owner[name];
     owner[name] = broken;
-    t.match(await refusalOf(use()), wanted, name);
+    t.matchStrict(await refusalOf(use()), wanted, name);
     owner[name] = before;
   }
   let kept = null;

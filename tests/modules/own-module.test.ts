@@ -73,7 +73,7 @@ t.test('commands, a type, settings and INFO', async (t) => {
   t.equal(await call('TYPE', 'k'), 'note-type');
   await t.rejects(call('GET', 'k'), /^WRONGTYPE/);
   t.match(await call('INFO', 'notes'), '# notes_stats\r\nnotes_added:3\r\n');
-  t.same(await call('COMMAND', 'LIST', 'FILTERBY', 'MODULE', 'notes'), ['NOTES.ADD']);
+  t.strictSame(await call('COMMAND', 'LIST', 'FILTERBY', 'MODULE', 'notes'), ['NOTES.ADD']);
   await t.rejects(call('MODULE', 'UNLOAD', 'notes'), /data types/);
   t.equal(server.dump().copy.value.type, 'note-type');
 });
@@ -88,7 +88,7 @@ for (const preamble of ['yes', 'no']) {
     await call('NOTES.ADD', 'k', 'b');
     const data = server.dump();
     await server.close();
-    t.same((await startServer(t, { modules: [notes], config })).server.dump(), data);
+    t.strictSame((await startServer(t, { modules: [notes], config })).server.dump(), data);
   });
 }
 
@@ -116,17 +116,17 @@ t.test('key events come once for each key, when the transaction has ended', asyn
     config: DEBUG,
   });
   for (const words of ['MULTI', 'SET a 1', 'INCR a', 'RENAME a b']) await call(...words.split(' '));
-  t.same(events, []);
+  t.strictSame(events, []);
   await call('EXEC');
-  t.same(events.splice(0), ['0 a', '0 b']);
+  t.strictSame(events.splice(0), ['0 a', '0 b']);
   await call('PEXPIRE', 'b', 10);
   await clock.advance(1000);
-  t.same(events.splice(0), ['0 b', '0 b']);
+  t.strictSame(events.splice(0), ['0 b', '0 b']);
   await call('SWAPDB', 0, 1);
   await call('FLUSHDB');
   await call('MODULE', 'UNLOAD', 'mine');
   await call('SET', 'a', 1);
-  t.same(events, ['swapped 0 1', 'flushed 1', 'closed']);
+  t.strictSame(events, ['swapped 0 1', 'flushed 1', 'closed']);
 });
 
 t.test(

@@ -83,7 +83,7 @@ t.test('MODULE LOAD and UNLOAD of a file', async (t) => {
     ask('MODULE', 'LOAD', greeter, 'all'),
     ask('GREET'),
   ]);
-  t.same([loaded, greeting], ['+OK\r\n', '$9\r\nHello all\r\n']);
+  t.strictSame([loaded, greeting], ['+OK\r\n', '$9\r\nHello all\r\n']);
   t.match(await ask('MODULE', 'LOAD', greeter), /^-ERR Error loading/);
   t.equal(await ask('MODULE', 'UNLOAD', 'greeter'), '+OK\r\n');
   t.match(await ask('GREET'), /^-ERR unknown command/);
@@ -102,7 +102,7 @@ t.test(
       const connection = await connect(port + 1);
       const replies = await connection.pipeline([['GREET'], ['BF.ADD', 'a', 'x']]);
       connection.close();
-      t.same(replies.map(String), ['$5\r\nHello\r\n', ':1\r\n']);
+      t.strictSame(replies.map(String), ['$5\r\nHello\r\n', ':1\r\n']);
     } finally {
       program.process.kill('SIGTERM');
       await program.ended();
@@ -154,6 +154,6 @@ t.test('a module that cannot be loaded stops the start', async (t) => {
       ...args,
     ]).ended();
     t.equal(code, 1);
-    t.match(stdout, reason);
+    t.matchStrict(stdout, reason);
   }
 });

@@ -140,8 +140,8 @@ for (const module of ['bloom', 'json']) {
           if (exception?.endsCase) break;
         }
       }
-      t.same(differences.slice(0, 5), []);
-      t.same(
+      t.strictSame(differences.slice(0, 5), []);
+      t.strictSame(
         [...excused],
         exceptions.map(({ reason, steps }) => [reason, steps]),
       );
@@ -168,7 +168,7 @@ for (const module of ['bloom', 'json']) {
       client.ask('FLUSHALL');
       for (const [request, reply, events, requests] of effects) {
         propagated = '';
-        t.same(
+        t.strictSame(
           [client.ask(...request), subscriber.take(), propagated],
           [
             reply,

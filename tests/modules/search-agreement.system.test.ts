@@ -189,7 +189,7 @@ t.test('keys that DEBUG RELOAD merges into the dataset are indexed', async (t) =
   await call('HSET', 'b', 'n', 2);
   await call('FT.INFO', 'i');
   await call('DEBUG', 'RELOAD', 'NOSAVE', 'NOFLUSH', 'MERGE');
-  t.same(await call('FT.SEARCH', 'i', '@n:[1 1]', 'LIMIT', 0, 0), [2]);
+  t.strictSame(await call('FT.SEARCH', 'i', '@n:[1 1]', 'LIMIT', 0, 0), [2]);
 });
 
 t.test('what had expired, and was not deleted, is found when the clock is set back', async (t) => {
@@ -201,9 +201,9 @@ t.test('what had expired, and was not deleted, is found when the clock is set ba
   await call('PEXPIRE', 'key', 10);
   const found = () => call('FT.SEARCH', 'i', '@n:[1 1]', 'LIMIT', 0, 0);
   await clock.advance(20);
-  t.same(await found(), [0]);
+  t.strictSame(await found(), [0]);
   await clock.set(start);
-  t.same([await found(), await call('DBSIZE')], [[2], 2]);
+  t.strictSame([await found(), await call('DBSIZE')], [[2], 2]);
 });
 
 t.test('eviction counts what a key frees in the index, and so stops in time', async (t) => {
@@ -234,8 +234,8 @@ t.test('in a cluster, SKIPINITIALSCAN does not skip what is written after a flus
   await client.call(...create);
   const requests = [['MULTI'], ['FLUSHALL'], ['HSET', 'a', 'n', 1], ['EXEC']];
   await Promise.all(requests.map((request) => client.call(...request)));
-  t.same(await counts(), [1, 1]);
+  t.strictSame(await counts(), [1, 1]);
   await client.call('FT.DROPINDEX', 'i');
   await client.call(...create);
-  t.same(await counts(), [0, 0]);
+  t.strictSame(await counts(), [0, 0]);
 });

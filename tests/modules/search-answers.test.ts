@@ -40,7 +40,7 @@ t.test('an error names its cause', async (t) => {
     ['@kind:(pop)', '`kind`: it is a TAG field'],
     ['blue @title:@notes:live', 'Invalid Query Syntax'],
   ]) {
-    t.match(await refusalOf(keys(query)), cause);
+    t.matchStrict(await refusalOf(keys(query)), cause);
   }
 });
 
@@ -49,7 +49,7 @@ t.test('a parameter in a filter is refused', async (t) => {
   for (const query of ['@kind:{$p}', '@kind:{pop|$other}', '@n:[$p 9]']) {
     await t.rejects(run(`FT.AGGREGATE i '${query}' PARAMS 2 p 1`), /Parameters are not replaced/);
   }
-  t.same([await keys('@kind:{\\$usd}'), await keys('@kind:{$usd}')], ['both', 'both']);
+  t.strictSame([await keys('@kind:{\\$usd}'), await keys('@kind:{$usd}')], ['both', 'both']);
 });
 
 t.test('only words of the queried field count against the limit of expansions', async (t) => {
@@ -59,7 +59,10 @@ t.test('only words of the queried field count against the limit of expansions', 
     'FT.CREATE i SCHEMA name TEXT WITHSUFFIXTRIE code TEXT',
     "HSET a name pack code 'pick puck peck pock'",
   );
-  t.same([await keys('@name:p*'), await keys('*ck'), await keys('@name:%pck%')], ['a', 'a', 'a']);
+  t.strictSame(
+    [await keys('@name:p*'), await keys('*ck'), await keys('@name:%pck%')],
+    ['a', 'a', 'a'],
+  );
   await t.rejects(keys('@code:p*'), /more than 2 words/);
 });
 
@@ -70,14 +73,14 @@ t.test('each element of a JSON array counts by itself', async (t) => {
     `JSON.SET one $ '{"n":[200],"t":null}'`,
     `JSON.SET many $ '{"n":[90,null,200,310],"lines":["red sky","blue sea"]}'`,
   );
-  t.same([await keys('@n:[180 inf]'), await keys('-@n:[180 inf]')], ['many,one', '']);
-  t.same([await keys('sky @n:[300 400]'), await keys('@n:[100 150]')], ['many', '']);
-  t.same([await keys('"blue sea"'), await keys('"sky blue"')], ['many', '']);
+  t.strictSame([await keys('@n:[180 inf]'), await keys('-@n:[180 inf]')], ['many,one', '']);
+  t.strictSame([await keys('sky @n:[300 400]'), await keys('@n:[100 150]')], ['many', '']);
+  t.strictSame([await keys('"blue sea"'), await keys('"sky blue"')], ['many', '']);
   t.equal(await keys('@t:{null}'), '');
   await t.rejects(run('FT.CREATE j ON JSON SCHEMA $.a[ AS a TAG'), /Invalid JSONPath/);
   await run('JSON.SET many $.n [1,2]');
   await run('JSON.SET one $.n [5,310,6,7]');
-  t.same([await keys('@n:[300 400]'), await keys('@n:[2 2]')], ['one', 'many']);
+  t.strictSame([await keys('@n:[300 400]'), await keys('@n:[2 2]')], ['one', 'many']);
 });
 
 t.test('NOSTEM before SCHEMA holds for all text fields', async (t) => {
@@ -97,11 +100,14 @@ t.test('FT.AGGREGATE keeps the digits of numbers, and returns the distance of KN
   );
   for (const n of ['1767225600456', '3.141592653589793', '1.5e-07', '1e+21']) {
     await call('HSET', 'k', 'n', n, 'v', floats(3, 4));
-    t.same(await run('FT.AGGREGATE i * GROUPBY 1 @n REDUCE MAX 1 @n AS m'), [1, ['n', n, 'm', n]]);
+    t.strictSame(await run('FT.AGGREGATE i * GROUPBY 1 @n REDUCE MAX 1 @n AS m'), [
+      1,
+      ['n', n, 'm', n],
+    ]);
   }
   const knn = ['*=>[KNN 1 @v $q AS d]', 'PARAMS', 2, 'q', floats(0, 0)];
-  t.same(await call('FT.AGGREGATE', 'i', ...knn), [1, ['d', '25']]);
-  t.same(await run('FT.AGGREGATE i * APPLY 1^+inf AS p APPLY substr("abc",-50,2) AS s'), [
+  t.strictSame(await call('FT.AGGREGATE', 'i', ...knn), [1, ['d', '25']]);
+  t.strictSame(await run('FT.AGGREGATE i * APPLY 1^+inf AS p APPLY substr("abc",-50,2) AS s'), [
     1,
     ['p', '1', 's', ''],
   ]);

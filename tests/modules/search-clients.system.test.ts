@@ -41,17 +41,20 @@ async function useGlide(t, client) {
     'OK',
   );
   for (const [key, fields] of BIKES) await client.hset(key, fields);
-  t.same(await ft.list(client), listed('bikes'));
-  t.match(await ft.info(client, 'bikes'), { index_name: 'bikes' });
+  t.strictSame(await ft.list(client), listed('bikes'));
+  t.matchStrict(await ft.info(client, 'bikes'), { index_name: 'bikes' });
   if (isCluster) {
-    t.match(await ft.info(client, 'bikes', { scope: 'PRIMARY' }), { mode: 'PRIMARY', num_docs: 4 });
-    t.match(await ft.info(client, 'bikes', { scope: 'CLUSTER' }), { mode: 'CLUSTER' });
+    t.matchStrict(await ft.info(client, 'bikes', { scope: 'PRIMARY' }), {
+      mode: 'PRIMARY',
+      num_docs: 4,
+    });
+    t.matchStrict(await ft.info(client, 'bikes', { scope: 'CLUSTER' }), { mode: 'CLUSTER' });
   }
 
   const sorted = { sortby: 'price', sortbyOrder: 'DESC', nocontent: true, shardScope: 'ALLSHARDS' };
-  t.same(keysOf(await ft.search(client, 'bikes', 'race', sorted)), [2, 'bike:3', 'bike:1']);
+  t.strictSame(keysOf(await ft.search(client, 'bikes', 'race', sorted)), [2, 'bike:3', 'bike:1']);
   const page = { ...sorted, limit: { offset: 1, count: 1 } };
-  t.same(keysOf(await ft.search(client, 'bikes', '*', page)), [4, 'bike:3']);
+  t.strictSame(keysOf(await ft.search(client, 'bikes', '*', page)), [4, 'bike:3']);
   const near = {
     params: [{ key: 'q', value: floats(4, 0) }],
     returnFields: [{ fieldIdentifier: 'distance' }],
@@ -64,9 +67,9 @@ async function useGlide(t, client) {
       { key: 'bike:4', value: [{ key: 'distance', value: '4' }] },
     ],
   ];
-  t.same(await ft.search(client, 'bikes', KNN, near), nearest);
+  t.strictSame(await ft.search(client, 'bikes', KNN, near), nearest);
   const [profiled, profile] = await ft.profileSearch(client, 'bikes', KNN, near);
-  t.same(profiled, nearest);
+  t.strictSame(profiled, nearest);
   t.ok(Object.keys(profile).length > 0);
 
   const clauses = [
@@ -84,9 +87,9 @@ async function useGlide(t, client) {
     { kind: 'road', sum: '24' },
     { kind: 'city', sum: '4' },
   ];
-  t.same((await ft.aggregate(client, 'bikes', '*', { clauses })).map(object), sums);
+  t.strictSame((await ft.aggregate(client, 'bikes', '*', { clauses })).map(object), sums);
   const [rows] = await ft.profileAggregate(client, 'bikes', '*', { clauses, limited: true });
-  t.same(rows.map(object), sums);
+  t.strictSame(rows.map(object), sums);
   t.match(await ft.explain(client, 'bikes', '@price:[0 10]'), /price.*10/s);
   t.match((await ft.explaincli(client, 'bikes', '@price:[0 10]')).join(), /price.*10/);
 
@@ -96,8 +99,8 @@ async function useGlide(t, client) {
   await glide.GlideJson.set(client, 'doc', '$', '{"n":7}');
   t.equal(await ft.aliasadd(client, 'bikes', 'shop'), 'OK');
   t.equal(await ft.aliasupdate(client, 'shop', 'json'), 'OK');
-  t.same(await ft.aliaslist(client), listed({ key: 'shop', value: 'json' }));
-  t.same(await ft.search(client, 'shop', '@n:[7 7]'), [
+  t.strictSame(await ft.aliaslist(client), listed({ key: 'shop', value: 'json' }));
+  t.strictSame(await ft.search(client, 'shop', '@n:[7 7]'), [
     1,
     [{ key: 'doc', value: [{ key: '$', value: '{"n":7}' }] }],
   ]);
@@ -117,16 +120,20 @@ async function useNodeRedis(t, client) {
   };
   t.equal(await ft.create('bikes', schema, { ON: 'HASH', PREFIX: 'bike:' }), 'OK');
   for (const [key, fields] of BIKES) await client.hSet(key, fields);
-  t.same(await ft._list(), ['bikes']);
-  t.match(await ft.info('bikes'), { index_name: 'bikes', attributes: { length: 4 } });
+  t.strictSame(await ft._list(), ['bikes']);
+  t.matchStrict(await ft.info('bikes'), { index_name: 'bikes', attributes: { length: 4 } });
   const SORTBY = { BY: 'price', DIRECTION: 'DESC' };
-  t.same(idsOf(await ft.search('bikes', '@kind:{road}', { SORTBY })), [2, 'bike:3', 'bike:1']);
-  t.same(idsOf(await ft.searchNoContent('bikes', '*', { SORTBY, LIMIT: { from: 0, size: 1 } })), [
-    4,
-    'bike:4',
+  t.strictSame(idsOf(await ft.search('bikes', '@kind:{road}', { SORTBY })), [
+    2,
+    'bike:3',
+    'bike:1',
   ]);
+  t.strictSame(
+    idsOf(await ft.searchNoContent('bikes', '*', { SORTBY, LIMIT: { from: 0, size: 1 } })),
+    [4, 'bike:4'],
+  );
   const near = { PARAMS: { q: floats(4, 0) }, RETURN: ['distance'] };
-  t.match(await ft.search('bikes', KNN, near), {
+  t.matchStrict(await ft.search('bikes', KNN, near), {
     total: 2,
     documents: [
       { id: 'bike:3', value: { distance: '1' } },
@@ -145,9 +152,11 @@ async function useNodeRedis(t, client) {
     { kind: 'city', mean: '1200' },
     { kind: 'road', mean: '1200' },
   ];
-  t.match(await ft.aggregate('bikes', '*', { STEPS }), { results: means });
-  t.match(await ft.profileAggregate('bikes', '*', { STEPS }), { results: { results: means } });
-  t.match(await ft.profileSearch('bikes', 'trike'), { results: { total: 1 } });
+  t.matchStrict(await ft.aggregate('bikes', '*', { STEPS }), { results: means });
+  t.matchStrict(await ft.profileAggregate('bikes', '*', { STEPS }), {
+    results: { results: means },
+  });
+  t.matchStrict(await ft.profileSearch('bikes', 'trike'), { results: { total: 1 } });
   t.match(await ft.explain('bikes', '@price:[0 10]'), 'price');
   t.match((await ft.explainCli('bikes', '@price:[0 10]')).join(), 'price');
   t.equal(await ft.aliasAdd('shop', 'bikes'), 'OK');
@@ -225,7 +234,7 @@ t.test('node-redis 4 finds the figures of FT.INFO in their places', async (t) =>
     client.sendCommand(['FT.INFO', 'bikes']),
   ]).finally(() => client.quit());
   t.equal(raw[raw.indexOf('state') + 1], 'ready');
-  t.match(info, {
+  t.matchStrict(info, {
     indexName: 'bikes',
     indexDefinition: { key_type: 'HASH' },
     attributes: { length: 2 },
@@ -249,20 +258,23 @@ testStore("LangChain's RedisVectorStore", async (t, redisClient) => {
   const config = { redisClient, indexName: 'food', customSchema };
   const store = await RedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
   const [[nearest, distance]] = await store.similaritySearchWithScore('aaa', 1);
-  t.match(nearest, DOCUMENTS[0]);
+  t.matchStrict(nearest, DOCUMENTS[0]);
   t.equal(distance, 0);
-  t.same(kindsOf(await store.similaritySearch('ooeea o', 3)), ['soup', 'side-dish', 'sweet']);
-  t.same(kindsOf(await store.similaritySearch('aao', 3, ['yellow', 'hot'])), ['sweet', 'soup']);
+  t.strictSame(kindsOf(await store.similaritySearch('ooeea o', 3)), ['soup', 'side-dish', 'sweet']);
+  t.strictSame(kindsOf(await store.similaritySearch('aao', 3, ['yellow', 'hot'])), [
+    'sweet',
+    'soup',
+  ]);
   const filtered = async (filter) =>
     kindsOf(await store.similaritySearchVectorWithScoreAndMetadata([3, 2, 1], 3, filter));
-  t.same(await filtered({ kind: ['soup', 'side-dish'] }), ['side-dish', 'soup']);
-  t.same(await filtered({ year: { min: 2021 }, title: 'hot water' }), ['soup']);
+  t.strictSame(await filtered({ kind: ['soup', 'side-dish'] }), ['side-dish', 'soup']);
+  t.strictSame(await filtered({ year: { min: 2021 }, title: 'hot water' }), ['soup']);
   await store.addDocuments([{ pageContent: 'tea', metadata: { kind: 'drink', year: 2030 } }]);
   t.equal(await redisClient.dbSize(), 4);
   await store.delete({ ids: ['0'] });
-  t.same(await filtered({ year: { max: 2022 } }), ['side-dish']);
+  t.strictSame(await filtered({ year: { max: 2022 } }), ['side-dish']);
   await store.delete({ deleteAll: true });
-  t.same([await store.checkIndexExists(), await redisClient.dbSize()], [false, 0]);
+  t.strictSame([await store.checkIndexExists(), await redisClient.dbSize()], [false, 0]);
 });
 
 testStore("LangChain's FluentRedisVectorStore", async (t, redisClient) => {
@@ -274,10 +286,13 @@ testStore("LangChain's FluentRedisVectorStore", async (t, redisClient) => {
   const config = { redisClient, indexName: 'food', customSchema };
   const store = await FluentRedisVectorStore.fromDocuments(DOCUMENTS, embeddings, config);
   const filtered = async (filter) => kindsOf(await store.similaritySearch('aaaeeo', 3, filter));
-  t.same(await filtered(Tag('kind').ne('soup').and(Num('year').gt(2020))), ['side-dish']);
-  t.same(await filtered(Text('title').eq('hot water').or(Num('year').eq(2020))), ['sweet', 'soup']);
-  t.same(await filtered(Text('title').fuzzy('yelow')), ['sweet']);
-  t.same(await filtered(Text('title').wildcard('roo*')), ['side-dish']);
+  t.strictSame(await filtered(Tag('kind').ne('soup').and(Num('year').gt(2020))), ['side-dish']);
+  t.strictSame(await filtered(Text('title').eq('hot water').or(Num('year').eq(2020))), [
+    'sweet',
+    'soup',
+  ]);
+  t.strictSame(await filtered(Text('title').fuzzy('yelow')), ['sweet']);
+  t.strictSame(await filtered(Text('title').wildcard('roo*')), ['side-dish']);
   await store.addDocuments([DOCUMENTS[2]]);
-  t.same(await filtered(Tag('kind').eq(['soup'])), ['soup', 'soup']);
+  t.strictSame(await filtered(Tag('kind').eq(['soup'])), ['soup', 'soup']);
 });

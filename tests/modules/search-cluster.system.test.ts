@@ -125,27 +125,31 @@ t.test('a cluster answers as one server with the same data', async (t) => {
   const page = (first) => cluster.call('FT.SEARCH', 'i', '*', 'NOCONTENT', 'LIMIT', first, 50);
   const pages = await Promise.all([0, 50, 100, 150, 200, 250].map(page));
   const keys = pages.flatMap(([, ...keys]) => keys);
-  t.same(keys.sort(), (await server.call('KEYS', '*')).sort(), 'unsorted pages have each key once');
+  t.strictSame(
+    keys.sort(),
+    (await server.call('KEYS', '*')).sort(),
+    'unsorted pages have each key once',
+  );
 });
 
 t.test('indexes and aliases are on all nodes when the reply comes', async (t) => {
   const cluster = await start(t, { replicas: 1 });
   const [a, b, c] = cluster.nodes;
-  t.same(await lists(cluster), new Array(6).fill(['i']));
+  t.strictSame(await lists(cluster), new Array(6).fill(['i']));
   await t.rejects(b.call('FT.CREATE', 'i', ...SCHEMA), /already exists/);
   await b.call('FT.CREATE', 'j', 'ON', 'JSON', 'SCHEMA', '$.n', 'AS', 'n', 'NUMERIC');
   await cluster.call('JSON.SET', 'k', '$', '{"n":1}');
   const totals = () =>
     Promise.all(cluster.nodes.map(async (node) => (await node.call('FT.SEARCH', 'a', '*'))[0]));
   await c.call('FT.ALIASADD', 'a', 'i');
-  t.same(await totals(), new Array(6).fill(60));
+  t.strictSame(await totals(), new Array(6).fill(60));
   await a.call('FT.ALIASUPDATE', 'a', 'j');
-  t.same(await totals(), new Array(6).fill(1));
+  t.strictSame(await totals(), new Array(6).fill(1));
   await c.call('FT.DROPINDEX', 'j');
   for (const node of cluster.nodes) await t.rejects(node.call('FT.SEARCH', 'a', '*'), /not found/);
   await b.call('FT.DROPINDEX', 'i', 'DD');
-  t.same(await lists(cluster), new Array(6).fill([]));
-  t.same(await cluster.call('KEYS', '*'), ['k']);
+  t.strictSame(await lists(cluster), new Array(6).fill([]));
+  t.strictSame(await cluster.call('KEYS', '*'), ['k']);
 });
 
 t.test('of two indexes that get one name at the same time, one is refused', async (t) => {
@@ -155,7 +159,7 @@ t.test('of two indexes that get one name at the same time, one is refused', asyn
   const winners = results.flatMap(({ status }, i) => (status === 'fulfilled' ? i : []));
   t.equal(winners.length, 1);
   for (const node of cluster.nodes) {
-    t.same(await node.call('FT.SEARCH', 'i', `@field${winners[0]}:{x}`), [0]);
+    t.strictSame(await node.call('FT.SEARCH', 'i', `@field${winners[0]}:{x}`), [0]);
   }
 });
 
@@ -170,8 +174,8 @@ t.test('a node that was down learns what was created, replaced and dropped', asy
   for (const name of ['replaced', 'new']) await b.call('FT.CREATE', name, 'SCHEMA', 'n', 'NUMERIC');
   await b.call('FT.ALIASADD', 'alias', 'replaced');
   await c.restart();
-  for (const list of await lists(cluster)) t.same(list.sort(), ['i', 'new', 'replaced']);
-  t.same(await c.call('FT.SEARCH', 'alias', '@n:[0 49]', 'LIMIT', 0, 0), [50]);
+  for (const list of await lists(cluster)) t.strictSame(list.sort(), ['i', 'new', 'replaced']);
+  t.strictSame(await c.call('FT.SEARCH', 'alias', '@n:[0 49]', 'LIMIT', 0, 0), [50]);
 });
 
 t.test('after a failover of each shard, indexes are whole and can be changed', async (t) => {
@@ -179,7 +183,7 @@ t.test('after a failover of each shard, indexes are whole and can be changed', a
   for (const replica of cluster.nodes.slice(3)) await cluster.failover(replica);
   t.equal(await count(cluster), 60);
   await cluster.call('FT.DROPINDEX', 'i', 'DD');
-  t.same([await cluster.call('DBSIZE'), await lists(cluster)], [0, new Array(6).fill([])]);
+  t.strictSame([await cluster.call('DBSIZE'), await lists(cluster)], [0, new Array(6).fill([])]);
 });
 
 t.test('a flush leaves the indexes, and a reset drops them', async (t) => {
@@ -187,12 +191,12 @@ t.test('a flush leaves the indexes, and a reset drops them', async (t) => {
   const [a, b] = cluster.nodes;
   const own = await a.call('DBSIZE');
   await a.call('FLUSHALL');
-  t.same([await count(a), await count(b)], [60 - own, 60 - own]);
+  t.strictSame([await count(a), await count(b)], [60 - own, 60 - own]);
   await cluster.settled();
-  t.same(await lists(cluster), new Array(6).fill(['i']));
+  t.strictSame(await lists(cluster), new Array(6).fill(['i']));
   await cluster.reset();
   await cluster.settled();
-  t.same(await lists(cluster), new Array(6).fill([]));
+  t.strictSame(await lists(cluster), new Array(6).fill([]));
   await b.call('FT.CREATE', 'i', ...SCHEMA);
   t.equal(await count(a), 0);
 });
@@ -206,7 +210,7 @@ t.test("a node's snapshot restores its keys, and the cluster keeps its indexes",
   await b.call('FT.CREATE', 'new', ...SCHEMA);
   await a.call('HSET', 'doc:{b}', 'n', 1);
   a.restore(snapshot);
-  t.same((await a.call('FT._LIST')).sort(), ['i', 'new']);
+  t.strictSame((await a.call('FT._LIST')).sort(), ['i', 'new']);
   t.equal(await count(b), 60);
 });
 
@@ -221,7 +225,11 @@ t.test('a shard that does not answer is an error, unless SOMESHARDS allows it', 
     count(a, 'SOMESHARDS'),
     count(a, 'SOMESHARDS', 'TIMEOUT', 50),
   ];
-  t.match(await Promise.all(silent), [missing, rest, rest], 'although the clock stands still');
+  t.matchStrict(
+    await Promise.all(silent),
+    [missing, rest, rest],
+    'although the clock stands still',
+  );
   cluster.network.heal();
   cluster.network.delay(a, c, 30);
   const slow = count(a);
@@ -229,7 +237,7 @@ t.test('a shard that does not answer is an error, unless SOMESHARDS allows it', 
   t.equal(await slow, 60);
   cluster.network.heal();
   await c.close();
-  t.match(await refusalOf(a.call('FT.AGGREGATE', 'i', '*')), missing);
+  t.matchStrict(await refusalOf(a.call('FT.AGGREGATE', 'i', '*')), missing);
   t.match(await refusalOf(a.call('FT.DROPINDEX', 'i', 'DD')), /^ERR The shard/);
   t.equal(await count(a, 'SOMESHARDS'), rest);
   await cluster.settled();
@@ -245,7 +253,7 @@ t.test('each key counts once while its slot is half moved', async (t) => {
   const check = async () => {
     for (const node of cluster.nodes) {
       const [total, ...found] = await node.call('FT.SEARCH', 'i', '@n:[100 100]', 'NOCONTENT');
-      t.same([total, found.sort()], [10, keys]);
+      t.strictSame([total, found.sort()], [10, keys]);
     }
   };
   await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', await idOf(source));
@@ -295,7 +303,7 @@ for (const way of ['MIGRATE', 'MIGRATESLOTS', 'FAILOVER']) {
     }
     isOver = true;
     await Promise.all(readers);
-    t.same([...seen], [60]);
+    t.strictSame([...seen], [60]);
   });
 }
 
@@ -313,10 +321,10 @@ t.test('an index can be made and dropped while slots migrate', async (t) => {
   await advanceUntil(/waiting-to-pause/);
   await a.call('FT.DROPINDEX', 'i');
   await a.call('FT.CREATE', 'i', 'SCHEMA', 'n', 'NUMERIC');
-  t.same([await count(a), await count(b, 'LOCALONLY')], [60, await b.call('DBSIZE')]);
+  t.strictSame([await count(a), await count(b, 'LOCALONLY')], [60, await b.call('DBSIZE')]);
   await a.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 0);
   await advanceUntil(/success/);
-  t.same([await count(a), await count(b)], [60, 60]);
+  t.strictSame([await count(a), await count(b)], [60, 60]);
 });
 
 t.test('an index belongs to its database, and sends large replies in parts', async (t) => {
@@ -359,7 +367,7 @@ t.test("a query has its caller's rights on each shard", async (t) => {
     return client;
   };
   const [ann, bob, eve] = [await as('ann'), await as('bob'), await as('eve')];
-  t.same([await count(ann), await count(eve)], [60, 60]);
+  t.strictSame([await count(ann), await count(eve)], [60, 60]);
   await t.rejects(count(bob), /permission/);
   await t.rejects(eve.call('FT.DROPINDEX', 'i', 'DD'), /permission/);
   for (const rules of ['resetkeys ~doc:1*', '-@search', 'resetpass >other', 'off', 'reset']) {
@@ -379,10 +387,10 @@ t.test('a transaction or script can query only what its node has', async (t) => 
   t.equal((await script(a, 'FT.SEARCH', 'i', '*', 'LOCALONLY'))[0], await a.call('DBSIZE'));
   await script(a, 'FT.CREATE', '{b}i', 'PREFIX', 1, '{b}', 'SCHEMA', 'n', 'NUMERIC');
   await a.call('HSET', '{b}1', 'n', 1);
-  t.same(await script(a, 'FT.SEARCH', '{b}i', '*', 'NOCONTENT'), [1, '{b}1']);
+  t.strictSame(await script(a, 'FT.SEARCH', '{b}i', '*', 'NOCONTENT'), [1, '{b}1']);
   await cluster.settled();
   await cluster.nodes[2].close();
-  t.same(
+  t.strictSame(
     await b.call('FT.SEARCH', '{b}i', '*', 'NOCONTENT'),
     [1, '{b}1'],
     'only its shard is asked',
@@ -398,9 +406,13 @@ t.test('FT.INFO tells of one node, of all primaries or of all nodes', async (t) 
   };
   const own = await c.call('DBSIZE');
   t.equal(Number((await info()).num_docs), await a.call('DBSIZE'));
-  t.match(await info('PRIMARY'), { mode: 'PRIMARY', index_name: 'i', num_docs: '60' });
+  t.matchStrict(await info('PRIMARY'), { mode: 'PRIMARY', index_name: 'i', num_docs: '60' });
   await cluster.clock.advance(200);
-  t.match(await info('CLUSTER'), { mode: 'CLUSTER', state: 'ready', backfill_in_progress: '0' });
+  t.matchStrict(await info('CLUSTER'), {
+    mode: 'CLUSTER',
+    state: 'ready',
+    backfill_in_progress: '0',
+  });
   await c.close();
   await t.rejects(info('PRIMARY'), /SOMESHARDS/);
   t.equal((await info('PRIMARY', 'SOMESHARDS')).num_docs, `${60 - own}`);

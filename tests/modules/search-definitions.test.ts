@@ -50,7 +50,7 @@ t.test('all nodes of a cluster have the same definitions, also after a restart',
   }
   await nodes[0].call(...'FT.CREATE shop SCHEMA weight NUMERIC title TEXT'.split(' '));
   await nodes[1].restart();
-  t.same(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
+  t.strictSame(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
 });
 
 const FIXTURES = new URL('../../../tests/fixtures/releases/642347eb/search', import.meta.url);
@@ -72,6 +72,6 @@ for (const [form, config] of Object.entries({
     t.equal(await fieldsOf('alias'), 'title TEXT,weight NUMERIC');
     t.equal(await fieldsOf('tags'), 'kind TAG,separator TAG,sortable TEXT,nostem NUMERIC');
     const found = await call('FT.SEARCH', 'shop', 'coat @weight:[2 2]', 'NOCONTENT');
-    t.same(found, [1, 'item']);
+    t.strictSame(found, [1, 'item']);
   });
 }

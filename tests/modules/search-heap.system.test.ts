@@ -25,8 +25,8 @@ t.test('Search keeps within a heap of 96 MB', async (t) => {
   await run('FT.CREATE tags SCHEMA t TAG');
 
   await run('HSET k t x a', 'run '.repeat(1_500_000));
-  t.same(await run('FT.SEARCH i @a:run NOCONTENT SORTBY t'), [1, 'k']);
-  t.same(await run('FT.SEARCH i @a:run NOCONTENT'), [1, 'k'], 'ranked');
+  t.strictSame(await run('FT.SEARCH i @a:run NOCONTENT SORTBY t'), [1, 'k']);
+  t.strictSame(await run('FT.SEARCH i @a:run NOCONTENT'), [1, 'k'], 'ranked');
   await isFull(run('FT.SEARCH i', '"run run"'));
   await isFull(run('FT.SEARCH i run HIGHLIGHT'));
 
@@ -66,5 +66,5 @@ t.test('Search keeps within a heap of 96 MB', async (t) => {
 
   for (let i = 0; i < 200; i++) await run(`HSET ${i} t`, 'x'.repeat(20_000));
   await isFull(run(`FT.AGGREGATE i * APPLY upper(concat(${Array(45).fill('@t')})) AS u`));
-  t.same(await run('FT.SEARCH i * LIMIT 0 0'), [200]);
+  t.strictSame(await run('FT.SEARCH i * LIMIT 0 0'), [200]);
 });

@@ -17,7 +17,7 @@ function test(name, work) {
     const { server } = await startServer(t, { emulate: 'redis', clock: 'system', listen: true });
     const logged = t.capture(console, 'error');
     await work(t, server.url);
-    t.same(logged.args(), []);
+    t.strictSame(logged.args(), []);
   });
 }
 
@@ -53,28 +53,31 @@ for (const [version, redis] of Object.entries({ 4: redis4, 5: redis5, 6: redis6 
       team: 'blue',
     });
     await ft.alter('users', { '$.team': { type: 'TAG', AS: 'team' } });
-    t.same([...(await ft.tagVals('users', 'team'))].sort(), ['blue', 'red']);
-    t.same(await ft._list(), ['users']);
+    t.strictSame([...(await ft.tagVals('users', 'team'))].sort(), ['blue', 'red']);
+    t.strictSame(await ft._list(), ['users']);
     const info = await ft.info('users');
-    t.match([Number(info.numDocs ?? info.num_docs), info.attributes[1]], [2, { attribute: 'age' }]);
+    t.matchStrict(
+      [Number(info.numDocs ?? info.num_docs), info.attributes[1]],
+      [2, { attribute: 'age' }],
+    );
 
     const found = await ft.search('users', '*mith @home:[13 52 99 km]', { SORTBY: 'age' });
     t.equal(found.total, 1);
     t.strictSame({ ...found.documents[0].value }, alice);
     const marked = await ft.search('users', 'alice', { RETURN: '$.name', HIGHLIGHT: true });
     t.equal(marked.documents[0].value['$.name'], '<b>Alice</b> Smith');
-    t.same((await ft.searchNoContent('users', '@team:{blue}')).documents, ['user:2']);
+    t.strictSame((await ft.searchNoContent('users', '@team:{blue}')).documents, ['user:2']);
 
     const REDUCE = [
       { type: 'AVG', property: 'age', AS: 'mean' },
       { type: 'TOLIST', property: 'team', AS: 'teams' },
     ];
     const { results } = await ft.aggregate('users', '*', { STEPS: [{ type: 'GROUPBY', REDUCE }] });
-    t.match([results.length, results[0].mean, results[0].teams.length], [1, '27.5', 2]);
+    t.matchStrict([results.length, results[0].mean, results[0].teams.length], [1, '27.5', 2]);
     const STEPS = [{ type: 'SORTBY', BY: '@age', MAX: 5 }];
     const first = await ft.aggregateWithCursor('users', '*', { STEPS, COUNT: 1 });
     const second = await ft.cursorRead('users', first.cursor);
-    t.same([first.results[0].age, second.results[0].age], ['23', '32']);
+    t.strictSame([first.results[0].age, second.results[0].age], ['23', '32']);
     t.equal(await ft.cursorDel('users', second.cursor), 'OK');
     // Version 4 cannot read the profile of Redis 8 either.
     if (version > 4) t.equal((await ft.profileSearch('users', 'bob')).results.total, 1);
@@ -86,7 +89,7 @@ for (const [version, redis] of Object.entries({ 4: redis4, 5: redis5, 6: redis6 
     const store = new RedisVectorStore(embeddings, { redisClient, indexName: 'notes' });
     for (const pageContent of ['banana', 'beets', 'broth'])
       await store.addDocuments([{ pageContent, metadata: {} }]);
-    t.same(
+    t.strictSame(
       (await store.similaritySearch('aaaee', 3)).map((one) => one.pageContent),
       ['banana', 'beets', 'broth'],
     );
@@ -173,7 +176,7 @@ for (const dataStructure of ['JSON', 'HASH']) {
         [2014],
       ],
     ]) {
-      t.same(
+      t.strictSame(
         (await search.return.all()).map((one) => one['release-year']),
         expected,
         search.query,
@@ -202,7 +205,7 @@ for (const Saver of [RedisSaver, ShallowRedisSaver]) {
     }
     await saver.putWrites(config, [['animals', 'dog']], 'task');
     const thread = { configurable: { thread_id: 'thread-1' } };
-    t.match(await saver.getTuple(thread), {
+    t.matchStrict(await saver.getTuple(thread), {
       checkpoint: { channel_values: { step: 2 } },
       pendingWrites: [['task', 'animals', 'dog']],
     });
@@ -211,12 +214,12 @@ for (const Saver of [RedisSaver, ShallowRedisSaver]) {
       for await (const { metadata } of saver.list(thread, options)) found.push(metadata.step);
       return found;
     };
-    t.same(
+    t.strictSame(
       [await steps(), await steps({ filter: { step: 2 } })],
       [Saver === RedisSaver ? [2, 1] : [2], [2]],
     );
     await saver.deleteThread('thread-1');
-    t.same(await steps(), []);
+    t.strictSame(await steps(), []);
     await saver.end();
   });
 }
@@ -231,9 +234,9 @@ test("LangGraph's store", async (t, url) => {
   await store.put(['docs'], 'note-1', { text: 'broth' });
   const keys = async (...args) => (await store.search(...args)).map(({ key }) => key);
   t.equal((await store.get(['users', 'kim'], 'note-1')).value.text, 'banana');
-  t.same(await keys(['users'], { filter: { stars: 2 } }), ['note-2']);
-  t.same(await keys(['users'], { query: 'ee', limit: 2 }), ['note-2', 'note-1']);
-  t.same(await store.listNamespaces(), [['docs'], ['users', 'kim']]);
+  t.strictSame(await keys(['users'], { filter: { stars: 2 } }), ['note-2']);
+  t.strictSame(await keys(['users'], { query: 'ee', limit: 2 }), ['note-2', 'note-1']);
+  t.strictSame(await store.listNamespaces(), [['docs'], ['users', 'kim']]);
   await store.delete(['docs'], 'note-1');
   t.equal(await store.get(['docs'], 'note-1'), null);
   await store.close();

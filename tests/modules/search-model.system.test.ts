@@ -208,7 +208,7 @@ t.test(
       isDone = step.done;
       writeAll(1);
       while (!step.done) step = steps.next();
-      t.same(
+      t.strictSame(
         step.value.hits.filter(({ fields }) => Number(fields[1]) !== fields[3] ** 2),
         [],
       );
@@ -222,7 +222,7 @@ t.test('when all documents are gone, so are their terms', async (t) => {
   await call('DEL', ...documents.keys());
   const info = await call('FT.INFO', 'i');
   const counts = ['num_docs', 'num_records', 'total_term_occurrences', 'num_terms'];
-  t.same(
+  t.strictSame(
     counts.map((name) => info[info.indexOf(name) + 1]),
     [0, 0, 0, 0],
   );

@@ -111,7 +111,7 @@ for (const isCluster of [false, true]) {
     for (const [i, one] of points.entries())
       await write('HSET', i, 'at', one.join(), 't', `t${i % 3}`);
     await ask(...'FT.ALTER i SCHEMA ADD at GEO'.split(' '));
-    t.same((await ask('FT.TAGVALS', 'map', 't')).sort(), ['t0', 't1', 't2']);
+    t.strictSame((await ask('FT.TAGVALS', 'map', 't')).sort(), ['t0', 't1', 't2']);
     const info = await ask('FT.INFO', 'map');
     t.equal(info[info.indexOf('num_docs') + 1], 300);
     for (let round = 0; round < ROUNDS; round++) {

@@ -151,14 +151,14 @@ for (const resp of [2, 3]) {
             (!one.isCause || got.startsWith(recorded.trimEnd())),
         );
         if (exception?.isReordering && one[1].length < 10 && !request.includes('LIMIT')) {
-          t.same(comparable(request, got, true), comparable(request, recorded, true));
+          t.strictSame(comparable(request, got, true), comparable(request, recorded, true));
         }
         if (exception === undefined) differences.push({ name, request, recorded, got });
         else excused.set(exception.reason, (excused.get(exception.reason) ?? 0) + 1);
       }
     }
-    t.same(differences.slice(0, 5), []);
-    t.same(
+    t.strictSame(differences.slice(0, 5), []);
+    t.strictSame(
       [...excused],
       EXCEPTIONS.map(({ reason, steps }) => [reason, steps]),
     );
@@ -180,7 +180,7 @@ t.test('keyspace events and propagated requests are the recorded ones', async (t
   for (const [request, , events, requests] of CASES.find((one) => one.effects).effects) {
     propagated = '';
     client.ask(...request);
-    t.same(
+    t.strictSame(
       [subscriber.take(), propagated],
       [
         events.map((event) => requestText(['pmessage', '*', ...event])).join(''),
@@ -195,7 +195,7 @@ t.test('the stems are the recorded ones', async (t) => {
   const { stems } = CASES.find((one) => one.stems);
   const recorded = stems.split(' ').map((pair) => pair.split(':'));
   t.ok(recorded.length >= 5000);
-  t.same(
+  t.strictSame(
     recorded
       .filter(([word, expected]) => stem(word) !== expected)
       .map(([word, expected]) => `${word}:${expected}:${stem(word)}`),
@@ -209,7 +209,7 @@ t.test('the parameters have the recorded defaults', async (t) => {
   const ours = Object.fromEntries(
     flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1]]] : [])),
   );
-  t.same(ours, {
+  t.strictSame(ours, {
     ...CASES.find((one) => one.parameters).parameters,
     'search.stem-all-queries': 'yes',
   });
@@ -228,7 +228,7 @@ for (const { aux, case: name, state } of CASES.filter((one) => one.aux)) {
     const reader = new RdbReader().point(Buffer.from(aux, 'latin1'), 1, aux.length);
     const { heap } = loader.server.engine.context.keyspace;
     t.equal(formatsOf(loader).readAuxiliarySection(reader, heap), null);
-    t.same(await loader.call('FT.INFO', 'i'), await maker.call('FT.INFO', 'i'));
+    t.strictSame(await loader.call('FT.INFO', 'i'), await maker.call('FT.INFO', 'i'));
     t.equal(sectionOf(loader), sectionOf(maker));
     if (name.includes('accepts')) t.equal(sectionOf(maker), aux);
   });

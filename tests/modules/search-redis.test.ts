@@ -66,7 +66,7 @@ t.test('DIALECT 1, the default, binds as in Redis', async (t) => {
     ['@title:hat|running', 'bc', 'abc'],
   ]) {
     const sorted = ['SORTBY', 'title'];
-    t.same(
+    t.strictSame(
       [await keys(query, ...sorted), await keys(query, ...sorted, 'DIALECT', 2)],
       [first, second],
       query,
@@ -83,7 +83,7 @@ t.test('replies in RESP2 and RESP3', async (t) => {
   const { run, server } = await start(t);
   const request =
     'FT.SEARCH i hat WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY title RETURN 1 price';
-  t.same(await run(request), [1, 'c', '6', '$sun hat', ['price', '80']]);
+  t.strictSame(await run(request), [1, 'c', '6', '$sun hat', ['price', '80']]);
   const client = new ExactClient(server);
   client.ask('HELLO', '3');
   const ask = (line) =>
@@ -103,7 +103,7 @@ t.test('replies in RESP2 and RESP3', async (t) => {
     '%5 +identifier title +attribute title +type TEXT +WEIGHT ,5 +flags *1 SORTABLE',
   );
   t.equal(ask('FT.TAGVALS i kind'), '~4 coat dark-blue hat shoe ');
-  t.same(
+  t.strictSame(
     await run("FT.SEARCH i 'run @body:rai*' HIGHLIGHT TAGS [ ] RETURN 2 title body LIMIT 1 1"),
     [2, 'a', ['title', 'Rain coat', 'body', 'for [running] in the [rain]']],
   );
@@ -123,7 +123,7 @@ t.test('errors have the texts that libraries match, or name what is left out', a
     'FT.CREATE x LANGUAGE german SCHEMA a TEXT': /`german` is not supported by/,
     'FT.SEARCH i * SUMMARIZE': /SUMMARIZE is not supported by/,
   })) {
-    t.match(await refusalOf(run(line)), text, line);
+    t.matchStrict(await refusalOf(run(line)), text, line);
   }
 });
 
@@ -134,9 +134,13 @@ t.test(
       'FT.CREATE i ON JSON SCHEMA $.a-b TAG $.at[*] AS at GEO',
       `JSON.SET k $ '{"a-b":"x,y","at":["1,1","50,50"]}'`,
     ]);
-    t.same([await keys('@$\\.a\\-b:{x\\,y}'), await keys('@at:[50 50 1 m]')], ['k', 'k']);
-    t.same(await run('FT.SEARCH i * RETURN 1 at'), [1, 'k', ['at', '1,1']]);
-    t.same(await run('FT.SEARCH i * RETURN 1 at DIALECT 3'), [1, 'k', ['at', '["1,1","50,50"]']]);
+    t.strictSame([await keys('@$\\.a\\-b:{x\\,y}'), await keys('@at:[50 50 1 m]')], ['k', 'k']);
+    t.strictSame(await run('FT.SEARCH i * RETURN 1 at'), [1, 'k', ['at', '1,1']]);
+    t.strictSame(await run('FT.SEARCH i * RETURN 1 at DIALECT 3'), [
+      1,
+      'k',
+      ['at', '["1,1","50,50"]'],
+    ]);
   },
 );
 
@@ -147,8 +151,8 @@ t.test('fields that are missing or empty', async (t) => {
     "HSET b t 'red, ' x text",
     'HSET c t blue',
   ]);
-  t.same([await keys('ismissing(@t)'), await keys('-ismissing(@t)')], ['a', 'bc']);
-  t.same([await keys('@t:{""|blue}'), await keys('@x:""')], ['bc', 'a']);
+  t.strictSame([await keys('ismissing(@t)'), await keys('-ismissing(@t)')], ['a', 'bc']);
+  t.strictSame([await keys('@t:{""|blue}'), await keys('@x:""')], ['bc', 'a']);
   await t.rejects(keys('ismissing(@x)'), /to be defined with 'INDEXMISSING'/);
 });
 
@@ -162,11 +166,14 @@ t.test('VECTOR_RANGE, and the attributes of KNN', async (t) => {
     '@v:[VECTOR_RANGE $r $q]=>{$YIELD_DISTANCE_AS: d}',
     '*=>[KNN 2 @v $q HYBRID_POLICY BATCHES]=>{$yield_distance_as: d; $ef_runtime: 5}',
   ]) {
-    t.same(
+    t.strictSame(
       await call('FT.SEARCH', 'i', query, 'SORTBY', 'd', 'DESC', 'RETURN', 1, 'd', ...options),
       [2, '2', ['d', '4'], '1', ['d', '1']],
     );
-    t.same(await call('FT.AGGREGATE', 'i', query, 'FILTER', '@d>1', ...options), [1, ['d', '4']]);
+    t.strictSame(await call('FT.AGGREGATE', 'i', query, 'FILTER', '@d>1', ...options), [
+      1,
+      ['d', '4'],
+    ]);
   }
 });
 
@@ -179,13 +186,19 @@ t.test('reducers, expressions and LOAD', async (t) => {
     'COUNT_DISTINCTISH 1 price': '2',
     'RANDOM_SAMPLE 2 @price 5': ['120', '80', '80'],
   })) {
-    t.same(await run(`FT.AGGREGATE i * GROUPBY 0 REDUCE ${reducer} AS r`), [1, ['r', expected]]);
+    t.strictSame(await run(`FT.AGGREGATE i * GROUPBY 0 REDUCE ${reducer} AS r`), [
+      1,
+      ['r', expected],
+    ]);
   }
-  t.same(await run('FT.AGGREGATE i hat GROUPBY 1 @title REDUCE AVG 1 @price'), [
+  t.strictSame(await run('FT.AGGREGATE i hat GROUPBY 1 @title REDUCE AVG 1 @price'), [
     1,
     ['title', 'Sun hat', '__generated_aliasavgprice', '80'],
   ]);
-  t.same(await run(`FT.AGGREGATE i * LOAD 3 color AS c FILTER '@c=="red"'`), [1, ['c', 'red']]);
+  t.strictSame(await run(`FT.AGGREGATE i * LOAD 3 color AS c FILTER '@c=="red"'`), [
+    1,
+    ['c', 'red'],
+  ]);
   for (const [expression, expected] of Object.entries({
     '2*3^2 % 7': '4',
     '1 || 0 && 0': '1',
@@ -201,8 +214,8 @@ t.test('a cursor ends when it is read, deleted or idle', async (t) => {
   const { clock, run } = await start(t);
   const open = () => run('FT.AGGREGATE i * SORTBY 1 @price WITHCURSOR COUNT 2 MAXIDLE 100');
   const [first, id] = await open();
-  t.same(first, [2, ['price', '80'], ['price', '80']]);
-  t.same(await run(`FT.CURSOR READ i ${id}`), [[1, ['price', '120']], 0]);
+  t.strictSame(first, [2, ['price', '80'], ['price', '80']]);
+  t.strictSame(await run(`FT.CURSOR READ i ${id}`), [[1, ['price', '120']], 0]);
   const [[, deleted], [, idle]] = [await open(), await open()];
   t.equal(await run(`FT.CURSOR DEL i ${deleted}`), 'OK');
   await t.rejects(run(`FT.CURSOR READ i ${deleted}`), /Cursor not found/);
@@ -223,7 +236,7 @@ for (const [form, config, save] of [
       [...SHOP, 'FT.ALIASADD shop i', 'FT.ALTER i SCHEMA ADD color TAG', save],
       options,
     );
-    t.same(await first.run('FT.SEARCH shop @color:{red} NOCONTENT'), [1, 'b']);
+    t.strictSame(await first.run('FT.SEARCH shop @color:{red} NOCONTENT'), [1, 'b']);
     const definitions = ({ engine }) =>
       engine.modules.loaded.at(-1).state.registry.all.map((one) => one.schema);
     const expected = definitions(first.server);
@@ -234,8 +247,8 @@ for (const [form, config, save] of [
       config: options.config,
     });
     t.teardown(() => server.close());
-    t.same(definitions(server), expected);
-    t.same(await server.call('FT.SEARCH', 'shop', '@color:{red}', 'NOCONTENT'), [1, 'b']);
+    t.strictSame(definitions(server), expected);
+    t.strictSame(await server.call('FT.SEARCH', 'shop', '@color:{red}', 'NOCONTENT'), [1, 'b']);
     await t.rejects(server.call('FT.CREATE', 'x', 'SCHEMA', 'at', 'GEO'), /Unknown argument `GEO`/);
   });
 }

@@ -37,8 +37,8 @@ t.test('DD deletes in slices, and spares a key that has stopped being a document
   other.ask('SET', `k${COUNT - 1}`, 'text');
   t.equal(await nextReply(), '+OK\r\n');
   t.equal(client.ask('WAIT', '1', '0') || (await nextReply()), ':1\r\n');
-  t.same([replica.dump(), await replica.call('FT._LIST')], [server.dump(), []]);
-  t.same([await call('KEYS', '*'), await call('FT._ALIASLIST')], [[`k${COUNT - 1}`], []]);
+  t.strictSame([replica.dump(), await replica.call('FT._LIST')], [server.dump(), []]);
+  t.strictSame([await call('KEYS', '*'), await call('FT._ALIASLIST')], [[`k${COUNT - 1}`], []]);
 });
 
 t.test('DD deletes nothing while writes are paused', async (t) => {
@@ -46,10 +46,10 @@ t.test('DD deletes nothing while writes are paused', async (t) => {
   client.ask('FT.DROPINDEX', 'i', 'DD');
   other.ask('CLIENT', 'PAUSE', '600000', 'WRITE');
   const size = await call('DBSIZE');
-  t.same(await call('FT.AGGREGATE', 'i', '*', 'GROUPBY', 1, '@n', 'LIMIT', 0, 0), [0]);
-  t.same([size > 0, await call('DBSIZE')], [true, size]);
+  t.strictSame(await call('FT.AGGREGATE', 'i', '*', 'GROUPBY', 1, '@n', 'LIMIT', 0, 0), [0]);
+  t.strictSame([size > 0, await call('DBSIZE')], [true, size]);
   other.ask('CLIENT', 'UNPAUSE');
-  t.same([await nextReply(), await call('DBSIZE')], ['+OK\r\n', 0]);
+  t.strictSame([await nextReply(), await call('DBSIZE')], ['+OK\r\n', 0]);
 });
 
 t.test('DD that is cut short leaves the index with the rest, and can be repeated', async (t) => {
@@ -59,7 +59,7 @@ t.test('DD that is cut short leaves the index with the rest, and can be repeated
   other.ask('CLIENT', 'UNBLOCK', id);
   t.match(await nextReply(), /^-UNBLOCKED/);
   const size = await call('DBSIZE');
-  t.same([size > 0, await call('FT.SEARCH', 'i', '*', 'LIMIT', 0, 0)], [true, [size]]);
+  t.strictSame([size > 0, await call('FT.SEARCH', 'i', '*', 'LIMIT', 0, 0)], [true, [size]]);
   t.equal(
     await call('EVAL', "server.call('FT.DROPINDEX', 'i', 'DD') return server.call('DBSIZE')", 0),
     0,

@@ -136,8 +136,8 @@ t.test('HNSW keeps its recall through updates and removals, and gives memory bac
   t.ok(pair.index.bytes < 0.4 * full);
   for (const document of [...pair.model.keys()]) pair.remove(document);
   t.equal(pair.index.bytes, 0);
-  t.same(documentsOf(pair.find(pair.draw(), 3)), []);
-  t.same([pair.add()], documentsOf(pair.find(pair.draw(), 3)));
+  t.strictSame(documentsOf(pair.find(pair.draw(), 3)), []);
+  t.strictSame([pair.add()], documentsOf(pair.find(pair.draw(), 3)));
 });
 
 t.test('many copies of one vector do not trap a walk', async (t) => {
@@ -150,9 +150,9 @@ t.test('many copies of one vector do not trap a walk', async (t) => {
   const copies = [...pair.model.keys()].filter((document) => pair.model.get(document) === copy);
   for (const document of copies.slice(0, -4)) pair.remove(document);
   for (let i = 0; i < 1000; i++) pair.add();
-  t.same(documentsOf(pair.find(copy, 4)), copies.slice(-4));
+  t.strictSame(documentsOf(pair.find(copy, 4)), copies.slice(-4));
   const among = [...pair.model.keys()].filter((document) => document !== copies.at(-2));
-  t.same(pair.find(copy, 4, { filter: filterOf(among) }), pair.exact(copy, 4, among));
+  t.strictSame(pair.find(copy, 4, { filter: filterOf(among) }), pair.exact(copy, 4, among));
 });
 
 for (const algorithm of ['FLAT', 'HNSW']) {
@@ -170,10 +170,10 @@ for (const algorithm of ['FLAT', 'HNSW']) {
         pair.find(pair.draw(), 1);
       });
       t.equal(new Set(documentsOf(found).filter((one) => pair.model.has(one))).size, 10);
-      if (algorithm === 'FLAT') t.same(found, pair.exact(query, 10));
+      if (algorithm === 'FLAT') t.strictSame(found, pair.exact(query, 10));
     }
     t.ok(pauses >= 10);
-    t.same(
+    t.strictSame(
       pair.find(pair.draw(), 10, {}, () => pair.index.close()),
       [],
     );
@@ -182,7 +182,7 @@ for (const algorithm of ['FLAT', 'HNSW']) {
   t.test(`${algorithm} puts vectors with NaN last`, async (t) => {
     const pair = start(t, { algorithm, dimensions: 2 });
     for (let i = 0; i < 1000; i++) pair.add([i % 2 ? i : Number.NaN, 0]);
-    t.same(documentsOf(pair.find([0, 0], 3)), [2, 4, 6]);
+    t.strictSame(documentsOf(pair.find([0, 0], 3)), [2, 4, 6]);
     t.equal(pair.find([Number.NaN, 0], 3).length, 3);
   });
 }
@@ -191,7 +191,7 @@ t.test('a cosine is that of valkey-search, to the last digit', async (t) => {
   const pair = start(t, { algorithm: 'FLAT', metric: 'COSINE', dimensions: 3 });
   pair.add([1, -2, 2]);
   pair.add([1.5, -1, 2]);
-  t.same(
+  t.strictSame(
     pair.find([1.5, -1, 2], 2).map(({ distance }) => Number(distance.toPrecision(12))),
     [1.49011611938e-8, 0.0715232938528],
   );

@@ -35,47 +35,46 @@ const ALL = ['p:1', 'p:2', 'p:3'];
 
 t.test('queries that valkey-search refuses', async (t) => {
   const { keys, run } = await startShop(t);
-  t.same(await keys('*'), ALL);
-  t.same(await keys('@title:(rain|shoes)'), ['p:1', 'p:2']);
-  t.same(await keys('@title:(rain coat|who)'), ['p:2', 'p:3']);
-  t.same(await keys('@kind:({coat}|{hat})'), ['p:2']);
-  t.same(await run('FT.SEARCH i * NOCONTENT SORTBY price WITHSORTKEYS LIMIT 0 2'), [
+  t.strictSame(await keys('*'), ALL);
+  t.strictSame(await keys('@title:(rain|shoes)'), ['p:1', 'p:2']);
+  t.strictSame(await keys('@title:(rain coat|who)'), ['p:2', 'p:3']);
+  t.strictSame(await keys('@kind:({coat}|{hat})'), ['p:2']);
+  t.strictSame(await run('FT.SEARCH i * NOCONTENT SORTBY price WITHSORTKEYS LIMIT 0 2'), [
     3,
     'p:3',
     '#40',
     'p:1',
     '#80',
   ]);
-  t.same(await run('FT.AGGREGATE i * GROUPBY 1 @kind REDUCE SUM 1 price AS sum SORTBY 1 @kind'), [
-    2,
-    ['kind', 'coat', 'sum', '120'],
-    ['kind', 'shoe', 'sum', '120'],
-  ]);
+  t.strictSame(
+    await run('FT.AGGREGATE i * GROUPBY 1 @kind REDUCE SUM 1 price AS sum SORTBY 1 @kind'),
+    [2, ['kind', 'coat', 'sum', '120'], ['kind', 'shoe', 'sum', '120']],
+  );
 });
 
 t.test(
   'words have all their forms in every query, unless search.stem-all-queries is off',
   async (t) => {
     const { keys, run } = await startShop(t);
-    t.same([await keys('running'), await keys('-running')], [['p:1', 'p:3'], ['p:2']]);
+    t.strictSame([await keys('running'), await keys('-running')], [['p:1', 'p:3'], ['p:2']]);
     await run('CONFIG SET search.stem-all-queries no');
-    t.same(await keys('-running'), ['p:2', 'p:3']);
+    t.strictSame(await keys('-running'), ['p:2', 'p:3']);
   },
 );
 
 t.test('aliases name an index, and go with it', async (t) => {
   const { keys, run } = await startShop(t);
   await run('FT.CREATE j PREFIX 1 q: SCHEMA n NUMERIC');
-  t.same(await keys('*', 'shop'), ALL);
+  t.strictSame(await keys('*', 'shop'), ALL);
   await t.rejects(run('FT.ALIASADD shop j'), /Alias already exists/);
   await t.rejects(run('FT.ALIASADD i j'), /name of an index/);
   await t.rejects(run('FT.CREATE shop SCHEMA n NUMERIC'), /already exists/);
   await run('FT.ALIASUPDATE shop j');
   await run('FT.ALIASUPDATE old i');
-  t.same(await run('FT._ALIASLIST'), ['shop', 'j', 'old', 'i']);
+  t.strictSame(await run('FT._ALIASLIST'), ['shop', 'j', 'old', 'i']);
   await run('FT.ALIASDEL old');
   await run('FT.DROPINDEX shop');
-  t.same([await run('FT._ALIASLIST'), await run('FT._LIST')], [[], ['i']]);
+  t.strictSame([await run('FT._ALIASLIST'), await run('FT._LIST')], [[], ['i']]);
   await t.rejects(run('FT.ALIASDEL shop'), /does not exist/);
 });
 
@@ -83,7 +82,7 @@ t.test('DD deletes the documents, also those that the backfill has not seen', as
   const { run } = await startShop(t);
   await run('MSET p:text 1 other 1');
   t.equal(await run('FT.DROPINDEX i DD'), 'OK');
-  t.same((await run('KEYS *')).sort(), ['other', 'p:text']);
+  t.strictSame((await run('KEYS *')).sort(), ['other', 'p:text']);
 });
 
 t.test('FT.EXPLAIN shows the tree, and FT.PROFILE the counts', async (t) => {
@@ -98,11 +97,14 @@ t.test('FT.EXPLAIN shows the tree, and FT.PROFILE the counts', async (t) => {
     '  @title:ra*',
     '}',
   ];
-  t.same(await run("FT.EXPLAINCLI i '@price:[(0 10] | @title:ra*'"), lines);
+  t.strictSame(await run("FT.EXPLAINCLI i '@price:[(0 10] | @title:ra*'"), lines);
   t.equal(await run('FT.EXPLAIN i *'), '*\n');
   const [result, profile] = await run('FT.PROFILE i SEARCH LIMITED QUERY @kind:{shoe} LIMIT 0 0');
-  t.same([result, profile.slice(4)], [[2], ['all.count', '2', 'result.count', '0']]);
-  t.same((await run('FT.PROFILE i AGGREGATE QUERY rain LOAD 1 __key'))[0], [1, ['__key', 'p:2']]);
+  t.strictSame([result, profile.slice(4)], [[2], ['all.count', '2', 'result.count', '0']]);
+  t.strictSame((await run('FT.PROFILE i AGGREGATE QUERY rain LOAD 1 __key'))[0], [
+    1,
+    ['__key', 'p:2'],
+  ]);
 });
 
 t.test('requests past a limit are refused', async (t) => {
@@ -110,18 +112,18 @@ t.test('requests past a limit are refused', async (t) => {
   const nested = (depth: number, inner: string, open = '(') =>
     open.repeat(depth) + inner + ')'.repeat(depth);
   const apply = (text: string) => call('FT.AGGREGATE', 'i', 'rain', 'APPLY', text, 'AS', 'r');
-  t.same(await keys(nested(998, 'rain', '-(')), ['p:2']);
-  t.same(await keys(nested(998, 'rain', '(rain ')), ['p:2']);
+  t.strictSame(await keys(nested(998, 'rain', '-(')), ['p:2']);
+  t.strictSame(await keys(nested(998, 'rain', '(rain ')), ['p:2']);
   t.match(await refusalOf(keys(nested(1000, 'rain'))), /too complex$/);
   t.match(await refusalOf(keys('x '.repeat(1001))), /max number of terms can't exceed 1000$/);
   t.match(await refusalOf(keys('x'.repeat(10241))), /^Query string is too long/);
-  t.same(await apply(`0${'+1'.repeat(5000)}`), [1, ['r', '5000']]);
-  t.same(await apply(nested(250, '1')), [1, ['r', '1']]);
+  t.strictSame(await apply(`0${'+1'.repeat(5000)}`), [1, ['r', '5000']]);
+  t.strictSame(await apply(nested(250, '1')), [1, ['r', '1']]);
   t.match(await refusalOf(apply(nested(3000, '1'))), /Expression too complex$/);
   const doubling = Array(30).fill('APPLY concat(@kind,@kind) AS kind').join(' ');
   t.match(await refusalOf(run(`FT.AGGREGATE i * ${doubling}`)), /string of more than/);
   await run('CONFIG SET search.max-term-expansions 2');
-  t.same(await keys('run*'), ['p:1', 'p:3']);
+  t.strictSame(await keys('run*'), ['p:1', 'p:3']);
   for (const query of ['r*', '@kind:{none} r*', '%%%ran%%%']) {
     t.match(await refusalOf(keys(query)), /matches more than 2 words/);
   }
@@ -138,7 +140,7 @@ t.test('numbers and times are printed and read as in C', async (t) => {
     await value('timefmt(1609459200, "%G-W%V-%u %U %W %c")'),
     '2020-W53-5 00 00 Fri Jan  1 00:00:00 2021',
   );
-  t.same(
+  t.strictSame(
     [0.125, 0.375, 1e-5, 99.96, -125].map((one) => formatNumber(one, 2)),
     ['0.12', '0.38', '1e-05', '1e+02', '-1.2e+02'],
   );
@@ -148,8 +150,8 @@ t.test('JSON arrays give a tag or a text for each element', async (t) => {
   const { keys, run } = await start(t);
   await run('FT.CREATE i ON JSON SCHEMA $.tags[*] AS tags TAG $.lines AS lines TEXT');
   await run(`JSON.SET j $ '{"tags":["a","b c"],"lines":["first\\nline","second"]}'`);
-  t.same([await keys('@tags:{b c} line second'), await keys('@tags:{b}')], [['j'], []]);
-  t.same(await run('FT.SEARCH i * RETURN 2 $[ $..[?('), [1, 'j', []]);
+  t.strictSame([await keys('@tags:{b c} line second'), await keys('@tags:{b}')], [['j'], []]);
+  t.strictSame(await run('FT.SEARCH i * RETURN 2 $[ $..[?('), [1, 'j', []]);
   const { run: without } = await start(t, { modules: ['search'] });
   await t.rejects(without('FT.CREATE i ON JSON SCHEMA $.n AS n TAG'), /JSON module is not loaded/);
 });
@@ -160,9 +162,9 @@ t.test('what has expired is not found, though it is not deleted yet', async (t) 
   await run('PEXPIRE p:1 100');
   await run('HPEXPIRE p:3 200 FIELDS 1 kind');
   await clock.advance(150);
-  t.same(await keys('@kind:{shoe}'), ['p:3']);
+  t.strictSame(await keys('@kind:{shoe}'), ['p:3']);
   await clock.advance(100);
-  t.same(
+  t.strictSame(
     [await keys('@kind:{shoe}'), await keys('*'), await run('DBSIZE')],
     [[], ['p:2', 'p:3'], 3],
   );
@@ -218,7 +220,7 @@ t.test('snapshots have the indexes, and a reset removes them', async (t) => {
   t.match(await run('INFO search'), 'search_number_of_indexes:0');
   server.restore(snapshot);
   await run('SWAPDB 3 0');
-  t.same(await keys('*', 'shop'), ALL);
+  t.strictSame(await keys('*', 'shop'), ALL);
 });
 
 for (const [name, config, save] of [
@@ -247,8 +249,8 @@ for (const [name, config, save] of [
       config: { ...options.config, 'search.max-attributes': 1 },
     });
     await run('SWAPDB 0 2');
-    t.same(await keys('*ing | @kind:{coat} | @price:[0 50]', 'shop'), ALL);
-    t.same(await keys('*', 'later'), ['q:1']);
+    t.strictSame(await keys('*ing | @kind:{coat} | @price:[0 50]', 'shop'), ALL);
+    t.strictSame(await keys('*', 'later'), ['q:1']);
   });
 }
 
@@ -261,14 +263,14 @@ t.test(
     await replica.inSync();
     const count = (one) => one.call('FT.SEARCH', 'shop', '*', 'LIMIT', 0, 0);
     await replica.restart();
-    t.same(await count(replica), [ALL.length], 'a replica');
+    t.strictSame(await count(replica), [ALL.length], 'a replica');
     await server.restart();
-    t.same(await count(server), [ALL.length], 'its primary');
+    t.strictSame(await count(server), [ALL.length], 'its primary');
     await server.close();
     await server.restart();
-    t.same(await count(server), [ALL.length], 'after close');
+    t.strictSame(await count(server), [ALL.length], 'after close');
     await server.restart({ keepData: false });
-    t.same(await run('FT._LIST'), []);
+    t.strictSame(await run('FT._LIST'), []);
   },
 );
 
@@ -287,13 +289,13 @@ for (const load of ['disabled', 'swapdb', 'flush-before-load']) {
       await replica.run('FT.CREATE own SCHEMA n NUMERIC');
       await replica.run(`REPLICAOF 127.0.0.1 ${port}`);
       await until(async () => (await replica.run('INFO replication')).includes('link_status:up'));
-      t.same(await replica.keys('*', 'shop'), ALL);
+      t.strictSame(await replica.keys('*', 'shop'), ALL);
       await run('FT.CREATE one PREFIX 1 p:1 SCHEMA price NUMERIC');
       await run('FT.DROPINDEX one DD');
       await until(async () => (await replica.run('EXISTS p:1')) === 0);
       await replica.run('REPLICAOF NO ONE');
       await replica.run('HSET p:4 kind shoe');
-      t.same(
+      t.strictSame(
         [await replica.keys('@kind:{shoe}'), await replica.run('FT._LIST')],
         [['p:3', 'p:4'], ['i']],
       );
@@ -315,7 +317,7 @@ t.test('a backfill runs in the background, and queries wait for it', async (t) =
     client.ask('EVAL', "return server.call('FT.SEARCH', 'i', '*')", '0'),
     /still being built/,
   );
-  t.same(await keys('@n:[4999 inf] | word7'), ['k4999', 'k7']);
+  t.strictSame(await keys('@n:[4999 inf] | word7'), ['k4999', 'k7']);
 
   create('dropped');
   let reply = other.ask('FT.SEARCH', 'dropped', '*');

@@ -68,11 +68,14 @@ t.test('work is given up when its client goes, or the server closes', async (t) 
   const { call, server, state } = await start(t, { clock: 'system' });
   const client = server.client();
   const id = await client.call('CLIENT', 'ID');
-  const killed = t.rejects(client.call('WORK', 'spin', 0));
+  const killed = t.rejects(client.call('WORK', 'spin', 0), /Connection is closed/);
   await until(() => state.running === 1);
   await call('CLIENT', 'KILL', 'ID', id);
   await until(() => state.running === 0);
-  const closed = t.rejects(server.client().call('WORK', 'sleep', 3_600_000));
+  const closed = t.rejects(
+    server.client().call('WORK', 'sleep', 3_600_000),
+    /Connection is closed/,
+  );
   await until(() => state.running === 1);
   await server.close();
   await Promise.all([killed, closed]);
@@ -90,6 +93,6 @@ t.test('a prefix is allowed only if every key with it is', async (t) => {
     const replies = await Promise.all(prefixes.map((one) => client.call('MAY', access, one)));
     return prefixes.filter((_, i) => replies[i] === 1);
   };
-  t.same(await allowed('read'), ['doc:', 'doc:1', 'log']);
-  t.same(await allowed('write'), ['doc:', 'doc:1']);
+  t.strictSame(await allowed('read'), ['doc:', 'doc:1', 'log']);
+  t.strictSame(await allowed('write'), ['doc:', 'doc:1']);
 });

@@ -16,7 +16,7 @@ t.test('It has all that is built, and the manual, but no caches and no sources',
     .flatMap((folder) => filesIn(join(ROOT, folder)).map((file) => `${folder}/${file}`))
     .filter((file) => !/\.(map|cache(\.\d+)*)$|sources\.json$|node_modules/.test(file));
   const top = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md'];
-  t.same(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
+  t.strictSame(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
 });
 
 t.test('Its peers are the packages that it loads', async (t) => {
@@ -28,7 +28,7 @@ t.test('Its peers are the packages that it loads', async (t) => {
     .filter((name) => !isBuiltin(name) && !/^(node:|bun:|@jest\/globals$)/.test(name))
     .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
   const declared = Object.keys(MANIFEST.peerDependencies);
-  t.same([...new Set(loaded)].sort(), declared.sort());
+  t.strictSame([...new Set(loaded)].sort(), declared.sort());
 });
 
 t.test('Its types do not have the engine', async (t) => {
@@ -46,7 +46,7 @@ t.test('The public API is that of tests/fixtures/valkey-ts.api.md', async (t) =>
 t.test('docs/api.md names each export of the library', async (t) => {
   const page = textOf('docs/api.md');
   const names = Object.keys(await import('valkey-ts'));
-  t.same(
+  t.strictSame(
     names.filter((name) => !new RegExp(`\`[^\`]*\\b${name}\\b`).test(page)),
     [],
   );

@@ -31,14 +31,14 @@ t.test('The program in the package starts the server', async (t) => {
 
 t.test('All files in `exports` exist', async (t) => {
   const missing = filesOf(exports).filter((file) => !existsSync(new URL(file, ROOT)));
-  t.same(missing, []);
+  t.strictSame(missing, []);
 });
 
 t.test('Compilers without support for `exports` find the types of each entry point', async (t) => {
   const entries = Object.keys(exports).filter((entry) => /^\.\/[\w-]+$/.test(entry));
   t.ok(entries.length > 1);
   for (const entry of entries) {
-    t.same(typesVersions['*'][entry.slice(2)], [exports[entry].require.types], entry);
+    t.strictSame(typesVersions['*'][entry.slice(2)], [exports[entry].require.types], entry);
   }
 });
 
@@ -51,7 +51,7 @@ t.test('The types do not depend on `esModuleInterop`', async (t) => {
   const dependent = files.filter((path) =>
     /^import (type )?\w+ from '[^.]/m.test(readFileSync(join(folder, path), 'utf8')),
   );
-  t.same(dependent, []);
+  t.strictSame(dependent, []);
 });
 
 t.test('import and require of the library return the same classes', async (t) => {
@@ -120,7 +120,7 @@ t.test('The library works with built-in classes of another realm, as with jsdom'
     });
   `;
   const options = { encoding: 'utf8', cwd: fileURLToPath(ROOT), timeout: 20_000 } as const;
-  t.same(JSON.parse(execFileSync(process.execPath, ['-e', script], options)), [
+  t.strictSame(JSON.parse(execFileSync(process.execPath, ['-e', script], options)), [
     [['message', 'news', 'hello']],
     { bytes: 'd', set: {}, text: 'abc' },
     true,

@@ -32,7 +32,7 @@ t.test("It leaves the host's --expose-gc as it is", async (t) => {
     const server = await require('valkey-ts').createServer({ listen: false });
     server.engine.garbage.collect();
     return require('node:vm').runInNewContext('typeof gc');`;
-  t.same([resultOf(body, ['--expose-gc']), resultOf(body)], ['function', 'undefined']);
+  t.strictSame([resultOf(body, ['--expose-gc']), resultOf(body)], ['function', 'undefined']);
 });
 
 t.test('The library and the program run where nothing can be written or removed', async (t) => {
@@ -118,7 +118,7 @@ t.test(
     ];
     await Promise.all([server.close(), cluster.close()]);
     return replies;`;
-    t.same(resultOf(body, [], projectWith(t, tarball)), ['["ab"]', '[1]']);
+    t.strictSame(resultOf(body, [], projectWith(t, tarball)), ['["ab"]', '[1]']);
   },
 );
 
@@ -160,7 +160,7 @@ t.test('It listens on a Node without net._createServerHandle', async (t) => {
     for (const client of clients) client.disconnect();
     await Promise.all(all.map((one) => one.close()));
     return [taken, ...replies];`;
-  t.same(resultOf(body), ['EADDRINUSE', 'PONG', 'PONG', 'PONG', 'PONG']);
+  t.strictSame(resultOf(body), ['EADDRINUSE', 'PONG', 'PONG', 'PONG', 'PONG']);
 });
 
 t.test("It loads where a module is called without `this`, as in vitest's vm pools", async (t) => {
@@ -219,7 +219,7 @@ t.test('Classes have their names, which runners write into snapshots', async (t)
     const renamed = Object.entries({ ...library, Cluster, Redis }).filter(([name, one]) => /^[A-Z]/.test(name) && one.name !== name);
     const values = [server.dump().s, server.snapshot(), server.faults.fail(), server.commands];
     return [renamed, ...values.map((value) => value.constructor.name)];`;
-  t.same(resultOf(body), [[], 'Stream', 'Snapshot', 'Fault', 'CommandHistory']);
+  t.strictSame(resultOf(body), [[], 'Stream', 'Snapshot', 'Fault', 'CommandHistory']);
 });
 
 for (const format of ['cjs', 'esm'] as const) {
@@ -246,11 +246,11 @@ for (const format of ['cjs', 'esm'] as const) {
       };
       const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/m;
       for (const entry of ['', '/ioredis', '/jest', '/mocha', '/node-test']) {
-        t.match(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
+        t.matchStrict(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
       }
       const module =
         "import * as all from 'valkey-ts/module'; console.log(typeof all.defineModule);";
-      t.match(outputOf(module), format === 'cjs' ? /^function\n$/ : advice);
+      t.matchStrict(outputOf(module), format === 'cjs' ? /^function\n$/ : advice);
       const helper = `import { createServer } from 'valkey-ts';
       createServer({ listen: false }).then((server) => server.call('PING')).then(console.log).then(process.exit);`;
       t.equal(outputOf(helper, ['valkey-ts']), 'PONG\n');

@@ -55,7 +55,7 @@ t.test(
   async (t) => {
     const [clone, project] = [freshClone(t), emptyProject(t)];
     const tarball = join(clone, run(clone, 'npm', 'pack', '--silent').trim());
-    t.match(
+    t.matchStrict(
       run(project, 'npx', '--yes', `--package=${tarball}`, 'valkey-ts', '--version'),
       VERSION,
     );
@@ -72,13 +72,13 @@ t.test(
     checkLibrary(t, project, process.execPath);
     t.notOk(readdirSync(join(project, 'node_modules')).includes('pino'));
     run(project, 'npm', 'install', '--global', '--prefix', 'global', tarball);
-    t.match(run(project, join(project, 'global/bin/valkey-ts'), '--version'), VERSION);
+    t.matchStrict(run(project, join(project, 'global/bin/valkey-ts'), '--version'), VERSION);
   },
 );
 
 t.test('npm start in a fresh clone serves the console', { skip: skip || noGit }, async (t) => {
   const [clone, port, http] = [freshClone(t), await freePort(), await freePort()];
-  t.match(run(clone, 'npm', 'start', '--silent', '--', '--version'), VERSION);
+  t.matchStrict(run(clone, 'npm', 'start', '--silent', '--', '--version'), VERSION);
   t.notOk(existsSync(join(clone, 'node_modules/tap')));
   const args = ['start', '--', '--port', `${port}`, '--http-port', `${http}`, '--save', ''];
   const child = spawn('npm', args, { cwd: clone, env: USER_ENV, stdio: 'ignore' });
@@ -92,7 +92,7 @@ t.test('npm install from git', { skip: skip || noGit }, async (t) => {
   const project = emptyProject(t);
   run(project, 'npm', 'install', `git+file://${freshClone(t)}`, 'ioredis');
   checkLibrary(t, project, process.execPath);
-  t.match(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
+  t.matchStrict(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
 });
 
 t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
@@ -112,7 +112,7 @@ t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
     run(project, tool, 'add', `valkey-ts@file:${tarball}`, 'ioredis');
     t.equal(existsSync(join(project, '.pnp.cjs')), name === 'yarn');
     checkLibrary(t, project, tool, ...(name === 'yarn' ? ['node'] : ['exec', 'node']));
-    t.match(run(project, tool, 'valkey-ts', '--version'), VERSION);
+    t.matchStrict(run(project, tool, 'valkey-ts', '--version'), VERSION);
   }
 });
 

@@ -46,7 +46,7 @@ for (const release of ['66b705e0', '24a5ab9a']) {
     for (const appendonly of [false, true]) {
       const config = { appendonly, dir: copyOf(t, release) };
       const { server } = await startServer(t, { clock: clock(), config });
-      t.same([server.dump(), server.dump({ db: 1 })], [DATA, { other: 'db' }]);
+      t.strictSame([server.dump(), server.dump({ db: 1 })], [DATA, { other: 'db' }]);
       await server.close();
     }
     const dir = copyOf(t, release);
@@ -54,7 +54,7 @@ for (const release of ['66b705e0', '24a5ab9a']) {
     for (const key of ['hash', 'list', 'zset']) {
       await call('RESTORE', key, 0, readFileSync(join(dir, `${key}.dump`)));
     }
-    t.same(server.dump(), { hash: DATA.hash, list: DATA.list, zset: DATA.zset });
+    t.strictSame(server.dump(), { hash: DATA.hash, list: DATA.list, zset: DATA.zset });
     const redis = await startWith(t, dir, 'valkey.conf');
     t.match(await redis.info(), /maxmemory:104857600\r.*allkeys-lru.*aof_enabled:1.*db0:keys=8/s);
   });
@@ -82,7 +82,7 @@ t.test('The folders of --shards of 24a5ab9a, with their nodes.conf', async (t) =
   const cluster = new Cluster([{ host: '127.0.0.1', port }]);
   const values = await Promise.all([cluster.get('a'), cluster.get('b')]);
   cluster.disconnect();
-  t.same(values, ['1', '2']);
+  t.strictSame(values, ['1', '2']);
   program.process.kill('SIGTERM');
   await program.ended();
 });
@@ -93,8 +93,8 @@ t.test(
     const dir = join(copyOf(t, '6465c617'), 'shards');
     const config = { dir: join(dir, 'shard-0'), save: '' };
     const { call } = await startServer(t, { modules: ['search'], config });
-    t.same((await call('FT._LIST')).sort(), ['dropped', 'saved']);
-    t.same(await call('FT.SEARCH', 'alias', 'walking', 'NOCONTENT'), [1, 'b']);
+    t.strictSame((await call('FT._LIST')).sort(), ['dropped', 'saved']);
+    t.strictSame(await call('FT.SEARCH', 'alias', 'walking', 'NOCONTENT'), [1, 'b']);
 
     const port = await movePorts(dir, ['shard-0/nodes.conf', 'shard-1/nodes.conf']);
     const program = startProgram(t, [
@@ -108,9 +108,9 @@ t.test(
     ]);
     await program.says('Ready: ');
     const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
-    t.same((await redis.call('FT._LIST')).sort(), ['later', 'saved']);
-    t.same(await redis.call('FT.SEARCH', 'alias', 'run', 'NOCONTENT'), [1, 'a']);
-    t.same(await redis.call('FT.SEARCH', 'later', '@n:[1 2]', 'LIMIT', 0, 0), [2]);
+    t.strictSame((await redis.call('FT._LIST')).sort(), ['later', 'saved']);
+    t.strictSame(await redis.call('FT.SEARCH', 'alias', 'run', 'NOCONTENT'), [1, 'a']);
+    t.strictSame(await redis.call('FT.SEARCH', 'later', '@n:[1 2]', 'LIMIT', 0, 0), [2]);
     program.process.kill('SIGTERM');
     await program.ended();
   },
@@ -123,8 +123,8 @@ t.test('The nodes.conf.search of 642347eb, with fields that are named as keyword
   await startProgram(t, ['--port', `${port}`, ...options]).says('Ready to accept');
   const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
   const fieldsOf = async (name) => (await redis.call('FT.INFO', name))[5].map((field) => field[1]);
-  t.same(await fieldsOf('alias'), ['title', 'weight']);
-  t.same(await fieldsOf('tags'), ['kind', 'separator', 'sortable', 'nostem']);
+  t.strictSame(await fieldsOf('alias'), ['title', 'weight']);
+  t.strictSame(await fieldsOf('tags'), ['kind', 'separator', 'sortable', 'nostem']);
 });
 
 /** Replaces the ports from 10950 on, and those of their buses, by free ones. @returns The first. */

@@ -97,7 +97,7 @@ t.test('aof-timestamp-enabled: there is one annotation per second', async (t) =>
   append();
   writer.flush();
   const lines = disk.bytes.toString().split('\r\n');
-  t.same(
+  t.strictSame(
     lines.filter((line) => line.startsWith('#')),
     ['#TS:1700000000', '#TS:1700000001'],
   );
@@ -164,7 +164,7 @@ t.test(
     await clock.advance(1999);
     append();
     writer.flush();
-    t.same([writer.pendingSyncs, disk.bytes.length, log], [1, written + SET.length, []]);
+    t.strictSame([writer.pendingSyncs, disk.bytes.length, log], [1, written + SET.length, []]);
     await clock.advance(1);
     append();
     writer.flush();

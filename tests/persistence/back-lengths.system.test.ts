@@ -53,7 +53,7 @@ t.test('the forms convert into each other at every boundary', async (t) => {
 
 t.test('only Valkey 9.1.0 to 9.1.2 expect no padding', async (t) => {
   const versions = [0, 0x080101, 0x090003, 0x090100, 0x090102, 0x090103, 0x090200];
-  t.same(versions.map(expectsPadding), [true, true, true, false, false, true, true]);
+  t.strictSame(versions.map(expectsPadding), [true, true, true, false, false, true, true]);
 });
 
 function payloadOf(type: number, listpack: Uint8Array, before: readonly number[] = []) {
@@ -74,7 +74,7 @@ t.test('RESTORE reads both forms, and refuses damaged padding', async (t) => {
     await call('RESTORE', 'set', 0, payloadOf(20, listpack));
     t.ok(`${await call('RPOP', 'list', 2)}` === `${elements.toReversed()}`);
     t.ok((await call('HGET', 'hash', elements[0])) === elements[1]);
-    t.same(await call('SMISMEMBER', 'set', ...elements), [1, 1]);
+    t.strictSame(await call('SMISMEMBER', 'set', ...elements), [1, 1]);
   }
   for (const [at, byte] of [
     [0, 0x0b],
@@ -150,9 +150,9 @@ t.test('every type survives a save and a full sync', async (t) => {
   await fill(primary.wire);
   const expected = await contents(primary.wire);
   await replicate(replica.wire, primary.port);
-  t.same(await contents(replica.wire), expected);
+  t.strictSame(await contents(replica.wire), expected);
   t.equal(await ask(primary.wire, 'DEBUG', 'RELOAD'), '+OK\r\n');
-  t.same(await contents(primary.wire), expected);
+  t.strictSame(await contents(primary.wire), expected);
 });
 
 const versions = findRealVersions();
@@ -166,7 +166,7 @@ for (const { name, program, version } of versions) {
     const [primary, replica] = [await start(t), await startOurs(t)];
     await fill(primary.wire);
     await replicate(replica.wire, primary.port);
-    t.same(await contents(replica.wire), await contents(primary.wire));
+    t.strictSame(await contents(replica.wire), await contents(primary.wire));
   });
 
   if (version < FIRST_REPLICA_VERSION) continue;
@@ -176,7 +176,7 @@ for (const { name, program, version } of versions) {
       const replica = await start(t);
       await fill(primary.wire);
       await replicate(replica.wire, primary.port);
-      t.same(await contents(replica.wire), await contents(primary.wire));
+      t.strictSame(await contents(replica.wire), await contents(primary.wire));
     });
   }
 

@@ -38,10 +38,10 @@ t.test('a folder that cannot be synced is no error; a failing disk is', async (t
       ),
     ]).then((results) => results.map(({ status }) => status));
   for (const code of ['EINVAL', 'EBADF', 'ENOTSUP', 'ENOSYS']) {
-    t.same(await outcomes(code), ['fulfilled', 'fulfilled'], code);
+    t.strictSame(await outcomes(code), ['fulfilled', 'fulfilled'], code);
   }
   for (const code of ['EIO', 'ENOSPC'])
-    t.same(await outcomes(code), ['rejected', 'rejected'], code);
+    t.strictSame(await outcomes(code), ['rejected', 'rejected'], code);
   await t.resolves(patched('openSync', failing('EACCES'), () => disk.syncFolder(folder)));
   t.throws(() => disk.syncFolder(join(folder, 'missing')), { code: 'ENOENT' });
   const windows = new SystemDisk('win32');

@@ -177,21 +177,21 @@ t.test('lengths take 1, 2, 5 or 9 bytes and can be read again', async (t) => {
     const end = writeRdbLength(value, into, 1);
     t.equal(end - 1, rdbLengthSize(value));
     const reader = new RdbReader().point(into, 1, end);
-    t.same([reader.length(), reader.at, reader.failed], [value, end, false]);
+    t.strictSame([reader.length(), reader.at, reader.failed], [value, end, false]);
     for (let cut = 1; cut < end; cut++) {
-      t.same([reader.point(into, 1, cut).length(), reader.missingBytes > 0], [0, true]);
+      t.strictSame([reader.point(into, 1, cut).length(), reader.missingBytes > 0], [0, true]);
     }
   }
   const beyond = new RdbReader().point(new Uint8Array(9).fill(255).fill(0x81, 0, 1), 0, 9);
-  t.same([beyond.length(), beyond.failed, beyond.missingBytes > 0], [0, true, false]);
+  t.strictSame([beyond.length(), beyond.failed, beyond.missingBytes > 0], [0, true, false]);
 });
 
 t.test('canonical integers of up to 32 bits have a short encoding', async (t) => {
-  t.same([...stored(latin1('-128'))], [0xc0, 0x80]);
-  t.same([...stored(latin1('128'))], [0xc1, 0x80, 0x00]);
-  t.same([...stored(latin1('-2147483648'))], [0xc2, 0, 0, 0, 0x80]);
-  t.same([...stored(latin1('2147483648'))], [10, ...latin1('2147483648')]);
-  t.same([...stored(latin1('007'))], [3, ...latin1('007')]);
+  t.strictSame([...stored(latin1('-128'))], [0xc0, 0x80]);
+  t.strictSame([...stored(latin1('128'))], [0xc1, 0x80, 0x00]);
+  t.strictSame([...stored(latin1('-2147483648'))], [0xc2, 0, 0, 0, 0x80]);
+  t.strictSame([...stored(latin1('2147483648'))], [10, ...latin1('2147483648')]);
+  t.strictSame([...stored(latin1('007'))], [3, ...latin1('007')]);
 });
 
 t.test(
@@ -202,7 +202,7 @@ t.test(
       const reader = new RdbReader().point(bytes, 0, bytes.length);
       t.equal(Buffer.from(reader.string() ?? []).toString(), text);
       for (let cut = 0; cut < bytes.length; cut++) {
-        t.same([reader.point(bytes, 0, cut).string(), reader.missingBytes > 0], [null, true]);
+        t.strictSame([reader.point(bytes, 0, cut).string(), reader.missingBytes > 0], [null, true]);
       }
     }
     const hostile = Uint8Array.from([0xc3, 1, 0x80, 0xff, 0xff, 0xff, 0xff, 0]);
@@ -346,7 +346,7 @@ t.test('RESTORE of a large hash keeps fields and values apart that are both deco
   await call('HSET', 'h', ...pairs.flat());
   await call('EVAL', "server.call('RESTORE', 'copy', 0, server.call('DUMP', 'h'))", 0);
   const fields = pairs.map(([field = '']) => field);
-  t.same(
+  t.strictSame(
     await call('HMGET', 'copy', ...fields),
     pairs.map(([, value]) => value),
   );

@@ -46,11 +46,11 @@ t.test('RESTORE reads every encoding that lists have had', async (t) => {
   const { call } = await startServer(t);
   for (const [name, payload] of Object.entries(PAYLOADS)) await call('RESTORE', name, '0', payload);
   const packed = ['1', '-1', '4096', '70000', 'ab'];
-  t.same(await call('LRANGE', 'strings', '0', '-1'), ['a', '7', '']);
-  t.same(await call('LRANGE', 'ziplist', '0', '-1'), TEXTS);
-  t.same(await call('LRANGE', 'ziplists', '0', '-1'), [...TEXTS, ...TEXTS]);
-  t.same(await call('LRANGE', 'nodes', '0', '-1'), [...packed, 'hi', ...packed]);
-  t.same(await call('LRANGE', 'one node', '0', '-1'), packed);
+  t.strictSame(await call('LRANGE', 'strings', '0', '-1'), ['a', '7', '']);
+  t.strictSame(await call('LRANGE', 'ziplist', '0', '-1'), TEXTS);
+  t.strictSame(await call('LRANGE', 'ziplists', '0', '-1'), [...TEXTS, ...TEXTS]);
+  t.strictSame(await call('LRANGE', 'nodes', '0', '-1'), [...packed, 'hi', ...packed]);
+  t.strictSame(await call('LRANGE', 'one node', '0', '-1'), packed);
   t.equal(await call('OBJECT', 'ENCODING', 'ziplist'), 'quicklist', 'as on Valkey');
   t.equal(await call('OBJECT', 'ENCODING', 'nodes'), 'quicklist');
 });

@@ -37,13 +37,13 @@ t.test(
     t.equal(propagation.isPending, true);
     propagation.propagatePending();
     t.equal(propagation.isPending, false);
-    t.same(recorder.take(), [`3 SET k ${'x'.repeat(5000)}`]);
+    t.strictSame(recorder.take(), [`3 SET k ${'x'.repeat(5000)}`]);
     propagation.queueWords(3, ['DEL', 'a']);
     propagation.queueWords(4, ['DEL', 'b']);
     propagation.propagatePending();
-    t.same(recorder.take(), ['-1 MULTI', '3 DEL a', '4 DEL b', '-1 EXEC']);
+    t.strictSame(recorder.take(), ['-1 MULTI', '3 DEL a', '4 DEL b', '-1 EXEC']);
     propagation.propagatePending();
-    t.same(recorder.take(), [], 'an empty unit sends nothing');
+    t.strictSame(recorder.take(), [], 'an empty unit sends nothing');
   },
 );
 
@@ -60,11 +60,17 @@ t.test('A long unit is written in parts within one MULTI and EXEC', async (t) =>
   propagation.propagatePending();
   t.equal(propagation.isPending, false);
   const [set] = lengths.slice(1);
-  t.same(lengths, ['*1\r\n$5\r\nMULTI\r\n'.length, set, set, set, '*1\r\n$4\r\nEXEC\r\n'.length]);
+  t.strictSame(lengths, [
+    '*1\r\n$5\r\nMULTI\r\n'.length,
+    set,
+    set,
+    set,
+    '*1\r\n$4\r\nEXEC\r\n'.length,
+  ]);
   lengths.length = 0;
   propagation.queueWords(0, ['SET', 'k', value]);
   propagation.propagatePending();
-  t.same(lengths, [set], 'one request needs neither, however long it is');
+  t.strictSame(lengths, [set], 'one request needs neither, however long it is');
 });
 
 t.test(
@@ -94,7 +100,7 @@ t.test(
       propagation.queue(0, request);
       propagation.propagatePending();
     }
-    t.same(written, [shortest, shortest]);
+    t.strictSame(written, [shortest, shortest]);
   },
 );
 
@@ -109,8 +115,8 @@ t.test('A request is propagated only to its destinations', async (t) => {
   propagation.queueWords(0, ['PUBLISH', 'c', 'm'], Destination.replicas);
   propagation.queueWords(0, ['DEL', 'a']);
   propagation.propagatePending();
-  t.same(file.take(), ['0 DEL a']);
-  t.same(replica.take(), ['-1 MULTI', '0 PUBLISH c m', '0 DEL a', '-1 EXEC']);
+  t.strictSame(file.take(), ['0 DEL a']);
+  t.strictSame(replica.take(), ['-1 MULTI', '0 PUBLISH c m', '0 DEL a', '-1 EXEC']);
   propagation.remove(replica);
   propagation.queueWords(0, ['PUBLISH', 'c', 'm'], Destination.replicas);
   t.equal(propagation.isPending, false);
@@ -124,22 +130,22 @@ t.test(
     server.engine.context.effects.addSink(recorder);
     await call('set', 'k', 'v');
     await call('get', 'k');
-    t.same(recorder.take(), ['0 set k v'], 'reading sends nothing');
+    t.strictSame(recorder.take(), ['0 set k v'], 'reading sends nothing');
     await call('del', 'absent');
-    t.same(recorder.take(), [], 'nor does what changed nothing');
+    t.strictSame(recorder.take(), [], 'nor does what changed nothing');
     await call('incrbyfloat', 'n', '1.5');
-    t.same(recorder.take(), ['0 SET n 1.5 KEEPTTL']);
+    t.strictSame(recorder.take(), ['0 SET n 1.5 KEEPTTL']);
     await call('set', 'k', 'v', 'px', '100');
-    t.same(recorder.take(), [`0 set k v PXAT ${clock.now() + 100}`]);
+    t.strictSame(recorder.take(), [`0 set k v PXAT ${clock.now() + 100}`]);
     await clock.advance(200);
     await call('get', 'k');
-    t.same(recorder.take(), ['0 UNLINK k'], 'the end of a key is sent by itself');
+    t.strictSame(recorder.take(), ['0 UNLINK k'], 'the end of a key is sent by itself');
     await call('select', '5');
     await call('flushdb');
-    t.same(recorder.take(), ['5 flushdb']);
+    t.strictSame(recorder.take(), ['5 flushdb']);
     server.engine.context.effects.removeSink(recorder);
     await call('set', 'k', 'v');
-    t.same(recorder.take(), []);
+    t.strictSame(recorder.take(), []);
   },
 );
 
@@ -175,7 +181,7 @@ t.test(
     settle();
     propagation.queueWords(0, ['DEL', 'k']);
     settle();
-    t.same(kept, ['*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n']);
+    t.strictSame(kept, ['*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n']);
   },
 );
 
@@ -190,17 +196,17 @@ t.test('Changes of hash fields are propagated without fields that have expired',
   server.engine.context.effects.addSink(recorder);
   const time = String(clock.now() + 1000);
   await call('hexpire', 'h', '1', 'nx', 'fields', '2', 'old', 'a');
-  t.same(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 a`]);
+  t.strictSame(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 a`]);
   await call('hpexpireat', 'h', time, 'fields', '2', 'b', 'old');
-  t.same(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 b`]);
+  t.strictSame(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 b`]);
   await call('hpersist', 'h', 'fields', '2', 'old', 'a');
-  t.same(recorder.take(), ['0 HPERSIST h FIELDS 1 a']);
+  t.strictSame(recorder.take(), ['0 HPERSIST h FIELDS 1 a']);
   await call('hgetdel', 'h', 'fields', '2', 'a', 'old');
-  t.same(recorder.take(), ['0 HDEL h a']);
+  t.strictSame(recorder.take(), ['0 HDEL h a']);
   await call('hdel', 'h', 'old', 'b');
-  t.same(recorder.take(), ['0 HDEL h b']);
+  t.strictSame(recorder.take(), ['0 HDEL h b']);
   await call('hdel', 'h', 'c', 'd');
-  t.same(recorder.take(), ['0 hdel h c d'], 'unchanged when all fields were found');
+  t.strictSame(recorder.take(), ['0 hdel h c d'], 'unchanged when all fields were found');
 });
 
 t.test('Expired keys that SCAN or RANDOMKEY meets are deleted one by one', async (t) => {
@@ -213,7 +219,7 @@ t.test('Expired keys that SCAN or RANDOMKEY meets are deleted one by one', async
     await clock.advance(200);
     server.engine.context.effects.addSink(recorder);
     await call(name, ...rest);
-    t.same(recorder.take().sort(), ['0 UNLINK a', '0 UNLINK b']);
+    t.strictSame(recorder.take().sort(), ['0 UNLINK a', '0 UNLINK b']);
     server.engine.context.effects.removeSink(recorder);
   }
   await call('mset', 'a', '1', 'b', '2');

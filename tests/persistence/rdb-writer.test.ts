@@ -14,6 +14,10 @@ t.test('RdbWriter keeps its contents whenever the buffer grows', async (t) => {
       Buffer.alloc(before, 1),
       Buffer.from('24050807060504030201ffffffffffffffff03616263', 'hex'),
     ]);
-    t.same(Buffer.from(writer.finish()).toString('hex'), expected.toString('hex'), `${before}`);
+    t.strictSame(
+      Buffer.from(writer.finish()).toString('hex'),
+      expected.toString('hex'),
+      `${before}`,
+    );
   }
 });

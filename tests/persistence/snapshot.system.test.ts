@@ -202,7 +202,7 @@ t.test('Defragmentation does not change the replies of any command', async (t) =
     moveSome();
     const [expected, found] = [await answerOf(still, words), await answerOf(moving, words)];
     if (!isDeepStrictEqual(found, expected)) {
-      t.same(found, expected, `request ${i}: ${words.join(' ')}`);
+      t.strictSame(found, expected, `request ${i}: ${words.join(' ')}`);
       return;
     }
     if (random.int(100) > 0) continue;

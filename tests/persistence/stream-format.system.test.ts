@@ -62,8 +62,11 @@ t.test('payloads of streams are unchanged after RESTORE and DUMP on Valkey', asy
     const to = sides[(pass + 1) % 2] as WireConnection;
     const payload = contents(await ask(from, ['DUMP', 's']));
     t.equal((await ask(to, ['RESTORE', 's', '0', payload, 'REPLACE'])).toString(), '+OK\r\n');
-    t.same(contents(await ask(to, ['DUMP', 's'])), payload);
-    t.same((await ask(to, INFO)).toString('latin1'), (await ask(from, INFO)).toString('latin1'));
+    t.strictSame(contents(await ask(to, ['DUMP', 's'])), payload);
+    t.strictSame(
+      (await ask(to, INFO)).toString('latin1'),
+      (await ask(from, INFO)).toString('latin1'),
+    );
     from = to;
   }
 });
@@ -84,9 +87,9 @@ t.test('older encodings of streams give the same stream as the newest', async (t
   for (const [type, extra] of forms) {
     const body = Uint8Array.from([...nodes, 1, 1, 0, ...extra, 0]);
     await call('RESTORE', `${type}`, '0', dumpPayload(type, body));
-    t.same(await call('XRANGE', `${type}`, '-', '+'), [['1-0', ['f', 'v']]]);
+    t.strictSame(await call('XRANGE', `${type}`, '-', '+'), [['1-0', ['f', 'v']]]);
     const about = await call('XINFO', 'STREAM', `${type}`);
-    t.same(about, await call('XINFO', 'STREAM', '15'));
+    t.strictSame(about, await call('XINFO', 'STREAM', '15'));
   }
 });
 
@@ -106,7 +109,7 @@ t.test('a stream whose IDs do not increase is refused', async (t) => {
     );
   };
   t.equal(await call('RESTORE', 'good', '0', payloadOf(3, 4)), 'OK');
-  t.same(await call('XLEN', 'good'), 2);
+  t.strictSame(await call('XLEN', 'good'), 2);
   const refused = 'ERR Bad data format';
   t.equal(await refusalOf(call('RESTORE', 'same', '0', payloadOf(3, 3))), refused);
   t.equal(await refusalOf(call('RESTORE', 'back', '0', payloadOf(3, 2))), refused);
@@ -133,7 +136,7 @@ t.test('delivery times of 64 bits are exact', async (t) => {
     const pending = (await call('XPENDING', 's', 'g', '-', '+', '9')) as unknown[][];
     return [/"c",("?-?\d+"?),1\]/.exec(full)?.[1], pending[0]?.[2]];
   };
-  t.same(await shown([1, 0, 0, 0, 0, 0, 0, 0x7f]), ['"9151314442816847873"', 0]);
+  t.strictSame(await shown([1, 0, 0, 0, 0, 0, 0, 0x7f]), ['"9151314442816847873"', 0]);
   const [moment, idle] = await shown([0, 0, 0, 0, 0, 0, 0, 0xc0]);
   t.equal(moment, '"-4611686018427387904"');
   t.ok(typeof idle === 'bigint' && idle > 2n ** 62n, 'longer ago than a number tells');
@@ -197,5 +200,5 @@ t.test('a rewrite as requests keeps pending entries above the last ID', async (t
   });
   await run('DEBUG LOADAOF');
   t.match(before.get('0 refilled'), '[1-0:c,5-0:c,7-0:c]');
-  t.same(contentsOf(server.engine), before);
+  t.strictSame(contentsOf(server.engine), before);
 });

@@ -31,10 +31,10 @@ t.test('payloads of version 81 are restored, and written only for a path hash', 
   const { call, server } = await startServer(t);
   const dumped = (key: string) => Buffer.from(peek(server.engine, 0, 'DUMP', key), 'latin1');
   await call('RESTORE', 'tree', 0, hex(PAYLOAD));
-  t.same(await call('PHGETALL', 'tree', 'a'), ['f', 'v']);
+  t.strictSame(await call('PHGETALL', 'tree', 'a'), ['f', 'v']);
   t.equal(dumped('tree').toString('hex'), PAYLOAD);
   await call('RESTORE', 'string', 0, payloadOf('000176'));
-  t.same(dumped('string'), Buffer.from(payloadOf('000176', 80)));
+  t.strictSame(dumped('string'), Buffer.from(payloadOf('000176', 80)));
   const damaged = {
     empty: '1700',
     'no field': '1701016100',
@@ -82,7 +82,7 @@ t.test('a file of version 81 loads, without its empty path hashes', async (t) =>
     { key: 'tree', value: hex(PAYLOAD.slice(0, -20)) },
   ];
   t.equal(load(fileOf('VALKEY081', [keys])), null);
-  t.same(await call('KEYS', '*'), ['tree']);
+  t.strictSame(await call('KEYS', '*'), ['tree']);
   t.match(load(fileOf('REDIS0011', [keys])), 'foreign type');
   t.match(load(fileOf('VALKEY082', [keys])), "Can't handle RDB format version 82");
   for (const envelope of ['02010001', '01030001', '01010101', '01010002', '01']) {
@@ -176,7 +176,7 @@ for (const { program, codec, usual, others } of PROGRAMS) {
         missed.push(`changed at ${at}`);
       if (!load(file.subarray(0, at))?.includes('Short read')) missed.push(`cut at ${at}`);
     }
-    t.same(missed, []);
+    t.strictSame(missed, []);
     file[file.length - 1] ^= 1;
     t.match(load(file), 'wrong checksum of its contents');
   });

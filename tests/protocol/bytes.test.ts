@@ -46,7 +46,7 @@ t.test('equalsIgnoreCase matches a word in any case and nothing else', async (t)
 
 t.test('latin1 and toLatin1 keep all 256 bytes, also in long texts', async (t) => {
   const bytes = Uint8Array.from({ length: 10_000 }, (_, i) => i & 255);
-  t.same(latin1(toLatin1(bytes, 0, bytes.length)), bytes);
+  t.strictSame(latin1(toLatin1(bytes, 0, bytes.length)), bytes);
   t.equal(toLatin1(bytes, 65, 68), 'ABC');
 });
 
@@ -89,7 +89,7 @@ t.test('globMatch agrees with Valkey on random patterns', async (t) => {
   for (const [i, glob] of patterns.entries()) {
     const expected = bulksOf(replies[i] ?? Buffer.alloc(0)).sort();
     const found = keys.filter((key) => matches(glob, key)).sort();
-    if (`${found}` !== `${expected}`) t.same(found, expected, JSON.stringify(glob));
+    if (`${found}` !== `${expected}`) t.strictSame(found, expected, JSON.stringify(glob));
   }
   t.equal(replies.length, patterns.length);
 });
@@ -106,7 +106,8 @@ t.test('globMatch without case agrees with Valkey on its option names', async (t
   for (const [i, glob] of patterns.entries()) {
     const expected = bulksOf(replies[i] ?? Buffer.alloc(0)).filter((_, j) => j % 2 === 0);
     const found = names.filter((name) => matches(glob, name, true));
-    if (`${found.sort()}` !== `${expected.sort()}`) t.same(found, expected, JSON.stringify(glob));
+    if (`${found.sort()}` !== `${expected.sort()}`)
+      t.strictSame(found, expected, JSON.stringify(glob));
   }
   t.ok(names.length > 100);
 });
@@ -128,6 +129,9 @@ t.test('BytesMap compares few keys, however many have the same hash', (t) => {
   t.equal(map.get(latin1('key')), undefined);
   for (const key of keys.slice(0, 1990)) map.delete(key);
   t.equal(map.size, 10);
-  t.same([...map.values()].sort(), [1990, 1991, 1992, 1993, 1994, 1995, 1996, 1997, 1998, 1999]);
+  t.strictSame(
+    [...map.values()].sort(),
+    [1990, 1991, 1992, 1993, 1994, 1995, 1996, 1997, 1998, 1999],
+  );
   t.end();
 });

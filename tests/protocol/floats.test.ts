@@ -180,7 +180,7 @@ t.test('the fast way to the digits of a double agrees with the exact one', async
   const scaled = ({ upper, lower, exponent }: Digits) =>
     (BigInt(upper) * 10n ** 9n + BigInt(lower)) * 10n ** BigInt(exponent + 50);
   const differs = (value: number) => scaled(grisuDigits(value)) !== scaled(exactDigits(value));
-  t.same(values.filter((value) => !Number.isSafeInteger(value)).filter(differs), []);
+  t.strictSame(values.filter((value) => !Number.isSafeInteger(value)).filter(differs), []);
 });
 
 t.test('decimals of up to 20 digits are rounded as JavaScript rounds them', async (t) => {
@@ -199,7 +199,7 @@ t.test('decimals of up to 20 digits are rounded as JavaScript rounds them', asyn
     '4503599627370497.5',
     '4503599627370496.499',
   );
-  t.same(
+  t.strictSame(
     texts.filter((text) => read(text) !== Number(text)),
     [],
   );
@@ -358,8 +358,18 @@ t.test('parseLeadingDouble reads the start of a text and ignores the rest', (t) 
     return parseLeadingDouble(bytes, 0, bytes.length);
   };
   const texts = ['0.5x', '1e', '1e5z', '.5', '5.', '1e400', '-1e400', 'infx', '-INFINITY'];
-  t.same(texts.map(read), [0.5, 1, 100_000, 0.5, 5, Infinity, -Infinity, Infinity, -Infinity]);
-  t.same(['', 'x', ' 1', '0x10', 'in', '--1'].map(read), [0, 0, 0, 0, 0, 0]);
-  t.same(['nan', '-NaN', 'nanx'].map(read), [NaN, NaN, NaN]);
+  t.strictSame(texts.map(read), [
+    0.5,
+    1,
+    100_000,
+    0.5,
+    5,
+    Infinity,
+    -Infinity,
+    Infinity,
+    -Infinity,
+  ]);
+  t.strictSame(['', 'x', ' 1', '0x10', 'in', '--1'].map(read), [0, 0, 0, 0, 0, 0]);
+  t.strictSame(['nan', '-NaN', 'nanx'].map(read), [NaN, NaN, NaN]);
   t.end();
 });

@@ -26,7 +26,7 @@ t.test('copies keep their arguments, however many are made', async (t) => {
         read.bytes.fill(0);
         return copy;
       });
-      t.same(
+      t.strictSame(
         kept.map(argumentsOf),
         requests.map((args) => args.map((arg) => Buffer.from(arg, 'latin1').toString('latin1'))),
       );

@@ -20,9 +20,9 @@ function parse(text: string, end = text.length) {
 t.test(
   'An inline request ends with its line, and not before all of that has arrived',
   async (t) => {
-    t.same(parse(' SET  k v \r\nPING\n'), { words: ['SET', 'k', 'v'], at: 12 });
-    t.same(parse('PING\nPING\n'), { words: ['PING'], at: 5 });
-    t.same(parse('\r\nPING\n'), { words: [], at: 2 });
+    t.strictSame(parse(' SET  k v \r\nPING\n'), { words: ['SET', 'k', 'v'], at: 12 });
+    t.strictSame(parse('PING\nPING\n'), { words: ['PING'], at: 5 });
+    t.strictSame(parse('\r\nPING\n'), { words: [], at: 2 });
     t.equal(parse('GET k\r\n', 6), Parsed.needsMore);
     t.equal(parse('GET k\n', 5), Parsed.needsMore);
   },
@@ -33,7 +33,7 @@ t.test('Plain inline requests are split as those with quotes and odd bytes are',
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 8 }), (line) => {
       const words = splitWords(latin1(line))?.map((word) => String.fromCharCode(...word));
-      t.same(parse(`${line}\r\n`), words ? { words, at: line.length + 2 } : Parsed.invalid);
+      t.strictSame(parse(`${line}\r\n`), words ? { words, at: line.length + 2 } : Parsed.invalid);
     }),
     { numRuns: 500 },
   );

@@ -33,7 +33,7 @@ t.test('RequestWriter writes requests with any names and arguments, in any order
       const writer = new RequestWriter();
       for (const [name, args, named] of requests) {
         const written = named ? writer.writeCommand(name, args) : writer.write([name, ...args]);
-        t.same(argumentsOf(written), [name, ...args.map(String)]);
+        t.strictSame(argumentsOf(written), [name, ...args.map(String)]);
       }
     }),
   );
@@ -42,9 +42,9 @@ t.test('RequestWriter writes requests with any names and arguments, in any order
 t.test('RequestWriter frees the memory of a large request', async (t) => {
   const writer = new RequestWriter();
   const large = 'x'.repeat(4 << 20);
-  t.same(argumentsOf(writer.writeCommand('set', ['k', large])), ['set', 'k', large]);
+  t.strictSame(argumentsOf(writer.writeCommand('set', ['k', large])), ['set', 'k', large]);
   const next = writer.writeCommand('set', ['k', 'v']);
-  t.same(argumentsOf(next), ['set', 'k', 'v']);
+  t.strictSame(argumentsOf(next), ['set', 'k', 'v']);
   t.ok(next.bytes.length < large.length);
 });
 

@@ -48,27 +48,31 @@ t.test('replicas that come within the delay share a snapshot', async (t) => {
   replicas.addForFullSync(1, able(), false, 0);
   replicas.tick(1000);
   replicas.addForFullSync(2, able(), false, 2000);
-  t.same(taken(), ['alive 1']);
+  t.strictSame(taken(), ['alive 1']);
   replicas.tick(5000);
-  t.same(taken(), ['alive 1', 'alive 2', 'sync 1,2 by socket']);
+  t.strictSame(taken(), ['alive 1', 'alive 2', 'sync 1,2 by socket']);
   for (const replica of replicas.all) replicas.rdbSent(replica, 6000);
-  t.same(taken(), [], 'a mark ends the data: nothing may follow before the first acknowledgement');
+  t.strictSame(
+    taken(),
+    [],
+    'a mark ends the data: nothing may follow before the first acknowledgement',
+  );
   t.equal(replicas.get(1)?.hasLoaded, false, 'it has the data only once it is loaded');
   replicas.acknowledged(1, 100, -1, 6000);
   t.equal(replicas.get(1)?.hasLoaded, true);
   replicas.acknowledged(1, 120, -1, 7000);
-  t.same(taken(), ['feed 1 from 100']);
+  t.strictSame(taken(), ['feed 1 from 100']);
 });
 
 t.test('a replica that cannot read a mark gets the file, and the stream at once', async (t) => {
   const { replicas, taken } = start();
   replicas.addForFullSync(1, newReplconf(), true, 0);
   replicas.tick(1000);
-  t.same(taken(), ['alive 1', 'sync 1 by disk']);
+  t.strictSame(taken(), ['alive 1', 'sync 1 by disk']);
   for (const replica of replicas.all) replicas.rdbSent(replica, 2000);
-  t.same(taken(), ['feed 1 from 100']);
+  t.strictSame(taken(), ['feed 1 from 100']);
   replicas.tick(1_000_000);
-  t.same(taken(), [], 'it never acknowledges, and stays');
+  t.strictSame(taken(), [], 'it never acknowledges, and stays');
 });
 
 t.test('a replica that comes while the file is written waits for that one', async (t) => {
@@ -78,7 +82,7 @@ t.test('a replica that comes while the file is written waits for that one', asyn
   replicas.addForFullSync(2, able(), false, 10);
   replicas.addForFullSync(3, { ...able(), parts: 'functions' }, false, 10);
   replicas.startIfDue(10);
-  t.same(taken(), [
+  t.strictSame(taken(), [
     'sync 1 by disk',
     '2 joins at 100',
     'sync 3 by socket with functions in version 80',
@@ -86,7 +90,7 @@ t.test('a replica that comes while the file is written waits for that one', asyn
   replicas.fileSaved(replicas.all.slice(0, 2));
   replicas.addForFullSync(4, able(), false, 20);
   replicas.startIfDue(20);
-  t.same(taken(), ['sync 4 by disk'], 'that file is older than the stream that is kept');
+  t.strictSame(taken(), ['sync 4 by disk'], 'that file is older than the stream that is kept');
 });
 
 t.test('no replica joins a file for which the stream is not kept', async (t) => {
@@ -95,7 +99,7 @@ t.test('no replica joins a file for which the stream is not kept', async (t) => 
   replicas.startIfDue(0);
   replicas.addForFullSync(2, able(), false, 10);
   replicas.startIfDue(10);
-  t.same(taken(), ['sync 1 by disk', 'sync 2 by disk']);
+  t.strictSame(taken(), ['sync 1 by disk', 'sync 2 by disk']);
 });
 
 t.test('a replica that wants the data only is never fed', async (t) => {
@@ -103,7 +107,7 @@ t.test('a replica that wants the data only is never fed', async (t) => {
   replicas.addForFullSync(1, { ...able(), isRdbOnly: true }, false, 0);
   replicas.startIfDue(0);
   for (const replica of replicas.all) replicas.rdbSent(replica, 1);
-  t.same(taken(), ['sync 1 by socket']);
+  t.strictSame(taken(), ['sync 1 by socket']);
   t.equal(replicas.get(1)?.state, 'rdb_transmitted');
 });
 
@@ -116,7 +120,7 @@ t.test(
     replicas.addForFullSync(3, able(), false, 0);
     replicas.addForFullSync(4, { ...able(), parts: 'functions' }, false, 0);
     for (let i = 0; i < 4; i++) replicas.startIfDue(0);
-    t.same(taken(), [
+    t.strictSame(taken(), [
       'sync 1,3 by disk',
       'sync 2 by socket with all in version 11',
       'sync 4 by socket with functions in version 80',
@@ -143,7 +147,7 @@ t.test('a replica for which the data does not fit waits longer each time', async
   let nowMs = 0;
   replicas.addForFullSync(1, { ...able(), version: 0 }, false, 0);
   for (; nowMs <= 200_000; nowMs += 1000) replicas.tick(nowMs);
-  t.same(tries, [0, 1000, 3000, 7000, 15_000, 31_000, 63_000, 123_000, 183_000]);
+  t.strictSame(tries, [0, 1000, 3000, 7000, 15_000, 31_000, 63_000, 123_000, 183_000]);
 });
 
 t.test('a replica that is silent for too long is dropped', async (t) => {
@@ -151,10 +155,10 @@ t.test('a replica that is silent for too long is dropped', async (t) => {
   replicas.addForPartialResync(1, able(), 50, 0);
   replicas.acknowledged(1, 60, 40, 30_000);
   replicas.tick(90_000);
-  t.same(taken(), ['feed 1 from 50']);
+  t.strictSame(taken(), ['feed 1 from 50']);
   replicas.tick(90_001);
-  t.same(taken(), ['drop 1: timeout']);
-  t.same(replicas.all, []);
+  t.strictSame(taken(), ['drop 1: timeout']);
+  t.strictSame(replicas.all, []);
 });
 
 t.test('writes need as many good replicas as the settings say', async (t) => {

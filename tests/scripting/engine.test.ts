@@ -48,16 +48,19 @@ function thrownBy(run: () => unknown): unknown {
 const COUNT = 'local n = 0 for i = 1, 300000 do n = n + 1 end';
 
 t.test('A paused script continues where it was', async (t) => {
-  t.same(runInParts(`${COUNT} return n`, 2), { result: 300000, left: 2 });
+  t.strictSame(runInParts(`${COUNT} return n`, 2), { result: 300000, left: 2 });
 });
 
 t.test('A loop without a body ends, also after pauses, in either direction', async (t) => {
   for (const range of ['1, 300000', '300000, 1, -1', '1, 150000, 0.5']) {
     const counted = runInParts(`for i = ${range} do end return 'done'`, 2);
-    t.same(counted, { result: 'done', left: 2 }, range);
+    t.strictSame(counted, { result: 'done', left: 2 }, range);
   }
   for (const range of ['1, 0', '0, 1, -1', '1, 0/0']) {
-    t.same(runInParts(`for i = ${range} do end return 'done'`, 2), { result: 'done', left: 0 });
+    t.strictSame(runInParts(`for i = ${range} do end return 'done'`, 2), {
+      result: 'done',
+      left: 0,
+    });
   }
 });
 
@@ -76,7 +79,7 @@ t.test('A script can be paused within calls, pcall, metamethods and coroutines',
     'an iterator': `for v in function(_, c) if not c then ${COUNT} return n end end do return v + 1 end`,
   };
   for (const [place, script] of Object.entries(scripts)) {
-    t.same(runInParts(script, 2), { result: 300001, left: 2 }, place);
+    t.strictSame(runInParts(script, 2), { result: 300001, left: 2 }, place);
   }
 });
 
@@ -170,7 +173,7 @@ t.test('A debugger is called before each line, and may pause the script there', 
   engine.machine.stepper = stepper;
   let done = engine.start(script, []);
   while (!done) done = engine.resume();
-  t.same(seen, ['1: ', '2: a=1', '5: ', '6: ', '4: x=3']);
+  t.strictSame(seen, ['1: ', '2: a=1', '5: ', '6: ', '4: x=3']);
   t.equal(engine.result, 4);
   stepper.release();
   t.equal(engine.start(script, []), true, 'after its release it is told of nothing');
@@ -179,7 +182,7 @@ t.test('A debugger is called before each line, and may pause the script there', 
 t.test('Bytecode cannot be loaded', async (t) => {
   const engine = protectedEngine();
   const message = "user_script:1: unexpected symbol near 'char(27)'";
-  t.match(
+  t.matchStrict(
     thrownBy(() => engine.compile('\x1bLuaQ', 'user_script')),
     { text: message },
   );
@@ -190,7 +193,7 @@ t.test('The numbers of operations in the interpreter agree with their names', as
   const cases = [...readFileSync(file, 'utf8').matchAll(/case (\d+):[^\n]*\s+\/\/ Op\.(\w+)/g)];
   const named = Object.fromEntries(cases.map(([, number, name]) => [name, Number(number)]));
   const { none, ...inLoop } = Op;
-  t.same(named, inLoop);
+  t.strictSame(named, inLoop);
 });
 
 t.test('a chunk is compiled once in a process, and once more for each debugger', async (t) => {

@@ -27,7 +27,7 @@ t.test('translated snippets get the reply of Valkey', async (t) => {
     const wrong = readCorpus(CORPUS + file).filter(
       ({ script, reply }) => withoutAddresses(evaluate(engine, script)) !== withoutAddresses(reply),
     );
-    t.same(wrong, [], file);
+    t.strictSame(wrong, [], file);
   }
 });
 
@@ -74,7 +74,7 @@ t.test('loops of all kinds, methods and native functions need no interpreter', a
     end
     return n .. object.last`);
   t.equal(reply, '$5\r\n24xx3\r\n');
-  t.same(outcomes, [Outcome.returned]);
+  t.strictSame(outcomes, [Outcome.returned]);
 });
 
 t.test('a translation stops for what is not plain, and a loop goes back to it', async (t) => {
@@ -82,7 +82,7 @@ t.test('a translation stops for what is not plain, and a loop goes back to it', 
     "local n = 0 for i = 1, 4 do n = n + (i == 2 and '10' or 1) end return n",
   );
   t.equal(reply, ':13\r\n');
-  t.same(outcomes, [Outcome.stopped, Outcome.left]);
+  t.strictSame(outcomes, [Outcome.stopped, Outcome.left]);
 });
 
 t.test('a loop is translated when it has become hot, and cold code is not', async (t) => {
@@ -95,8 +95,8 @@ t.test('a loop is translated when it has become hot, and cold code is not', asyn
       region === null ? [] : region.translation !== null,
     );
   };
-  t.same(translated(5000), [false, false]);
-  t.same(translated(50_000), [false, true]);
+  t.strictSame(translated(5000), [false, false]);
+  t.strictSame(translated(50_000), [false, true]);
 });
 
 t.test('a translation that always stops at once is dropped', async (t) => {

@@ -7,10 +7,10 @@ import { startServer } from '../helpers/server.js';
 t.test('emulate redis reports Redis 8, and loads the three modules', async (t) => {
   const { call } = await startServer(t, { emulate: 'redis', modules: ['bloom'] });
   t.match(await call('INFO', 'server'), /redis_version:8\.8\.0\r[\s\S]*redis_mode:standalone/);
-  t.same((await call('HELLO')).slice(0, 4), ['server', 'redis', 'version', '8.8.0']);
+  t.strictSame((await call('HELLO')).slice(0, 4), ['server', 'redis', 'version', '8.8.0']);
   t.equal(await call('EVAL', 'return redis.REDIS_VERSION', 0), '8.8.0');
   const names = (await call('MODULE', 'LIST')).map((module) => module[1]);
-  t.same(names, ['bf', 'ReJSON', 'search']);
+  t.strictSame(names, ['bf', 'ReJSON', 'search']);
   await t.rejects(call('CONFIG', 'SET', 'emulate', 'valkey'), /immutable/);
 });
 
@@ -20,7 +20,7 @@ t.test('replicas and the nodes of a cluster get the mode', async (t) => {
   const cluster = await createCluster({ emulate: 'redis', shards: 1 });
   t.teardown(() => Promise.all([replica.close(), primary.close(), cluster.close()]));
   for (const server of [replica, ...cluster.nodes]) {
-    t.same(await server.call('CONFIG', 'GET', 'emulate'), ['emulate', 'redis']);
+    t.strictSame(await server.call('CONFIG', 'GET', 'emulate'), ['emulate', 'redis']);
   }
   await t.rejects(createServer({ emulate: 'upstash' }), /emulate.*valkey or redis/);
 });
@@ -39,10 +39,10 @@ t.test('a command for Redis is unknown to clients of Valkey, but not to its prim
   t.teardown(() => Promise.all([server.close(), primary.close()]));
   const before = server.warnings.count;
   for (let i = 0; i < 2; i++) await t.rejects(server.call('ONLY.REDIS'), /unknown command/);
-  t.match(server.warnings, { count: before + 1, last: /sent ONLY.REDIS.*"emulate redis"/ });
+  t.matchStrict(server.warnings, { count: before + 1, last: /sent ONLY.REDIS.*"emulate redis"/ });
   await primary.call('ONLY.REDIS');
   await primary.call('WAIT', 1, 0);
-  t.same(ran, ['redis', 'valkey']);
+  t.strictSame(ran, ['redis', 'valkey']);
 });
 
 t.test('node-redis that asks a module in RESP3 is taken to expect Redis', async (t) => {

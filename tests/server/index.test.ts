@@ -31,8 +31,8 @@ t.test('servers with the same hash-seed return keys in the same order', async (t
     return call('KEYS', '*');
   };
   const first = await order('aabbccdd', 1);
-  t.same(await order('aabbccdd', 2), first);
-  t.notSame(await order('aabbccde', 1), first);
+  t.strictSame(await order('aabbccdd', 2), first);
+  t.strictNotSame(await order('aabbccde', 1), first);
 });
 
 t.test('IDs cannot be predicted, unless createServer is given a seed', async (t) => {
@@ -70,7 +70,7 @@ t.test('createServer refuses an invalid value of a parameter', async (t) => {
 t.test('createServer takes settings as numbers and booleans too', async (t) => {
   const config = { maxmemory: 1_000_000, APPENDONLY: false, 'lazyfree-lazy-expire': true };
   const { call } = await startServer(t, { config });
-  t.same(await call('CONFIG', 'GET', 'maxmemory', 'appendonly', 'lazyfree-lazy-expire'), [
+  t.strictSame(await call('CONFIG', 'GET', 'maxmemory', 'appendonly', 'lazyfree-lazy-expire'), [
     ...['appendonly', 'no', 'lazyfree-lazy-expire', 'yes', 'maxmemory', '1000000'],
   ]);
 });
@@ -159,6 +159,6 @@ t.test('createServer accepts values with spaces, like CONFIG SET', async (t) => 
   const config = { requirepass: ' pass  word', save: '60 1 30 100', bind: '127.0.0.1 ::1' };
   const { call } = await startServer(t, { config });
   for (const [name, value] of Object.entries(config)) {
-    t.same(await call('CONFIG', 'GET', name), [name, value]);
+    t.strictSame(await call('CONFIG', 'GET', name), [name, value]);
   }
 });

@@ -210,11 +210,14 @@ t.test(
     t.ok(soak.delivered.length > COUNT / 10, 'elements were delivered');
     t.ok(soak.published > COUNT / 10, 'there were subscribers');
     t.equal(soak.heard, soak.published);
-    t.same([pubsub.count('channel'), pubsub.count('pattern')], [0, 0]);
+    t.strictSame([pubsub.count('channel'), pubsub.count('pattern')], [0, 0]);
     const all = [...soak.delivered, ...(await soak.left())];
-    t.same(all.sort(), soak.pushed.sort());
-    t.same([blockedClients.count, blockedClients.keyCount, blockedClients.timedCount], [0, 0, 0]);
-    t.same([watchedKeys.keyCount, watchedKeys.clientCount, pause.held.size], [0, 0, 0]);
+    t.strictSame(all.sort(), soak.pushed.sort());
+    t.strictSame(
+      [blockedClients.count, blockedClients.keyCount, blockedClients.timedCount],
+      [0, 0, 0],
+    );
+    t.strictSame([watchedKeys.keyCount, watchedKeys.clientCount, pause.held.size], [0, 0, 0]);
     t.equal(clients.size, 0, 'no client is left');
   },
 );

@@ -119,7 +119,7 @@ t.test('an exception anywhere around a command affects no other client and no da
     t.equal(other.text, '+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n');
     t.equal(await call('PING'), 'PONG');
     for (const db of [0, 1])
-      t.same(server.dump({ db }), copy.server.dump({ db }), 'all changes were propagated');
+      t.strictSame(server.dump({ db }), copy.server.dump({ db }), 'all changes were propagated');
   }
 });
 

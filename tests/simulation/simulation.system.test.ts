@@ -25,7 +25,7 @@ t.test(`files, replicas and the ledger agree in ${SEEDS} runs`, async (t) => {
 t.test('a seed always gives the same steps', LONG_RUN_ONLY, async (t) => {
   t.setTimeout(0);
   const stepsOf = async () => (await runTrial(3)).trace.filter((line) => line.includes(' < '));
-  t.same(await stepsOf(), await stepsOf());
+  t.strictSame(await stepsOf(), await stepsOf());
 });
 
 const tokensOf = (args: readonly ArgumentSpec[] = []): string[] =>
@@ -58,7 +58,7 @@ t.test('the generator makes each write command succeed with each of its options'
     }
     missing.push(...[...wanted].map((token) => `${spec.name} ${token}`));
   }
-  t.same(missing, []);
+  t.strictSame(missing, []);
 });
 
 for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {

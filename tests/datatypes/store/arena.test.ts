@@ -150,7 +150,7 @@ t.test('Arena empties pages with few blocks, and moves none with several owners'
     block.ref = refs[i] as Ref;
   }
   t.equal(held.ref, where);
-  t.same(
+  t.strictSame(
     pages.filter((page) => arena.stopEmptying(page)),
     [where >>> 16],
   );

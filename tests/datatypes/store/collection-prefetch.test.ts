@@ -29,7 +29,7 @@ for (const size of [5, 3000]) {
       keyspace.hash.hashInto(hashes, prefetch.add(entry), Buffer.from(member(i)), 0, 100);
     }
     prefetch.read();
-    t.same([...refs].map(textOf), [member(4), null, member(0), member(2)]);
+    t.strictSame([...refs].map(textOf), [member(4), null, member(0), member(2)]);
   });
 }
 

@@ -38,7 +38,7 @@ for (const { names, mask, set, seed } of [
     pair.dict.check();
     t.equal(pair.dict.size, pair.model.size);
     const missing = [...pair.model].filter(([name, ref]) => pair.find(name) !== ref);
-    t.same(missing, []);
+    t.strictSame(missing, []);
     t.equal(text(pair.scanned(7)), text(pair.model.keys()));
     const visited: string[] = [];
     pair.dict.forEach((ref) => {
@@ -194,7 +194,7 @@ t.test('Dict.takeSegment ends at once for an empty table', async (t) => {
   const pair = new Pair(new Random(11));
   const taken: Ref[] = [];
   t.ok(pair.dict.takeSegment((ref) => taken.push(ref)));
-  t.same(taken, []);
+  t.strictSame(taken, []);
 });
 
 t.test(

@@ -84,7 +84,7 @@ function agree(t: Test, random: Random): void {
       model.delete(text);
     }
   }
-  t.same(texts(intset), sorted(model));
+  t.strictSame(texts(intset), sorted(model));
   t.equal(checkIntset(intset.contents, 0, intset.byteLength), model.size);
   arena.release(intset.block);
   t.equal(arena.usedBytes, 0);
@@ -121,8 +121,8 @@ t.test('Intset.parseFrom reads an integer of another intset', async (t) => {
       where.parseFrom(from, i);
       return where.has();
     });
-  t.same(common(wide, narrow), ['-1', '32767']);
-  t.same(common(narrow, wide), ['-1', '32767']);
+  t.strictSame(common(wide, narrow), ['-1', '32767']);
+  t.strictSame(common(narrow, wide), ['-1', '32767']);
   for (const { block } of [narrow, wide]) arena.release(block);
 });
 

@@ -107,7 +107,7 @@ t.test('NodeSequence agrees with an array, and its copies are independent', (t) 
       if (i % 500 !== 0) continue;
       for (const twin of twins) {
         const faults = twin.faults(random);
-        if (faults.length > 0) t.same(faults, [], `growth ${growth}, step ${i}`);
+        if (faults.length > 0) t.strictSame(faults, [], `growth ${growth}, step ${i}`);
       }
       if (twins.length > 3) while (!twins[0]?.sequence.freeSome());
       twins = [...twins.slice(-3), oneOf(random, twins.slice(-3)).copy()];
@@ -123,7 +123,7 @@ t.test('NodeSequence has full blocks when it grows at an end', (t) => {
   for (const atHead of [false, true]) {
     const twin = new Twin(new Arena());
     for (let i = 0; i < 20_000; i++) twin.insert(atHead ? 0 : i, random);
-    t.same(twin.faults(random), []);
+    t.strictSame(twin.faults(random), []);
     const perNode = twin.sequence.overheadBytes / 20_000;
     t.ok(perNode < 17, `${perNode} bytes for a node`);
     while (twin.model.length > 0) twin.remove(atHead ? 0 : twin.model.length - 1);
@@ -145,7 +145,7 @@ t.test('NodeSequence.relocate empties pages while a copy shares some blocks', (t
   for (let place = 0; place < twin.model.length; place++) twin.sequence.relocate(place);
   t.ok(arena.reservedBytes < before, `${before} bytes, then ${arena.reservedBytes}`);
   t.ok(arena.relocations.moved > 1000, `${arena.relocations.moved} blocks were moved`);
-  t.same(twin.faults(random), []);
-  t.same(copy.faults(random), []);
+  t.strictSame(twin.faults(random), []);
+  t.strictSame(copy.faults(random), []);
   t.end();
 });

@@ -101,7 +101,7 @@ t.test('an intset in an entry is widened in place when there is room', async (t)
     intset.readText(i);
     return Buffer.from(intset.source.subarray(0, intset.end)).toString();
   });
-  t.same(found, ['-5000000000', '-3', '1', '5', '70000']);
+  t.strictSame(found, ['-5000000000', '-3', '1', '5', '70000']);
 });
 
 t.test('a small collection takes no more memory than in Valkey', async (t) => {

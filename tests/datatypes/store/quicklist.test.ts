@@ -120,11 +120,11 @@ t.test('Quicklist agrees with an array, and its copies are independent', async (
         if (texts(list, nodes).join() !== model.join()) wrong.push('other elements');
         if (texts(list, nodes, true).join() !== model.join())
           wrong.push('other elements backwards');
-        if (wrong.length > 0) t.same(wrong, [], `limit ${limit}, depth ${depth}, step ${i}`);
+        if (wrong.length > 0) t.strictSame(wrong, [], `limit ${limit}, depth ${depth}, step ${i}`);
       }
     }
     for (const { list, model } of twins) {
-      t.same(texts(list, nodes), model, `limit ${limit}, depth ${depth}`);
+      t.strictSame(texts(list, nodes), model, `limit ${limit}, depth ${depth}`);
       list.free();
     }
     t.equal(arena.liveBlocks, 0);

@@ -48,13 +48,13 @@ t.test('an index of IDs agrees with a sorted map, at whatever end it grows', asy
     }
     if (i % 2500 !== 0) continue;
     const expected = [...model].sort(([one], [other]) => one - other);
-    t.same(contents(index), expected);
+    t.strictSame(contents(index), expected);
     t.equal(index.size, model.size);
     t.equal(index.bytes, arena.usedBytes);
     t.equal(index.toLast(place), expected.length > 0);
     const copy = new IdIndex(arena, 1).open(new Int32Array(1), 0);
     copy.copyFrom(index, false);
-    t.same(contents(copy), expected);
+    t.strictSame(contents(copy), expected);
     while (!copy.dropLastChunk());
   }
   while (!index.dropLastChunk());
@@ -70,7 +70,7 @@ t.test('the oldest records of a long queue are removed without a search through 
     index.setWord(place, 0, ms);
     if (ms > 5000 && index.toFirst(place)) index.removeAt(place);
   }
-  t.same(contents(index)[0], [95_001, 95_001]);
+  t.strictSame(contents(index)[0], [95_001, 95_001]);
   t.equal(index.size, 5000);
   t.ok(index.bytes < 5000 * 20 * 1.2, `${index.bytes} bytes`);
   while (!index.dropLastChunk());

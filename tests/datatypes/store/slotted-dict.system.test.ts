@@ -67,7 +67,7 @@ for (const { names, mask, set, seed } of [
     pair.dict.check();
     t.equal(pair.dict.size, pair.model.size);
     const missing = [...pair.model].filter(([name, ref]) => pair.find(name) !== ref);
-    t.same(missing, []);
+    t.strictSame(missing, []);
     t.equal(text(pair.scanned(7)), text(pair.model.keys()));
     const visited: string[] = [];
     pair.dict.forEach((ref) => {

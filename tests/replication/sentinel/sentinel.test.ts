@@ -43,7 +43,7 @@ t.test('a restarted Sentinel knows what it has written', async (t) => {
   const first = sentinel.file;
   sentinel.start();
   sentinel.save();
-  t.same(sentinel.file, first);
+  t.strictSame(sentinel.file, first);
   t.ok(
     first.some((line) => line.join(' ') === `known-sentinel mymaster 10.0.0.101 26379 ${OTHER}`),
   );
@@ -65,9 +65,9 @@ t.test('directives with mistakes are refused', async (t) => {
 t.test('a hello brings a new Sentinel, and a newer address', async (t) => {
   const { logic, primary, state } = start();
   logic.receiveHello(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
-  t.same([...primary.peers.keys()], [OTHER]);
+  t.strictSame([...primary.peers.keys()], [OTHER]);
   t.equal(primary.address.ip, '10.0.0.2');
-  t.same([...primary.replicas.keys()], ['10.0.0.1:6379'], 'the old primary is a replica now');
+  t.strictSame([...primary.replicas.keys()], ['10.0.0.1:6379'], 'the old primary is a replica now');
   t.equal(state.epoch, 3);
   logic.receiveHello(`10.0.0.101,26379,${OTHER},3,mymaster,10.0.0.1,6379,2`);
   t.equal(primary.address.ip, '10.0.0.2', 'an old address is not believed');

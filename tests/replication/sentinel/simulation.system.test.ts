@@ -122,14 +122,14 @@ t.test('a primary that stops is replaced once, and all follow the new one', asyn
   world.time.advance(30_000);
   const [ip = ''] = world.views;
   t.not(ip, primary?.ip);
-  t.same(new Set(world.views), new Set([ip]));
+  t.strictSame(new Set(world.views), new Set([ip]));
   const elected = world.sentinels.flatMap(({ events }) =>
     events.filter(({ type }) => type === '+elected-leader'),
   );
   t.equal(elected.length, 1);
   primary?.start();
   world.time.advance(30_000);
-  t.same(
+  t.strictSame(
     world.follows,
     world.servers.map((server) => (server.ip === ip ? '' : ip)),
   );
@@ -152,10 +152,10 @@ t.test(
       }
       world.calm();
       const [ip = ''] = world.views;
-      t.same(world.faults, [], `SEED=${seed}`);
-      t.same(new Set(world.views), new Set([ip]), `all agree: SEED=${seed}`);
+      t.strictSame(world.faults, [], `SEED=${seed}`);
+      t.strictSame(new Set(world.views), new Set([ip]), `all agree: SEED=${seed}`);
       const expected = world.servers.map((server) => (server.ip === ip ? '' : ip));
-      t.same(world.follows, expected, `all follow: SEED=${seed}`);
+      t.strictSame(world.follows, expected, `all follow: SEED=${seed}`);
       failovers += world.leaders.size;
     }
     t.comment(`${failovers} failovers`);

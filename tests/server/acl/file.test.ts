@@ -8,12 +8,12 @@ import { refusalOf, startServer } from '../../helpers/server.js';
 t.test('ACL SAVE writes what ACL LOAD reads', async (t) => {
   const dir = t.testdir({ 'users.acl': 'user ada on nopass ~a +get\n\n' });
   const { call, server } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
-  t.same(await call('ACL', 'USERS'), ['ada', 'default']);
+  t.strictSame(await call('ACL', 'USERS'), ['ada', 'default']);
   await call('ACL', 'SETUSER', 'bob', 'on', '>p', '(~x +get)');
   t.equal(await call('ACL', 'SAVE'), 'OK');
   const saved = await call('ACL', 'LIST');
   t.equal(readFileSync(join(dir, 'users.acl'), 'utf8'), `${(saved as string[]).join('\n')}\n`);
-  t.same(
+  t.strictSame(
     readdirSync(dir).filter((name) => name.includes('tmp')),
     [],
   );
@@ -21,7 +21,7 @@ t.test('ACL SAVE writes what ACL LOAD reads', async (t) => {
   await call('ACL', 'SETUSER', 'ada', '+@all');
   writeFileSync(join(dir, 'users.acl'), 'user ada on nopass ~b +get\nuser eve on\n');
   t.equal(await call('ACL', 'LOAD'), 'OK');
-  t.same(await call('ACL', 'USERS'), ['ada', 'default', 'eve']);
+  t.strictSame(await call('ACL', 'USERS'), ['ada', 'default', 'eve']);
   t.equal(await ada.call('GET', 'b'), null, 'connected clients have the new rights');
   t.equal(bob.isClosed, true, 'clients of users that are gone are closed');
 });
@@ -41,7 +41,7 @@ t.test('a file with errors changes nothing, and all errors are reported', async 
       'users.acl:4: Unmatched parenthesis in selector definition.WARNING: ACL errors detected, no change to the previously active ACL rules was performed',
     ].join(' '),
   );
-  t.same(await call('ACL', 'USERS'), ['ada', 'default']);
+  t.strictSame(await call('ACL', 'USERS'), ['ada', 'default']);
   await t.rejects(
     createServer({ config: { dir, aclfile: 'users.acl' } }),
     /users\.acl:1: Syntax error/,
@@ -67,7 +67,7 @@ t.test('the option `users` refuses invalid rules, and `reset` restores its users
   await call('ACL', 'SETUSER', 'ada', '-get');
   await call('ACL', 'SETUSER', 'bob');
   server.reset();
-  t.same(await call('ACL', 'LIST'), [
+  t.strictSame(await call('ACL', 'LIST'), [
     'user ada on resetchannels -@all +get',
     'user default on nopass ~* &* +@all',
   ]);
@@ -87,7 +87,7 @@ t.test(
     t.equal(statSync(path).mode & 0o777, 0o600);
     t.match(readFileSync(path, 'utf8'), /\n# for reports\nuser eve on [^\n]*\n# the end\n$/);
     await call('ACL', 'LOAD');
-    t.same(await call('ACL', 'USERS'), ['', 'default', 'eve']);
+    t.strictSame(await call('ACL', 'USERS'), ['', 'default', 'eve']);
   },
 );
 

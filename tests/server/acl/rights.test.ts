@@ -65,7 +65,7 @@ t.test('databases are checked where a request names them', async (t) => {
   await ada.call('MULTI');
   await ada.call('SELECT', '2');
   t.equal(await ada.call('GET', 'k'), 'QUEUED');
-  t.same(await ada.call('EXEC'), ['OK', '1']);
+  t.strictSame(await ada.call('EXEC'), ['OK', '1']);
 });
 
 t.test('scripts have the rights of their caller', async (t) => {
@@ -89,7 +89,7 @@ t.test('scripts have the rights of their caller', async (t) => {
   );
   t.equal(await ada.call('FCALL', 'f', '1', 'a'), null);
   const checks = "return {server.acl_check_cmd('GET', 'a'), server.acl_check_cmd('GET', 'b')}";
-  t.same(await ada.call('EVAL', checks, '0'), [1, null]);
+  t.strictSame(await ada.call('EVAL', checks, '0'), [1, null]);
 });
 
 t.test('rights that are lost count at EXEC, and when a blocked client wakes up', async (t) => {
@@ -115,9 +115,9 @@ t.test('clients of a deleted user are closed, and subscribers that lose a channe
   await call('ACL', 'SETUSER', 'ada', 'resetchannels', '&n*');
   t.equal(subscriber?.isClosed, false);
   await call('ACL', 'SETUSER', 'ada', 'resetchannels', '&other');
-  t.same([subscriber?.isClosed, ada?.isClosed], [true, false]);
+  t.strictSame([subscriber?.isClosed, ada?.isClosed], [true, false]);
   t.equal(await bob?.call('ACL', 'DELUSER', 'bob', 'ada', 'nobody'), 2);
-  t.same([ada?.isClosed, bob?.isClosed], [true, true]);
+  t.strictSame([ada?.isClosed, bob?.isClosed], [true, true]);
 });
 
 t.test(
@@ -150,7 +150,7 @@ t.test('ACL LOG counts equal denials of a minute in one entry', async (t) => {
     await clock.advance(30_000);
   }
   const [first] = (await call('ACL', 'LOG')) as unknown[][];
-  t.same(first?.slice(0, 12), [
+  t.strictSame(first?.slice(0, 12), [
     ...['count', 2, 'reason', 'key', 'context', 'toplevel', 'object', 'b'],
     ...['username', 'ada', 'age-seconds', '30'],
   ]);
@@ -160,7 +160,7 @@ t.test('ACL LOG counts equal denials of a minute in one entry', async (t) => {
   await ada.call('MULTI');
   await refusalOf(ada.call('SET', 'a', '1'));
   const entries = (await call('ACL', 'LOG')) as unknown[][];
-  t.same(
+  t.strictSame(
     entries.map((entry) => [entry[1], entry[5], entry[7], entry[15]]),
     [
       [1, 'multi', 'set', 2],
@@ -169,5 +169,5 @@ t.test('ACL LOG counts equal denials of a minute in one entry', async (t) => {
   );
   t.match(await call('INFO', 'stats'), /acl_access_denied_cmd:1\r\nacl_access_denied_key:3\r\n/);
   await call('ACL', 'LOG', 'RESET');
-  t.same(await call('ACL', 'LOG'), []);
+  t.strictSame(await call('ACL', 'LOG'), []);
 });

@@ -28,14 +28,14 @@ t.test(
         () => false,
       );
     const rights = () => Promise.all(['PING', 'GET a:1', 'GET b:1', 'SET b:1 v', 'DEL c'].map(may));
-    t.same(await rights(), [true, true, false, true, true]);
+    t.strictSame(await rights(), [true, true, false, true, true]);
     await say('ACL SETROLE reader ~b:*');
     await say('ACL SETROLE writer clearselectors');
-    t.same(await rights(), [true, true, true, true, false]);
+    t.strictSame(await rights(), [true, true, true, true, false]);
     await say('ACL SETUSER ada role=reader');
-    t.same(await rights(), [true, true, true, false, false]);
+    t.strictSame(await rights(), [true, true, true, false, false]);
     await say('ACL SETUSER ada resetroles');
-    t.same(await rights(), [true, false, false, false, false]);
+    t.strictSame(await rights(), [true, false, false, false, false]);
   },
 );
 
@@ -85,7 +85,10 @@ t.test('roles are shown, refused and removed', async (t) => {
     ],
     ['ACL LIST', [READER, 'user ada off resetchannels -@all role=reader', DEFAULT]],
   ]);
-  t.match(await inBothProtocols('ACL GETUSER ada'), [/^\*16 .* roles \*1 \$6 reader$/, /^%8 /]);
+  t.matchStrict(await inBothProtocols('ACL GETUSER ada'), [
+    /^\*16 .* roles \*1 \$6 reader$/,
+    /^%8 /,
+  ]);
   await say('ACL SETUSER ada reset');
   t.equal(
     (await say('ACL GETUSER ada')).length,
@@ -93,7 +96,7 @@ t.test('roles are shown, refused and removed', async (t) => {
     'without roles, the reply is that of Valkey 9.1',
   );
   await server.reset();
-  t.same(await say('ACL ROLES'), []);
+  t.strictSame(await say('ACL ROLES'), []);
 });
 
 t.test('a subscriber is closed when its role loses the channel', async (t) => {
@@ -139,13 +142,13 @@ t.test('an ACL file has roles in any order, and is loaded whole or not at all', 
     ['role a,b', 'commas'],
   ]) {
     writeFileSync(aclfile, text);
-    t.match(await say('ACL LOAD'), error);
+    t.matchStrict(await say('ACL LOAD'), error);
   }
-  t.same(await say('ACL ROLES'), ['reader']);
+  t.strictSame(await say('ACL ROLES'), ['reader']);
   writeFileSync(aclfile, 'role other +ping\nuser reader on role=other');
   await say('ACL LOAD');
   t.match(await say('ACL DRYRUN reader GET a:1'), /no permissions/);
-  t.same(await say('ACL ROLES'), ['other']);
+  t.strictSame(await say('ACL ROLES'), ['other']);
 });
 
 t.test('the configuration file has roles, and CONFIG REWRITE keeps them', async (t) => {
@@ -163,7 +166,7 @@ t.test('the configuration file has roles, and CONFIG REWRITE keeps them', async 
     ['ACL', 'DELROLE', 'gone'],
     ['CONFIG', 'REWRITE'],
   ]);
-  t.same(readFileSync(path, 'utf8').match(/^role .*|role=.*/gm), ['role=reader', READER]);
+  t.strictSame(readFileSync(path, 'utf8').match(/^role .*|role=.*/gm), ['role=reader', READER]);
   writeFileSync(path, 'role r\nrole r\n');
   t.match(
     (await startProgram(t, [path]).ended()).stderr,

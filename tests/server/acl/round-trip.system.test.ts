@@ -75,7 +75,7 @@ for (const conf of ['', 'aclfile DIR/users.acl\n']) {
       const before = await state();
       t.ok(before[0].length > 20);
       call = await restart();
-      t.same(await state(), before);
+      t.strictSame(await state(), before);
     }
   });
 }

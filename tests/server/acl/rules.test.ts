@@ -28,7 +28,7 @@ t.test('ACL LIST shows the rules in one form, however they were given', async (t
   ];
   for (const [rules, shown] of cases) {
     await call('ACL', 'SETUSER', 'ada', 'reset', ...rules.split(' '));
-    t.same(
+    t.strictSame(
       await call('ACL', 'LIST'),
       [`user ada ${shown}`, 'user default on nopass ~* &* +@all'],
       rules,
@@ -58,18 +58,18 @@ t.test('ACL SETUSER refuses a rule with its reason, and then changes nothing', a
     ['(+get', /^ERR Unmatched parenthesis in acl selector starting at '\(\+get'\.$/],
   ];
   for (const [rule, reason] of cases) {
-    t.match(await refusalOf(call('ACL', 'SETUSER', 'ada', 'off', rule)), reason);
+    t.matchStrict(await refusalOf(call('ACL', 'SETUSER', 'ada', 'off', rule)), reason);
   }
-  t.same(await call('ACL', 'LIST'), before);
+  t.strictSame(await call('ACL', 'LIST'), before);
   t.match(await refusalOf(call('ACL', 'SETUSER', 'a b')), /Usernames can't contain spaces/);
   t.match(await refusalOf(call('ACL', 'DELUSER', 'ada', 'default')), /cannot be removed$/);
-  t.same(await call('ACL', 'USERS'), ['ada', 'default']);
+  t.strictSame(await call('ACL', 'USERS'), ['ada', 'default']);
 });
 
 t.test('ACL GETUSER shows each selector', async (t) => {
   const { call } = await startServer(t);
   await call('ACL', 'SETUSER', 'ada', 'on', 'nopass', `#${HASH}`, '%R~a', '+get', '(~b db=2 +set)');
-  t.same(await call('ACL', 'GETUSER', 'ada'), [
+  t.strictSame(await call('ACL', 'GETUSER', 'ada'), [
     ...['flags', ['on'], 'passwords', [HASH]],
     ...['commands', '-@all +get', 'keys', '%R~a', 'channels', '', 'databases', 'alldbs'],
     'selectors',

@@ -65,10 +65,10 @@ t.test('BullMQ runs jobs in the order they were added, and keeps their results',
   );
   t.equal(await queue.getWaitingCount(), 3);
   const worker = work(async (job) => `${job.data.text}!`);
-  t.same(await namesOfCompleted(worker, 3), ['one', 'two', 'three']);
+  t.strictSame(await namesOfCompleted(worker, 3), ['one', 'two', 'three']);
   const [first] = jobs;
   t.equal(await first?.waitUntilFinished(events), 'one \u00e9!');
-  t.match(await queue.getJobCounts(), { completed: 3, waiting: 0, active: 0, failed: 0 });
+  t.matchStrict(await queue.getJobCounts(), { completed: 3, waiting: 0, active: 0, failed: 0 });
   t.equal(await (await queue.getJob('2'))?.getState(), 'completed');
 });
 
@@ -76,9 +76,9 @@ t.test('BullMQ runs jobs by their priority', async (t) => {
   const { queue, work } = await startQueue(t);
   for (const priority of [10, 1, 5]) await queue.add(`at ${priority}`, {}, { priority });
   await queue.add('at once', {});
-  t.same(await queue.getCountsPerPriority([0, 1, 5, 10]), { 0: 1, 1: 1, 5: 1, 10: 1 });
+  t.strictSame(await queue.getCountsPerPriority([0, 1, 5, 10]), { 0: 1, 1: 1, 5: 1, 10: 1 });
   const worker = work(async () => {});
-  t.same(await namesOfCompleted(worker, 4), ['at once', 'at 1', 'at 5', 'at 10']);
+  t.strictSame(await namesOfCompleted(worker, 4), ['at once', 'at 1', 'at 5', 'at 10']);
 });
 
 t.test('BullMQ runs delayed jobs after their delay', async (t) => {
@@ -90,7 +90,7 @@ t.test('BullMQ runs delayed jobs after their delay', async (t) => {
   t.equal(await queue.getDelayedCount(), 2);
   const waits = new Map<string, number>();
   const worker = work(async (job) => waits.set(job.name, Date.now() - job.timestamp));
-  t.same(await namesOfCompleted(worker, 3), ['now', 'soon', 'later']);
+  t.strictSame(await namesOfCompleted(worker, 3), ['now', 'soon', 'later']);
   t.ok(Number(waits.get('later')) >= 150, `${waits.get('later')} ms`);
 });
 
@@ -107,7 +107,7 @@ t.test('BullMQ retries failed jobs with exponential backoff', async (t) => {
   const hopeless = await queue.add('hopeless', {}, { attempts: 2, backoff });
   await t.rejects(hopeless.waitUntilFinished(events), { message: 'attempt 1' });
   const [failed] = await queue.getFailed();
-  t.match(failed, { name: 'hopeless', failedReason: 'attempt 1', attemptsMade: 2 });
+  t.matchStrict(failed, { name: 'hopeless', failedReason: 'attempt 1', attemptsMade: 2 });
   t.equal(failed?.stacktrace?.length, 2);
 });
 
@@ -159,7 +159,7 @@ t.test('BullMQ limits the number of jobs per duration', async (t) => {
     await clock.advance(200);
     await done;
   }
-  t.same(startsMs, [0, 0, 200, 200, 400]);
+  t.strictSame(startsMs, [0, 0, 200, 200, 400]);
 });
 
 t.test('BullMQ retries a job later when its worker throws a RateLimitError', async (t) => {
@@ -194,7 +194,7 @@ t.test('BullMQ emits an event for each step of a job', async (t) => {
   work((job) => job.updateProgress(50));
   await queue.add('watched', {}, { jobId: 'mine' });
   await done;
-  t.same(heard, [
+  t.strictSame(heard, [
     ...['added mine', 'waiting mine', 'active mine', 'progress mine 50', 'completed mine'],
   ]);
 });
@@ -208,7 +208,7 @@ t.test('BullMQ gives a stalled job to another worker', async (t) => {
   await taken;
   const stalled = new Promise((resolve) => events.once('stalled', resolve));
   work(async () => 'by another', { stalledInterval: 50 });
-  t.match(await stalled, { jobId: job.id });
+  t.matchStrict(await stalled, { jobId: job.id });
   t.equal(await job.waitUntilFinished(events), 'by another');
 });
 
@@ -218,14 +218,14 @@ t.test('BullMQ pauses a queue, deduplicates jobs, repeats them, and cleans up', 
   for (const word of ['once', 'twice']) {
     await queue.add(word, {}, { deduplication: { id: 'same' } });
   }
-  t.match(await queue.getJobCounts('wait'), { wait: 1 });
+  t.matchStrict(await queue.getJobCounts('wait'), { wait: 1 });
   const worker = work(async () => {});
   const completed = namesOfCompleted(worker, 1);
   await queue.resume();
-  t.same(await completed, ['once']);
+  t.strictSame(await completed, ['once']);
   const repeated = namesOfCompleted(worker, 2);
   await queue.upsertJobScheduler('every', { every: 30 }, { name: 'again' });
-  t.same(await repeated, ['again', 'again']);
+  t.strictSame(await repeated, ['again', 'again']);
   t.equal(await queue.removeJobScheduler('every'), true);
   t.equal((await queue.clean(0, 100, 'completed')).length >= 3, true);
 });
@@ -246,5 +246,5 @@ t.test('BullMQ deletes all keys of a queue that is obliterated', async (t) => {
   ]);
   t.ok(Number(await server.call('DBSIZE')) > 5);
   await queue.obliterate();
-  t.same(await server.call('KEYS', 'bull:jobs:*'), []);
+  t.strictSame(await server.call('KEYS', 'bull:jobs:*'), []);
 });

@@ -37,17 +37,17 @@ for (const RESP of [2, 3] as const) {
     t.equal(await client.set('k', 'v'), 'OK');
     t.equal(await client.get('k'), 'v');
     t.equal(await client.hset('h', { a: '1', b: '2' }), 2);
-    t.same(await client.hgetall('h'), [
+    t.strictSame(await client.hgetall('h'), [
       { field: 'a', value: '1' },
       { field: 'b', value: '2' },
     ]);
     t.equal(await client.zadd('z', { low: 1.5, high: 2 }), 2);
-    t.same(await client.zrangeWithScores('z', { start: 0, end: -1 }), [
+    t.strictSame(await client.zrangeWithScores('z', { start: 0, end: -1 }), [
       { element: 'low', score: 1.5 },
       { element: 'high', score: 2 },
     ]);
-    t.same(await client.sadd('s', ['x', 'y']), 2);
-    t.same(await client.smembers('s'), new Set(['x', 'y']));
+    t.strictSame(await client.sadd('s', ['x', 'y']), 2);
+    t.strictSame(await client.smembers('s'), new Set(['x', 'y']));
     await t.rejects(client.incr('k'), /value is not an integer or out of range/);
   });
 
@@ -57,10 +57,10 @@ for (const RESP of [2, 3] as const) {
     const client = await connect(RESP);
     const pipeline = new Batch(false).set('n', '1').incr('n').lpush('n', ['x']).get('n');
     const [ok, two, error, text] = (await client.exec(pipeline, false)) ?? [];
-    t.same([ok, two, text], ['OK', 2, '2']);
-    t.match(error, { message: /WRONGTYPE|wrong kind of value/ });
+    t.strictSame([ok, two, text], ['OK', 2, '2']);
+    t.matchStrict(error, { message: /WRONGTYPE|wrong kind of value/ });
     const transaction = new Batch(true).incr('n').incrBy('n', 10);
-    t.same(await client.exec(transaction, true), [3, 13]);
+    t.strictSame(await client.exec(transaction, true), [3, 13]);
     await client.watch(['n']);
     await (await connect(RESP)).set('n', 'changed');
     t.equal(await client.exec(new Batch(true).incr('n'), true), null);
@@ -89,7 +89,7 @@ t.test('GLIDE receives messages of channels and patterns', { skip }, async (t) =
   t.equal(await sender.publish('first', 'news'), 1);
   t.equal(await sender.publish('second', 'weather'), 1);
   await came;
-  t.same(
+  t.strictSame(
     heard.map(({ message, channel, pattern }) => ({ message, channel, pattern: pattern ?? null })),
     [
       { message: 'first', channel: 'news', pattern: null },

@@ -43,11 +43,11 @@ t.test('ioredis sets and gets binary values, with options', async (t) => {
   const client = await startIoredis(t, server.port);
   t.equal(await client.set('k', ODD_BYTES, 'PX', 100_000, 'NX'), 'OK');
   t.equal(await client.set('k', 'other', 'NX'), null);
-  t.same(await client.getBuffer('k'), ODD_BYTES);
+  t.strictSame(await client.getBuffer('k'), ODD_BYTES);
   t.ok((await client.pttl('k')) > 90_000);
   t.equal(await client.incrby('n', 41), 41);
   t.equal(await client.incrbyfloat('n', 0.5), '41.5');
-  t.same(await client.mget('n', 'none'), ['41.5', null]);
+  t.strictSame(await client.mget('n', 'none'), ['41.5', null]);
   t.equal(await client.rename('n', 'm'), 'OK');
   t.equal(await client.exists('n', 'm', 'k'), 2);
   t.equal(await client.type('m'), 'string');
@@ -59,19 +59,19 @@ t.test('ioredis gets the replies and errors of a pipeline in order', async (t) =
   const client = await startIoredis(t, server.port);
   const pipeline = client.pipeline().set('k', 'word').incr('k').get('k');
   const [stored, refused, read] = (await pipeline.exec()) ?? [];
-  t.same(stored, [null, 'OK']);
+  t.strictSame(stored, [null, 'OK']);
   t.equal(refused?.[0]?.message, 'ERR value is not an integer or out of range');
-  t.same(read, [null, 'word']);
+  t.strictSame(read, [null, 'word']);
   const many = client.pipeline();
   for (let i = 0; i < 10_000; i++) many.incr('count');
-  t.same((await many.exec())?.at(-1), [null, 10_000]);
+  t.strictSame((await many.exec())?.at(-1), [null, 10_000]);
 });
 
 t.test('ioredis runs transactions and blocking commands', async (t) => {
   const server = await start(t);
   const client = await startIoredis(t, server.port);
   const waiting = await startIoredis(t, server.port);
-  t.same(await client.multi().set('k', 'v').incr('n').exec(), [
+  t.strictSame(await client.multi().set('k', 'v').incr('n').exec(), [
     [null, 'OK'],
     [null, 1],
   ]);
@@ -84,7 +84,7 @@ t.test('ioredis runs transactions and blocking commands', async (t) => {
   const moved = moving.blmove('list', 'kept', 'LEFT', 'RIGHT', 0);
   while (server.engine.blockedClients.count < 2) await setImmediate();
   await client.rpush('list', 'a', 'b');
-  t.same(await Promise.all([popped, moved]), [['list', 'a'], 'b']);
+  t.strictSame(await Promise.all([popped, moved]), [['list', 'a'], 'b']);
   t.equal(await waiting.blpop('none', 0.001), null);
 });
 
@@ -106,7 +106,7 @@ t.test('ioredis scans all keys', async (t) => {
   for await (const keys of client.scanStream({ match: 'key:*', count: 20 })) {
     for (const key of keys as string[]) found.add(key);
   }
-  t.same([...found].sort(), names.sort());
+  t.strictSame([...found].sort(), names.sort());
 });
 
 t.test('ioredis reconnects after a lost connection, and selects its database again', async (t) => {
@@ -140,10 +140,10 @@ for (const RESP of [2, 3] as const) {
       t.equal(await client.get('none'), null);
       t.equal(await client.ttl('k'), 100);
       t.equal(await client.incrByFloat('n', 1.5), '1.5');
-      t.same(await client.mGet(['n', 'none']), ['1.5', null]);
-      t.same(await client.configGet('maxmemory'), { maxmemory: '0' });
+      t.strictSame(await client.mGet(['n', 'none']), ['1.5', null]);
+      t.strictSame(await client.configGet('maxmemory'), { maxmemory: '0' });
       const info = await client.clientInfo();
-      t.match(info, { name: 'two', libName: 'node-redis', resp: RESP });
+      t.matchStrict(info, { name: 'two', libName: 'node-redis', resp: RESP });
       t.match(info.libVer, /^\d+\.\d+\.\d+$/);
     },
   );
@@ -153,7 +153,7 @@ for (const RESP of [2, 3] as const) {
     const client = await startNodeRedis(t, server.port, { RESP });
     await client.set('k', ODD_BYTES);
     const binary = client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
-    t.same(await binary.get('k'), ODD_BYTES);
+    t.strictSame(await binary.get('k'), ODD_BYTES);
     t.equal(await client.strLen('k'), 6);
   });
 
@@ -166,7 +166,7 @@ for (const RESP of [2, 3] as const) {
     for await (const keys of client.scanIterator({ MATCH: 'key:*', COUNT: 20 })) {
       for (const key of keys) found.add(key);
     }
-    t.same([...found].sort(), names.sort());
+    t.strictSame([...found].sort(), names.sort());
   });
 
   t.test(`node-redis with RESP${RESP} rejects with the text of an error reply`, async (t) => {
@@ -223,8 +223,8 @@ t.test('ioredis receives messages of channels and patterns, binary ones too', as
   t.equal(await listener.psubscribe('n*'), 3);
   t.equal(await speaker.publish('news', 'one'), 2);
   t.equal(await speaker.publish('bytes', ODD_BYTES), 1);
-  t.same(await bytes, ODD_BYTES);
-  t.same(heard.slice(0, 2), [
+  t.strictSame(await bytes, ODD_BYTES);
+  t.strictSame(heard.slice(0, 2), [
     ['news', 'one'],
     ['n*', 'news', 'one'],
   ]);
@@ -266,13 +266,13 @@ for (const RESP of [2, 3] as const) {
       t.equal(await speaker.publish('news', 'one'), 2);
       t.equal(await speaker.sPublish('shard', 'two'), 1);
       await all;
-      t.same(heard, [
+      t.strictSame(heard, [
         ['channel', 'news', 'one'],
         ['pattern', 'news', 'one'],
         ['shard', 'shard', 'two'],
       ]);
-      t.same(await speaker.pubSubNumSub(['news', 'none']), { news: 1, none: 0 });
-      t.same(await speaker.pubSubChannels(), ['news']);
+      t.strictSame(await speaker.pubSubNumSub(['news', 'none']), { news: 1, none: 0 });
+      t.strictSame(await speaker.pubSubChannels(), ['news']);
       await listener.unsubscribe();
       await listener.pUnsubscribe();
       await listener.sUnsubscribe();
@@ -288,10 +288,10 @@ t.test('node-redis caches a value until it changes', async (t) => {
   await server.call('SET', 'k', 'one');
   t.equal(await client.get('k'), 'one');
   t.equal(await client.get('k'), 'one');
-  t.match(cache.stats(), { hitCount: 1, missCount: 1 });
+  t.matchStrict(cache.stats(), { hitCount: 1, missCount: 1 });
   const invalidated = once(cache, 'invalidate');
   await server.call('SET', 'k', 'two');
-  t.same((await invalidated).map(String), ['k']);
+  t.strictSame((await invalidated).map(String), ['k']);
   t.equal(await client.get('k'), 'two');
   await server.call('FLUSHALL');
   await client.ping();
@@ -302,14 +302,14 @@ t.test('node-redis runs transactions and blocking commands', async (t) => {
   const server = await start(t);
   const client = await startNodeRedis(t, server.port, { RESP: 3 });
   const waiting = await startNodeRedis(t, server.port, { RESP: 3 });
-  t.same(await client.multi().set('k', 'v').incr('n').get('k').exec(), ['OK', 1, 'v']);
+  t.strictSame(await client.multi().set('k', 'v').incr('n').get('k').exec(), ['OK', 1, 'v']);
   await waiting.watch('k');
   await client.set('k', 'other');
   await t.rejects(waiting.multi().get('k').exec(), { name: 'Error' });
   const popped = waiting.bzPopMin(['zset'], 0);
   while (server.engine.blockedClients.count < 1) await setImmediate();
   await client.zAdd('zset', { score: 1.5, value: 'a' });
-  t.same({ ...(await popped) }, { key: 'zset', value: 'a', score: 1.5 });
+  t.strictSame({ ...(await popped) }, { key: 'zset', value: 'a', score: 1.5 });
   const read = waiting.xRead({ key: 's', id: '$' }, { BLOCK: 0 });
   while (server.engine.blockedClients.count < 1) await setImmediate();
   await client.xAdd('s', '1-1', { f: 'v' });

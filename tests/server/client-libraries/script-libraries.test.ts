@@ -68,7 +68,7 @@ t.test(
   async (t) => {
     const { client } = await start(t);
     const limiter = new RateLimiterRedis({ storeClient: client, points: 5, duration: 2 });
-    t.match(await limiter.consume('me', 2), { consumedPoints: 2, remainingPoints: 3 });
+    t.matchStrict(await limiter.consume('me', 2), { consumedPoints: 2, remainingPoints: 3 });
     const last = await limiter.consume('me', 3);
     t.equal(last.remainingPoints, 0);
     t.ok(last.msBeforeNext > 1000 && last.msBeforeNext <= 2000);
@@ -77,9 +77,9 @@ t.test(
       (reason: unknown) => reason,
     );
     t.ok(refused instanceof RateLimiterRes);
-    t.match(refused, { consumedPoints: 6, remainingPoints: 0 });
-    t.match(await limiter.consume('you'), { consumedPoints: 1 });
-    t.match(await limiter.get('me'), { consumedPoints: 6 });
+    t.matchStrict(refused, { consumedPoints: 6, remainingPoints: 0 });
+    t.matchStrict(await limiter.consume('you'), { consumedPoints: 1 });
+    t.matchStrict(await limiter.get('me'), { consumedPoints: 6 });
     t.equal((await limiter.reward('me', 6)).remainingPoints, 5);
     await limiter.block('me', 100);
     t.ok(Number(await client.ttl('rlflx:me')) > 90);
@@ -104,7 +104,7 @@ t.test('rate-limiter-flexible works with node-redis, and queues requests', async
   const parts = { storeClient: client, useRedisPackage: true, points: 2, duration: 1 };
   const queue = new RateLimiterQueue(new RateLimiterRedis(parts));
   const [first, second, third] = [1, 2, 3].map(() => queue.removeTokens(1));
-  t.same(await Promise.all([first, second]), [1, 0]);
+  t.strictSame(await Promise.all([first, second]), [1, 0]);
   await clock.advance(1001);
   t.equal(await third, 1, 'the third request waited for the next second');
 });
@@ -137,11 +137,11 @@ t.test('ioredis loads, calls, dumps and restores a library of functions', async 
   const { server, client } = await start(t);
   t.equal(await client.function('LOAD', LIMITER), 'limiter');
   const take = (count: number) => client.fcall('take', 1, 'bucket', '10', '0.001', count);
-  t.match(await take(8), [1, 2]);
-  t.match(await take(8), [0, 2]);
-  t.match(await take(2), [1, 0]);
+  t.matchStrict(await take(8), [1, 2]);
+  t.matchStrict(await take(8), [0, 2]);
+  t.matchStrict(await take(2), [1, 0]);
   t.ok(Number(await client.pttl('bucket')) > 9_000_000);
-  t.match(await client.fcall_ro('peek', 1, 'bucket'), ['tokens', /^\d/, 'at', /^\d{13}$/]);
+  t.matchStrict(await client.fcall_ro('peek', 1, 'bucket'), ['tokens', /^\d/, 'at', /^\d{13}$/]);
   await t.rejects(client.fcall_ro('take', 1, 'bucket', '10', '1', '1'), {
     message: 'ERR Can not execute a script with write flag using *_ro command.',
   });
@@ -149,7 +149,7 @@ t.test('ioredis loads, calls, dumps and restores a library of functions', async 
   await client.function('FLUSH');
   await t.rejects(take(1), { message: /^ERR Function not found/ });
   await client.function('RESTORE', dump);
-  t.match(await take(1), [0, 0]);
+  t.matchStrict(await take(1), [0, 0]);
   t.match(await server.call('INFO', 'errorstats'), /errorstat_ERR:count=2/);
 });
 
@@ -160,18 +160,18 @@ t.test('node-redis loads, calls, lists and deletes a library of functions', asyn
   await client.connect();
   t.equal(await client.functionLoad(LIMITER), 'limiter');
   const call = { keys: ['bucket'], arguments: ['10', '20', '10'] };
-  t.same(await client.fCall('take', call), [1, 0]);
+  t.strictSame(await client.fCall('take', call), [1, 0]);
   await clock.advance(499);
-  t.same(await client.fCall('take', call), [0, 9]);
+  t.strictSame(await client.fCall('take', call), [0, 9]);
   await clock.advance(1);
-  t.same(await client.fCall('take', call), [1, 0], 'the bucket fills up in half a second');
+  t.strictSame(await client.fCall('take', call), [1, 0], 'the bucket fills up in half a second');
   const bucket = await client.fCallRo('peek', { keys: ['bucket'], arguments: [] });
-  t.same(Object.keys(bucket as object), ['tokens', 'at']);
+  t.strictSame(Object.keys(bucket as object), ['tokens', 'at']);
   const [library] = await client.functionListWithCode();
-  t.match(library, { library_name: 'limiter', engine: 'LUA', library_code: LIMITER });
-  t.same(library?.functions.map((one) => one.name).sort(), ['peek', 'take']);
+  t.matchStrict(library, { library_name: 'limiter', engine: 'LUA', library_code: LIMITER });
+  t.strictSame(library?.functions.map((one) => one.name).sort(), ['peek', 'take']);
   t.equal(await client.functionDelete('limiter'), 'OK');
-  t.same(await client.functionList(), []);
+  t.strictSame(await client.functionList(), []);
 });
 
 t.test('ioredis gets the error of a script that another client kills', async (t) => {

@@ -24,7 +24,7 @@ t.test('ioredis connects with TLS', { skip }, async (t) => {
   const client = new Redis({ host: 'localhost', port: tlsPort, tls: identity });
   t.teardown(() => client.disconnect());
   t.equal(await client.set('k', 'v'), 'OK');
-  t.same(await client.pipeline().get('k').incr('n').exec(), [
+  t.strictSame(await client.pipeline().get('k').incr('n').exec(), [
     [null, 'v'],
     [null, 1],
   ]);

@@ -22,14 +22,14 @@ t.test('ioredis', async (t) => {
     /NOPERM User app has no permissions to run the 'flushall' command/,
   );
   const results = await client.multi().get('app:1').acl('WHOAMI').exec();
-  t.same(results, [
+  t.strictSame(results, [
     [null, 'x'],
     [null, 'app'],
   ]);
   const stranger = connect('wrong');
   t.teardown(() => stranger.disconnect());
   const refused = once(stranger, 'error');
-  await t.rejects(stranger.connect());
+  await t.rejects(stranger.connect(), /Connection is closed/);
   t.match(String(await refused), /WRONGPASS/);
 });
 

@@ -95,7 +95,7 @@ for (const [name, conversation] of Object.entries(CONVERSATIONS)) {
       heard.map((line) => line.replaceAll(/(\$2\r\nid\r\n):\d+/g, '$1'));
     const ours = await playSteps(server.port, CLIENTS, conversation);
     const real = await playSteps(reference.port, CLIENTS, conversation);
-    t.same(withoutIds(ours.heard), withoutIds(real.heard));
+    t.strictSame(withoutIds(ours.heard), withoutIds(real.heard));
   });
 }
 
@@ -236,7 +236,7 @@ t.test('names stay sorted while others are added and removed', async (t) => {
     else model.delete(text);
     if (i % 500 !== 0) continue;
     const sorted = [...model].sort();
-    t.same(
+    t.strictSame(
       [...names].map(({ name }) => toLatin1(name, 0, name.length)),
       sorted,
     );
@@ -245,8 +245,8 @@ t.test('names stay sorted while others are added and removed', async (t) => {
       sorted.filter((one) => one <= text),
       sorted.filter((one) => one >= text),
     ];
-    t.same(names.lastUpTo(name)?.name, below.slice(-1).map(bytesOf)[0]);
-    t.same(names.firstFrom(name)?.name, above.slice(0, 1).map(bytesOf)[0]);
-    t.same(names.last?.name, sorted.slice(-1).map(bytesOf)[0]);
+    t.strictSame(names.lastUpTo(name)?.name, below.slice(-1).map(bytesOf)[0]);
+    t.strictSame(names.firstFrom(name)?.name, above.slice(0, 1).map(bytesOf)[0]);
+    t.strictSame(names.last?.name, sorted.slice(-1).map(bytesOf)[0]);
   }
 });

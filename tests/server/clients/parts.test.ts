@@ -31,8 +31,8 @@ t.test('Clients numbers connections from 3, and notifies its listeners', async (
   connectClient(clients);
   clients.closeNow(client);
   clients.forget(client);
-  t.same(events, ['+3', '+4', '-3']);
-  t.same([clients.size, clients.get(3), transport.isClosed], [1, undefined, true]);
+  t.strictSame(events, ['+3', '+4', '-3']);
+  t.strictSame([clients.size, clients.get(3), transport.isClosed], [1, undefined, true]);
   clients.isClosed = true;
   t.equal(connectClient(clients).client.closed, true, 'a closed server accepts no connection');
 });
@@ -57,11 +57,11 @@ t.test('HeldClients resumes clients in the order in which they were held', async
   for (const client of [c, a, b]) if (client) held.hold(client);
   if (a) clients.closeNow(a);
   held.release();
-  t.same(
+  t.strictSame(
     [clients.toResume.next(), clients.toResume.next(), clients.toResume.next()],
     [c, b, undefined],
   );
-  t.same([b?.paused, c?.paused, held.size], [false, false, 0]);
+  t.strictSame([b?.paused, c?.paused, held.size], [false, false, 0]);
 });
 
 t.test('Pause ends after the longest requested time', async (t) => {
@@ -74,7 +74,7 @@ t.test('Pause ends after the longest requested time', async (t) => {
   await clock.advance(99);
   t.equal(pause.longest?.remainingMs, 1);
   await clock.advance(1);
-  t.same([pause.scope, pause.longest, changes], [null, null, [true, true, false]]);
+  t.strictSame([pause.scope, pause.longest, changes], [null, null, [true, true, false]]);
 });
 
 t.test('Replies sends the replies of a turn together, after earlier ones', async (t) => {
@@ -112,7 +112,7 @@ t.test('Replies.withCurrentClient writes replies for another client', async (t) 
   clients.serving = null;
   replies.end(one.client);
   replies.flush();
-  t.same([one.transport.text, other.transport.text], [':1\r\n:3\r\n', ':2\r\n']);
+  t.strictSame([one.transport.text, other.transport.text], [':1\r\n:3\r\n', ':2\r\n']);
 });
 
 t.test('Replies.error counts the error, and closeAfter closes the connection', async (t) => {
@@ -120,7 +120,7 @@ t.test('Replies.error counts the error, and closeAfter closes the connection', a
   const { client, transport } = connectClient(clients);
   replies.error(client, SYNTAX_ERROR);
   replies.closeAfter(client);
-  t.same([transport.text, transport.isClosed], ['-ERR syntax error\r\n', true]);
+  t.strictSame([transport.text, transport.isClosed], ['-ERR syntax error\r\n', true]);
   t.equal(context.stats.errorsByCode.get('ERR'), 1);
 });
 
@@ -132,7 +132,7 @@ t.test('OutputLimits closes a client above the hard limit, or the soft one for l
   slow.transport.heldBytes = 80_000;
   slower.transport.heldBytes = 200_000;
   for (const { client } of [slow, slower]) replies.limits.check(client);
-  t.same([slow.transport.isClosed, slower.transport.isClosed], [false, true]);
+  t.strictSame([slow.transport.isClosed, slower.transport.isClosed], [false, true]);
   await clock.advance(2000);
   context.refreshClock();
   replies.limits.check(slow.client);
@@ -156,7 +156,7 @@ t.test('ClientEviction closes the largest clients without CLIENT NO-EVICT', asyn
   const [protectedOne] = connected;
   if (protectedOne) protectedOne.options.noEvict = true;
   eviction.check();
-  t.same(
+  t.strictSame(
     connected.map(({ closed }) => closed),
     [false, true, true],
   );
@@ -173,7 +173,7 @@ t.test('Authentication requires the password once requirepass is set', async (t)
   const before = connectClient(clients).client;
   config.set([['requirepass', 'secret']]);
   const after = connectClient(clients).client;
-  t.same([before.limits.authenticated, after.limits.authenticated], [true, false]);
+  t.strictSame([before.limits.authenticated, after.limits.authenticated], [true, false]);
   const logIn = (password: string) =>
     authentication.authenticate(after, DEFAULT_USER, password, Buffer.from('auth'));
   t.throws(() => logIn('wrong'), WRONG_PASSWORD);

@@ -35,7 +35,7 @@ t.test('CLIENT PAUSE WRITE delays writes, which then run in order, but not reads
   t.equal(await field('paused_actions'), 'write');
   t.equal(await field('paused_reason'), 'client_pause');
   await call('CLIENT', 'UNPAUSE');
-  t.same((await Promise.all(replies)).map(String), ['$-1\r\n', '$3\r\none\r\n']);
+  t.strictSame((await Promise.all(replies)).map(String), ['$-1\r\n', '$3\r\none\r\n']);
   t.equal(await field('paused_actions'), 'none');
 });
 

@@ -216,10 +216,10 @@ t.test('A connection on which too much waits is closed', async (t) => {
   await accepted;
   node.bus.send(link, message(1000));
   node.bus.enforceSendBufferLimit();
-  t.same(node.lost, []);
+  t.strictSame(node.lost, []);
   for (let i = 0; i < 40; i++) node.bus.send(link, message(1_000_000));
   node.bus.enforceSendBufferLimit();
-  t.same([node.lost, node.bus.closedByLimit], [[link], 1]);
+  t.strictSame([node.lost, node.bus.closedByLimit], [[link], 1]);
   t.match(
     node.logged.at(-1),
     /^Freeing cluster link.* due to exceeding send buffer memory limit\.$/,
@@ -234,7 +234,7 @@ t.test(
     const link = node.open(port);
     await accepted;
     node.bus.enforceSendBufferLimit();
-    t.same(node.lost, [link]);
+    t.strictSame(node.lost, [link]);
   },
 );
 
@@ -249,7 +249,7 @@ t.test('Who sends no packets is cut off, and who cannot be reached is lost', asy
   node.lost.length = 0;
   const link = node.open(await freePort());
   await node.loses();
-  t.same(node.lost, [link]);
+  t.strictSame(node.lost, [link]);
 });
 
 t.test('With tls-cluster the bus uses TLS', async (t) => {
@@ -265,7 +265,7 @@ t.test('With tls-cluster the bus uses TLS', async (t) => {
   const [one, other] = [new SimpleNode(t, 0, settings), new SimpleNode(t, port, settings)];
   other.bus.listen({ host: '127.0.0.1', port });
   one.open(port);
-  t.same((await one.hears('pong')).sender.ports, other.sender.ports);
+  t.strictSame((await one.hears('pong')).sender.ports, other.sender.ports);
   const stranger = net.connect(port, '127.0.0.1');
   stranger.write('RCmb, but not in TLS');
   await once(stranger, 'close');

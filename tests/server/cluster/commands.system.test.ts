@@ -153,5 +153,5 @@ t.test('A node alone replies as Valkey', async (t) => {
   );
   const wire = await connect(port);
   t.teardown(() => wire.close());
-  t.same(await repliesOf(wire, port), await repliesOf(real.wire, real.port));
+  t.strictSame(await repliesOf(wire, port), await repliesOf(real.wire, real.port));
 });

@@ -49,7 +49,7 @@ t.test('Three nodes meet, and two of them agree that the third has failed', asyn
   for (const { cluster } of nodes) t.equal(cluster.now.state.isOk, true);
   first.cluster.now.publish(Buffer.from('news'), Buffer.from('hello'), false);
   await clock.advance(1);
-  t.same([second.delivered, third.delivered], [['hello'], ['hello']]);
+  t.strictSame([second.delivered, third.delivered], [['hello'], ['hello']]);
 
   const { id } = third.cluster.now.state.myself;
   third.stop();

@@ -97,7 +97,10 @@ async function crash(
   }, 'the keys are in one shard');
   await untilWritten(writers);
   await untilAgreed(living);
-  t.same(await stopWriters(writers, living, victim === 'source' ? 'safe' : 'acknowledged'), []);
+  t.strictSame(
+    await stopWriters(writers, living, victim === 'source' ? 'safe' : 'acknowledged'),
+    [],
+  );
 }
 
 if (findReference() === null) t.plan(0, 'SKIPPED: Valkey is not on this machine');

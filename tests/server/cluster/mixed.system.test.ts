@@ -88,12 +88,12 @@ t.test('Our vote elects a Valkey replica, and Valkey nodes read our nodes.conf',
   const heirs = temporaryFolder(t);
   copyFileSync(join(directory, 'nodes.conf'), join(heirs, 'nodes.conf'));
   const again = startOurs().cluster.now.state;
-  t.same([again.myself.id, again.lastVoteEpoch], [state.myself.id, state.lastVoteEpoch]);
+  t.strictSame([again.myself.id, again.lastVoteEpoch], [state.myself.id, state.lastVoteEpoch]);
   t.ok(again.myself.flags & NodeFlag.extensionsSupported);
   await until(() => again.isOk, 'ours serves again');
 
   const heir = await startReal(t, ['--dir', heirs]);
-  t.match(await ask(heir, 'CLUSTER MYID'), state.myself.id);
+  t.matchStrict(await ask(heir, 'CLUSTER MYID'), state.myself.id);
   const nodes = await ask(heir, 'CLUSTER NODES');
   t.match(nodes, /myself,master - 0 0 \d+ connected 10923-16383/);
 });

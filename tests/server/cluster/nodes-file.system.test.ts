@@ -44,8 +44,8 @@ t.test('What was saved is loaded', async (t) => {
   file.save('synced');
   await whenSafe(file);
   t.equal(readFileSync(path, 'latin1'), readFixture('failed-a.nodes.conf'));
-  t.match(file.load(), state.current);
-  t.same([readdirSync(join(path, '..')), disk.openFiles], [['nodes.conf'], 0]);
+  t.matchStrict(file.load(), state.current);
+  t.strictSame([readdirSync(join(path, '..')), disk.openFiles], [['nodes.conf'], 0]);
 });
 
 t.test('Work waits for urgent saves only, and saves that overlap become one', async (t) => {
@@ -53,7 +53,7 @@ t.test('Work waits for urgent saves only, and saves that overlap become one', as
   const done: string[] = [];
   file.save('none');
   file.whenSafe(() => done.push('at once'));
-  t.same(done, ['at once']);
+  t.strictSame(done, ['at once']);
   file.save('synced');
   file.whenSafe(() => done.push('first'));
   // The state is saved as it is when the event has been handled.
@@ -61,9 +61,9 @@ t.test('Work waits for urgent saves only, and saves that overlap become one', as
   await Promise.resolve();
   for (let i = 0; i < 5; i++) file.save('synced');
   file.whenSafe(() => done.push(`second, with epoch ${file.load()?.lastVoteEpoch}`));
-  t.same(done, ['at once']);
+  t.strictSame(done, ['at once']);
   await whenSafe(file);
-  t.same(done, ['at once', 'first', 'second, with epoch 77']);
+  t.strictSame(done, ['at once', 'first', 'second, with epoch 77']);
   t.equal(calls.filter((call) => call === 'rename').length, 2);
   t.ok(calls.indexOf('syncAsync') < calls.indexOf('rename'));
 });
@@ -82,7 +82,7 @@ t.test('A save that fails ends the server, or is logged if the settings say so',
   strict.file.save('synced');
   strict.file.whenSafe(() => t.fail('nobody may hear of it'));
   t.equal(await ended, 1);
-  t.same(strict.logged, [
+  t.strictSame(strict.logged, [
     'Could not write tmp cluster config file: No space left on device',
     "Fatal: can't update cluster config file.",
   ]);
@@ -93,13 +93,13 @@ t.test('A save that fails ends the server, or is logged if the settings say so',
     await whenSafe(lenient.file);
   }
   const failure = 'Could not write tmp cluster config file: No space left on device';
-  t.same(lenient.logged, [
+  t.strictSame(lenient.logged, [
     failure,
     'Cluster config updated even though writing the cluster config file to disk failed.',
     failure,
     failure,
   ]);
-  t.same(readdirSync(join(lenient.path, '..')), []);
+  t.strictSame(readdirSync(join(lenient.path, '..')), []);
 });
 
 t.test('With a damaged file the server does not start', async (t) => {

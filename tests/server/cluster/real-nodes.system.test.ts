@@ -51,7 +51,7 @@ async function failOver(t: Test, primaryKind: Kind, replicaKind: Kind, real: Kin
     t.match(await node.ask('CLUSTER FAILOVER'), '+OK');
     await takesOver(node, nodes);
   }
-  t.same(await stopWriters(writers, nodes), [], 'after manual failovers');
+  t.strictSame(await stopWriters(writers, nodes), [], 'after manual failovers');
 
   const later = startWriters(t, [`${TAG}c`, `${TAG}d`], nodes, { waits: true });
   await untilWritten(later, 'safe');
@@ -61,7 +61,7 @@ async function failOver(t: Test, primaryKind: Kind, replicaKind: Kind, real: Kin
     return (await ownerOf(SLOT, nodes.slice(1))) === replica;
   }, 'the replica has taken over');
   await untilWritten(later);
-  t.same(await stopWriters(later, nodes.slice(1), 'safe'), [], 'after a crash');
+  t.strictSame(await stopWriters(later, nodes.slice(1), 'safe'), [], 'after a crash');
 }
 
 /** The life of a cluster, in the hands of `valkey-cli --cluster`. */
@@ -111,7 +111,7 @@ async function administer(t: Test, real: RealVersion): Promise<void> {
   await untilAgreed(nodes);
   t.not(await ownerOf(9, nodes), added);
   await run('del-node', addressOf(second), added.id);
-  t.same(await stopWriters(writers, [first, second, third]), []);
+  t.strictSame(await stopWriters(writers, [first, second, third]), []);
   t.match(await run('check', addressOf(second)), `${moving.length} keys in 3 `);
 
   if (!takesOurKeys) return;

@@ -81,7 +81,7 @@ t.test('CLUSTERSCAN replies as Valkey', async (t) => {
     await startLoneNode(t, { slots: SLOTS }),
     await startRealLoneNode(t, { slots: SLOTS }),
   ];
-  t.same(await repliesOf(own), await repliesOf(real));
+  t.strictSame(await repliesOf(own), await repliesOf(real));
 });
 
 t.test('CLUSTERSCAN finds each key, in steps of any size', async (t) => {
@@ -103,6 +103,6 @@ t.test('CLUSTERSCAN finds each key, in steps of any size', async (t) => {
   }
   const slots = await Promise.all(names.map((name) => wire.send(['CLUSTER', 'KEYSLOT', name])));
   const served = names.filter((_, i) => `${slots[i]}` !== ':100\r\n');
-  t.same([...found].sort(), served.sort());
+  t.strictSame([...found].sort(), served.sort());
   t.ok(steps > 30);
 });

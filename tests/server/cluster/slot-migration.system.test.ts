@@ -49,7 +49,7 @@ async function moveUnderLoad(t: Test, from: Kind, to: Kind): Promise<void> {
   await untilState(source, 'success');
   await untilState(target, 'success');
   await untilWritten(writers);
-  t.same(await stopWriters(writers, nodes), []);
+  t.strictSame(await stopWriters(writers, nodes), []);
 
   t.match(await source.ask('GET {moving}:1'), `-MOVED ${SLOT} 127.0.0.1:${target.port}`);
   t.equal(await target.ask(`DEBUG DIGEST-VALUE ${keys}`), digests);

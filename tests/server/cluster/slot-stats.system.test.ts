@@ -63,7 +63,7 @@ t.test('The time and traffic of slots are counted as in Valkey', async (t) => {
     await startLoneNode(t, { settings: SETTINGS }),
     await startRealLoneNode(t, { settings: SETTINGS }),
   ];
-  t.same(await replay(own), await replay(real));
+  t.strictSame(await replay(own), await replay(real));
 });
 
 t.test('A transaction, a script, and an inline request count for their slot', async (t) => {

@@ -32,8 +32,8 @@ t.test('COMMAND and COMMAND DOCS describe every command like Valkey', async (t) 
   const expected = storedFacts();
   for (const [name, { docs, info }] of ours) {
     if (isNewerCommand(name)) continue;
-    t.same(withoutNewerArguments(docs), expected.get(name)?.docs, name);
-    if (!CHANGED.includes(name)) t.same(info, expected.get(name)?.info, name);
+    t.strictSame(withoutNewerArguments(docs), expected.get(name)?.docs, name);
+    if (!CHANGED.includes(name)) t.strictSame(info, expected.get(name)?.info, name);
   }
 });
 
@@ -48,17 +48,17 @@ t.test('tests/fixtures/command-facts.jsonl has the descriptions of Valkey', asyn
   const real = commandFacts(await ask('COMMAND'), await ask('COMMAND', 'DOCS'));
   const fixture = storedFacts();
   t.equal(fixture.size, real.size);
-  for (const [name, facts] of fixture) t.same(facts, real.get(name), name);
+  for (const [name, facts] of fixture) t.strictSame(facts, real.get(name), name);
 });
 
 t.test('COMMAND GETKEYS finds keys by the key specs', async (t) => {
   const { call } = await startServer(t);
-  t.same(await call('COMMAND', 'GETKEYS', 'get', 'a'), ['a']);
-  t.same(await call('COMMAND', 'GETKEYS', 'MSET', 'a', '1', 'b', '2'), ['a', 'b']);
-  t.same(await call('COMMAND', 'GETKEYSANDFLAGS', 'get', 'a'), [['a', ['RO', 'access']]]);
+  t.strictSame(await call('COMMAND', 'GETKEYS', 'get', 'a'), ['a']);
+  t.strictSame(await call('COMMAND', 'GETKEYS', 'MSET', 'a', '1', 'b', '2'), ['a', 'b']);
+  t.strictSame(await call('COMMAND', 'GETKEYSANDFLAGS', 'get', 'a'), [['a', ['RO', 'access']]]);
   const set = ['set', 'a', 'b'];
-  t.same(await call('COMMAND', 'GETKEYSANDFLAGS', ...set), [['a', ['OW', 'update']]]);
-  t.same(await call('COMMAND', 'GETKEYSANDFLAGS', ...set, 'NX', 'get'), [
+  t.strictSame(await call('COMMAND', 'GETKEYSANDFLAGS', ...set), [['a', ['OW', 'update']]]);
+  t.strictSame(await call('COMMAND', 'GETKEYSANDFLAGS', ...set, 'NX', 'get'), [
     ['a', ['RW', 'access', 'update']],
   ]);
 });
@@ -87,14 +87,14 @@ t.test('findKeys follows every kind of key spec', async (t) => {
     begin: { keyword: 'STREAMS', from: 1 },
     find: { last: -1, step: 1, limit: 2 },
   };
-  t.same(found([streams], 'x', 'count', '2', 'streams', 'a', 'b', '1', '2'), [4, 5]);
-  t.same(found([streams], 'x', 'count', '2', 'a', 'b'), []);
+  t.strictSame(found([streams], 'x', 'count', '2', 'streams', 'a', 'b', '1', '2'), [4, 5]);
+  t.strictSame(found([streams], 'x', 'count', '2', 'a', 'b'), []);
   const counted: KeySpec = {
     flags: ['RO'],
     begin: { index: 1 },
     find: { countAt: 0, first: 1, step: 1 },
   };
-  t.same(found([counted], 'x', '2', 'a', 'b', 'c'), [2, 3]);
+  t.strictSame(found([counted], 'x', '2', 'a', 'b', 'c'), [2, 3]);
   t.equal(found([counted], 'x', '4', 'a', 'b', 'c'), null);
   t.equal(found([counted], 'x', '0', 'a'), null);
   t.equal(found([counted], 'x', 'many', 'a'), null);
@@ -103,13 +103,13 @@ t.test('findKeys follows every kind of key spec', async (t) => {
     begin: { keyword: 'keys', from: -2 },
     find: { last: -1, step: 1, limit: 0 },
   };
-  t.same(found([key(1, ['RW']), last], 'x', 'a', '0', 'KEYS', 'b', 'c'), [1, 4, 5]);
+  t.strictSame(found([key(1, ['RW']), last], 'x', 'a', '0', 'KEYS', 'b', 'c'), [1, 4, 5]);
 });
 
 t.test('COMMAND INFO returns nil for malformed names of subcommands', async (t) => {
   const { call } = await startServer(t);
   const names = ['config|get|key', 'config|', '|get', 'get|x'];
-  t.same(
+  t.strictSame(
     await call('COMMAND', 'INFO', ...names),
     names.map(() => null),
   );
@@ -118,9 +118,12 @@ t.test('COMMAND INFO returns nil for malformed names of subcommands', async (t) 
 t.test('COMMAND LIST filters by category, pattern and module', async (t) => {
   const { call } = await startServer(t);
   const listed = (...filter: string[]) => call('COMMAND', 'LIST', 'FILTERBY', ...filter);
-  t.same(await listed('PATTERN', 'COMMAND|GETK*'), ['command|getkeys', 'command|getkeysandflags']);
-  t.same(await listed('MODULE', 'lua'), []);
-  t.same(await listed('ACLCAT', 'nosuch'), []);
+  t.strictSame(await listed('PATTERN', 'COMMAND|GETK*'), [
+    'command|getkeys',
+    'command|getkeysandflags',
+  ]);
+  t.strictSame(await listed('MODULE', 'lua'), []);
+  t.strictSame(await listed('ACLCAT', 'nosuch'), []);
   t.ok(((await listed('ACLCAT', 'CONNECTION')) as string[]).includes('ping'));
   t.equal(await refusalOf(listed('PATTERN')), 'ERR syntax error');
   t.equal(await refusalOf(call('COMMAND', 'LIST', 'x')), 'ERR syntax error');

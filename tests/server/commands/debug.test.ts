@@ -43,7 +43,7 @@ t.test('DEBUG DIGEST and DIGEST-VALUE return the digests of Valkey', async (t) =
   await call('SET', 'a', '1');
   t.equal(await call('DEBUG', 'DIGEST'), '943d800368fb9c0e951138f1bc0e313ac769d91f');
   await call('SET', 'b', '1', 'EX', '100');
-  t.same(await call('DEBUG', 'DIGEST-VALUE', 'a', 'b', 'none'), [
+  t.strictSame(await call('DEBUG', 'DIGEST-VALUE', 'a', 'b', 'none'), [
     'b4fc66738120fba0b5aa500ab5c2bf89cea1c5da',
     '5279988c5d1911f474bcbbf2f0a87012d40f8459',
     nothing,
@@ -108,7 +108,7 @@ t.test('DEBUG DICT-RESIZING 0 keeps hash tables large', async (t) => {
 t.test('DEBUG PROTOCOL and ERROR return the requested reply', async (t) => {
   const { call } = await startServer(t, ALLOWED);
   t.equal(await call('DEBUG', 'PROTOCOL', 'string'), 'Hello World');
-  t.same(await call('DEBUG', 'PROTOCOL', 'MAP'), [0, 0, 1, 1, 2, 0]);
+  t.strictSame(await call('DEBUG', 'PROTOCOL', 'MAP'), [0, 0, 1, 1, 2, 0]);
   t.equal(await call('DEBUG', 'PROTOCOL', 'double'), '3.141');
   t.match(await refusalOf(call('DEBUG', 'PROTOCOL', 'toString')), /^ERR Wrong protocol type name/);
   t.equal(await refusalOf(call('DEBUG', 'ERROR', 'FOO bar baz')), 'FOO bar baz');
@@ -143,7 +143,7 @@ t.test(
     t.equal(await call('DEBUG', 'CONFIG-REWRITE-FORCE-ALL'), 'OK');
     const config = new Config();
     loadConfiguration(config, [path], { version: '', readStdin: () => '' });
-    t.same(config.get(['*']), server.engine.context.config.get(['*']));
+    t.strictSame(config.get(['*']), server.engine.context.config.get(['*']));
     t.match(readFileSync(path, 'latin1'), /\nlfu-decay-time 1\n/);
   },
 );

@@ -43,7 +43,7 @@ t.test('MIGRATE moves keys with their types and expire times', async (t) => {
   t.equal(await source.call('DBSIZE'), 0);
   const there = target.server.client();
   await there.call('SELECT', 2);
-  t.same(await there.call('LRANGE', 'list', 0, -1), ['1', '2', '3']);
+  t.strictSame(await there.call('LRANGE', 'list', 0, -1), ['1', '2', '3']);
   t.equal(await there.call('PTTL', 'a'), 5000);
   t.equal(await source.call('MIGRATE', ...to, 'a', 2, 1000), 'NOKEY');
 });
@@ -57,12 +57,12 @@ t.test('MIGRATE deletes only the keys that the target has accepted', async (t) =
     source.call('MIGRATE', ...to, '', 0, 1000, 'KEYS', 'a', 'b', 'c'),
     /^ERR Target instance replied with error: BUSYKEY Target key name already exists\.$/,
   );
-  t.same(await source.call('KEYS', '*'), ['b']);
+  t.strictSame(await source.call('KEYS', '*'), ['b']);
   await replica.server.inSync();
-  t.same(await replica.call('KEYS', '*'), ['b']);
+  t.strictSame(await replica.call('KEYS', '*'), ['b']);
   t.equal(await source.call('MIGRATE', ...to, 'b', 0, 1000, 'COPY', 'REPLACE'), 'OK');
   t.equal(await source.call('EXISTS', 'b'), 1);
-  t.same(await target.call('MGET', 'a', 'b', 'c'), ['1', '2', '3']);
+  t.strictSame(await target.call('MGET', 'a', 'b', 'c'), ['1', '2', '3']);
 });
 
 t.test('while MIGRATE waits for the target, reads go on and writes wait', async (t) => {
@@ -76,9 +76,9 @@ t.test('while MIGRATE waits for the target, reads go on and writes wait', async 
   const written = noted(source.server.client().call('SET', 'a', 2));
   const script = noted(source.server.client().call('EVAL_RO', 'return 1', 0));
   await source.clock.advance(300);
-  t.same([moved.value, written.value, script.value], ['none yet', 'none yet', 'none yet']);
+  t.strictSame([moved.value, written.value, script.value], ['none yet', 'none yet', 'none yet']);
   await source.clock.advance(200);
-  t.same([moved.value, written.value, script.value], ['OK', 'OK', 1]);
+  t.strictSame([moved.value, written.value, script.value], ['OK', 'OK', 1]);
   t.equal(await source.call('GET', 'a'), '2');
   t.equal(await target.call('GET', 'a'), '1');
 });
@@ -98,7 +98,7 @@ t.test('the keys of MIGRATE stay what they were when other requests come meanwhi
   await other.send(['PING', 'x'.repeat(1000)]);
   await clock.advance(500);
   t.equal(`${await moved}`, '+OK\r\n');
-  t.same([await source.call('DBSIZE'), await target.call('GET', 'a')], [0, '1']);
+  t.strictSame([await source.call('DBSIZE'), await target.call('GET', 'a')], [0, '1']);
 });
 
 t.test('nobody sees the first half of a transaction that waits in MIGRATE', async (t) => {
@@ -115,10 +115,10 @@ t.test('nobody sees the first half of a transaction that waits in MIGRATE', asyn
   await loopIterations(2);
   const seen = noted(source.server.client().call('DBSIZE'));
   await source.clock.advance(500);
-  t.same([replies.value, seen.value], ['none yet', 'none yet']);
+  t.strictSame([replies.value, seen.value], ['none yet', 'none yet']);
   await source.clock.advance(500);
-  t.same([replies.value, seen.value], [['OK', 'OK', 'OK', 'OK', 0], 0]);
-  t.same(await target.call('MGET', 'a', 'b'), ['1', '2']);
+  t.strictSame([replies.value, seen.value], [['OK', 'OK', 'OK', 'OK', 0], 0]);
+  t.strictSame(await target.call('MGET', 'a', 'b'), ['1', '2']);
 });
 
 t.test('a script goes on when MIGRATE has its reply', async (t) => {
@@ -136,8 +136,8 @@ t.test('a script goes on when MIGRATE has its reply', async (t) => {
   const reply = noted(source.call('EVAL', script, 0, ...to));
   await source.clock.advance(1000);
   const busy = 'ERR Target instance replied with error: BUSYKEY Target key name already exists.';
-  t.same(reply.value, [6, busy, 1]);
-  t.same(await target.call('MGET', 'k1', 'k2', 'k3'), ['1', '2', '3']);
+  t.strictSame(reply.value, [6, busy, 1]);
+  t.strictSame(await target.call('MGET', 'k1', 'k2', 'k3'), ['1', '2', '3']);
   t.match(await source.call('INFO', 'commandstats'), /cmdstat_migrate:calls=4,.*failed_calls=1/);
 });
 
@@ -162,9 +162,12 @@ t.test('MIGRATE gives up when the target is silent, and the key stays', async (t
   const moved = noted(source.server.client().call('MIGRATE', ...to, 'a', 0, 500));
   const written = noted(source.server.client().call('INCR', 'a'));
   await source.clock.advance(499);
-  t.same([moved.value, written.value], ['none yet', 'none yet']);
+  t.strictSame([moved.value, written.value], ['none yet', 'none yet']);
   await source.clock.advance(1);
-  t.same([moved.value, written.value], ['IOERR error or timeout reading to target instance', 2]);
+  t.strictSame(
+    [moved.value, written.value],
+    ['IOERR error or timeout reading to target instance', 2],
+  );
   const again = noted(source.call('MIGRATE', ...to, 'a', 0, 0));
   await source.clock.advance(1000);
   t.equal(again.value, 'IOERR error or timeout connecting to the client');

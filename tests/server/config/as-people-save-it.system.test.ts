@@ -47,7 +47,7 @@ t.test('valkey.conf, also after CONFIG REWRITE', async (t) => {
     rewriteConfigFile(first.path, first.config);
     for (const { config, warnings } of [first, load(t, readFileSync(first.path))]) {
       const seen = [config.values.maxmemory, config.path('requirepass'), warnings];
-      t.same(seen, [104_857_600, 'voilà', []], name);
+      t.strictSame(seen, [104_857_600, 'voilà', []], name);
     }
   }
   t.equal(load(t, 'requirepass "a\rb"\n').config.values.requirepass, 'a\rb');
@@ -64,7 +64,7 @@ t.test('the ACL file', async (t) => {
   };
   for (const [name, form] of Object.entries(FORMS)) {
     await reload(form(clean));
-    t.same(await call('ACL', 'LIST'), wanted, name);
+    t.strictSame(await call('ACL', 'LIST'), wanted, name);
   }
   t.match(await refusalOf(reload('\nuser a on # reports')), /users\.acl:2: .* begins no comment/);
   t.match(await refusalOf(reload('user a on\u00a0+get')), /users\.acl:1: a no-break space/);
@@ -93,7 +93,7 @@ t.test('PEM files', { skip: noOpenssl }, async (t) => {
   };
   const wanted = certificatesWith(String);
   for (const [name, form] of Object.entries(ENCODINGS))
-    t.same(certificatesWith(form), wanted, name);
+    t.strictSame(certificatesWith(form), wanted, name);
 });
 
 t.test('a refused line is named with its file and the likely cause', async (t) => {

@@ -218,10 +218,10 @@ async function compareRewrite(t: Test, { file, set = [], args = [] }: Rewrite): 
   t.equal(config.set(set), undefined);
   t.equal(`${await wire.send(['CONFIG', 'REWRITE'])}`, '+OK\r\n');
   const once = rewrittenText(file, config, { acl: [] });
-  t.same(newLinesSorted(once), newLinesSorted(readFileSync(path, 'latin1')));
+  t.strictSame(newLinesSorted(once), newLinesSorted(readFileSync(path, 'latin1')));
   t.equal(`${await wire.send(['CONFIG', 'REWRITE'])}`, '+OK\r\n');
   const twice = rewrittenText(once, config, { acl: [] });
-  t.same(newLinesSorted(twice), newLinesSorted(readFileSync(path, 'latin1')));
+  t.strictSame(newLinesSorted(twice), newLinesSorted(readFileSync(path, 'latin1')));
 }
 
 for (const [index, rewrite] of REWRITES.entries()) {
@@ -237,7 +237,7 @@ t.test('DEBUG CONFIG-REWRITE-FORCE-ALL writes the same lines as Valkey', options
   loadConfiguration(config, all, { version: '9.1.2', readStdin: () => '' });
   t.equal(`${await wire.send(['DEBUG', 'CONFIG-REWRITE-FORCE-ALL'])}`, '+OK\r\n');
   const ours = rewrittenText('enable-debug-command yes\n', config, { acl: [], all: true });
-  t.same(newLinesSorted(ours), newLinesSorted(readFileSync(path, 'latin1')));
+  t.strictSame(newLinesSorted(ours), newLinesSorted(readFileSync(path, 'latin1')));
 });
 
 /** Arguments after the configuration file, and the standard input. */

@@ -14,7 +14,7 @@ const settingNames = settingLines.map((line) => line.split(' ')[0] ?? '');
 
 t.test('valkey.conf lists every parameter that has an effect, by its main name', async (t) => {
   const working = [...PARAMETERS].filter(([, row]) => row.effect !== 'none' && !row.hidden);
-  t.same([...new Set(settingNames)].sort(), working.map(([name]) => name).sort());
+  t.strictSame([...new Set(settingNames)].sort(), working.map(([name]) => name).sort());
   for (const name of settingNames) t.equal(parameterNamed(name), name);
 });
 
@@ -35,5 +35,5 @@ t.test('docs/compatibility.md lists the parameters without effect', async (t) =>
   const listed = section.filter((line) => /^(?:- |\s+)`/.test(line)).join(' ');
   const names = [...listed.matchAll(/`([^`]+)`/g)].map((match) => match[1]);
   const idle = [...PARAMETERS].filter(([, row]) => row.effect === 'none').map(([name]) => name);
-  t.same(names.sort(), idle.sort());
+  t.strictSame(names.sort(), idle.sort());
 });

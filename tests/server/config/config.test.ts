@@ -10,17 +10,17 @@ t.test('config.values has a field of the right type for each parameter', async (
   t.equal(values.activerehashing, true);
   t.equal(values.maxmemoryPolicy, 'noeviction');
   t.equal(values.dir, '/tmp');
-  t.same(values.save, [
+  t.strictSame(values.save, [
     { seconds: 3600, changes: 1 },
     { seconds: 300, changes: 100 },
     { seconds: 60, changes: 10_000 },
   ]);
-  t.same(values.clientOutputBufferLimit.pubsub, {
+  t.strictSame(values.clientOutputBufferLimit.pubsub, {
     hardBytes: 33_554_432,
     softBytes: 8_388_608,
     softSeconds: 60,
   });
-  t.same(values.maxmemoryClients, { amount: 0, unit: 'bytes' });
+  t.strictSame(values.maxmemoryClients, { amount: 0, unit: 'bytes' });
 });
 
 t.test('every default value is valid', async (t) => {
@@ -47,9 +47,9 @@ t.test('a listener of several parameters is called once, after all have changed'
     ]),
     undefined,
   );
-  t.same(seen, [7000, 7]);
+  t.strictSame(seen, [7000, 7]);
   config.set([['timeout', '7']]);
-  t.same(seen, [7000, 7], 'the listener is not called when nothing changed');
+  t.strictSame(seen, [7000, 7], 'the listener is not called when nothing changed');
   t.throws(() => config.onChange('port', () => undefined), /it has one already/);
 });
 
@@ -72,7 +72,7 @@ t.test('a listener that refuses undoes all changes, and the others are called ag
     refused?.message,
     "ERR CONFIG SET failed (possibly related to argument 'maxclients') - too many for this system",
   );
-  t.same(hz, [50, 10]);
+  t.strictSame(hz, [50, 10]);
   t.equal(config.values.timeout, 0);
   t.equal(config.text('maxclients'), '10000');
 });
@@ -92,13 +92,13 @@ t.test('config.text returns the exact text of a number above 2^53', async (t) =>
 
 t.test('CONFIG GET returns names and values in turn, and a map in RESP3', async (t) => {
   const { call } = await startServer(t);
-  t.same(await call('CONFIG', 'GET', 'maxmemory-p*', 'TIMEOUT'), [
+  t.strictSame(await call('CONFIG', 'GET', 'maxmemory-p*', 'TIMEOUT'), [
     'TIMEOUT',
     '0',
     'maxmemory-policy',
     'noeviction',
   ]);
-  t.same(await call('CONFIG', 'GET', 'none'), []);
+  t.strictSame(await call('CONFIG', 'GET', 'none'), []);
 });
 
 t.test('CONFIG SET changes all given parameters or none', async (t) => {
@@ -109,7 +109,7 @@ t.test('CONFIG SET changes all given parameters or none', async (t) => {
     await refusalOf(call('CONFIG', 'SET', 'timeout', '6', 'hz', 'x')),
     "ERR CONFIG SET failed (possibly related to argument 'hz') - argument couldn't be parsed into an integer",
   );
-  t.same(await call('CONFIG', 'GET', 'timeout'), ['timeout', '5']);
+  t.strictSame(await call('CONFIG', 'GET', 'timeout'), ['timeout', '5']);
   t.equal(await refusalOf(call('CONFIG', 'SET', 'timeout', '6', 'hz')), 'ERR syntax error');
   t.equal(
     await refusalOf(call('CONFIG', 'SET', 'dbfilename', 'x')),
@@ -148,5 +148,5 @@ t.test('CONFIG RESETSTAT sets counters to zero, CONFIG HELP lists subcommands', 
   t.equal(server.engine.context.stats.errorReplies, 0);
   const help = (await call('CONFIG', 'HELP')) as string[];
   t.equal(help.at(0), 'CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:');
-  t.same(help.slice(-2), ['HELP', '    Show this text.']);
+  t.strictSame(help.slice(-2), ['HELP', '    Show this text.']);
 });

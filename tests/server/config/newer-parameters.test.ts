@@ -34,7 +34,7 @@ function load(text: string): Config {
 
 t.test('a file of Valkey 9.2 loads, and is rewritten with the same lines', async (t) => {
   const lines = rewrittenText('', load(LINES.join('\n'))).split('\n');
-  t.same(
+  t.strictSame(
     LINES.filter((line) => !lines.includes(line)),
     [],
   );
@@ -43,7 +43,7 @@ t.test('a file of Valkey 9.2 loads, and is rewritten with the same lines', async
 t.test('a rewritten file has nothing that Valkey 9.1 refuses, unless that was set', async (t) => {
   const text = rewrittenText('', load('commandlog-reply-larger-than 2mb\nrepl-compression no'));
   t.match(text, 'commandlog-reply-larger-than 2097152\n');
-  t.same(
+  t.strictSame(
     LINES.filter((line) => text.includes(line.split(' ')[0])),
     [],
   );
@@ -120,8 +120,13 @@ t.test('CONFIG INFO describes each type of parameter', async (t) => {
       [['name', 'aof-disable-auto-gc', 'type', 'bool', 'flags', ['hidden']]],
     ],
   ]);
-  t.match(await inBothProtocols('CONFIG INFO shutdown-on-sigint'), [/ enum .* values .* nosave /]);
-  t.match(await inBothProtocols('CONFIG INFO tls-key-file'), [/^\*1 \*6 .* volatile$/, /^\*1 %3 /]);
+  t.matchStrict(await inBothProtocols('CONFIG INFO shutdown-on-sigint'), [
+    / enum .* values .* nosave /,
+  ]);
+  t.matchStrict(await inBothProtocols('CONFIG INFO tls-key-file'), [
+    /^\*1 \*6 .* volatile$/,
+    /^\*1 %3 /,
+  ]);
 });
 
 t.test('each parameter that Valkey 9.1 lacks may be set to the value that it has', async (t) => {

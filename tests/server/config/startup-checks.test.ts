@@ -17,7 +17,7 @@ t.test('maxclients is lowered to fit the limit of open files', async (t) => {
   const [config, log] = [new Config(), startLog()];
   t.equal(reduceMaxClients(config, 1000, log), undefined);
   t.equal(config.values.maxclients, 968);
-  t.same(log.warnings, [
+  t.strictSame(log.warnings, [
     'You requested maxclients of 10000 requiring at least 10032 max file descriptors.',
     'Current maximum open files is 1000. maxclients has been reduced to 968 to compensate for low ' +
       "ulimit. If you need higher maxclients increase 'ulimit -n'.",
@@ -54,7 +54,7 @@ t.test('parameters without effect are logged as a warning when they are set', as
   config.load('timeout', ['5']);
   config.load('save', ['']);
   warnOfUnusedSettings(config, log);
-  t.same(log.warnings, [
+  t.strictSame(log.warnings, [
     "The parameter 'syslog-enabled' is set, but nothing in this server depends on it yet.",
   ]);
 });
@@ -66,7 +66,7 @@ t.test('so are those of a module', async (t) => {
   });
   const log = startLog();
   warnOfUnusedSettings(server.engine.context.config, log);
-  t.same(log.warnings, [
+  t.strictSame(log.warnings, [
     "The parameter 'search.reader-threads' is set, but nothing in this server depends on it yet.",
   ]);
 });

@@ -19,7 +19,7 @@ t.test('ServerContext.attempt logs and counts an error, and returns', async (t) 
   context.attempt('in a test', () => {
     throw new Error('oh');
   });
-  t.match(logged, [/^Unexpected error in a test: Error: oh/]);
+  t.matchStrict(logged, [/^Unexpected error in a test: Error: oh/]);
   t.equal(context.stats.unexpectedErrors, 1);
 });
 
@@ -33,7 +33,7 @@ t.test('Background.run tells the lifecycle after the work, also when the work fa
   background.run(() => {
     throw new Error('oh');
   });
-  t.same(calls, ['work, running: true', 'done, running: false', 'done, running: false']);
+  t.strictSame(calls, ['work, running: true', 'done, running: false', 'done, running: false']);
 });
 
 t.test('Background.later tells the lifecycle before the work', async (t) => {
@@ -42,7 +42,7 @@ t.test('Background.later tells the lifecycle before the work', async (t) => {
   context.lifecycle.beforeBackgroundWork = () => calls.push('due');
   context.background.later(5, () => calls.push('work'));
   await clock.advance(5);
-  t.same(calls, ['due', 'work']);
+  t.strictSame(calls, ['due', 'work']);
 });
 
 t.test('Background.run leaves work to a test that defers it', async (t) => {
@@ -95,7 +95,7 @@ t.test('Shutdown runs its steps in order, and is cancelled when one refuses', as
   shutdown.cleanups.push(() => calls.push('tidy'));
   shutdown.end = (exitCode) => calls.push(`end ${exitCode}`);
   await new Promise<void>((refused) => shutdown.begin(new Set(), '', refused));
-  t.same(calls, ['first']);
+  t.strictSame(calls, ['first']);
   agrees = true;
   await new Promise<void>((ended) => {
     shutdown.end = (exitCode) => {
@@ -104,5 +104,5 @@ t.test('Shutdown runs its steps in order, and is cancelled when one refuses', as
     };
     shutdown.begin(new Set(), '', () => t.fail('the shutdown was refused'));
   });
-  t.same(calls, ['first', 'first', 'tidy', 'end 0']);
+  t.strictSame(calls, ['first', 'first', 'tidy', 'end 0']);
 });

@@ -91,8 +91,8 @@ for (const [name, [lines, reason]] of Object.entries(FAILING)) {
     await ask(primary, 'config set repl-diskless-sync-delay 5');
     t.equal(await scene.awaited(ask(primary, ...lines, 'set b 1', 'wait 1 500')), 0);
     t.match(await infoOf(replica), /slave_priority:0/);
-    t.match(await infoOf(replica), reason);
-    t.match(whyNotReady(replica.server), reason);
+    t.matchStrict(await infoOf(replica), reason);
+    t.matchStrict(whyNotReady(replica.server), reason);
     await scene.inSync(primary, replica);
     t.equal(differenceBetween(primary, replica), null);
     t.match(await infoOf(replica), /slave_priority:100/);
@@ -165,7 +165,7 @@ t.test('a replica that evicts stays fit when a write meets an evicted key', asyn
   const replica = await scene.replicaOf(primary, evicting);
   await ask(primary, 'set a 1', 'set b 1', 'rename a c');
   await scene.inSync(primary, replica);
-  t.match(scene.faults.splice(0), [/CRITICAL.*no such key/]);
+  t.matchStrict(scene.faults.splice(0), [/CRITICAL.*no such key/]);
   t.match(await infoOf(replica), /slave_priority:100/);
   t.match(await ask(primary, 'info stats'), /sync_full:1/);
 

@@ -36,7 +36,7 @@ for (const load of ['disabled', 'flush-before-load', 'swapdb']) {
     await scene.until(() => replica.server === null, 50);
     t.equal(scene.count('sync: receiving'), 1, 'the data came meanwhile');
     const keys = [...(await replica.readFiles('rdb')).keys()];
-    t.same([keys.length, keys.filter((key) => key.includes('old')).length], [100, 100]);
+    t.strictSame([keys.length, keys.filter((key) => key.includes('old')).length], [100, 100]);
   });
 }
 
@@ -103,7 +103,7 @@ t.test('SHUTDOWN completes an AOF whose first rewrite has not begun', async (t) 
   await ask(machine, 'set k v', 'bgsave', 'config set appendonly yes', 'set later v', 'shutdown');
   machine.settings.appendonly = 'yes';
   await scene.start(machine);
-  t.same(await ask(machine, 'mget k later'), ['v', 'v']);
+  t.strictSame(await ask(machine, 'mget k later'), ['v', 'v']);
 });
 
 t.test('a primary that has just stood still votes all the same', async (t) => {
@@ -125,5 +125,5 @@ t.test('what expired while the server was down is gone before the first client',
   machine.kill();
   await scene.timeline.advance(100);
   await scene.start(machine);
-  t.same([await ask(machine, 'hlen h'), await ask(machine, 'dbsize')], [1, 1]);
+  t.strictSame([await ask(machine, 'hlen h'), await ask(machine, 'dbsize')], [1, 1]);
 });

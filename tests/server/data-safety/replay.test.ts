@@ -56,7 +56,7 @@ for (const [name, lines] of Object.entries(SEQUENCES)) {
 
 t.test('a string that a failed BITFIELD has grown is in the AOF', async (t) => {
   const machine = await new Scene(t).server(AOF);
-  t.same(await ask(machine, 'bitfield bits overflow fail incrby i5 100 600'), [null]);
+  t.strictSame(await ask(machine, 'bitfield bits overflow fail incrby i5 100 600'), [null]);
   t.equal(await differenceToAof(machine), null);
 });
 
@@ -68,7 +68,7 @@ t.test('an AOF with the empty HDEL of release 0.1.0 loads', async (t) => {
   const bytes = Buffer.concat(lines.map((line) => encodeRequest(line.split(' '))));
   appendFileSync(join(machine.folder, 'appendonlydir/appendonly.aof.1.incr.aof'), bytes);
   await scene.start(machine);
-  t.same(await ask(machine, 'mget a b'), ['1', '2']);
+  t.strictSame(await ask(machine, 'mget a b'), ['1', '2']);
   t.equal(scene.count('Skipping an HDEL without fields'), 2);
 });
 
@@ -85,7 +85,7 @@ t.test('a field of a large hash that is renewed during a rewrite is kept', async
   await ask(machine, 'bgrewriteaof');
   await scene.until(() => scene.count('rewriting started'));
   for (const key of ['a', 'b', 'c'])
-    t.same(await ask(machine, `hexpire ${key} 3600 fields 1 0`), [1]);
+    t.strictSame(await ask(machine, `hexpire ${key} 3600 fields 1 0`), [1]);
   await scene.idle(machine);
   await scene.crash(machine);
   for (const key of ['a', 'b', 'c']) t.equal(await ask(machine, `hget ${key} 0`), '1');
@@ -110,7 +110,7 @@ t.test('writes to a database that a server lacks never land in another', async (
   t.equal(await ask(replica, 'exists k'), 0);
   t.match(await ask(replica, 'info replication'), /master_link_status:down/);
   t.equal(await primary.readFiles('aof'), null);
-  t.match(scene.faults.splice(0), [/DB index is out of range/, /more than 4 databases/]);
+  t.matchStrict(scene.faults.splice(0), [/DB index is out of range/, /more than 4 databases/]);
 });
 
 t.test('appendonly yes beside a dump.rdb starts with its data, and writes the AOF', async (t) => {

@@ -49,7 +49,7 @@ t.test('34 slots move with all their keys, with a SAVE in between', async (t) =>
     );
     await scene.until(async () => /^MOVED/.test(`${await ask(source, `get ${tag}a`)}`), 20);
   }
-  t.same([await ask(source, 'dbsize'), await ask(target, 'dbsize')], [0, 68]);
+  t.strictSame([await ask(source, 'dbsize'), await ask(target, 'dbsize')], [0, 68]);
 });
 
 const SABOTAGE = {
@@ -74,9 +74,9 @@ for (const [name, sabotage] of Object.entries(SABOTAGE)) {
     t.equal(await ask(machine, 'set key:1 changed'), 'OK');
     await scene.idle(machine);
     t.match(await ask(machine, 'info persistence'), /rdb_last_bgsave_status:err/);
-    t.match(scene.faults.splice(0), [
+    t.matchStrict(scene.faults.splice(0), [
       /Cannot save the DB: .*(10 keys of database 0, not 11|no memory)/,
     ]);
-    t.same([...(await machine.readFiles('rdb')).keys()], ['0 old']);
+    t.strictSame([...(await machine.readFiles('rdb')).keys()], ['0 old']);
   });
 }

@@ -42,8 +42,8 @@ t.test('RPUSH serves blocked clients in the order in which they blocked', async 
   );
   t.equal(await call('RPUSH', 'k', 'a', 'b', 'c', 'd'), 4);
   await Promise.all(waits);
-  t.same(order, ['one k,a', 'two k,b', 'three k,c']);
-  t.same(await call('LRANGE', 'k', '0', '-1'), ['d']);
+  t.strictSame(order, ['one k,a', 'two k,b', 'three k,c']);
+  t.strictSame(await call('LRANGE', 'k', '0', '-1'), ['d']);
 });
 
 t.test('a transaction unblocks clients only after EXEC has run all of it', async (t) => {
@@ -53,15 +53,15 @@ t.test('a transaction unblocks clients only after EXEC has run all of it', async
   await call('RPUSH', 'two', 'b');
   await call('RPUSH', 'one', 'x', 'a');
   await call('LPOP', 'one');
-  t.same(await call('EXEC'), [1, 2, 'x']);
-  t.same(await served, ['one', 'a'], 'the order of keys in BLPOP decides');
+  t.strictSame(await call('EXEC'), [1, 2, 'x']);
+  t.strictSame(await served, ['one', 'a'], 'the order of keys in BLPOP decides');
   const still = client().call('BLPOP', 'one', '0');
   await call('MULTI');
   await call('RPUSH', 'one', 'a');
   await call('DEL', 'one');
   await call('EXEC');
   await call('RPUSH', 'one', 'b');
-  t.same(await still, ['one', 'b']);
+  t.strictSame(await still, ['one', 'b']);
 });
 
 t.test('BLMOVE of an unblocked client can unblock other clients', async (t) => {
@@ -70,7 +70,7 @@ t.test('BLMOVE of an unblocked client can unblock other clients', async (t) => {
   const second = client().call('BLMOVE', 'b', 'c', 'LEFT', 'LEFT', '0');
   const first = client().call('BRPOPLPUSH', 'a', 'b', '0');
   await call('RPUSH', 'a', 'x');
-  t.same(await Promise.all([first, second, last]), ['x', 'x', ['c', 'x']]);
+  t.strictSame(await Promise.all([first, second, last]), ['x', 'x', ['c', 'x']]);
   t.equal(await call('DBSIZE'), 0);
 });
 
@@ -90,7 +90,7 @@ t.test('any command that creates a list unblocks a client in BLPOP', async (t) =
     await call('RPUSH', 'source', 'a');
     const served = client().call('BLPOP', 'k', '0');
     await call(...way);
-    t.same(await served, ['k', 'a'], way.join(' '));
+    t.strictSame(await served, ['k', 'a'], way.join(' '));
   }
 });
 
@@ -105,7 +105,7 @@ t.test('MOVE and SWAPDB unblock clients that wait in the other database', async 
     const served = other.call('BLPOP', 'k', '0');
     await call('RPUSH', 'k', 'a');
     await call(...request);
-    t.same(await served, ['k', 'a'], request.join(' '));
+    t.strictSame(await served, ['k', 'a'], request.join(' '));
   }
 });
 
@@ -115,8 +115,8 @@ t.test('a value unblocks only clients that wait for its type', async (t) => {
   const list = client().call('BLPOP', 'k', '0');
   const many = client().call('BZMPOP', '0', '2', 'none', 'k', 'MAX', 'COUNT', '2');
   await call('ZADD', 'k', '1', 'a', '2', 'b', '3', 'c');
-  t.same(await popped, ['k', 'a', '1']);
-  t.same(await many, [
+  t.strictSame(await popped, ['k', 'a', '1']);
+  t.strictSame(await many, [
     'k',
     [
       ['c', '3'],
@@ -127,10 +127,10 @@ t.test('a value unblocks only clients that wait for its type', async (t) => {
   const again = client().call('XREAD', 'BLOCK', '0', 'STREAMS', 'k', '$');
   await call('XADD', 'k', '1-1', 'f', 'v');
   const entries = [['k', [['1-1', ['f', 'v']]]]];
-  t.same(await Promise.all([read, again]), [entries, entries]);
+  t.strictSame(await Promise.all([read, again]), [entries, entries]);
   await call('DEL', 'k');
   await call('RPUSH', 'k', 'x');
-  t.same(await list, ['k', 'x']);
+  t.strictSame(await list, ['k', 'x']);
 });
 
 t.test('a blocked XREADGROUP gets an error when its stream or group disappears', async (t) => {
@@ -192,7 +192,7 @@ t.test('each blocked command times out by the clock of the server', async (t) =>
   t.equal(engine.blockedClients.count, 5);
   await clock.advance(500);
   await Promise.all(waits);
-  t.same(ended, ['a null', 'b null', 'c null', 'd 0', 'e [0,0]', 'f null']);
+  t.strictSame(ended, ['a null', 'b null', 'c null', 'd 0', 'e [0,0]', 'f null']);
   t.equal(await field('blocked_clients'), '0');
   t.equal(await call('PING'), 'PONG');
 });
@@ -204,7 +204,7 @@ t.test('a blocked request that runs again and finds nothing keeps its timeout', 
   const [one, other] = [client().call(...wait), client().call(...wait)];
   await clock.advance(60);
   await call('XADD', 's', '1-1', 'f', 'v');
-  t.same(await one, [['s', [['1-1', ['f', 'v']]]]]);
+  t.strictSame(await one, [['s', [['1-1', ['f', 'v']]]]]);
   t.equal(engine.blockedClients.count, 1);
   await clock.advance(40);
   t.equal(await other, null);
@@ -290,7 +290,7 @@ t.test('SWAPDB, and RESTORE over a string, unblock clients that wait for a list'
   const swapped = client().call('BLPOP', 'k', '0');
   await call('SET', 'k', 'a string');
   await call('SWAPDB', '0', '1');
-  t.same(await swapped, ['k', 'a']);
+  t.strictSame(await swapped, ['k', 'a']);
   const wires = await startListening(t);
   const [one, other] = [await wires.client(), await wires.client()];
   await other.send(['RPUSH', 'source', 'a']);
@@ -342,7 +342,7 @@ t.test('CLIENT UNBLOCK in a transaction unblocks the client after EXEC', async (
   await call('MULTI');
   await call('CLIENT', 'UNBLOCK', id);
   await call('BLPOP', 'k', '0');
-  t.same(await call('EXEC'), [1, null]);
+  t.strictSame(await call('EXEC'), [1, null]);
   t.equal(await wait, null);
 });
 
@@ -359,7 +359,7 @@ t.test('a blocked command is counted, logged and shown by MONITOR once', async (
   await call('CONFIG', 'RESETSTAT');
   await call('SLOWLOG', 'RESET');
   const wait = other.call('BLPOP', 'k', '0');
-  t.same(shown.splice(0), ['BLPOP']);
+  t.strictSame(shown.splice(0), ['BLPOP']);
   t.equal(await field('cmdstat_blpop'), undefined);
   t.match(await call('CLIENT', 'LIST'), / flags=b .*argv-mem=7 .*cmd=blpop .*tot-cmds=0\n/);
   await call('RPUSH', 'k', 'a');
@@ -385,7 +385,7 @@ t.test('later requests of a blocked client run in order once it is unblocked', a
   await untilBlocked(1);
   t.equal(`${await other.send(['GET', 'n'])}`, '$1\r\n1\r\n');
   await other.send(['RPUSH', 'k', 'b']);
-  t.same((await replies).map(String), [
+  t.strictSame((await replies).map(String), [
     '*2\r\n$1\r\nk\r\n$1\r\na\r\n',
     ':1\r\n',
     '*2\r\n$1\r\nk\r\n$1\r\nb\r\n',
@@ -411,7 +411,7 @@ t.test('a client that disconnects while it is blocked takes no element', async (
   await untilBlocked(1);
   await other.send(['CLIENT', 'KILL', 'SKIPME', 'yes']);
   t.equal(await killed, 'The server closed the connection');
-  t.same([blockedClients.count, blockedClients.keyCount], [0, 0]);
+  t.strictSame([blockedClients.count, blockedClients.keyCount], [0, 0]);
 });
 
 t.test('an unblocked client gets its reply in its own protocol version', async (t) => {
@@ -456,7 +456,7 @@ t.test('CLIENT PAUSE delays the service of blocked clients, but not their timeou
   t.equal(await ended, null);
   t.equal(await call('LLEN', 'k'), 1);
   await call('CLIENT', 'UNPAUSE');
-  t.same(await wait, ['k', 'a']);
+  t.strictSame(await wait, ['k', 'a']);
 });
 
 t.test('a blocked command gets an error when maxmemory is exceeded at its turn', async (t) => {
@@ -478,7 +478,7 @@ t.test('thousands of clients can block on one key, and are served in order', asy
   t.equal(engine.blockedClients.count, 1000);
   await call('RPUSH', 'k', ...Array.from({ length: 1000 }, (_, i) => `${i}`));
   const served = await Promise.all(waits.slice(1000));
-  t.same(
+  t.strictSame(
     served,
     served.map((_, i) => ['k', `${i}`]),
   );

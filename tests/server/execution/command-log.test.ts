@@ -67,7 +67,7 @@ for (const [path, requestsFor] of Object.entries(PATHS)) {
         ['SETRANGE', 'other', '0', 'x'],
       ]);
       await wire.pipeline(requestsFor(request));
-      t.same(
+      t.strictSame(
         (await logged('slow')).filter((one) => one !== 'eval'),
         [name],
       );
@@ -81,7 +81,7 @@ for (const [path, requestsFor] of Object.entries(PATHS)) {
 t.test('a short call that is slow for no visible cause is logged', async (t) => {
   const { logged, wire } = await start(t, 'get', 'slow');
   for (let i = 0; i < 20; i++) await wire.send(['GET', i % 10 === 9 ? 'slow' : 'quick']);
-  t.same(await logged('slow'), ['get', 'get'], 'each time without a pipeline');
+  t.strictSame(await logged('slow'), ['get', 'get'], 'each time without a pipeline');
   for (let i = 0; i < 3; i++) await wire.pipeline([...FILLER, ['GET', 'slow'], ...FILLER]);
   t.equal((await logged('slow')).length, 4, 'in a pipeline from the second time on');
 });
@@ -93,7 +93,7 @@ t.test('only commands that never block or run others take the fast path', async 
   const unfit = fast.filter(
     (entry) => !entry.touchesKeys || !entry.repliesImmediately || entry.isNoMulti || entry.guard,
   );
-  t.same(
+  t.strictSame(
     unfit.map(({ fullName }) => fullName),
     ['ping', 'echo', 'multi'],
   );

@@ -22,7 +22,8 @@ t.test('EXEC runs its queue only if every condition holds', async (t) => {
   await call('MSET', 's', 'v', 'i', '12');
   await call('RPUSH', 'l', 'x');
   const met = ['IFEQ s v', 'ifeq i 12', 'IFNE s w', 'IFNE none v', 'NX none', 'XX l', 'XX s NX xx'];
-  for (const [i, conditions] of met.entries()) t.same(await exec(conditions), [i + 1], conditions);
+  for (const [i, conditions] of met.entries())
+    t.strictSame(await exec(conditions), [i + 1], conditions);
   const unmet = [
     'IFEQ s w',
     'IFEQ none v',
@@ -54,9 +55,9 @@ t.test('an expired key is missing, and conditions count no hits or misses', asyn
   const { call, clock, exec } = await start(t, { config: { 'enable-debug-command': 'yes' } });
   await call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
   await call('SET', 'k', 'v', 'PX', 10);
-  t.same(await exec('IFEQ k v'), [1]);
+  t.strictSame(await exec('IFEQ k v'), [1]);
   await clock.advance(11);
-  t.same(await exec('NX k IFNE k v'), [2]);
+  t.strictSame(await exec('NX k IFNE k v'), [2]);
   t.match(await call('INFO', 'stats'), /keyspace_hits:0\r\nkeyspace_misses:0\r/);
 });
 
@@ -76,10 +77,10 @@ t.test(
   'conditions need the right to read their keys, in the database before the queue',
   async (t) => {
     const { call, exec } = await start(t);
-    t.same(await call('COMMAND', 'GETKEYS', 'EXEC', 'IFEQ', 'a', 'b', 'NX', 'c'), ['a', 'c']);
+    t.strictSame(await call('COMMAND', 'GETKEYS', 'EXEC', 'IFEQ', 'a', 'b', 'NX', 'c'), ['a', 'c']);
     await call('ACL', 'SETUSER', 'u', 'on', 'nopass', '+@all', '~{a}*', '%W~w');
     await call('AUTH', 'u', '');
-    t.same(await exec('NX {a}k'), [1]);
+    t.strictSame(await exec('NX {a}k'), [1]);
     t.match(await refusalOf(exec('NX w')), `${ABORTED}NOPERM No permissions to access a key`);
     await call('ACL', 'SETUSER', 'u', 'db=1');
     const execInOne = async (...conditions: string[]) => {
@@ -88,7 +89,7 @@ t.test(
       return call('EXEC', ...conditions);
     };
     t.match(await refusalOf(execInOne('XX', '{a}n')), /NOPERM .* database/);
-    t.same(await execInOne(), ['OK']);
+    t.strictSame(await execInOne(), ['OK']);
   },
 );
 
@@ -98,5 +99,5 @@ t.test('a replica that must not serve stale data refuses conditions', async (t) 
   await call('MULTI');
   t.match(await refusalOf(call('EXEC', 'NX', 'k')), `${ABORTED}MASTERDOWN`);
   await call('MULTI');
-  t.same(await call('EXEC'), []);
+  t.strictSame(await call('EXEC'), []);
 });

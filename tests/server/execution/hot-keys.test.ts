@@ -23,7 +23,7 @@ t.test('HOTKEYS GET is empty at default settings', async (t) => {
   const { call, clock } = await startServer(t);
   for (let i = 0; i < 500; i++) await call('GET', 'k');
   await clock.advance(1000);
-  t.same(await call('HOTKEYS', 'GET'), []);
+  t.strictSame(await call('HOTKEYS', 'GET'), []);
 });
 
 t.test('it lists the last whole window, the hottest key first; misses count', async (t) => {
@@ -32,16 +32,16 @@ t.test('it lists the last whole window, the hottest key first; misses count', as
   await repeat(10, 'GET', 'missing');
   await call('SELECT', 3);
   await repeat(2, 'MGET', 'warm', 'warm', 'warm');
-  t.same(await hottest(1999), []);
-  t.same(await hottest(1), [
+  t.strictSame(await hottest(1999), []);
+  t.strictSame(await hottest(1), [
     ['missing', 0, 5],
     ['warm', 3, 3],
     ['warm', 0, 2],
   ]);
-  t.same((await call('HOTKEYS', 'GET'))[0], ['key', 'missing', 'db', 0, 'qps', 5]);
-  t.same(await hottest(2000), [], 'the window after it had no requests');
+  t.strictSame((await call('HOTKEYS', 'GET'))[0], ['key', 'missing', 'db', 0, 'qps', 5]);
+  t.strictSame(await hottest(2000), [], 'the window after it had no requests');
   await repeat(10, 'GET', 'old');
-  t.same(await hottest(4000), [], 'a window that ended long ago is dropped');
+  t.strictSame(await hottest(4000), [], 'a window that ended long ago is dropped');
 });
 
 t.test('transactions and scripts count by their commands', async (t) => {
@@ -50,7 +50,7 @@ t.test('transactions and scripts count by their commands', async (t) => {
   await call('MULTI');
   await call('INCR', 'queued');
   await call('EXEC');
-  t.same(await hottest(), [
+  t.strictSame(await hottest(), [
     ['used', 0, 2],
     ['queued', 0, 1],
   ]);
@@ -64,7 +64,7 @@ t.test('inspection, channels and very long keys do not count', async (t) => {
   await call('DEBUG', 'OBJECT', 'k');
   await call('SPUBLISH', 'channel', 'message');
   await call('GET', 'x'.repeat(4096));
-  t.same(await hottest(), []);
+  t.strictSame(await hottest(), []);
 });
 
 t.test('a flush forgets the keys of its database', async (t) => {
@@ -73,19 +73,19 @@ t.test('a flush forgets the keys of its database', async (t) => {
   await call('SELECT', 1);
   await call('GET', 'flushed');
   await call('FLUSHDB');
-  t.same(await hottest(), [['kept', 0, 1]]);
+  t.strictSame(await hottest(), [['kept', 0, 1]]);
   await call('FLUSHALL');
-  t.same(await hottest(0), []);
+  t.strictSame(await hottest(0), []);
 });
 
 t.test('CONFIG SET turns it on and off', async (t) => {
   const { call, hottest } = await counting(t, { 'hotkeys-top-k': 0 });
   await call('CONFIG', 'SET', 'hotkeys-top-k', 1);
   await call('MGET', 'a', 'b', 'b');
-  t.same(await hottest(), [['b', 0, 2]]);
+  t.strictSame(await hottest(), [['b', 0, 2]]);
   await call('CONFIG', 'SET', 'hotkeys-top-k', 0);
   await call('GET', 'a');
-  t.same(await hottest(), []);
+  t.strictSame(await hottest(), []);
 });
 
 t.test("a primary's writes do not count on its replica", async (t) => {
@@ -101,7 +101,7 @@ t.test("a primary's writes do not count on its replica", async (t) => {
   await replica.inSync();
   await replica.call('GET', 'read');
   await clock.advance(1000);
-  t.same(await replica.call('HOTKEYS', 'GET'), [['key', 'read', 'db', 0, 'qps', 1]]);
+  t.strictSame(await replica.call('HOTKEYS', 'GET'), [['key', 'read', 'db', 0, 'qps', 1]]);
 });
 
 t.test('sampling finds each key of a periodic load, and draws nothing from the seed', async (t) => {
@@ -110,7 +110,7 @@ t.test('sampling finds each key of a periodic load, and draws nothing from the s
   const load = "for i = 1, 20000 do server.call('GET', 'even') server.call('GET', 'odd') end";
   await call('EVAL', load, 0);
   const found = await hottest();
-  t.same(found.map(([key]) => key).sort(), ['even', 'odd']);
+  t.strictSame(found.map(([key]) => key).sort(), ['even', 'odd']);
   for (const [, , qps] of found) t.ok(Math.abs(qps - 20_000) < 5000, `${qps} is near 20,000`);
   t.equal(await call('ACL', 'GENPASS'), await off.call('ACL', 'GENPASS'));
 });

@@ -149,13 +149,13 @@ function startExecutor(t: Test) {
 t.test('Executor counts calls and failures, and continues after an exception', async (t) => {
   const { context, client, run, logged } = startExecutor(t);
   t.equal(run(['read', 'k'], ['refuse', 'k']), ':2\r\n-ERR syntax error\r\n');
-  t.same([entryOf('read').calls, entryOf('refuse').failedCalls], [1, 1]);
+  t.strictSame([entryOf('read').calls, entryOf('refuse').failedCalls], [1, 1]);
   t.match(
     run(['write', 'k'], ['read', 'k']),
     /^-ERR .*\r\n:2\r\n$/,
     'the incomplete reply is discarded',
   );
-  t.match(logged, [/^Unexpected error in command 'write': Error: oh/]);
+  t.matchStrict(logged, [/^Unexpected error in command 'write': Error: oh/]);
   t.equal(context.stats.commandsProcessed, 4);
   t.equal(client.stats.commandsProcessed, 4);
 });
@@ -174,7 +174,7 @@ t.test('Timing divides the time of a turn between its short commands', async (t)
   t.ok(timing.addToBatch(other, 10));
   await clock.advance(4);
   timing.endTurn();
-  t.same([one.usec, other.usec - before, context.stats.commandsUsec], [2000, 2000, 4000]);
+  t.strictSame([one.usec, other.usec - before, context.stats.commandsUsec], [2000, 2000, 4000]);
   context.config.set([['latency-monitor-threshold', '1']]);
   t.equal(timing.isShort(one, Request.of(['read', 'k'])), false, 'single calls must be measured');
 });
@@ -191,7 +191,7 @@ t.test('Accounting adds a slow command to the command log, and its latency', asy
   call.request = Request.of(['read', 'k']);
   accounting.record(call, entryOf('read'), 999, 10);
   accounting.record(call, entryOf('read'), 7000, 10);
-  t.same(
+  t.strictSame(
     log.latest('slow', 10).map(({ amount, address }) => [amount, address]),
     [[7000, '127.0.0.1:0']],
   );
@@ -227,15 +227,15 @@ t.test('WatchedKeys detects watched keys that have changed or expired', async (t
   context.effects.changed(database, Buffer.from('k'), 1);
   await clock.advance(11);
   context.refreshClock();
-  t.same(
+  t.strictSame(
     [a, b, c].map(({ transaction }) => transaction?.watchedKeyChanged),
     [true, false, false],
   );
-  t.same(
+  t.strictSame(
     [a, b, c].map((client) => watched.hasExpiredSince(client)),
     [false, true, false],
   );
   for (const client of [b, c]) clients.closeNow(client);
-  t.same([watched.keyCount, watched.clientCount], [0, 0]);
+  t.strictSame([watched.keyCount, watched.clientCount], [0, 0]);
   t.equal(context.effects.hasListeners, false);
 });

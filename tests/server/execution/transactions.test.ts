@@ -28,7 +28,7 @@ t.test('EXEC runs all queued commands, even after an error, and returns all repl
   t.equal(await call('GET', 'k'), 'QUEUED');
   const [set, push, get] = (await call('EXEC')) as unknown[];
   t.equal(set, 'OK');
-  t.match(push, { message: /^WRONGTYPE/ });
+  t.matchStrict(push, { message: /^WRONGTYPE/ });
   t.equal(get, 'v');
   t.equal(await refusalOf(call('EXEC')), 'ERR EXEC without MULTI');
 });
@@ -41,16 +41,16 @@ t.test('a pipeline that has skipped the gate is still checked after MULTI', asyn
   const codes = async (...requests) =>
     (await wire.pipeline(requests)).map((reply) => /^\S+/.exec(`${reply}`)[0]);
   const [set, multi, exec] = [['SET', 'app:k', 'v'], ['MULTI'], ['EXEC']];
-  t.same(await codes(set, multi, set, multi, exec), [
+  t.strictSame(await codes(set, multi, set, multi, exec), [
     '+OK',
     '+OK',
     '+QUEUED',
     '-ERR',
     '-EXECABORT',
   ]);
-  t.same(await codes(set, multi, ['GET'], exec), ['+OK', '+OK', '-ERR', '-EXECABORT']);
+  t.strictSame(await codes(set, multi, ['GET'], exec), ['+OK', '+OK', '-ERR', '-EXECABORT']);
   await wire.send(['AUTH', 'app', 'any']);
-  t.same(await codes(multi, set, ['GET', 'other'], exec), [
+  t.strictSame(await codes(multi, set, ['GET', 'other'], exec), [
     '+OK',
     '+QUEUED',
     '-NOPERM',
@@ -71,7 +71,7 @@ t.test('the queued requests of one client stay its own while others run theirs',
   await call('RPUSH', 'list', ...many);
   await call('LRANGE', 'list', 0, -1);
   for (let i = 0; i < 200; i++) await transaction(['SET', 'b', 'x'.repeat(i)], ['INCR', 'n']);
-  t.same(await call('EXEC'), [40, many]);
+  t.strictSame(await call('EXEC'), [40, many]);
   t.equal(await call('GET', 'n'), '200');
 });
 
@@ -100,7 +100,7 @@ t.test('DISCARD and RESET end the transaction and unwatch all keys', async (t) =
     await other.call('SET', 'k', 'other');
     await call('MULTI');
     await call('GET', 'k');
-    t.same(await call('EXEC'), ['other']);
+    t.strictSame(await call('EXEC'), ['other']);
   }
 });
 
@@ -164,7 +164,7 @@ t.test('EXEC runs if only other keys were changed, or nothing', async (t) => {
     await other.call(...request);
     await call('MULTI');
     await call('PING');
-    t.same(await call('EXEC'), ['PONG'], request.join(' '));
+    t.strictSame(await call('EXEC'), ['PONG'], request.join(' '));
   }
 });
 
@@ -194,7 +194,7 @@ t.test('deleting a key that had expired before WATCH is not a change', async (t)
     await other.call(...request);
     await call('MULTI');
     await call('PING');
-    t.same(await call('EXEC'), ['PONG'], request.join(' '));
+    t.strictSame(await call('EXEC'), ['PONG'], request.join(' '));
   }
   await call('SET', 'k', 'v', 'PX', '10');
   await clock.advance(11);
@@ -236,7 +236,7 @@ t.test('WATCH watches a key in the selected database only', async (t) => {
   await other.call('SET', 'k', 'v');
   await call('MULTI');
   await call('PING');
-  t.same(await call('EXEC'), ['PONG']);
+  t.strictSame(await call('EXEC'), ['PONG']);
 });
 
 t.test(
@@ -252,7 +252,7 @@ t.test(
     );
     await call('MULTI');
     await call('GET', 'k');
-    t.same(await call('EXEC'), [null]);
+    t.strictSame(await call('EXEC'), [null]);
   },
 );
 
@@ -264,9 +264,9 @@ t.test('CLIENT PAUSE WRITE delays EXEC only if the transaction writes', async (t
   const held = other.call('EXEC');
   await call('MULTI');
   await call('GET', 'k');
-  t.same(await call('EXEC'), [null]);
+  t.strictSame(await call('EXEC'), [null]);
   await call('CLIENT', 'UNPAUSE');
-  t.same(await held, ['OK']);
+  t.strictSame(await held, ['OK']);
 });
 
 t.test(
@@ -285,13 +285,13 @@ t.test(
     await call('SET', 'k', 'v');
     await call('INCR', 'k');
     await call('EXEC');
-    t.same(shown, ['MULTI', 'SET', 'INCR', 'EXEC']);
+    t.strictSame(shown, ['MULTI', 'SET', 'INCR', 'EXEC']);
     const stats = String(await call('INFO', 'commandstats'));
     t.match(stats, /cmdstat_exec:calls=1,.*failed_calls=0/);
     t.match(stats, /cmdstat_incr:calls=1,.*failed_calls=1/);
     t.match(stats, /cmdstat_set:calls=1,/);
     const logged = (await call('SLOWLOG', 'GET')) as unknown[][];
-    t.same(
+    t.strictSame(
       logged.map((entry) => (entry[3] as string[])[0]),
       ['INFO', 'INCR', 'SET', 'MULTI', 'SLOWLOG'],
     );
@@ -318,7 +318,7 @@ t.test('SELECT and HELLO within a transaction apply to the following commands', 
   await call('HSET', 'h', 'f', 'v');
   await call('HGETALL', 'h');
   const replies = (await call('EXEC')) as unknown[];
-  t.same(replies[4], new Map([['f', 'v']]));
+  t.strictSame(replies[4], new Map([['f', 'v']]));
   t.equal(await call('GET', 'k'), 'v');
   t.match(await call('CLIENT', 'INFO'), / db=3 .* resp=3 /);
 });

@@ -94,16 +94,16 @@ t.test('it is a client: passwords, ACL, limits and CLIENT KILL apply', async (t)
   const { call, http } = await inProcess(t, config);
   await call('ACL', 'SETUSER', 'ada', 'on', '>p', '~ada:*', '+@all');
   const page = await open(t, http);
-  t.match(await page.call('HELLO', 3, 'AUTH', 'ada', 'wrong'), { code: 'WRONGPASS' });
+  t.matchStrict(await page.call('HELLO', 3, 'AUTH', 'ada', 'wrong'), { code: 'WRONGPASS' });
   await page.call('HELLO', 3, 'AUTH', 'ada', 'p');
-  t.match(await page.call('GET', 'other'), { code: 'NOPERM' });
+  t.matchStrict(await page.call('GET', 'other'), { code: 'NOPERM' });
   t.match((await page.call('DEBUG', 'SLEEP', 0)).message, /not allowed/);
   t.match(await outcome(t, http), /max number of clients/);
   t.match(await call('CLIENT', 'LIST'), `addr=127.0.0.1:${page.socket._socket.localPort} `);
   const blocked = page.call('BLPOP', 'ada:jobs', 0);
   await untilReply(() => call('INFO'), /blocked_clients:1/);
   await call('RPUSH', 'ada:jobs', 'one');
-  t.same(await blocked, ['ada:jobs', 'one']);
+  t.strictSame(await blocked, ['ada:jobs', 'one']);
   await call('CLIENT', 'KILL', 'USER', 'ada');
   await page.closed;
   await untilReply(() => outcome(t, http), /NOAUTH/);
@@ -182,7 +182,7 @@ t.test(
     server.faults.fail();
     server.faults.freeze();
     t.equal(await outcome(t, port), 'PONG');
-    t.same([server.commands.length, seen], [0, []]);
+    t.strictSame([server.commands.length, seen], [0, []]);
     for (const { socket } of tabs) socket.close();
     await opened.closed;
     await t.rejects(get(port, '/'), { code: 'ECONNREFUSED' });

@@ -51,7 +51,7 @@ async function hasRole(t: Test, port: number, ...roles: string[]) {
     const { type, labels = [] } = scraped.families.get(name) ?? {};
     return `${name} ${type} ${[...labels].sort().join() || '-'}`;
   });
-  t.same(
+  t.strictSame(
     served,
     wanted.map(({ name, type, labels }) => `${name} ${type} ${labels}`),
     `it has the ${wanted.length} families of ${roles}`,
@@ -110,7 +110,7 @@ t.test('values are those of INFO, and a scrape is no command', async (t) => {
   const moving = /cpu|rss|frag|allocator|active_time|net_input|reads_processed|eventloop/;
   const rows = EXPORTED.filter(({ field }) => info.has(field) && !moving.test(field));
   t.ok(rows.length > 100);
-  t.same(
+  t.strictSame(
     rows.map(({ name }) => [name, families.get(name)?.value]),
     rows.map(({ name, field }) => [name, Number(info.get(field).replace('ok', '1'))]),
   );
@@ -162,7 +162,7 @@ t.test('each node of --shards has its own port', async (t) => {
   const ofCluster = EXPORTED.filter(
     ({ name, roles }) => /cluster/.test(roles) && !/meet/.test(name),
   );
-  t.same(
+  t.strictSame(
     ofCluster.filter(({ name, type }) => !texts.join().includes(`# TYPE ${name} ${type}`)),
     [],
   );
@@ -183,7 +183,7 @@ t.test('the alert rules use only metrics that exist', async (t) => {
   const known = [...EXPORTED.map(({ name }) => name), 'valkey_ts_ready'];
   const used = readFileSync(ALERTS, 'utf8').match(/\b(redis|valkey_ts)_\w+/g);
   t.ok(used.length > 15);
-  t.same(
+  t.strictSame(
     used.filter((name) => !known.includes(name)),
     [],
   );
@@ -288,6 +288,6 @@ t.test('each index has its figures', async (t) => {
     'percent_indexed',
   ];
   const figure = (name) => values.get(`redis_search_index_${name}{db="db2",index_name="a\\"é"}`);
-  t.same(names.map(figure), [3, 2, 1, 0, 1]);
+  t.strictSame(names.map(figure), [3, 2, 1, 0, 1]);
   t.ok(figure('total_index_memory_size_bytes') > 0);
 });

@@ -110,7 +110,10 @@ t.test('metrics are for users who may run INFO', async (t) => {
   const status = async (auth) => (await get(http, '/metrics', { auth })).status;
   t.match((await get(http, '/metrics')).headers['www-authenticate'], /^Basic /);
   const logins = [undefined, ':secret', 'default:secret', 'watcher:p:ä', 'watcher:p', 'app:p'];
-  t.same(await Promise.all([...logins, 'gone:p'].map(status)), [401, 200, 200, 200, 401, 403, 401]);
+  t.strictSame(
+    await Promise.all([...logins, 'gone:p'].map(status)),
+    [401, 200, 200, 200, 401, 403, 401],
+  );
   t.match(await call('INFO', 'stats'), /denied_auth:2\r\nacl_access_denied_cmd:1/);
   t.match(`${await call('ACL', 'LOG')}`, /username,watcher.*name=\/metrics/);
   t.equal(await answerOf(http, '/readyz'), '200 ready');
@@ -142,8 +145,8 @@ t.test('with TLS, metrics need a certificate and probes none', { skip: noOpenssl
   t.equal(await answerOf(httpPort, '/readyz', anonymous), '200 ready');
   t.match(await answerOf(httpPort, '/metrics', anonymous), /^403 A client certificate/);
   t.match(await answerOf(httpPort, '/metrics', watcher), /^200/);
-  await t.rejects(get(httpPort, '/metrics', stranger));
-  await t.rejects(get(httpPort, '/healthz'), 'plain HTTP');
+  await t.rejects(get(httpPort, '/metrics', stranger), /socket hang up|ECONNRESET|EPIPE|alert/);
+  await t.rejects(get(httpPort, '/healthz'), /socket hang up|ECONNRESET|EPIPE|alert/, 'plain HTTP');
 
   await call('ACL', 'SETUSER', 'watcher', 'on', '+info');
   await call('CONFIG', 'SET', 'requirepass', 'secret', 'tls-auth-clients', 'optional');

@@ -175,7 +175,7 @@ t.test('a redirected socket behaves like one of the network when its owner', asy
     await t.test(name, async (t) => {
       const usual = await observe(port, '127.0.0.1', scenario);
       t.ok(usual.length > 1);
-      t.same(await observe(6379, HOST, scenario), usual);
+      t.strictSame(await observe(6379, HOST, scenario), usual);
     });
   }
 });
@@ -218,7 +218,7 @@ t.test('a socket is closed even if it is written to while the server closes it',
   await call('CLIENT', 'KILL', 'TYPE', 'normal');
   socket.write(Buffer.alloc(100_000));
   socket.write('PING\r\n');
-  t.same(await closed, [false]);
+  t.strictSame(await closed, [false]);
   await server.close();
 });
 
@@ -256,11 +256,14 @@ t.test('refused connections have the errors of Node', async (t) => {
   const closed = server.faults.refuseConnections();
   const real = await errorOf(server.port, '127.0.0.1');
   const { port } = server;
-  t.same(JSON.parse(JSON.stringify(await errorOf(6379, HOST)).replaceAll('6379', `${port}`)), real);
+  t.strictSame(
+    JSON.parse(JSON.stringify(await errorOf(6379, HOST)).replaceAll('6379', `${port}`)),
+    real,
+  );
   closed.remove();
 
   const gone = server.faults.refuseConnections({ address: 'gone.example', code: 'ENOTFOUND' });
-  t.match(await errorOf(6379, 'gone.example'), {
+  t.matchStrict(await errorOf(6379, 'gone.example'), {
     message: 'getaddrinfo ENOTFOUND gone.example',
     errno: -3008,
     code: 'ENOTFOUND',
@@ -285,13 +288,13 @@ t.test(
       return error;
     };
     const unknown = { code: 'ENOTFOUND', syscall: 'getaddrinfo', hostname: 'gone.example' };
-    t.match(await errorOf({ host: 'gone.example', port: 7000 }), unknown);
-    t.match(await errorOf({ host: 'gone.example', port: 7000, server }), unknown);
+    t.matchStrict(await errorOf({ host: 'gone.example', port: 7000 }), unknown);
+    t.matchStrict(await errorOf({ host: 'gone.example', port: 7000, server }), unknown);
     const cache = new InProcessRedis({ host: HOST });
     t.equal(await cache.get('name'), 'cache');
     cache.disconnect();
     await server.close();
-    t.match(await errorOf({ host: HOST, server }), {
+    t.matchStrict(await errorOf({ host: HOST, server }), {
       message: 'connect ECONNREFUSED 127.0.0.1:6379',
       code: 'ECONNREFUSED',
       port: 6379,
@@ -311,7 +314,7 @@ t.test('a closed server refuses clients that reconnect', async (t) => {
   await lost;
   const [late] = await once(server.connect(), 'error');
   const refused = { code: 'ECONNREFUSED', syscall: 'connect', address: '127.0.0.1', port: 6379 };
-  for (const error of [early, late]) t.match(error, refused);
+  for (const error of [early, late]) t.matchStrict(error, refused);
   for (const client of [old, server, server.client()]) {
     await t.rejects(client.call('GET', 'k'), { message: 'Connection is closed' });
   }

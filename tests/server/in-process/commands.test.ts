@@ -13,15 +13,25 @@ t.test('server.commands records requests of clients from its first use on', asyn
   await client.call('SELECT', '2');
   await client.call('sEt', 'k', 'v');
   const [named, , set] = server.commands.all;
-  t.match(named, { name: 'client|setname', args: ['CLIENT', 'SETNAME', 'worker'], clientName: '' });
-  t.match(set, { name: 'set', args: ['sEt', 'k', 'v'], keys: ['k'], clientName: 'worker', db: 2 });
+  t.matchStrict(named, {
+    name: 'client|setname',
+    args: ['CLIENT', 'SETNAME', 'worker'],
+    clientName: '',
+  });
+  t.matchStrict(set, {
+    name: 'set',
+    args: ['sEt', 'k', 'v'],
+    keys: ['k'],
+    clientName: 'worker',
+    db: 2,
+  });
   t.equal(set?.atMs, 1_700_000_000_000);
 });
 
 t.test('recordCommands records them from the start', async (t) => {
   const { server } = await startServer(t, { recordCommands: true });
   await server.client().call('PING');
-  t.same(
+  t.strictSame(
     [...server.commands].map(({ name }) => name),
     ['ping'],
   );
@@ -35,10 +45,10 @@ t.test('recorded commands can be filtered by command, key and client', async (t)
   await refusalOf(client.call('NOSUCH', 'word'));
   const words = (match: object) =>
     server.commands.matching(match).map(({ args }) => args.join(' '));
-  t.same(words({ command: 'GET', key: 'user:*' }), ['GET user:1', 'GET user:2']);
-  t.same(words({ key: 'user:1' }), ['GET user:1', 'MSET x 1 user:1 2']);
-  t.same(words({ command: 'nosuch' }), ['NOSUCH word']);
-  t.same(words({ client: 'nobody' }), []);
+  t.strictSame(words({ command: 'GET', key: 'user:*' }), ['GET user:1', 'GET user:2']);
+  t.strictSame(words({ key: 'user:1' }), ['GET user:1', 'MSET x 1 user:1 2']);
+  t.strictSame(words({ command: 'nosuch' }), ['NOSUCH word']);
+  t.strictSame(words({ client: 'nobody' }), []);
   server.commands.clear();
   t.equal(server.commands.length, 0);
 });
@@ -71,7 +81,7 @@ t.test('a listener for command events may call the server', async (t) => {
   });
   await server.client().call('SET', 'k', 'v');
   await new Promise(setImmediate);
-  t.same(sizes, ['set', 1]);
+  t.strictSame(sizes, ['set', 1]);
 });
 
 t.test('listeners for client and disconnect are called until off removes them', async (t) => {
@@ -85,7 +95,7 @@ t.test('listeners for client and disconnect are called until off removes them', 
   server.off('client', came);
   server.client().close();
   await new Promise(setImmediate);
-  t.same(seen, ['came from 127.0.0.1:0', '3 went', '4 went']);
+  t.strictSame(seen, ['came from 127.0.0.1:0', '3 went', '4 went']);
 });
 
 t.test('defineCommand adds a command to COMMAND', async (t) => {
@@ -104,9 +114,9 @@ t.test('defineCommand adds a command to COMMAND', async (t) => {
   );
   t.equal(await call('greet', 'Ada', 'and', 'Bo'), 'hello Ada and Bo');
   t.equal(await refusalOf(call('GREET')), "ERR wrong number of arguments for 'greet' command");
-  t.same(await call('COMMAND', 'GETKEYS', 'greet', 'Ada', 'x'), ['Ada']);
-  t.match(await call('COMMAND', 'DOCS', 'greet'), ['greet', ['summary', 'Greets.']]);
-  t.match(await call('COMMAND', 'INFO', 'greet'), [['greet', -2, ['readonly', 'fast']]]);
+  t.strictSame(await call('COMMAND', 'GETKEYS', 'greet', 'Ada', 'x'), ['Ada']);
+  t.matchStrict(await call('COMMAND', 'DOCS', 'greet'), ['greet', ['summary', 'Greets.']]);
+  t.matchStrict(await call('COMMAND', 'INFO', 'greet'), [['greet', -2, ['readonly', 'fast']]]);
   t.ok(((await call('COMMAND', 'LIST')) as string[]).includes('greet'));
   t.match(await call('INFO', 'commandstats'), /cmdstat_greet:calls=1,.*rejected_calls=1,/);
   t.throws(
@@ -140,10 +150,22 @@ t.test('a custom command can return values of all types, in RESP2 and RESP3', as
     for (const which of Object.keys(answers)) got.push(await client.call('ANSWER', which));
     return got;
   };
-  t.same(await all(), ['OK', null, 'é', 7, '1.5', 2n ** 60n, 1, 'A', ['a', [1]], ['m'], ['a', 1]]);
+  t.strictSame(await all(), [
+    'OK',
+    null,
+    'é',
+    7,
+    '1.5',
+    2n ** 60n,
+    1,
+    'A',
+    ['a', [1]],
+    ['m'],
+    ['a', 1],
+  ]);
   await client.call('HELLO', '3');
   const inThree = ['OK', null, 'é', 7, 1.5, 2n ** 60n, true, 'A', ['a', [1]]];
-  t.same(await all(), [...inThree, new Set(['m']), new Map([['a', 1]])]);
+  t.strictSame(await all(), [...inThree, new Set(['m']), new Map([['a', 1]])]);
 });
 
 t.test("a custom command can run others, in its client's database", async (t) => {
@@ -155,12 +177,12 @@ t.test("a custom command can run others, in its client's database", async (t) =>
   server.load({ a: ['1'], b: ['2'] }, { db: 3 });
   const client = server.client();
   await client.call('SELECT', '3');
-  t.same(await client.call('POPBOTH', 'a', 'b'), [3, '1', '2']);
-  t.same(server.dump({ db: 3 }), {});
+  t.strictSame(await client.call('POPBOTH', 'a', 'b'), [3, '1', '2']);
+  t.strictSame(server.dump({ db: 3 }), {});
   server.load({ a: ['1'] });
   await call('MULTI');
   await call('POPBOTH', 'a', 'b');
-  t.same(await call('EXEC'), [[0, '1', null]]);
+  t.strictSame(await call('EXEC'), [[0, '1', null]]);
 });
 
 t.test('an error thrown by a custom command is its reply', async (t) => {

@@ -196,7 +196,7 @@ t.test('several servers may share a clock', async (t) => {
   await using other = await createServer({ listen: false, clock });
   for (const server of [one, other]) await server.call('SET', 'k', 'v', 'PX', '100');
   await one.clock.advance(101);
-  t.same(await one.call('TIME'), ['1000', '101000']);
+  t.strictSame(await one.call('TIME'), ['1000', '101000']);
   t.equal(await one.call('GET', 'k'), null);
   t.equal(await other.call('GET', 'k'), null);
 });
@@ -247,7 +247,7 @@ t.test(
     const published = call('PUBLISH', 'news', '');
     replies.push(client.call('ECHO', 'second'));
     await published;
-    t.same(await Promise.all(replies), ['TypeError', 'first', 'second']);
+    t.strictSame(await Promise.all(replies), ['TypeError', 'first', 'second']);
   },
 );
 
@@ -266,7 +266,7 @@ t.test(
     client.onPush = ([line]) => seen.push(line);
     t.equal(await client.call('MONITOR'), 'OK');
     t.equal(await client.call('ECHO', 'watched'), 'watched');
-    t.match(seen, [/"ECHO" "watched"$/]);
+    t.matchStrict(seen, [/"ECHO" "watched"$/]);
   },
 );
 
@@ -318,7 +318,7 @@ t.test(
     t.match(await call('CLIENT', 'INFO'), / db=0 .* multi=-1 /);
     const waits = [call('BLPOP', 'none', '0'), call('BLPOP', 'none', '0')];
     server.reset();
-    t.same(await Promise.all(waits), [null, null]);
+    t.strictSame(await Promise.all(waits), [null, null]);
   },
 );
 

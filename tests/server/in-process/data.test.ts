@@ -31,11 +31,13 @@ const LIBRARY = "#!lua name=lib\nserver.register_function('f', function() return
 t.test('createServer loads initial data', async (t) => {
   const { call } = await startServer(t, { data: EVERYTHING });
   t.equal(await call('GET', 'name'), 'Ada');
-  t.same(await call('LRANGE', 'list', '0', '-1'), ['a', 'b', 'a']);
-  t.same(await call('ZRANGE', 'scores', '0', '-1'), ['low', 'mid', 'high']);
+  t.strictSame(await call('LRANGE', 'list', '0', '-1'), ['a', 'b', 'a']);
+  t.strictSame(await call('ZRANGE', 'scores', '0', '-1'), ['low', 'mid', 'high']);
   t.equal(await call('PTTL', 'session'), 10_000);
-  t.same(await call('HPTTL', 'user', 'FIELDS', '2', 'name', 'token'), [-1, 500]);
-  t.same(await call('XRANGE', 'plays', '-', '+'), [['5-1', ['track', 'one', 'listener', 'Ada']]]);
+  t.strictSame(await call('HPTTL', 'user', 'FIELDS', '2', 'name', 'token'), [-1, 500]);
+  t.strictSame(await call('XRANGE', 'plays', '-', '+'), [
+    ['5-1', ['track', 'one', 'listener', 'Ada']],
+  ]);
 });
 
 t.test('dump returns the values that load has set', async (t) => {
@@ -47,9 +49,9 @@ t.test('dump returns the values that load has set', async (t) => {
 t.test('dump returns the matching keys of one database', async (t) => {
   const { server, call } = await startServer(t, { data: { 'user:1': 'Ada', other: '' } });
   server.load({ 'user:2': 'Bo' }, { db: 3 });
-  t.same(server.dump({ match: 'user:*' }), { 'user:1': 'Ada' });
-  t.same(server.dump({ db: 3 }), { 'user:2': 'Bo' });
-  t.same(await call('KEYS', 'user:*'), ['user:1']);
+  t.strictSame(server.dump({ match: 'user:*' }), { 'user:1': 'Ada' });
+  t.strictSame(server.dump({ db: 3 }), { 'user:2': 'Bo' });
+  t.strictSame(await call('KEYS', 'user:*'), ['user:1']);
 });
 
 t.test('load replaces the given keys and keeps others', async (t) => {
@@ -62,7 +64,7 @@ t.test('load accepts numbers, and large and empty collections', async (t) => {
   const { server, call } = await startServer(t);
   const many = Array.from({ length: 2500 }, (_, i) => i);
   server.load({ n: 1.5, big: 12n, many, none: [], map: new Map(many.map((i) => [i, i])) });
-  t.same(server.dump({ match: '[nb]*' }), { n: '1.5', big: '12' });
+  t.strictSame(server.dump({ match: '[nb]*' }), { n: '1.5', big: '12' });
   t.equal(await call('LLEN', 'many'), 2500);
   t.equal(await call('ZSCORE', 'map', '2499'), '2499');
 });
@@ -87,14 +89,17 @@ t.test('load refuses values that no key can hold', async (t) => {
 
 t.test('load changes nothing if one of the values is invalid', async (t) => {
   const { server } = await startServer(t, { data: { a: 'before' } });
-  t.throws(() => server.load({ a: 'after', b: new Date() } as unknown as PlainData));
-  t.same(server.dump(), { a: 'before' });
+  t.throws(
+    () => server.load({ a: 'after', b: new Date() } as unknown as PlainData),
+    /^Cannot load key b/,
+  );
+  t.strictSame(server.dump(), { a: 'before' });
 });
 
 t.test('dump escapes names that are not UTF-8', async (t) => {
   const { server, call } = await startServer(t);
   await call('SET', Uint8Array.of(0x61, 0xff), 'v');
-  t.same(server.dump(), { 'a\\xff': 'v' });
+  t.strictSame(server.dump(), { 'a\\xff': 'v' });
 });
 
 t.test('dump and load keep groups and deleted entries of streams', async (t) => {
@@ -111,8 +116,8 @@ t.test('dump and load keep groups and deleted entries of streams', async (t) => 
   const same = ['length', 'last-generated-id', 'max-deleted-entry-id', 'entries-added', 'groups'];
   const pick = (all: unknown) =>
     same.map((name) => (all as unknown[])[(all as unknown[]).indexOf(name) + 1]);
-  t.same(pick(await call('XINFO', 'STREAM', 's')), pick(facts));
-  t.match(await call('XPENDING', 's', 'g', '-', '+', '9'), [['1-1', 'ada', 0, 1]]);
+  t.strictSame(pick(await call('XINFO', 'STREAM', 's')), pick(facts));
+  t.matchStrict(await call('XPENDING', 's', 'g', '-', '+', '9'), [['1-1', 'ada', 0, 1]]);
 });
 
 t.test('restore brings back the data of a snapshot, in all databases', async (t) => {
@@ -125,7 +130,7 @@ t.test('restore brings back the data of a snapshot, in all databases', async (t)
   await call('SET', 'new', '1');
   server.restore(snapshot);
   t.strictSame(server.dump(), before);
-  t.same(server.dump({ db: 5 }), { there: 'too' });
+  t.strictSame(server.dump({ db: 5 }), { there: 'too' });
   await clock.advance(10_001);
   server.restore(snapshot);
   t.equal(await call('EXISTS', 'session'), 0);
@@ -147,13 +152,13 @@ t.test('reset clears data, settings and statistics, and resets the clock', async
   await call('SET', 'k', 'v');
   await clock.advance(60_000);
   server.reset();
-  t.same(server.dump(), {});
-  t.same(server.dump({ db: 2 }), {});
-  t.same(await call('CONFIG', 'GET', 'hz', 'maxmemory', 'requirepass'), [
+  t.strictSame(server.dump(), {});
+  t.strictSame(server.dump({ db: 2 }), {});
+  t.strictSame(await call('CONFIG', 'GET', 'hz', 'maxmemory', 'requirepass'), [
     ...['hz', '20', 'maxmemory', '0', 'requirepass', ''],
   ]);
   t.match(await call('INFO', 'errorstats'), /^# Errorstats\r\n$/);
-  t.same(await call('TIME'), ['1700000000', '0']);
+  t.strictSame(await call('TIME'), ['1700000000', '0']);
 });
 
 t.test('reset restores the initial data', async (t) => {
@@ -173,7 +178,7 @@ t.test('reset applies the initial settings', async (t) => {
   client.onPush = (message) => heard.push(message);
   await client.call('PSUBSCRIBE', '*');
   await call('SET', 'k', 'v');
-  t.same(heard, []);
+  t.strictSame(heard, []);
   const stream = server.connect();
   const reply = new Promise((resolve) => stream.once('data', resolve));
   stream.write('PING\r\n');
@@ -198,8 +203,8 @@ t.test('reset deletes scripts and functions', async (t) => {
   const sha = (await call('SCRIPT', 'LOAD', 'return 1')) as string;
   await call('FUNCTION', 'LOAD', LIBRARY);
   server.reset();
-  t.same(await call('SCRIPT', 'EXISTS', sha), [0]);
-  t.same(await call('FUNCTION', 'LIST'), []);
+  t.strictSame(await call('SCRIPT', 'EXISTS', sha), [0]);
+  t.strictSame(await call('FUNCTION', 'LIST'), []);
 });
 
 t.test('restore restores functions', async (t) => {
@@ -227,14 +232,14 @@ t.test('reset restarts the random numbers', async (t) => {
     server.load({ s: new Set(Array.from({ length: 50 }, (_, i) => `m${i}`)) });
     return call('SRANDMEMBER', 's', '-10');
   };
-  t.same(await draw(), await draw());
+  t.strictSame(await draw(), await draw());
 });
 
 t.test('data can be loaded and dumped while clients are paused', async (t) => {
   const { server, call } = await startServer(t);
   await call('CLIENT', 'PAUSE', '100000', 'ALL');
   server.load({ k: 'v' });
-  t.same(server.dump(), { k: 'v' });
+  t.strictSame(server.dump(), { k: 'v' });
 });
 
 t.test('twenty servers in one process share no data', async (t) => {
@@ -243,8 +248,8 @@ t.test('twenty servers in one process share no data', async (t) => {
   );
   for (const server of servers) server.load({ [`own${server.dump().i}`]: '' });
   servers[7]?.reset();
-  t.same(servers[7]?.dump(), { i: '7' });
-  t.same(servers[8]?.dump(), { i: '8', own8: '' });
-  t.same(servers[19]?.dump(), { i: '19', own19: '' });
+  t.strictSame(servers[7]?.dump(), { i: '7' });
+  t.strictSame(servers[8]?.dump(), { i: '8', own8: '' });
+  t.strictSame(servers[19]?.dump(), { i: '19', own19: '' });
   for (const server of servers) await server.close();
 });

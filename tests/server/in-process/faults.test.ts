@@ -71,7 +71,7 @@ t.test('faults do not apply to server.call, load and dump', async (t) => {
   server.faults.fail();
   t.equal(await call('SET', 'k', 'v'), 'OK');
   server.load({ l: ['a'] });
-  t.same(server.dump(), { k: 'v', l: ['a'] });
+  t.strictSame(server.dump(), { k: 'v', l: ['a'] });
 });
 
 t.test('a fault within MULTI makes EXEC refuse the transaction', async (t) => {
@@ -95,10 +95,10 @@ t.test(
     void client.call('SET', 'k', 'v').then(note);
     void client.call('GET', 'k').then(note);
     await clock.advance(499);
-    t.same(seen, []);
+    t.strictSame(seen, []);
     t.equal(await call('GET', 'k'), null);
     await clock.advance(1);
-    t.same(seen, ['OK', 'v']);
+    t.strictSame(seen, ['OK', 'v']);
   },
 );
 
@@ -200,11 +200,11 @@ t.test('freeze holds back requests, in order, and timers', async (t) => {
     void one.call('PING').then(() => seen.push('ping'));
     void waits.then(() => seen.push('timeout'));
     await clock.advance(5000);
-    t.same(seen, []);
+    t.strictSame(seen, []);
   }
   await waits;
   await new Promise(setImmediate);
-  t.same(seen.sort(), ['ping', 'set', 'timeout']);
+  t.strictSame(seen.sort(), ['ping', 'set', 'timeout']);
 });
 
 t.test(

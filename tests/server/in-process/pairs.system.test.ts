@@ -120,11 +120,11 @@ for (const [shift, [topology, start]] of Object.entries(TOPOLOGIES).entries()) {
       };
       t.equal(await ask('SET', 'k', 'v'), 'OK');
       const replica = await change();
-      t.same(whole.dump(), { ...options.server.data, k: 'v' });
-      t.match(replica.dump(), { k: 'v' });
+      t.strictSame(whole.dump(), { ...options.server.data, k: 'v' });
+      t.matchStrict(replica.dump(), { k: 'v' });
       t.equal(await ask('APPEND', 'k', 'w'), 2);
       await whole.reset();
-      t.same(whole.dump(), options.server.data ?? {});
+      t.strictSame(whole.dump(), options.server.data ?? {});
       t.equal(await ask('APPEND', 'k', 'w'), 1);
     });
   }
@@ -138,6 +138,6 @@ t.test(
     const options = { tls: true, config: { ...config, 'tls-auth-clients-user': 'CN' } };
     const { server } = await startServer(t, { ...options, listen: true, recordCommands: true });
     await startServer(t, { ...options, listen: true, replicaOf: server });
-    t.same(server.commands.all, []);
+    t.strictSame(server.commands.all, []);
   },
 );

@@ -24,7 +24,7 @@ for (const [name, options] of Object.entries(LOGINS)) {
     replica.reset();
     await primary.call('SET', 'k', 'v');
     await replica.inSync();
-    t.same(replica.dump(), { k: 'v' });
+    t.strictSame(replica.dump(), { k: 'v' });
   });
 }
 
@@ -56,7 +56,7 @@ t.test('Limits in a shared config do not keep the data from a replica', async (t
   const { server: primary } = await startServer(t, { data: { k: 'v' } });
   const { server: replica } = await startServer(t, { config, replicaOf: primary });
   const { server: third } = await startServer(t, { config, replicaOf: replica });
-  t.same(third.dump(), { k: 'v' });
+  t.strictSame(third.dump(), { k: 'v' });
 });
 
 t.test('A write of the test waits for MIGRATE, and is not lost', async (t) => {
@@ -65,8 +65,8 @@ t.test('A write of the test waits for MIGRATE, and is not lost', async (t) => {
   const { host, port } = source.network.addressOf(target);
   const migrated = source.client().call('MIGRATE', host, port, 'k', 0, 5000);
   const [, read] = await Promise.all([source.call('SET', 'k', 'new'), source.call('GET', 'k')]);
-  t.same([await migrated, read], ['OK', 'new']);
-  t.same([source.dump(), target.dump()], [{ k: 'new' }, { k: 'old' }]);
+  t.strictSame([await migrated, read], ['OK', 'new']);
+  t.strictSame([source.dump(), target.dump()], [{ k: 'new' }, { k: 'old' }]);
 });
 
 t.test(

@@ -45,7 +45,7 @@ for (const [name, connect] of Object.entries({
     await blocked;
     await redis.multi().incr('n').exec();
     const report = reportOf(t, server);
-    t.same(linesOf(report).slice(2), [
+    t.strictSame(linesOf(report).slice(2), [
       '0 incr n => :1',
       '0 set s 1 PX 50 => +OK',
       '0 blpop jobs 0 => *2 $4 jobs $1 a',
@@ -59,8 +59,8 @@ for (const [name, connect] of Object.entries({
     ]);
     const [set, get] = report.events.filter(({ keys }) => keys[0] === 'big');
     t.equal(set.words[2].length + set.cutBytes, large.length);
-    t.same([get.reply.length, get.cutReplyBytes], [4096, large.length + 12 - 4096]);
-    t.match(report.keys, [{ name: 'n' }, { name: 'big', value: { length: large.length } }]);
+    t.strictSame([get.reply.length, get.cutReplyBytes], [4096, large.length + 12 - 4096]);
+    t.matchStrict(report.keys, [{ name: 'n' }, { name: 'big', value: { length: large.length } }]);
     t.notMatch(server.commands.all.map(({ name }) => name).join(), 'rpush');
   });
 }
@@ -79,7 +79,7 @@ t.test('faults and restarts are recorded, and a reset begins anew', async (t) =>
   await client.call('INCR', 'n').catch(() => {});
   await server.restart();
   await call('GET', 'n');
-  t.same(linesOf(reportOf(t, server)), [
+  t.strictSame(linesOf(reportOf(t, server)), [
     '0 PING => -ERR no injected',
     '0 ECHO late => $4 late delayed 30 ms',
     '30 fault: frozen',
@@ -171,7 +171,7 @@ t.test('a report has limits, and says what it lacks', async (t) => {
   for (let i = 0; i < 10_050; i++) await call('SET', `k${i}`, 'v'.repeat(i < 200 ? 60_000 : 1));
   await call('SET', 'k0', 'used last');
   const { droppedEvents, droppedKeys, events, keys } = reportOf(t, server);
-  t.same([events.length, droppedEvents], [10_000, 51]);
+  t.strictSame([events.length, droppedEvents], [10_000, 51]);
   t.ok(droppedKeys > 0);
   t.equal(keys.length + droppedKeys, 10_050);
   t.equal(keys[0].name, 'k0');
@@ -186,7 +186,7 @@ t.test('without recording it has the data, and no text can end an element', asyn
     error: `\x1b[31m${text}`,
   });
   t.notMatch(readFileSync(path, 'utf8'), 'alert(');
-  t.match(recordingIn(path), { title: text, events: null, keys: [{ name: text }] });
+  t.matchStrict(recordingIn(path), { title: text, events: null, keys: [{ name: text }] });
   t.equal(recordingIn(path).failure, text);
   t.throws(() => server.report(path, { titel: '' }), /titel/);
 });
@@ -197,9 +197,12 @@ t.test('a cluster has one report', async (t) => {
   for (const key of ['a', 'b', 'c', 'a']) await cluster.call('INCR', key);
   const report = reportOf(t, cluster);
   const increments = report.events.filter(({ words }) => words?.[0] === 'INCR');
-  t.same(
+  t.strictSame(
     increments.map(({ keys, node }) => `${keys} ${node}`),
     ['a node 2', 'b node 0', 'c node 1', 'a node 2'],
   );
-  t.same([report.keys.map(({ name }) => name).sort(), report.droppedKeys], [['a', 'b', 'c'], 0]);
+  t.strictSame(
+    [report.keys.map(({ name }) => name).sort(), report.droppedKeys],
+    [['a', 'b', 'c'], 0],
+  );
 });

@@ -31,16 +31,16 @@ t.test('What persistence would keep survives, and the rest is as after a start',
   await server.restart();
   await blocked;
   t.equal(server.url, url);
-  t.same([server.dump(), server.dump({ db: 3 })], [DATA, { other: 'db' }]);
+  t.strictSame([server.dump(), server.dump({ db: 3 })], [DATA, { other: 'db' }]);
   t.equal(await call('FCALL', 'one', 0), 1);
   await t.rejects(call('EVALSHA', sha, 0), /^NOSCRIPT/);
   t.equal(await field(server, 'maxmemory_policy'), 'noeviction');
   t.not(await field(server, 'run_id'), runId, 'also with a seed');
 
   await server.restart({ keepData: false });
-  t.same([server.dump(), await call('FUNCTION', 'LIST')], [{}, []]);
+  t.strictSame([server.dump(), await call('FUNCTION', 'LIST')], [{}, []]);
   server.reset();
-  t.same(server.dump(), DATA);
+  t.strictSame(server.dump(), DATA);
   await t.rejects(server.restart({ data: false }), /an option must be one of keepData/);
 });
 
@@ -61,7 +61,7 @@ t.test('Clients of each kind reconnect, also after close and SHUTDOWN', async (t
     await server.restart();
     await Promise.all(lost);
   }
-  t.same(await Promise.all(clients.map((client) => client.get('n'))), Array(4).fill('12'));
+  t.strictSame(await Promise.all(clients.map((client) => client.get('n'))), Array(4).fill('12'));
 });
 
 t.test('Faults end; handles, listeners, history and custom commands go on', async (t) => {
@@ -77,7 +77,7 @@ t.test('Faults end; handles, listeners, history and custom commands go on', asyn
   t.equal(await kept(t, new IORedis(server.url)).call('ANSWER'), 42);
   faults.fail({ command: 'get' }, 'ERR again');
   await t.rejects(server.client().call('GET', 'k'), /again/);
-  t.same([heard[0], heard.at(-1)], ['ping', 'get']);
+  t.strictSame([heard[0], heard.at(-1)], ['ping', 'get']);
   t.equal(commands.length, heard.length);
 });
 
@@ -86,7 +86,7 @@ t.test('Data that the limits would refuse is kept too', async (t) => {
   await call('CONFIG', 'SET', 'min-replicas-to-write', 0);
   await call('SET', 'k', 'v');
   await server.restart();
-  t.same(server.dump(), { k: 'v' });
+  t.strictSame(server.dump(), { k: 'v' });
   await t.rejects(call('SET', 'k', 'w'), /^NOREPLICAS/);
 });
 
@@ -98,7 +98,7 @@ t.test('With appendonly, the data comes from the AOF, which a loss empties', asy
   t.equal(await call('INCR', 'n'), 2);
   await server.restart({ keepData: false });
   await server.restart();
-  t.same(server.dump(), {});
+  t.strictSame(server.dump(), {});
 });
 
 t.test('Restarts queue up, close cancels them, and a taken port is reported', async (t) => {
@@ -124,16 +124,16 @@ for (const clock of ['manual', 'system']) {
     await primary.call('SET', 'k', 'w');
     await replica.inSync();
     await primary.restart();
-    t.same([await field(primary, 'sync_full'), replica.dump()], ['0', { k: 'w' }]);
+    t.strictSame([await field(primary, 'sync_full'), replica.dump()], ['0', { k: 'w' }]);
     await replica.close();
     await primary.call('SET', 'k', 'x');
     await replica.restart();
-    t.same([await field(primary, 'sync_full'), replica.dump()], ['0', { k: 'x' }]);
+    t.strictSame([await field(primary, 'sync_full'), replica.dump()], ['0', { k: 'x' }]);
     await replica.restart({ keepData: false });
-    t.same([await field(primary, 'sync_full'), replica.dump()], ['1', { k: 'x' }]);
+    t.strictSame([await field(primary, 'sync_full'), replica.dump()], ['1', { k: 'x' }]);
     await primary.restart({ keepData: false });
-    t.same(replica.dump(), {}, 'an empty primary wipes its replica, as in Valkey');
-    t.same((await primary.call('CONFIG', 'GET', 'repl-diskless-sync-delay'))[1], '5');
+    t.strictSame(replica.dump(), {}, 'an empty primary wipes its replica, as in Valkey');
+    t.strictSame((await primary.call('CONFIG', 'GET', 'repl-diskless-sync-delay'))[1], '5');
     await replica.call('REPLICAOF', 'NO', 'ONE');
     await replica.restart();
     t.equal(await field(replica, 'role'), 'master');
@@ -149,17 +149,17 @@ t.test('A node keeps its ID, slots and role', async (t) => {
   await primary.restart();
   await replica.restart({ keepData: false });
   t.equal(await primary.call('CLUSTER', 'MYID'), id);
-  t.same([await cluster.call('GET', 'a'), replica.dump()], ['1', { a: '1' }]);
+  t.strictSame([await cluster.call('GET', 'a'), replica.dump()], ['1', { a: '1' }]);
 
   await primary.close();
   await cluster.settled();
   await cluster.call('SET', 'a', 'later');
   await primary.restart();
-  t.same([cluster.replicasOf(replica).length, primary.dump()], [1, { a: 'later' }]);
+  t.strictSame([cluster.replicasOf(replica).length, primary.dump()], [1, { a: 'later' }]);
 
   await cluster.close();
   for (const node of cluster.nodes) await node.restart();
-  t.same(cluster.dump(), { ...data, a: 'later' });
+  t.strictSame(cluster.dump(), { ...data, a: 'later' });
   t.equal(await cluster.call('GET', 'b'), '2');
 });
 
@@ -168,6 +168,6 @@ t.test('Each node of a cluster has files of its own', async (t) => {
   const cluster = await startCluster(t, { shards: 2, config: { appendonly: true, dir } });
   cluster.load({ a: '1', b: '2' });
   await Promise.all(cluster.nodes.map((node) => node.restart()));
-  t.same(cluster.dump(), { a: '1', b: '2' });
+  t.strictSame(cluster.dump(), { a: '1', b: '2' });
   t.ok(existsSync(join(dir, 'node-1/appendonlydir')));
 });

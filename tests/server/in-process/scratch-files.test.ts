@@ -18,9 +18,9 @@ function enterProject(t) {
     else process.env.TMPDIR = environment.TMPDIR;
   });
   return () => {
-    t.same(readdirSync(project), ['dump.rdb']);
+    t.strictSame(readdirSync(project), ['dump.rdb']);
     t.equal(readFileSync('dump.rdb', 'latin1'), 'of a developer');
-    t.same(readdirSync(temporary), []);
+    t.strictSame(readdirSync(temporary), []);
   };
 }
 
@@ -31,7 +31,7 @@ for (const config of [{}, { 'repl-diskless-sync': false }, { 'rdb-del-sync-files
     const { server: replica } = await startServer(t, { config, replicaOf: primary });
     await replica.restart({ keepData: false });
     t.match(await primary.call('INFO', 'stats'), /sync_full:1/);
-    t.same(replica.dump(), { k: 'v' });
+    t.strictSame(replica.dump(), { k: 'v' });
     checkUntouched();
   });
 }
@@ -41,7 +41,7 @@ t.test('Without dir, DEBUG RELOAD leaves no file', async (t) => {
   const config = { 'enable-debug-command': 'yes' };
   const { server } = await startServer(t, { config, data: { k: 'v' } });
   t.equal(await server.call('DEBUG', 'RELOAD'), 'OK');
-  t.same(server.dump(), { k: 'v' });
+  t.strictSame(server.dump(), { k: 'v' });
   checkUntouched();
 });
 
@@ -51,8 +51,8 @@ t.test('The nodes of a cluster do not sync through the dir that they share', asy
   const config = { dir, 'repl-diskless-sync': false };
   const { nodes } = await startCluster(t, { replicas: 1, config, data });
   await Promise.all(nodes.slice(3).map((node) => node.restart({ keepData: false })));
-  for (const i of [0, 1, 2]) t.same(nodes[i + 3].dump(), nodes[i].dump());
-  t.same(readdirSync(dir), []);
+  for (const i of [0, 1, 2]) t.strictSame(nodes[i + 3].dump(), nodes[i].dump());
+  t.strictSame(readdirSync(dir), []);
 });
 
 t.test('With dir, a replica keeps the file of its full sync', async (t) => {
@@ -60,5 +60,5 @@ t.test('With dir, a replica keeps the file of its full sync', async (t) => {
   const { server: primary } = await startServer(t, { data: { k: 'v' } });
   const { server: replica } = await startServer(t, { config, replicaOf: primary });
   await replica.restart({ keepData: false });
-  t.same((await startServer(t, { config })).server.dump(), { k: 'v' });
+  t.strictSame((await startServer(t, { config })).server.dump(), { k: 'v' });
 });

@@ -24,7 +24,7 @@ t.test('In real time, a client reaches the replica when the primary closes at on
   const redis = kept(t, new IORedis({ ...through(sentinel), maxRetriesPerRequest: null }));
   await primary.close();
   t.equal(await redis.incr('visits'), 1);
-  t.same(replica.dump(), { visits: '1' });
+  t.strictSame(replica.dump(), { visits: '1' });
 });
 
 for (const listen of [true, false]) {
@@ -35,12 +35,12 @@ for (const listen of [true, false]) {
     const named = { sentinels: [{ host: 'sentinel.example' }], name: 'mymaster' };
     const clients = [through(sentinel), named].map((options) => kept(t, new Redis(options)));
     for (const redis of clients) await redis.incr('n');
-    t.same(primary.dump(), { n: '2' });
+    t.strictSame(primary.dump(), { n: '2' });
     await replica.inSync();
     await primary.close();
     await sentinel.settled();
     for (const redis of clients) await redis.incr('n');
-    t.same(replica.dump(), { n: '4' });
+    t.strictSame(replica.dump(), { n: '4' });
     t.equal(sentinel.primaryOf(), replica);
   });
 }
@@ -59,7 +59,7 @@ t.test('A Sentinel learns of a later replica at once, and keeps it over a restar
   t.equal(sentinel.primaryOf('mymaster'), replica);
   await primary.restart();
   await sentinel.settled();
-  t.match(await primary.call('ROLE'), ['slave', String, Number, 'connected']);
+  t.matchStrict(await primary.call('ROLE'), ['slave', String, Number, 'connected']);
   await Promise.all([primary.close(), replica.close()]);
   await t.rejects(sentinel.settled(), /mymaster is down, and has no replica/);
 });
@@ -74,7 +74,7 @@ t.test('A failover needs the quorum', async (t) => {
   await t.rejects(all[0].settled(), /mymaster is down, .* quorum of 2/);
   await all[1].restart();
   await all[0].settled();
-  t.same([all[0].primaryOf() === replica, all[1].primaryOf() === replica], [true, true]);
+  t.strictSame([all[0].primaryOf() === replica, all[1].primaryOf() === replica], [true, true]);
 });
 
 t.test('reset brings back the roles and the data', async (t) => {
@@ -84,11 +84,11 @@ t.test('reset brings back the roles and the data', async (t) => {
     sentinel.load({ k: 'changed' });
     await replica.inSync();
     await change();
-    t.same(sentinel.dump(), { k: 'changed' });
+    t.strictSame(sentinel.dump(), { k: 'changed' });
     await sentinel.reset();
     await replica.inSync();
     t.equal(sentinel.primaryOf(), primary);
-    t.same([sentinel.dump(), replica.dump()], [{ k: 'v' }, { k: 'v' }]);
+    t.strictSame([sentinel.dump(), replica.dump()], [{ k: 'v' }, { k: 'v' }]);
     t.match(await sentinel.call('INFO', 'sentinel'), /sentinel_tilt:0.*status=ok.*slaves=1/s);
   }
 });

@@ -17,14 +17,14 @@ t.test('advance expires keys and fields', async (t) => {
   t.equal(await call('EXISTS', 'k'), 1);
   await clock.advance(1);
   t.equal(await call('EXISTS', 'k'), 0);
-  t.same(await call('HKEYS', 'h'), ['stays']);
+  t.strictSame(await call('HKEYS', 'h'), ['stays']);
 });
 
 t.test('TIME, stream IDs and idle times follow the clock', async (t) => {
   const { call, clock } = await startServer(t);
   await call('SET', 'k', 'v');
   await clock.advance(12_345);
-  t.same(await call('TIME'), ['1700000012', '345000']);
+  t.strictSame(await call('TIME'), ['1700000012', '345000']);
   t.equal(await call('XADD', 's', '*', 'f', 'v'), `${START_MS + 12_345}-0`);
   t.equal(await call('OBJECT', 'IDLETIME', 'k'), 12);
 });
@@ -42,7 +42,7 @@ t.test('set can go back in time without running timers', async (t) => {
   const { call, clock, server } = await startServer(t);
   const waits = server.client().call('BLPOP', 'none', '10');
   await clock.set(START_MS - 60_000);
-  t.same(await call('TIME'), ['1699999940', '0']);
+  t.strictSame(await call('TIME'), ['1699999940', '0']);
   await clock.advance(80_000);
   t.equal(await waits, null);
 });
@@ -67,7 +67,7 @@ t.test('blocked clients time out in order, each at its own time', async (t) => {
   };
   for (const seconds of ['3', '1', '2']) void waitFor(seconds);
   await clock.advance(10_000);
-  t.same(seen, ['1: 1700000001', '2: 1700000002', '3: 1700000003']);
+  t.strictSame(seen, ['1: 1700000001', '2: 1700000002', '3: 1700000003']);
 });
 
 t.test('a client that reacts to a timeout does so before the clock advances further', async (t) => {
@@ -78,7 +78,7 @@ t.test('a client that reacts to a timeout does so before the clock advances furt
     return call('TIME');
   })();
   await clock.advance(5000);
-  t.same(await Promise.race([again, 'not yet']), ['1700000002', '0']);
+  t.strictSame(await Promise.race([again, 'not yet']), ['1700000002', '0']);
 });
 
 t.test('advance resolves after blocked clients on a Duplex have their reply', async (t) => {
@@ -108,7 +108,7 @@ t.test('timers run in the order of their time, then of their creation', async (t
     clock.after(ms, () => rung.push(`${name} at ${clock.now() - START_MS}`));
   }
   await clock.advance(100);
-  t.same(rung, ['a at 10', 'b at 20', 'b again at 20', 'c at 30']);
+  t.strictSame(rung, ['a at 10', 'b at 20', 'b again at 20', 'c at 30']);
 });
 
 t.test('advance resolves after clients on sockets have received their messages', async (t) => {
@@ -133,7 +133,7 @@ t.test('a second advance begins after the first has ended', async (t) => {
   const { clock, call } = await startServer(t);
   void clock.advance(1000);
   await clock.advance(500);
-  t.same(await call('TIME'), ['1700000001', '500000']);
+  t.strictSame(await call('TIME'), ['1700000001', '500000']);
 });
 
 t.test('expired events are published while the clock advances', async (t) => {
@@ -146,7 +146,7 @@ t.test('expired events are published while the clock advances', async (t) => {
   await listener.call('PSUBSCRIBE', '__keyevent*');
   await call('SET', 'k', 'v', 'PX', '100');
   await clock.advance(10_000);
-  t.same(expired, ['k']);
+  t.strictSame(expired, ['k']);
 });
 
 t.test('server and manual clock work despite fake timers of a test runner', async (t) => {
@@ -187,7 +187,7 @@ t.test('requests that were sent before an advance are run before the clock chang
   });
   await clock.set(clock.now() + 1000);
   t.equal(await Promise.race([popped, 'not yet']), null);
-  t.same(read, { stream: '*-1\r\n', socket: '*-1\r\n' });
+  t.strictSame(read, { stream: '*-1\r\n', socket: '*-1\r\n' });
   socket.destroy();
 });
 
@@ -223,10 +223,10 @@ t.test("clock: 'timers' follows fake timers, and keys expire by them", async (t)
   await call('HPEXPIRE', 'h', 60_000, 'FIELDS', 1, 'goes');
   mock.timers.tick(59_999);
   t.equal(await call('PTTL', 'k'), 1);
-  t.same(await call('TIME'), ['1000000059', '999000']);
+  t.strictSame(await call('TIME'), ['1000000059', '999000']);
   mock.timers.tick(1);
   t.equal(await call('GET', 'k'), null);
-  t.same(await call('HKEYS', 'h'), ['stays']);
+  t.strictSame(await call('HKEYS', 'h'), ['stays']);
   t.equal(await call('XADD', 's', '*', 'f', 'v'), '1000000060000-0');
 });
 
@@ -264,11 +264,11 @@ t.test('a TimersClock sets timers only for blocked clients, on the given object'
   const server = await createServer({ listen: false, clock });
   t.teardown(() => server.close());
   await server.call('SET', 'k', 'v', 'PX', 100);
-  t.same([...timers.keys()], []);
+  t.strictSame([...timers.keys()], []);
   const popped = server.client().call('BLPOP', 'none', 1);
-  t.same([...timers.keys()], [6000]);
+  t.strictSame([...timers.keys()], [6000]);
   // Setting the date runs no timers.
   nowMs = 7000;
   t.equal(await popped, null);
-  t.same([...timers.keys()], []);
+  t.strictSame([...timers.keys()], []);
 });

@@ -52,11 +52,11 @@ t.test('INFO commandstats times each call of a client that does not pipeline', a
 
 t.test('INFO returns each requested section once, in a fixed order', async (t) => {
   const { call } = await startServer(t);
-  t.same(titles(await call('INFO')), DEFAULT.split(' '));
-  t.same(titles(await call('INFO', 'cpu', 'Default')), DEFAULT.split(' '));
-  t.same(titles(await call('INFO', 'keyspace', 'CPU', 'cpu', 'nosuch')), ['CPU', 'Keyspace']);
+  t.strictSame(titles(await call('INFO')), DEFAULT.split(' '));
+  t.strictSame(titles(await call('INFO', 'cpu', 'Default')), DEFAULT.split(' '));
+  t.strictSame(titles(await call('INFO', 'keyspace', 'CPU', 'cpu', 'nosuch')), ['CPU', 'Keyspace']);
   t.equal(await call('INFO', 'nosuch'), '');
-  t.same(titles(await call('INFO', 'debug')), ['Debug']);
+  t.strictSame(titles(await call('INFO', 'debug')), ['Debug']);
   t.equal(titles(await call('INFO', 'all')).length, 16);
   t.equal(titles(await call('INFO', 'everything', 'debug')).length, 17);
 });
@@ -234,7 +234,7 @@ t.test('INFO returns the bytes of settings and error codes unchanged', async (t)
   const wire = await connect(port);
   await wire.send(['CONFIG', 'SET', 'availability-zone', Buffer.from('\xff\xc3\xa9', 'latin1')]);
   const script = Buffer.from("return redis.error_reply('\xfe no')", 'latin1');
-  t.match(await wire.send(['EVAL', script, '0']), Buffer.from('-\xfe no\r\n', 'latin1'));
+  t.matchStrict(await wire.send(['EVAL', script, '0']), Buffer.from('-\xfe no\r\n', 'latin1'));
   const text = (await wire.send(['INFO', 'everything'])).toString('latin1');
   t.equal(field(text, 'availability_zone'), '\xff\xc3\xa9');
   t.equal(field(text, 'errorstat_\xfe'), 'count=1');
@@ -289,7 +289,7 @@ t.test('Rates returns the mean of the last 16 samples', async (t) => {
 
 t.test('ROLE, LASTSAVE and LOLWUT reply like a new server without replicas', async (t) => {
   const { call } = await startServer(t);
-  t.same(await call('ROLE'), ['master', 0, []]);
+  t.strictSame(await call('ROLE'), ['master', 0, []]);
   t.equal(await call('LASTSAVE'), 1_700_000_000);
   t.match(await call('LOLWUT', '10', '2'), /^(?:.{10}\n){2}.*Valkey ver\. 9\.1\.2\n$/);
   t.match(await call('LOLWUT', 'VERSION', '5', '6', '7', '8'), /^(?:.{6}\n){7}.*9\.1\.2\n$/);
@@ -313,7 +313,7 @@ t.test('INFO, LOLWUT and HELLO name Redis with extended-redis-compatibility yes'
   t.equal(field(text, 'server_mode'), null);
   t.match(await call('LOLWUT'), /Redis ver\. 7\.2\.4\n$/);
   t.match(await call('LOLWUT', 'VERSION', '4'), /^Redis ver\.7\.2\.4\n$/);
-  t.match(await call('HELLO', '2'), ['server', 'redis', 'version', '7.2.4']);
+  t.matchStrict(await call('HELLO', '2'), ['server', 'redis', 'version', '7.2.4']);
   await call('CONFIG', 'SET', 'extended-redis-compatibility', 'no');
   t.equal(field(await call('INFO', 'server'), 'server_mode'), 'standalone');
 });
@@ -326,9 +326,11 @@ t.test('CLIENT INFO counts the commands of a script for the client that called i
 
 t.test('MODULE lists Lua, and refuses to load or unload modules', async (t) => {
   const { call } = await startServer(t, { config: { 'enable-module-command': 'yes' } });
-  t.same(await call('MODULE', 'LIST'), [['name', 'lua', 'ver', 1, 'path', 'lua', 'args', []]]);
+  t.strictSame(await call('MODULE', 'LIST'), [
+    ['name', 'lua', 'ver', 1, 'path', 'lua', 'args', []],
+  ]);
   t.match(field(await call('INFO', 'modules'), 'module'), /^name=lua,ver=1,/);
-  t.match(await call('MODULE', 'HELP'), [
+  t.matchStrict(await call('MODULE', 'HELP'), [
     'MODULE <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
   ]);
   const refused = (...args: string[]) => refusalOf(call('MODULE', ...args));

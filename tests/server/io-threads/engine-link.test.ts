@@ -154,7 +154,7 @@ t.test('what waits for a connection is dropped when it is closed', async (t) => 
   t.equal(transport.unsentBytes, 1_000_000);
   t.equal(held, 1);
   thread.say(FromThread.closed, 0);
-  t.same([held, thread.closed, transport.unsentBytes, thread.link.size], [0, 1, 0, 0]);
+  t.strictSame([held, thread.closed, transport.unsentBytes, thread.link.size], [0, 1, 0, 0]);
   const next = thread.accept(0);
   t.equal(next.unsentBytes, 0, 'another one with the same number begins anew');
 });

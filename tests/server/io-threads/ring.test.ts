@@ -56,17 +56,17 @@ t.test('a ring gives the messages back as a plain queue does', async (t) => {
     for (let left = random.int(4); left > 0 && reader.next(); left--) {
       const expected = queue.shift();
       if (!read(reader).bytes.equals(expected?.bytes ?? Buffer.from('none')))
-        t.same(read(reader), expected);
+        t.strictSame(read(reader), expected);
       if (reader.kind !== expected?.kind || reader.connection !== expected.connection)
-        t.same(read(reader), expected);
+        t.strictSame(read(reader), expected);
     }
     const wakes = reader.release();
     if (wakes) t.ok(isWriterWaiting, 'only a writer that waits is woken');
     if (wakes) isWriterWaiting = false;
   }
   t.ok(timesFull > 10);
-  while (reader.look() && reader.next()) t.same(read(reader), queue.shift());
-  t.same(queue, []);
+  while (reader.look() && reader.next()) t.strictSame(read(reader), queue.shift());
+  t.strictSame(queue, []);
 });
 
 t.test('positions may wrap around', async (t) => {
@@ -79,7 +79,7 @@ t.test('positions may wrap around', async (t) => {
   for (let i = 0; i < 100; i++) {
     const message = { kind: 1, connection: i, bytes: Buffer.alloc(100, i) };
     t.ok(send(writer, message) && reader.look() && reader.next());
-    t.same(read(reader), message);
+    t.strictSame(read(reader), message);
     reader.release();
   }
   for (let i = 0; i < 9; i++)
@@ -139,7 +139,7 @@ t.test('two threads pass messages to and fro, and sleep in between', async (t) =
         its.ring();
         while (reader.look() && reader.next()) {
           const next = expected.shift() as Message;
-          if (!next.bytes.equals(read(reader).bytes)) t.same(read(reader), next);
+          if (!next.bytes.equals(read(reader).bytes)) t.strictSame(read(reader), next);
         }
         if (reader.release()) its.ring();
         if (sent === messages.length && expected.length === 0) return done();

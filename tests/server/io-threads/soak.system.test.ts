@@ -102,7 +102,7 @@ t.test('with I/O threads nothing is lost, doubled or mixed up', async (t) => {
     }
   };
   await Promise.all(Array.from({ length: AT_A_TIME }, take));
-  t.same(faults, []);
+  t.strictSame(faults, []);
   const wire = await connect(port);
   let left = '';
   for (let tries = 0; tries < 100; tries++) {

@@ -106,7 +106,7 @@ t.test('a write that waits for defragmentation waits the longer the more it brin
     defragmentation.work(bytes);
     return Math.round((nowMs() - beforeMs) * 10) / 10;
   };
-  t.same([waitedMs(50), waitedMs(20 * 1024)], [0.1, 2]);
+  t.strictSame([waitedMs(50), waitedMs(20 * 1024)], [0.1, 2]);
 });
 
 t.test('a path hash is moved in steps while it is copied and changed', async (t) => {

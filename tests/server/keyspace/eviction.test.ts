@@ -37,7 +37,7 @@ t.test('allkeys-lru evicts the least recently used key', async (t) => {
   database.findForRead(Buffer.from('a'), 0, 1);
   t.ok(eviction.evictOne());
   t.ok(eviction.evictOne());
-  t.same(evicted, ['b', 'c']);
+  t.strictSame(evicted, ['b', 'c']);
 });
 
 t.test('allkeys-lfu evicts the least frequently used key', async (t) => {
@@ -51,7 +51,7 @@ t.test('allkeys-lfu evicts the least frequently used key', async (t) => {
     for (let i = 0; i < uses; i++) database.findForRead(Buffer.from(name), 0, name.length);
   }
   while (eviction.evictOne());
-  t.same(evicted, ['rarely', 'sometimes', 'often']);
+  t.strictSame(evicted, ['rarely', 'sometimes', 'often']);
 });
 
 t.test('volatile-ttl evicts the key that expires first, whatever its database', async (t) => {
@@ -67,7 +67,7 @@ t.test('volatile-ttl evicts the key that expires first, whatever its database', 
     if (database) setString(database, `db${id}`, 'v', livesMs);
   }
   while (eviction.evictOne());
-  t.same(evicted, ['db2', 'db1', 'db3', 'late']);
+  t.strictSame(evicted, ['db2', 'db1', 'db3', 'late']);
 });
 
 for (const policy of ['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl']) {
@@ -88,7 +88,7 @@ t.test('allkeys-random evicts from all databases in turn', async (t) => {
     for (let i = 0; i < 10; i++) setString(database, `k${i}`, 'v');
   }
   for (let i = 0; i < 20; i++) eviction.evictOne();
-  t.same(
+  t.strictSame(
     keyspace.databases.map((database) => database.keys.size),
     [5, 5, 5, 5],
   );
@@ -114,7 +114,7 @@ t.test('a candidate that was deleted meanwhile is skipped', async (t) => {
   eviction.evictOne();
   database.delete(Buffer.from('b'), 0, 1);
   eviction.evictOne();
-  t.same(evicted, ['a', 'c']);
+  t.strictSame(evicted, ['a', 'c']);
   t.notOk(eviction.evictOne());
 });
 
@@ -135,5 +135,5 @@ t.test('a change of policy discards the candidates of the old one', async (t) =>
   eviction.evictOne();
   settings.maxmemoryPolicy = 'volatile-ttl';
   eviction.evictOne();
-  t.same(evicted, ['oldest', 'soonest']);
+  t.strictSame(evicted, ['oldest', 'soonest']);
 });

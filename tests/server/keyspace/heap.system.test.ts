@@ -1,5 +1,6 @@
 /** Values are kept outside the JavaScript heap, and what is on it has a limit. `npm run fuzz -- large` tries all commands. */
 
+import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
@@ -89,18 +90,18 @@ t.test('a transaction counts for client-query-buffer-limit', async (t) => {
   const queue = async () => {
     for (let i = 0; i < 200; i++) await ask('SET', 'k', 'v'.repeat(10_000));
   };
-  await t.rejects(queue());
+  await t.rejects(queue(), CONNECTION_LOST);
 });
 
 t.test('work that does not fit is refused before it changes anything', async (t) => {
   const { ask, port } = await startSmall(t);
   await send(port, [largeValues(600_000).geo0()]);
   const area = ['geo0', 'FROMLONLAT', 0, 0, 'BYRADIUS', 900, 'km', 'ASC'];
-  t.match(await ask('GEOSEARCH', ...area), FULL);
-  t.match(await ask('GEOSEARCHSTORE', 'to', ...area), FULL);
-  t.match(await ask('ZRANDMEMBER', 'geo0', 500_000), FULL);
-  t.match(await ask('EVAL', `return {${'a.b,'.repeat(200_000)}}`, 0), FULL);
-  t.match(await ask('CONFIG', 'SET', 'save', '1 1 '.repeat(1e6)), FULL);
+  t.matchStrict(await ask('GEOSEARCH', ...area), FULL);
+  t.matchStrict(await ask('GEOSEARCHSTORE', 'to', ...area), FULL);
+  t.matchStrict(await ask('ZRANDMEMBER', 'geo0', 500_000), FULL);
+  t.matchStrict(await ask('EVAL', `return {${'a.b,'.repeat(200_000)}}`, 0), FULL);
+  t.matchStrict(await ask('CONFIG', 'SET', 'save', '1 1 '.repeat(1e6)), FULL);
   t.equal(await ask('DBSIZE'), '1');
   t.match(await ask('GEOSEARCH', ...area, 'COUNT', 1, 'ANY'), /^\d+$/);
 });
@@ -110,7 +111,8 @@ t.test('what is remembered has a limit, beyond which data and EVAL still work', 
   await send(port, [times(30_000, (i) => ['script', 'load', `return ${i}`])]);
   const many = Array.from({ length: 20_000 }, (_, i) => `${i}`);
   t.match(await ask('INFO', 'errorstats'), /errorstat_OOM/);
-  for (const command of ['SUBSCRIBE', 'WATCH', 'BLPOP']) t.match(await ask(command, ...many), FULL);
+  for (const command of ['SUBSCRIBE', 'WATCH', 'BLPOP'])
+    t.matchStrict(await ask(command, ...many), FULL);
   t.equal(await ask('EVAL', 'return server.call("set", "k", "v")', 0), 'OK');
   await ask('SCRIPT', 'FLUSH');
   t.match(await ask('SCRIPT', 'LOAD', 'return 1'), /^[0-9a-f]{40}$/);
@@ -142,7 +144,7 @@ t.test('a client that stops reading gets all messages later, in order', async (t
   for (const message of sent) await ask('PUBLISH', 'c', message);
   wire.socket.resume();
   await until(() => wire.pushes.length > sent.length);
-  t.same(
+  t.strictSame(
     wire.pushes.slice(1).map((push) => `${push}`.split('\r\n').at(-2)),
     sent,
   );

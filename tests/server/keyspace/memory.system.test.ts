@@ -37,7 +37,7 @@ t.test('maxmemory is checked for each request of a pipeline', async (t) => {
   await wire.send(['CONFIG', 'SET', 'maxmemory', `${server.engine.memoryUsage.usedBytes + 5000}`]);
   const requests = Array.from({ length: 100 }, (_, i) => ['SET', `new:${i}`, 'v'.repeat(100)]);
   const replies = (await wire.pipeline(requests)).map(String);
-  t.same([replies[0], replies.at(-1)], ['+OK\r\n', `-${OOM}\r\n`]);
+  t.strictSame([replies[0], replies.at(-1)], ['+OK\r\n', `-${OOM}\r\n`]);
 });
 
 t.test('a refused command runs once maxmemory is raised', async (t) => {
@@ -131,9 +131,9 @@ t.test('the cron runs each task with its own period, and not after close', async
 
 t.test('hz is limited to 1 to 500', async (t) => {
   const { call, server } = await startServer(t, { config: { hz: '0' } });
-  t.same(await call('CONFIG', 'GET', 'hz'), ['hz', '1']);
+  t.strictSame(await call('CONFIG', 'GET', 'hz'), ['hz', '1']);
   await call('CONFIG', 'SET', 'hz', '10000');
-  t.same(await call('CONFIG', 'GET', 'hz'), ['hz', '500']);
+  t.strictSame(await call('CONFIG', 'GET', 'hz'), ['hz', '500']);
   t.equal(server.engine.context.cron.hz, 500);
 });
 
@@ -221,7 +221,7 @@ t.test('MEMORY STATS returns a total that is the sum of its parts', async (t) =>
   t.equal(field('dataset.bytes'), 100 * 128);
   t.equal(field('total.allocated'), field('overhead.total') + field('dataset.bytes'));
   t.ok(field('peak.allocated') >= field('total.allocated'));
-  t.same(flat[flat.indexOf('db.0') + 1], [
+  t.strictSame(flat[flat.indexOf('db.0') + 1], [
     'overhead.hashtable.main',
     1280,
     'overhead.hashtable.expires',
@@ -240,7 +240,7 @@ t.test('MEMORY STATS shows every database that was ever used', async (t) => {
   const names = ((await call('MEMORY', 'STATS')) as unknown[]).filter((name) =>
     /^db\.\d/.test(String(name)),
   );
-  t.same(names, ['db.0', 'db.1', 'db.3', 'db.5', 'db.6', 'db.9']);
+  t.strictSame(names, ['db.0', 'db.1', 'db.3', 'db.5', 'db.6', 'db.9']);
 });
 
 t.test('MEMORY DOCTOR finds no problem in an empty server', async (t) => {

@@ -16,7 +16,7 @@ t.test('ExpiryPolicy hides expired keys during a pause, and deletes them after i
   await clock.advance(11);
   context.refreshClock();
   policy.hold('pause', true);
-  t.same([isFound(), hasKey(database, 'k'), memory.suspended], [false, true, true]);
+  t.strictSame([isFound(), hasKey(database, 'k'), memory.suspended], [false, true, true]);
   policy.hold('loading', true);
   t.equal(
     isFound(),
@@ -25,7 +25,7 @@ t.test('ExpiryPolicy hides expired keys during a pause, and deletes them after i
   );
   policy.hold('loading', false);
   policy.hold('pause', false);
-  t.same([isFound(), hasKey(database, 'k'), memory.suspended], [false, false, false]);
+  t.strictSame([isFound(), hasKey(database, 'k'), memory.suspended], [false, false, false]);
 });
 
 t.test('ExpiryPolicy shows expired keys to clients that import data', async (t) => {
@@ -44,5 +44,5 @@ t.test('ExpiryPolicy shows expired keys to clients that import data', async (t) 
     policy.choose(client);
     return database.findForRead(key, 0, key.length, true) !== 0;
   });
-  t.same(found, [true, false]);
+  t.strictSame(found, [true, false]);
 });

@@ -36,7 +36,7 @@ t.test('a log line in the legacy format has PID, role, time and level', async (t
   log.verbose('two');
   log.notice('three %s %d');
   log.warning('four');
-  t.same(lines, [
+  t.strictSame(lines, [
     '42:M 02 Nov 2026 03:04:05.067 . one\n',
     '42:M 02 Nov 2026 03:04:05.067 - two\n',
     '42:M 02 Nov 2026 03:04:05.067 * three %s %d\n',
@@ -56,7 +56,7 @@ t.test('a log line names the role by a letter, or by a word in logfmt', async (t
     log.notice('x');
     settings.logFormat = 'logfmt';
     log.notice('x');
-    t.same(lines, [
+    t.strictSame(lines, [
       `42:${letter} ${AT_MS} * x\n`,
       `pid=42 role=${word} timestamp="${AT_MS}" level=notice message="x"\n`,
     ]);
@@ -67,7 +67,7 @@ t.test('log lines have the time in the format of log-timestamp-format', async (t
   const { log, lines, settings } = startLog();
   settings.logTimestampFormat = 'iso8601';
   log.notice('x');
-  t.same(lines, ['42:M 2026-11-02T03:04:05.067+00:00 * x\n']);
+  t.strictSame(lines, ['42:M 2026-11-02T03:04:05.067+00:00 * x\n']);
 });
 
 t.test('a message with line breaks takes one line in the formats logfmt and json', async (t) => {
@@ -78,7 +78,7 @@ t.test('a message with line breaks takes one line in the formats logfmt and json
   log.verbose('a "b"\r\n\\c');
   settings.logFormat = 'json';
   log.verbose('a "b"\r\n\\c\x01é');
-  t.same(lines, [
+  t.strictSame(lines, [
     `pid=42 role=primary timestamp="02 Nov 2026 03:04:05.067" level=info message="a 'b'  \\c"\n`,
     '{"pid":42,"role":"primary","timestamp":"02 Nov 2026 03:04:05.067","level":"info",' +
       '"message":"a \\"b\\"\\r\\n\\\\c\\u0001é"}\n',
@@ -95,7 +95,7 @@ t.test('loglevel filters all lines except those about signals', async (t) => {
   log.warning('hidden');
   log.raw('hidden');
   log.signal('Received SIGTERM scheduling shutdown...');
-  t.same(lines, [
+  t.strictSame(lines, [
     'the logo\n',
     '42:signal-handler (1793588645) Received SIGTERM scheduling shutdown...\n',
   ]);
@@ -105,7 +105,7 @@ t.test('a long log message is truncated to 1023 bytes', async (t) => {
   const { log, lines } = startLog();
   log.notice('é'.repeat(600));
   log.notice(`a${'é'.repeat(600)}`);
-  t.same(lines, [
+  t.strictSame(lines, [
     `42:M 02 Nov 2026 03:04:05.067 * ${'é'.repeat(511)}\n`,
     `42:M 02 Nov 2026 03:04:05.067 * a${'é'.repeat(511)}\n`,
   ]);
@@ -155,7 +155,7 @@ t.test('log lines have the local time when TZ is a POSIX rule', async (t) => {
     timeZone: timeZone({ TZ: '<+0330>-3:30' }),
   });
   log.notice('x');
-  t.same(lines, ['42:M 2026-11-02T06:34:05.067+03:30 * x\n']);
+  t.strictSame(lines, ['42:M 2026-11-02T06:34:05.067+03:30 * x\n']);
 });
 
 const JANUARY = Date.UTC(2026, 0, 15, 12) / 1000;
@@ -178,7 +178,7 @@ const RULES: readonly (readonly [TZ: string, january: number, july: number])[] =
 t.test('timeZone reads TZ in all formats of POSIX', async (t) => {
   for (const [TZ, january, july] of RULES) {
     const offsetAt = timeZone({ TZ });
-    t.same([offsetAt(JANUARY) / 3600, offsetAt(JULY) / 3600], [january, july], TZ);
+    t.strictSame([offsetAt(JANUARY) / 3600, offsetAt(JULY) / 3600], [january, july], TZ);
   }
 });
 
@@ -228,7 +228,7 @@ t.test('with log-format json, every line is a record, also of signals and report
     .trimEnd()
     .split('\n')
     .map((line) => JSON.parse(line));
-  t.same(
+  t.strictSame(
     records.map(({ level, message }) => [level, message]),
     [
       ['notice', awkward],
@@ -236,5 +236,5 @@ t.test('with log-format json, every line is a record, also of signals and report
       ['warning', 'Received SIGTERM'],
     ],
   );
-  t.same(Object.keys(records[0]), ['pid', 'role', 'timestamp', 'level', 'message']);
+  t.strictSame(Object.keys(records[0]), ['pid', 'role', 'timestamp', 'level', 'message']);
 });

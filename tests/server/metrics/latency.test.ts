@@ -12,7 +12,7 @@ t.test('LatencyHistogram returns cumulative counts for buckets that double in si
   const histogram = new LatencyHistogram();
   for (const usec of [0, 1, 3, 15, 63, 64, 20_000, 5_000_000]) histogram.record(usec);
   t.equal(histogram.count, 8);
-  t.same(histogram.buckets(), [
+  t.strictSame(histogram.buckets(), [
     { usec: 1, count: 1 },
     { usec: 2, count: 2 },
     { usec: 4, count: 3 },
@@ -22,14 +22,14 @@ t.test('LatencyHistogram returns cumulative counts for buckets that double in si
     { usec: 1_082_130, count: 8 },
   ]);
   histogram.reset();
-  t.same(histogram.buckets(), []);
+  t.strictSame(histogram.buckets(), []);
 });
 
 t.test('LatencyHistogram returns percentiles with two significant digits', async (t) => {
   const histogram = new LatencyHistogram();
   for (let i = 0; i < 99; i++) histogram.record(10);
   histogram.record(1138);
-  t.same(histogram.percentilesUsec([50, 99, 100]), [10.559, 10.559, 1138.687]);
+  t.strictSame(histogram.percentilesUsec([50, 99, 100]), [10.559, 10.559, 1138.687]);
 });
 
 t.test('LatencyMonitor keeps the worst spike of each of the last 160 seconds', async (t) => {
@@ -43,8 +43,8 @@ t.test('LatencyMonitor keeps the worst spike of each of the last 160 seconds', a
   t.equal(monitor.events.size, 0);
   for (const ms of [20, 30.7, 25]) monitor.note('command', ms);
   const event = monitor.events.get('command');
-  t.same(event?.samples.toArray(), [{ atSeconds: 1000, ms: 30 }]);
-  t.match(event, { worstMs: 30, sumMs: 75, count: 3 });
+  t.strictSame(event?.samples.toArray(), [{ atSeconds: 1000, ms: 30 }]);
+  t.matchStrict(event, { worstMs: 30, sumMs: 75, count: 3 });
   for (let i = 0; i < 200; i++) {
     nowMs += 1000;
     monitor.note('command', 10);
@@ -96,7 +96,13 @@ t.test('CommandLog truncates long arguments and long lists of arguments', async 
   log.add(callOf('set', 'k', 'x'.repeat(129)), 10_000, 0, 0);
   log.add(callOf(...many), 10_000, 0, 0);
   const [second, first] = log.latest('slow', 10);
-  t.match(first, { id: 0, atSeconds: 5, amount: 10_000, address: '127.0.0.1:1', clientName: 'n' });
+  t.matchStrict(first, {
+    id: 0,
+    atSeconds: 5,
+    amount: 10_000,
+    address: '127.0.0.1:1',
+    clientName: 'n',
+  });
   t.equal(`${first?.args[2]}`, `${'x'.repeat(128)}... (1 more bytes)`);
   t.equal(second?.args.length, 32);
   t.equal(`${second?.args[30]}`, '30');
@@ -108,13 +114,13 @@ t.test('CommandLog limits its entries, and its IDs continue after a reset', asyn
   config.override('commandlog-slow-execution-max-len', '2');
   const log = new CommandLog(config.values, new Arena());
   for (let i = 0; i < 3; i++) log.add(callOf('ping'), 10_000, 0, 0);
-  t.same(
+  t.strictSame(
     log.latest('slow', 9).map((entry) => entry.id),
     [2, 1],
   );
   log.reset('slow');
   log.add(callOf('ping'), 10_000, 0, 0);
-  t.same(
+  t.strictSame(
     log.latest('slow', 9).map((entry) => entry.id),
     [3],
   );
@@ -129,15 +135,15 @@ t.test('COMMANDLOG logs large requests and replies by their size in the protocol
   await call('SET', 'a', '1');
   await call('GET', 'a');
   const requests = await call('COMMANDLOG', 'GET', '1', 'large-request');
-  t.match(requests, [[0, Number, 31, ['SET', 'foo', 'bar'], /^127/, '']]);
+  t.matchStrict(requests, [[0, Number, 31, ['SET', 'foo', 'bar'], /^127/, '']]);
   const replies = await call('COMMANDLOG', 'GET', '-1', 'large-reply');
-  t.match((replies as unknown[]).at(-1), [0, Number, 7, ['GET', 'a']]);
+  t.matchStrict((replies as unknown[]).at(-1), [0, Number, 7, ['GET', 'a']]);
 });
 
 t.test('SLOWLOG redacts each AUTH of HELLO, wherever it stands', async (t) => {
   const { call } = await startServer(t, { config: { 'slowlog-log-slower-than': '0' } });
   for (const line of ['3 SETNAME auth AUTH ada pw', '3 AUTH ada no AUTH ada pw', 'AUTH ada pw']) {
-    await t.rejects(call('HELLO', ...line.split(' ')));
+    await t.rejects(call('HELLO', ...line.split(' ')), /^(WRONGPASS|ERR Protocol version)/);
     t.match(JSON.stringify(await call('SLOWLOG', 'GET', '1')), '"(redacted)","(redacted)"]', line);
   }
 });
@@ -145,7 +151,7 @@ t.test('SLOWLOG redacts each AUTH of HELLO, wherever it stands', async (t) => {
 t.test('SLOWLOG redacts passwords', async (t) => {
   const { call } = await startServer(t, { config: { 'slowlog-log-slower-than': '0' } });
   await call('CONFIG', 'SET', 'primaryauth', 'secret', 'hz', '10');
-  t.match(await call('SLOWLOG', 'GET'), [
+  t.matchStrict(await call('SLOWLOG', 'GET'), [
     [0, Number, 0, ['CONFIG', 'SET', 'primaryauth', '(redacted)', 'hz', '10']],
   ]);
   t.equal(await call('SLOWLOG', 'LEN'), 2);
@@ -160,7 +166,7 @@ t.test('SLOWLOG shows the original request of a blocked command', async (t) => {
   const timedOut = call(...sent);
   await clock.advance(11);
   t.equal(await timedOut, null);
-  t.match(await call('SLOWLOG', 'GET', '1'), [[1, Number, 0, sent]]);
+  t.matchStrict(await call('SLOWLOG', 'GET', '1'), [[1, Number, 0, sent]]);
 });
 
 t.test('SLOWLOG shows the CONFIG GET of a new Lua state', async (t) => {
@@ -170,9 +176,9 @@ t.test('SLOWLOG shows the CONFIG GET of a new Lua state', async (t) => {
   const asked = ['CONFIG', 'GET', 'lua-enable-insecure-api'];
   await call('FUNCTION', 'FLUSH');
   const flushed = [1, Number, 0, ['FUNCTION', 'FLUSH'], /^127/, ''];
-  t.match(await call('SLOWLOG', 'GET'), [flushed, [0, Number, 0, asked, '', '']]);
+  t.matchStrict(await call('SLOWLOG', 'GET'), [flushed, [0, Number, 0, asked, '', '']]);
   const replies = await call('COMMANDLOG', 'GET', '-1', 'large-reply');
-  t.match((replies as unknown[]).at(-1), [0, Number, 42, asked]);
+  t.matchStrict((replies as unknown[]).at(-1), [0, Number, 42, asked]);
 });
 
 t.test('SLOWLOG assigns no IDs while slowlog-max-len is 0', async (t) => {
@@ -181,7 +187,7 @@ t.test('SLOWLOG assigns no IDs while slowlog-max-len is 0', async (t) => {
   });
   await call('PING');
   await call('CONFIG', 'SET', 'slowlog-max-len', '10');
-  t.match(await call('SLOWLOG', 'GET'), [[0, Number, 0, ['CONFIG', 'SET', String, '10']]]);
+  t.matchStrict(await call('SLOWLOG', 'GET'), [[0, Number, 0, ['CONFIG', 'SET', String, '10']]]);
 });
 
 t.test('COMMANDLOG and SLOWLOG refuse invalid counts and types', async (t) => {
@@ -206,21 +212,21 @@ t.test('LATENCY HISTOGRAM returns the named commands and their subcommands', asy
   await call('PING');
   const once = ['calls', 1, 'histogram_usec', [1, 1]];
   const twice = ['calls', 2, 'histogram_usec', [1, 2]];
-  t.same(await call('LATENCY', 'HISTOGRAM', 'PING', 'nosuch', 'get'), ['ping', twice]);
-  t.same(await call('LATENCY', 'HISTOGRAM', 'config'), ['config|resetstat', once]);
+  t.strictSame(await call('LATENCY', 'HISTOGRAM', 'PING', 'nosuch', 'get'), ['ping', twice]);
+  t.strictSame(await call('LATENCY', 'HISTOGRAM', 'config'), ['config|resetstat', once]);
 });
 
 t.test('LATENCY LATEST, HISTORY, DOCTOR and RESET work with and without events', async (t) => {
   const { call, server } = await startServer(t, { config: { 'latency-monitor-threshold': '5' } });
-  t.same(await call('LATENCY', 'LATEST'), []);
+  t.strictSame(await call('LATENCY', 'LATEST'), []);
   t.match(await call('LATENCY', 'DOCTOR'), /^No latency spike/);
   t.equal(
     await refusalOf(call('LATENCY', 'GRAPH', 'fork')),
     "ERR No samples available for event 'fork'",
   );
   server.engine.context.latency.note('fork', 7.5);
-  t.same(await call('LATENCY', 'LATEST'), [['fork', 1_700_000_000, 7, 7, 7, 1]]);
-  t.same(await call('LATENCY', 'HISTORY', 'fork'), [[1_700_000_000, 7]]);
+  t.strictSame(await call('LATENCY', 'LATEST'), [['fork', 1_700_000_000, 7, 7, 7, 1]]);
+  t.strictSame(await call('LATENCY', 'HISTORY', 'fork'), [[1_700_000_000, 7]]);
   t.match(await call('LATENCY', 'DOCTOR'), /1\. fork: 1 spikes of 7 ms on average/);
   t.equal(await call('LATENCY', 'RESET', 'fork', 'fork'), 1);
 });

@@ -51,19 +51,19 @@ t.test('Input runs complete requests, and keeps an incomplete one', async (t) =>
   const { clients, served, receive } = startInput(t);
   const { client } = connectClient(clients);
   receive(client, '*2\r\n$3\r\nsay\r\n$1\r\na\r\nsay b\r\n*2\r\n$3\r\nsay\r\n$5\r\nhel');
-  t.same(served, ['2: a', '2: b']);
+  t.strictSame(served, ['2: a', '2: b']);
   receive(client, 'lo\r\n');
-  t.same([served.at(-1), client.input.unreadBytes], ['2: hello', 0]);
+  t.strictSame([served.at(-1), client.input.unreadBytes], ['2: hello', 0]);
 });
 
 t.test('Input runs the requests after a blocked one later', async (t) => {
   const { clients, input, served, receive } = startInput(t);
   const { client } = connectClient(clients);
   receive(client, 'say block\r\nsay after\r\n');
-  t.same(served, ['2: block']);
+  t.strictSame(served, ['2: block']);
   client.blocked = false;
   input.runPending(client);
-  t.same(served, ['2: block', '2: after']);
+  t.strictSame(served, ['2: block', '2: after']);
 });
 
 t.test(
@@ -73,7 +73,7 @@ t.test(
     const { client, transport } = connectClient(clients);
     receive(client, '*1\r\nx\r\n');
     replies.flush();
-    t.same(
+    t.strictSame(
       [transport.text, client.closing],
       ["-ERR Protocol error: expected '$', got 'x'\r\n", true],
     );
@@ -84,7 +84,7 @@ t.test('Input closes a client that sends more than client-query-buffer-limit', a
   const { context, clients, receive } = startInput(t, { 'client-query-buffer-limit': '1mb' });
   const { client, transport } = connectClient(clients);
   receive(client, `*2\r\n$3\r\nsay\r\n$2000000\r\n${'x'.repeat(1_100_000)}`);
-  t.same([transport.isClosed, context.stats.queryBufferLimitDisconnections], [true, 1]);
+  t.strictSame([transport.isClosed, context.stats.queryBufferLimitDisconnections], [true, 1]);
 });
 
 t.test(
@@ -100,7 +100,7 @@ t.test(
     t.equal(served.at(-1), '3: hello');
     while (one.input.awaitsTurn) await new Promise((resolve) => setImmediate(resolve));
     t.equal(served.length, 1001);
-    t.same(resumed, [one, one]);
+    t.strictSame(resumed, [one, one]);
   },
 );
 

@@ -65,7 +65,7 @@ for (const [name, bytes, reply] of [
 ] as const) {
   t.test(`${name} is a protocol error, and the connection is closed`, async (t) => {
     const { server } = await startServer(t);
-    t.same(outcomeOf(server, [bytes]), {
+    t.strictSame(outcomeOf(server, [bytes]), {
       text: `-ERR Protocol error: ${reply}\r\n`,
       isClosed: true,
     });
@@ -76,23 +76,26 @@ t.test('a request before AUTH may have at most ten arguments of 16384 bytes', as
   const { server } = await startServer(t, { config: { requirepass: 'secret' } });
   t.match(outcomeOf(server, ['*11\r\n']).text, 'unauthenticated multibulk length');
   t.match(outcomeOf(server, ['*1\r\n$16385\r\n']).text, 'unauthenticated bulk length');
-  t.same(outcomeOf(server, ['*10\r\n$16384\r\n']), { text: '', isClosed: false });
+  t.strictSame(outcomeOf(server, ['*10\r\n$16384\r\n']), { text: '', isClosed: false });
 });
 
 t.test('with CLIENT REPLY OFF, QUIT and errors do not close the connection', async (t) => {
   const { server } = await startServer(t);
   const ignored = { text: '', isClosed: false };
-  t.same(
+  t.strictSame(
     outcomeOf(server, ['CLIENT REPLY OFF\r\nQUIT\r\nCLIENT REPLY ON\r\n', 'PING\r\n']),
     ignored,
   );
-  t.same(outcomeOf(server, ['CLIENT REPLY SKIP\r\nQUIT\r\n', 'PING\r\n']), ignored);
+  t.strictSame(outcomeOf(server, ['CLIENT REPLY SKIP\r\nQUIT\r\n', 'PING\r\n']), ignored);
   const kill = 'CLIENT KILL TYPE normal SKIPME no\r\n';
-  t.same(outcomeOf(server, [`CLIENT REPLY OFF\r\n${kill}`, 'PING\r\n']), ignored);
-  t.same(outcomeOf(server, ['CLIENT REPLY OFF\r\nPING\r\n*1\r\n$-1\r\n', 'PING\r\n']), ignored);
-  t.same(outcomeOf(server, ['CLIENT REPLY SKIP\r\n*1\r\n$-1\r\n', 'PING\r\n']), ignored);
+  t.strictSame(outcomeOf(server, [`CLIENT REPLY OFF\r\n${kill}`, 'PING\r\n']), ignored);
+  t.strictSame(
+    outcomeOf(server, ['CLIENT REPLY OFF\r\nPING\r\n*1\r\n$-1\r\n', 'PING\r\n']),
+    ignored,
+  );
+  t.strictSame(outcomeOf(server, ['CLIENT REPLY SKIP\r\n*1\r\n$-1\r\n', 'PING\r\n']), ignored);
   const closed = { text: '+PONG\r\n', isClosed: true };
-  t.same(outcomeOf(server, ['PING\r\nCLIENT REPLY OFF\r\nQUIT\r\n']), closed);
+  t.strictSame(outcomeOf(server, ['PING\r\nCLIENT REPLY OFF\r\nQUIT\r\n']), closed);
 });
 
 const OOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
@@ -152,11 +155,11 @@ t.test('invalid frames get the same reply whole and in pieces of any size', asyn
   const frames = ODD_FRAMES.filter((one) => one.length < 1000 && !one.includes('Host:'));
   for (const frame of frames) {
     const whole = outcomeOf(server, [frame]);
-    t.same(outcomeOf(server, frame), whole, `byte by byte: ${JSON.stringify(frame)}`);
+    t.strictSame(outcomeOf(server, frame), whole, `byte by byte: ${JSON.stringify(frame)}`);
     for (let at = 1; at < frame.length; at++) {
       const halves = outcomeOf(server, [frame.slice(0, at), frame.slice(at)]);
       if (halves.text !== whole.text || halves.isClosed !== whole.isClosed) {
-        t.same(halves, whole, `cut at ${at}: ${JSON.stringify(frame)}`);
+        t.strictSame(halves, whole, `cut at ${at}: ${JSON.stringify(frame)}`);
       }
     }
   }
@@ -171,7 +174,7 @@ t.test('random streams get the same replies whole and in pieces', async (t) => {
     const pieces = outcomeOf(server, randomPieces(random, stream, 20));
     const bytes = outcomeOf(server, stream);
     if (whole.text !== pieces.text || whole.text !== bytes.text) {
-      t.same([pieces, bytes], [whole, whole], JSON.stringify(stream));
+      t.strictSame([pieces, bytes], [whole, whole], JSON.stringify(stream));
     }
   }
   t.equal(await call('PING'), 'PONG');

@@ -128,5 +128,5 @@ t.test('CONFIG SET, the log and INFO agree with Valkey', { skip }, async (t) => 
     t.equal(withTimesOf(real, own), real, `INFO after ${asked}`);
   }
   t.ok(complaints(ours.logged).length > 15);
-  t.same(complaints(ours.logged), complaints(realLog.split('\n')));
+  t.strictSame(complaints(ours.logged), complaints(realLog.split('\n')));
 });

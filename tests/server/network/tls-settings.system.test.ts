@@ -44,13 +44,13 @@ t.test('tls-auth-clients says whether clients need a certificate', { skip }, asy
     await isServed(nameless()),
     await isServed(connect(stranger)),
   ];
-  t.same(await served(), [true, false, false]);
+  t.strictSame(await served(), [true, false, false]);
   await set('tls-auth-clients', 'optional');
-  t.same(await served(), [true, true, false]);
+  t.strictSame(await served(), [true, true, false]);
   await set('tls-auth-clients', 'no');
-  t.same(await served(), [true, true, true]);
+  t.strictSame(await served(), [true, true, true]);
   await set('tls-auth-clients', 'yes');
-  t.same(await served(), [true, false, false]);
+  t.strictSame(await served(), [true, false, false]);
 });
 
 t.test('a session without a certificate ends with tls-auth-clients yes', { skip }, async (t) => {
@@ -103,10 +103,10 @@ t.test('only a URI or the first common name can name a user', async (t) => {
     subject: { CN: ['one', 'two'] },
     subjectaltname: 'DNS:a, DirName:"CN=x, URI:b", URI:c, URI:"d\\u002c URI:e", URI:"f\\u0000"',
   } as unknown as PeerCertificate;
-  t.same(userNamesIn(certificate, 'CN'), ['one']);
-  t.same(userNamesIn(certificate, 'URI'), ['c', 'd, URI:e']);
-  t.same(userNamesIn({} as PeerCertificate, 'CN'), []);
-  t.same(userNamesIn({} as PeerCertificate, 'URI'), []);
+  t.strictSame(userNamesIn(certificate, 'CN'), ['one']);
+  t.strictSame(userNamesIn(certificate, 'URI'), ['c', 'd, URI:e']);
+  t.strictSame(userNamesIn({} as PeerCertificate, 'CN'), []);
+  t.strictSame(userNamesIn({} as PeerCertificate, 'URI'), []);
 });
 
 t.test('tls-protocols, tls-ciphers and tls-ciphersuites limit a client', { skip }, async (t) => {
@@ -116,14 +116,17 @@ t.test('tls-protocols, tls-ciphers and tls-ciphersuites limit a client', { skip 
     return `${socket.getProtocol()} ${socket.getCipher().standardName}`;
   };
   t.match(await agreed(), 'TLSv1.2');
-  await t.rejects(connect({ minVersion: 'TLSv1.3' }));
+  await t.rejects(connect({ minVersion: 'TLSv1.3' }), /alert protocol version/);
   await set('tls-protocols', '');
   t.match(await agreed(), 'TLSv1.3');
   await set('tls-ciphersuites', 'TLS_CHACHA20_POLY1305_SHA256');
   t.equal(await agreed(), 'TLSv1.3 TLS_CHACHA20_POLY1305_SHA256');
   await set('tls-ciphers', 'AES128-SHA256');
   t.equal(await agreed({ maxVersion: 'TLSv1.2' }), 'TLSv1.2 TLS_RSA_WITH_AES_128_CBC_SHA256');
-  await t.rejects(connect({ maxVersion: 'TLSv1.2', ciphers: 'ECDHE-RSA-AES256-GCM-SHA384' }));
+  await t.rejects(
+    connect({ maxVersion: 'TLSv1.2', ciphers: 'ECDHE-RSA-AES256-GCM-SHA384' }),
+    /alert handshake failure/,
+  );
 });
 
 t.test('tls-prefer-server-ciphers makes the order of the server count', { skip }, async (t) => {
@@ -145,13 +148,13 @@ t.test('tls-dh-params-file gives the parameters of the key exchange', { skip }, 
     const options = { maxVersion: 'TLSv1.2', ciphers: 'DHE-RSA-AES256-GCM-SHA384' } as const;
     return socketOf(await connect(options)).getEphemeralKeyInfo();
   };
-  t.match(await exchange(), { type: 'DH', size: 2048 });
+  t.matchStrict(await exchange(), { type: 'DH', size: 2048 });
   const file = authority.path('dh.pem');
   // A group of RFC 7919 is there at once; to find a new one takes seconds.
   const group = ['-algorithm', 'DH', '-pkeyopt', 'group:ffdhe3072', '-genparam'];
   openssl('genpkey', ...group, '-out', file);
   t.equal(await set('tls-dh-params-file', file), '+OK');
-  t.match(await exchange(), { type: 'DH', size: 3072 });
+  t.matchStrict(await exchange(), { type: 'DH', size: 3072 });
 });
 
 t.test('clients resume sessions as the settings allow', { skip }, async (t) => {
@@ -263,7 +266,7 @@ t.test('tls-port is opened, moved and closed while clients are connected', { ski
   const { authority, connect, plain, port, set, tlsPort } = started;
   const early = await connect();
   t.equal(await set('tls-port', '0'), '+OK');
-  await t.rejects(connect());
+  await t.rejects(connect(), /ECONNREFUSED/);
   t.match(`${await plain.send(['INFO', 'tls'])}`, 'tls_server_cert_serial:none\r\n');
   t.match(
     await set('tls-port', `${port}`),

@@ -1,5 +1,6 @@
 /** Clients with TLS get what all others get, and those who fail to connect disturb nobody. */
 
+import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { once } from 'node:events';
 import net from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -30,7 +31,7 @@ t.test('replies to a long pipeline with TLS come whole and in order', { skip }, 
   const wire = await connect();
   const numbers = Array.from({ length: 50_000 }, (_, i) => `${i}`);
   const replies = await wire.pipeline(numbers.map((one) => ['ECHO', one]));
-  t.same(
+  t.strictSame(
     replies.map((reply) => `${reply}`.split('\r\n')[1]),
     numbers,
   );
@@ -94,7 +95,7 @@ t.test('maxclients counts handshakes, and refuses before one begins', { skip }, 
   const { connect, plain, tlsPort } = await startTlsServer(t, { maxclients: '2' });
   const silent = net.connect(tlsPort, '127.0.0.1');
   await once(silent, 'connect');
-  await t.rejects(connect());
+  await t.rejects(connect(), /disconnected before secure|ECONNRESET/);
   t.match(`${await plain.send(['INFO', 'stats'])}`, 'rejected_connections:1\r\n');
   silent.destroy();
   await untilConnected(t, connect);
@@ -152,10 +153,10 @@ t.test('failed handshakes are logged, and nobody else notices', { skip }, async 
   const stranger = new Authority(t).issue('stranger');
   const wrong = await connect(identityOf(authority, stranger));
   await fails(ssl('0A000086', 'certificate verify failed'), wrong.socket.localPort);
-  await t.rejects(wrong.send(['PING']));
+  await t.rejects(wrong.send(['PING']), CONNECTION_LOST);
   const nameless = await connectSecure(tlsPort, { ca: authority.trusted });
   await fails(ssl('0A0000C7', 'peer did not return a certificate'), nameless.socket.localPort);
-  await t.rejects(nameless.send(['PING']));
+  await t.rejects(nameless.send(['PING']), CONNECTION_LOST);
 });
 
 t.test('a handshake has to end in time, however busy the client is', { skip }, async (t) => {
@@ -188,7 +189,7 @@ t.test('a handshake has to end in time, however busy the client is', { skip }, a
   const ended = closingOf(slow.resume());
   t.equal(await failed, 'TLS handshake timeout');
   await ended;
-  t.same(
+  t.strictSame(
     admitted.map((socket) => socket.destroyed),
     [false],
     'the limit is for the handshake alone',
@@ -216,7 +217,7 @@ t.test(
 t.test('TLS on the port for others disturbs nobody', { skip }, async (t) => {
   const { authority, port, plain } = await startTlsServer(t);
   // The server takes the handshake for a command, and waits for the end of the line if there is none in it.
-  const refused = t.rejects(connectSecure(port, { ca: authority.trusted }));
+  const refused = t.rejects(connectSecure(port, { ca: authority.trusted }), /wrong version number/);
   t.equal(`${await plain.send(['PING'])}`, '+PONG\r\n');
   await new Promise((resolve) => setTimeout(resolve, 50));
   await plain.send(['CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes']);

@@ -58,7 +58,7 @@ async function untilRewritten(server: ValkeyServer): Promise<void> {
 t.test('a restarted server loads the append-only file', async (t) => {
   const dir = temporaryFolder(t);
   const first = await startAppending(t, dir);
-  t.same(manifestOf(dir), [
+  t.strictSame(manifestOf(dir), [
     'file appendonly.aof.1.base.rdb seq 1 type b',
     'file appendonly.aof.1.incr.aof seq 1 type i',
   ]);
@@ -91,7 +91,7 @@ for (const preamble of ['yes', 'no']) {
     await untilRewritten(first);
     await first.call('SET', 'after', 'it was written');
     const format = preamble === 'yes' ? 'rdb' : 'aof';
-    t.same(manifestOf(dir), [
+    t.strictSame(manifestOf(dir), [
       `file appendonly.aof.2.base.${format} seq 2 type b`,
       'file appendonly.aof.2.incr.aof seq 2 type i',
     ]);
@@ -132,10 +132,13 @@ t.test('a rewrite in AOF format keeps pending entries, consumers and field expir
   const pending = await first.call('XPENDING', 'x', 'g');
   await first.close();
   const second = await startAppending(t, dir);
-  t.same(await second.call('XINFO', 'STREAM', 'x'), before);
-  t.same(await second.call('XPENDING', 'x', 'g'), pending);
+  t.strictSame(await second.call('XINFO', 'STREAM', 'x'), before);
+  t.strictSame(await second.call('XPENDING', 'x', 'g'), pending);
   t.equal(await second.call('XLEN', 'empty'), 0);
-  t.same(await second.call('HPEXPIRETIME', 'h', 'FIELDS', '2', 'f', 'g'), [9999999999999, -1]);
+  t.strictSame(
+    await second.call('HPEXPIRETIME', 'h', 'FIELDS', '2', 'f', 'g'),
+    [9999999999999, -1],
+  );
   t.equal(await second.call('PEXPIRETIME', 's'), 9999999999999);
 });
 
@@ -167,14 +170,14 @@ t.test('CONFIG SET appendonly yes starts a rewrite', async (t) => {
   await first.call('SET', 'during', '2');
   await untilRewritten(first);
   await first.call('SET', 'after', '3');
-  t.same(readdirSync(folderOf(dir)).sort(), [
+  t.strictSame(readdirSync(folderOf(dir)).sort(), [
     'appendonly.aof.1.base.rdb',
     'appendonly.aof.1.incr.aof',
     'appendonly.aof.manifest',
   ]);
   await first.close();
   const second = await startAppending(t, dir);
-  t.same(await second.call('MGET', 'before', 'during', 'after'), ['1', '2', '3']);
+  t.strictSame(await second.call('MGET', 'before', 'during', 'after'), ['1', '2', '3']);
   await second.call('CONFIG', 'SET', 'appendonly', 'no');
   await second.call('SET', 'not', 'appended');
   await second.close();
@@ -201,7 +204,7 @@ t.test('aof-disable-auto-gc keeps history files', async (t) => {
   const server = await startAppending(t, dir, { 'aof-disable-auto-gc': 'yes' });
   await server.call('BGREWRITEAOF');
   await untilRewritten(server);
-  t.same(manifestOf(dir), [
+  t.strictSame(manifestOf(dir), [
     'file appendonly.aof.2.base.rdb seq 2 type b',
     'file appendonly.aof.1.incr.aof seq 1 type h',
     'file appendonly.aof.1.base.rdb seq 1 type h',
@@ -231,7 +234,7 @@ t.test('an append-only file without a manifest becomes the base', async (t) => {
   const dir = folderWith(t, request('SET', 'old', '1'));
   const server = await startAppending(t, dir);
   t.equal(await server.call('GET', 'old'), '1');
-  t.same(manifestOf(dir), [
+  t.strictSame(manifestOf(dir), [
     'file appendonly.aof seq 1 type b',
     'file appendonly.aof.1.incr.aof seq 1 type i',
   ]);
@@ -257,7 +260,7 @@ t.test('requests from the file ignore limits and do not expire keys', async (t) 
 t.test('WATCH and SUBSCRIBE in a file have no effect after loading', async (t) => {
   const bytes = request('WATCH', 'k') + request('SUBSCRIBE', 'c') + request('PSUBSCRIBE', '*');
   const { engine } = await startAppending(t, folderWith(t, bytes));
-  t.same([engine.watchedKeys.keyCount, engine.pubsub.count('channel')], [0, 0]);
+  t.strictSame([engine.watchedKeys.keyCount, engine.pubsub.count('channel')], [0, 0]);
   t.equal(engine.pubsub.count('pattern'), 0);
 });
 
@@ -445,12 +448,12 @@ t.test('WAITAOF waits for the writes of its own client', async (t) => {
   await writer.call('SET', 'b', '1');
   await reader.call('GET', 'b');
   await reader.call('SET', 'a', '1', 'NX');
-  t.same(await reader.call('WAITAOF', '1', '0', '0'), [1, 0]);
-  t.same(await writer.call('WAITAOF', '1', '0', '1'), [0, 0]);
+  t.strictSame(await reader.call('WAITAOF', '1', '0', '0'), [1, 0]);
+  t.strictSame(await writer.call('WAITAOF', '1', '0', '1'), [0, 0]);
   await writer.call('MULTI');
   await writer.call('SET', 'c', '1');
   await writer.call('EXEC');
-  t.same(await writer.call('WAITAOF', '1', '0', '1'), [0, 0]);
+  t.strictSame(await writer.call('WAITAOF', '1', '0', '1'), [0, 0]);
 });
 
 t.test('clients are answered while a slow script in the file is running', async (t) => {
@@ -528,7 +531,7 @@ t.test('a change that could not be appended causes a rewrite that contains it', 
   t.equal(await infoOf(first, 'aof_last_write_status'), 'ok');
   await first.close();
   const second = await startAppending(t, dir);
-  t.same(await second.call('KEYS', 'lost'), ['lost']);
+  t.strictSame(await second.call('KEYS', 'lost'), ['lost']);
   t.equal(digestOf(second), digestOf(first));
 });
 
@@ -555,5 +558,5 @@ t.test('a rewrite in AOF format has large values as they were when it began', as
   await first.close();
   const second = await startAppending(t, dir);
   t.equal(digestOf(second), digestOf(first));
-  t.same(await detailsOf(second), before);
+  t.strictSame(await detailsOf(second), before);
 });

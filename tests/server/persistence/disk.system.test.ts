@@ -120,9 +120,9 @@ for (const appendfsync of ['always', 'everysec', 'no']) {
       await server.close();
       const next = await startOn(t, new TestDisk(), dir, settings);
       const values = ['long enough for some writes', 'while it is rewritten', 'after that'];
-      t.same(await next.call('MGET', 'a', 'b', 'c'), values);
+      t.strictSame(await next.call('MGET', 'a', 'b', 'c'), values);
       const saved = await startOn(t, new TestDisk(), dir, { appendonly: 'no' });
-      t.same(await saved.call('MGET', 'a', 'b', 'c'), values);
+      t.strictSame(await saved.call('MGET', 'a', 'b', 'c'), values);
     },
   );
 }

@@ -46,7 +46,7 @@ t.test('SAVE writes a file that another server loads', async (t) => {
   await call('SELECT', 3);
   await call('SET', 'e', 'v', 'PX', 5000);
   t.equal(await call('SAVE'), 'OK');
-  t.same(readdirSync(dir), ['dump.rdb']);
+  t.strictSame(readdirSync(dir), ['dump.rdb']);
   const other = await startServer(t, { config: { dir } });
   t.equal(await other.call('GET', 'k'), 'v');
   await other.call('SELECT', 3);
@@ -56,7 +56,7 @@ t.test('SAVE writes a file that another server loads', async (t) => {
 
 t.test('A server without a folder loads no file, and does not save automatically', async (t) => {
   const { call, server } = await startServer(t);
-  t.same(await call('CONFIG', 'GET', 'save'), ['save', '']);
+  t.strictSame(await call('CONFIG', 'GET', 'save'), ['save', '']);
   t.equal(server.engine.loading.keysLoaded, 0);
 });
 
@@ -71,7 +71,7 @@ t.test('Expired keys in a file are not loaded', async (t) => {
   await later.call('FLUSHALL');
   later.server.engine.loading.loadNow({ empties: true, replaces: false, dropsExpired: true });
   t.equal(await later.call('EXISTS', 'k'), 0);
-  t.same(await later.call('HGETALL', 'h'), ['g', 'w']);
+  t.strictSame(await later.call('HGETALL', 'h'), ['g', 'w']);
   t.equal(await info(later, 'rdb_last_load_keys_expired'), '1');
 });
 
@@ -173,7 +173,7 @@ t.test('Write commands are refused after a failed save, until a save succeeds', 
   await call('BGSAVE');
   await untilSaved(saver);
   t.equal(await call('SET', 'k', 'x'), 'OK');
-  t.same(readdirSync(dir), ['dump.rdb']);
+  t.strictSame(readdirSync(dir), ['dump.rdb']);
 });
 
 t.test('A server does not start with a damaged file', async (t) => {
@@ -188,7 +188,7 @@ t.test('A server does not start with a damaged file', async (t) => {
     Buffer.concat([bytes.subarray(0, bytes.length - 8), Buffer.from('12345678')]),
   ]) {
     writeFileSync(file, damage);
-    await t.rejects(startServer(t, { config: { dir } }));
+    await t.rejects(startServer(t, { config: { dir } }), /Cannot load the data/);
   }
 });
 
@@ -202,9 +202,9 @@ t.test(
     await call('SET', 'k', 'changed');
     await call('SET', 'other', 'v');
     t.equal(await call('DEBUG', 'RELOAD', 'NOSAVE', 'NOFLUSH', 'MERGE'), 'OK');
-    t.same(await call('MGET', 'k', 'other'), ['v', 'v']);
+    t.strictSame(await call('MGET', 'k', 'other'), ['v', 'v']);
     t.equal(await call('DEBUG', 'RELOAD', 'NOSAVE'), 'OK');
-    t.same(await call('MGET', 'k', 'other'), ['v', null]);
+    t.strictSame(await call('MGET', 'k', 'other'), ['v', null]);
     t.equal(
       await refusalOf(call('DEBUG', 'RELOAD', 'SLOWLY')),
       'ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.',
@@ -238,7 +238,7 @@ t.test(
     wire.close();
     t.equal(code, 0);
     t.match(stdout, /Saving the final RDB snapshot before exiting\.[\s\S]*DB saved on disk/);
-    t.same(readdirSync(dir), ['dump.rdb']);
+    t.strictSame(readdirSync(dir), ['dump.rdb']);
     const second = startProgram(t, args);
     await second.says('Ready to accept connections');
     t.match(second.stdout(), /Done loading RDB, keys loaded: 1[\s\S]*DB loaded from disk/);

@@ -46,7 +46,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   const { status, stderr } = spawnSync(process.execPath, [main, '--port', 'x']);
   t.equal(status, 1);
   t.match(`${stderr}`, /FATAL CONFIG FILE ERROR/);
-  t.same(caches(), [], 'a start that fails has compiled too little');
+  t.strictSame(caches(), [], 'a start that fails has compiled too little');
   await start();
   const [name = ''] = caches();
   t.match(name, /^core-\w+\.cjs\.cache$/);
@@ -67,7 +67,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     await start();
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
-  t.same(caches(), [name]);
+  t.strictSame(caches(), [name]);
 });
 
 t.test('A running program has all of its parts after its files are gone', async (t) => {

@@ -1,5 +1,6 @@
 /** The program as scripts and service managers see it: arguments, signals, exit codes, log. */
 
+import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -82,7 +83,7 @@ t.test('an invalid setting prints its line to standard error and exits with 1', 
 t.test('a missing configuration file exits with 1', async (t) => {
   const { code, stdout } = await startProgram(t, ['/none/valkey.conf']).ended();
   t.equal(code, 1);
-  t.same(messages(stdout), [
+  t.strictSame(messages(stdout), [
     "Fatal error, can't open config file '/none/valkey.conf': No such file or directory",
   ]);
 });
@@ -95,7 +96,7 @@ t.test('a log file that cannot be written exits with 1', async (t) => {
 
 t.test('the log lists the steps of the start', async (t) => {
   const { program, port } = await started(t);
-  t.same(messages(program.stdout()), [
+  t.strictSame(messages(program.stdout()), [
     'oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo',
     `Valkey version=9.1.2, bits=64, commit=00000000, modified=0, pid=${program.process.pid}, just started`,
     'Configuration loaded',
@@ -135,7 +136,7 @@ t.test('SIGTERM ends the program with 0, and the log has the steps', async (t) =
   const { program } = await started(t);
   const [signal, ...rest] = await endBy(program, 'SIGTERM');
   t.match(signal, /^\d+:signal-handler \(\d+\) Received SIGTERM scheduling shutdown\.\.\.$/);
-  t.same(rest, ['User requested shutdown...', 'Valkey is now ready to exit, bye bye...']);
+  t.strictSame(rest, ['User requested shutdown...', 'Valkey is now ready to exit, bye bye...']);
   t.equal(program.process.exitCode, 0);
 });
 
@@ -143,7 +144,7 @@ t.test('SIGINT ends the program like SIGTERM', async (t) => {
   const { program } = await started(t);
   const [signal, ...rest] = await endBy(program, 'SIGINT');
   t.match(signal, 'Received SIGINT scheduling shutdown...');
-  t.same(rest, ['User requested shutdown...', 'Valkey is now ready to exit, bye bye...']);
+  t.strictSame(rest, ['User requested shutdown...', 'Valkey is now ready to exit, bye bye...']);
   t.equal(program.process.exitCode, 0);
 });
 
@@ -183,7 +184,7 @@ t.test('SHUTDOWN ends the program, and logs the client', async (t) => {
   const wire = await connect(port);
   t.teardown(() => wire.close());
   const reply = wire.send(['SHUTDOWN', 'NOSAVE']);
-  await t.rejects(reply);
+  await t.rejects(reply, CONNECTION_LOST);
   const { code, stdout } = await program.ended();
   t.equal(code, 0);
   t.match(stdout, /User requested shutdown\.\.\. \(user request from 'id=\d+ addr=127\.0\.0\.1:/);
@@ -210,7 +211,7 @@ t.test('a port in use exits with 1', async (t) => {
   const { port } = await started(t);
   const { code, stdout } = await startProgram(t, ['--port', `${port}`]).ended();
   t.equal(code, 1);
-  t.same(messages(stdout).slice(-2), [
+  t.strictSame(messages(stdout).slice(-2), [
     `Warning: Could not create server TCP listening socket *:${port}: bind: Address already in use`,
     `Failed listening on port ${port} (tcp), aborting.`,
   ]);
@@ -336,7 +337,7 @@ t.test('a full disk behind standard output does not end the program', async (t) 
   const program = startProgram(t, args, '', shell, '/bin/sh');
   const wire = await connectLater(port);
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
-  await t.rejects(wire.send(['SHUTDOWN']));
+  await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
   t.equal((await program.ended()).code, 0);
 });
 
@@ -348,9 +349,9 @@ t.test('no log line is lost while nobody reads standard output', async (t) => {
   await wire.send(['EVAL', script, '0']);
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
   program.process.stdout?.resume();
-  await t.rejects(wire.send(['SHUTDOWN']));
+  await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
   const lines = messages((await program.ended()).stdout).filter((line) => line.endsWith('xxx'));
-  t.same(
+  t.strictSame(
     lines.map(Number.parseFloat),
     Array.from({ length: 2000 }, (_, i) => i + 1),
   );
@@ -385,7 +386,7 @@ t.test('a tcp-backlog above the limit of the system is logged as a warning', asy
   const limit = backlogLimit();
   if (!Number.isFinite(limit)) return;
   const { program } = await started(t, ['--tcp-backlog', `${limit + 1}`]);
-  t.match(
+  t.matchStrict(
     program.stdout(),
     `# WARNING: The TCP backlog setting of ${limit + 1} cannot be enforced because ` +
       `/proc/sys/net/core/somaxconn is set to the lower value of ${limit}.\n`,
@@ -411,7 +412,7 @@ t.test(
     t.not(pid, parent.process.pid);
     const wire = await connect(port);
     t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
-    await t.rejects(wire.send(['SHUTDOWN']));
+    await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
     await until(() => !existsSync(pidFile));
     t.match(readFileSync(log, 'utf8'), 'bye bye...');
   },
@@ -505,7 +506,7 @@ t.test('DEBUG SEGFAULT ends the program by that signal, and the log has a report
   const { program, port } = await started(t, ['--enable-debug-command', 'yes']);
   const wire = await connect(port);
   await wire.send(['CLIENT', 'SETNAME', 'secret']);
-  await t.rejects(wire.send(['DEBUG', 'SEGFAULT']));
+  await t.rejects(wire.send(['DEBUG', 'SEGFAULT']), CONNECTION_LOST);
   const { signal, stdout } = await program.ended();
   t.equal(signal, 'SIGSEGV');
   t.match(stdout, '\n=== VALKEY BUG REPORT START');
@@ -520,7 +521,7 @@ t.test('DEBUG PANIC and SIGABRT end the program by SIGABRT', async (t) => {
   const debug = ['--enable-debug-command', 'yes'];
   const panic = await started(t, debug);
   const wire = await connect(panic.port);
-  await t.rejects(wire.send(['DEBUG', 'PANIC']));
+  await t.rejects(wire.send(['DEBUG', 'PANIC']), CONNECTION_LOST);
   const { signal, stdout } = await panic.program.ended();
   t.equal(signal, 'SIGABRT');
   t.match(stdout, 'Guru Meditation: DEBUG PANIC called');
@@ -537,7 +538,7 @@ t.test('crash-log-enabled no leaves the report out', async (t) => {
     ...['--crash-log-enabled', 'no'],
   ]);
   const wire = await connect(port);
-  await t.rejects(wire.send(['DEBUG', 'SEGFAULT']));
+  await t.rejects(wire.send(['DEBUG', 'SEGFAULT']), CONNECTION_LOST);
   const { signal, stdout } = await program.ended();
   t.equal(signal, 'SIGSEGV');
   t.notMatch(stdout, 'crashed');

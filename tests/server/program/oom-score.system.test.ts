@@ -60,9 +60,9 @@ t.test('turning oom-score-adj off restores the original score', async (t) => {
 t.test('values that decrease from role to role are logged as a warning', async (t) => {
   const { set, warnings } = start(t);
   set(['oom-score-adj-values', '-3 -2 -2']);
-  t.same(warnings, []);
+  t.strictSame(warnings, []);
   set(['oom-score-adj-values', '3 2 3']);
-  t.same(warnings, [MAY_NOT_WORK]);
+  t.strictSame(warnings, [MAY_NOT_WORK]);
 });
 
 t.test('CONFIG SET fails if the score cannot be written, and the log has the reason', async (t) => {
@@ -73,5 +73,5 @@ t.test('CONFIG SET fails if the score cannot be written, and the log has the rea
       'Failed to set current oom_score_adj. Check server logs.',
   );
   t.equal(config.values.oomScoreAdj, 'no');
-  t.same(warnings, ['Unable to write oom_score_adj: No such file or directory']);
+  t.strictSame(warnings, ['Unable to write oom_score_adj: No such file or directory']);
 });

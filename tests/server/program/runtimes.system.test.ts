@@ -1,5 +1,6 @@
 /** The program and the library run in Bun and Deno. Skipped when those are not on PATH. */
 
+import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -57,7 +58,7 @@ for (const { runtime, options } of RUNTIMES) {
     redis.disconnect();
     moved.disconnect();
     program.process.kill('SIGTERM');
-    t.match(await program.ended(), { code: 0, stdout: /ready to exit, bye bye/ });
+    t.matchStrict(await program.ended(), { code: 0, stdout: /ready to exit, bye bye/ });
   });
 
   t.test(
@@ -78,7 +79,7 @@ for (const { runtime, options } of RUNTIMES) {
       t.ok(`${await client.send(['GET', 'long'])}`.endsWith(`\r\n${long}\r\n`));
       client.close();
       const nameless = await connectSecure(tlsPort, { ca: authority.trusted });
-      await t.rejects(nameless.send(['PING']));
+      await t.rejects(nameless.send(['PING']), CONNECTION_LOST);
       await program.says('peer did not return a certificate');
     },
   );
@@ -93,7 +94,7 @@ for (const { runtime, options } of RUNTIMES) {
     writeFileSync(join(folder, 'consumer.mjs'), CONSUMER);
     const words = [...options, 'consumer.mjs'];
     const output = execFileSync(runtime, words, { cwd: folder, encoding: 'utf8' });
-    t.same(JSON.parse(output), [['Ada', 'open'], null]);
+    t.strictSame(JSON.parse(output), [['Ada', 'open'], null]);
   });
 }
 

@@ -130,9 +130,12 @@ t.test('other ports are adapted to; other roles and a taken port are told', asyn
       '--shards',
       '2',
     ]).ended();
-    t.same([code, stdout.includes(READY), stderr.includes(`port ${port + 1}`)], [1, false, true]);
+    t.strictSame(
+      [code, stdout.includes(READY), stderr.includes(`port ${port + 1}`)],
+      [1, false, true],
+    );
   }
-  t.same(readdirSync(fresh), []);
+  t.strictSame(readdirSync(fresh), []);
   await once(other.close(), 'close');
   const second = await ready(t, [...args, '--shards', '1', '--replicas', '1']);
   t.match(second.stdout(), /not what the folders have: 2 primaries.*a cluster of 2 shards/s);
@@ -146,8 +149,8 @@ t.test("a single server's data is not passed over", async (t) => {
   await ask(port, 'SET b kept');
   await stop(single);
   const refused = await startProgram(t, [...args, '--shards', '1']).ended();
-  t.match(refused, { code: 1, stderr: /dump\.rdb holds the data of a single server/ });
-  t.same(readdirSync(dir), ['dump.rdb']);
+  t.matchStrict(refused, { code: 1, stderr: /dump\.rdb holds the data of a single server/ });
+  t.strictSame(readdirSync(dir), ['dump.rdb']);
 });
 
 t.test('users, paths and JSON logs', async (t) => {
@@ -159,7 +162,7 @@ t.test('users, paths and JSON logs', async (t) => {
     ...['--rename-command', 'CLUSTER', '', '--rename-command', 'INFO', ''],
   ];
   const refused = await startProgram(t, words).ended();
-  t.match(refused, { code: 1, stdout: /set primaryuser and primaryauth/ });
+  t.matchStrict(refused, { code: 1, stdout: /set primaryuser and primaryauth/ });
   const program = await ready(t, [...words, '--primaryuser', 'app', '--primaryauth', 'pw']);
   t.equal(await ask(port, 'AUTH app pw', 'SET b 1', 'WAIT 1 0'), ':1\r\n');
   const { code, stdout } = await stop(program);
@@ -171,7 +174,7 @@ t.test('users, paths and JSON logs', async (t) => {
       .map((line) => JSON.parse(line)),
   );
   const faulty = await startProgram(t, [...args, '--shards', '2', '--user', 'a', 'what']).ended();
-  t.match(faulty, { code: 1, stderr: /Error in user declaration/ });
+  t.matchStrict(faulty, { code: 1, stderr: /Error in user declaration/ });
 });
 
 t.test('TLS alone, with a password', { skip: noOpenssl }, async (t) => {
@@ -196,7 +199,7 @@ t.test('a node that cannot save makes the exit code 1', async (t) => {
   rmSync(join(dir, 'shard-0/dump.rdb'), { force: true });
   mkdirSync(join(dir, 'shard-0/dump.rdb/in-the-way'), { recursive: true });
   await ask(port, 'SET b 1');
-  t.match(await stop(program), { code: 1, stdout: /could not save, and is forced to end/ });
+  t.matchStrict(await stop(program), { code: 1, stdout: /could not save, and is forced to end/ });
 });
 
 t.test('a join that nobody answers ends with the cause', LONG_RUN_ONLY, async (t) => {
@@ -204,7 +207,7 @@ t.test('a join that nobody answers ends with the cause', LONG_RUN_ONLY, async (t
   await startProgram(t, ['--port', `${port}`]).says('Ready to accept');
   const { args } = await place(t, 1);
   const words = [...args, '--shards', '1', '--join', `127.0.0.1:${port}@${await freePort()}`];
-  t.match(await startProgram(t, words).ended(), {
+  t.matchStrict(await startProgram(t, words).ended(), {
     code: 1,
     stderr: /no node answers on the cluster bus/,
   });

@@ -44,15 +44,15 @@ t.test('a cluster is ready at once, and goes on where it was stopped', async (t)
   t.match(await ask(port + 1, 'CLUSTER', 'NODES'), / 0-8191\n/);
   client.disconnect();
   first.process.kill('SIGTERM');
-  t.match(await first.ended(), { code: 0, signal: null });
+  t.matchStrict(await first.ended(), { code: 0, signal: null });
 
   await startProgram(t, words).says(READY);
   for (const at of [port, port + 1]) t.match(await ask(at, 'CLUSTER', 'INFO'), 'cluster_state:ok');
   const again = clientOf(t, settings);
-  t.same(await Promise.all(keys.map((key) => again.get(key))), keys);
+  t.strictSame(await Promise.all(keys.map((key) => again.get(key))), keys);
   const third = startProgram(t, ['--shards', '3', ...words.slice(2)]);
-  t.match(await third.ended(), { code: 1, stderr: /another number of nodes/ });
-  t.match(await startProgram(t, words).ended(), {
+  t.matchStrict(await third.ended(), { code: 1, stderr: /another number of nodes/ });
+  t.matchStrict(await startProgram(t, words).ended(), {
     code: 1,
     stderr: /runs a cluster in .* already/,
   });

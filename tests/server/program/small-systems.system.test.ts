@@ -57,7 +57,7 @@ t.test('without WebAssembly, every reply and every dumped byte is the same', asy
   }
   requests.push(['PFMERGE', 'h', 'h0', 'h1'], ['GET', 'h'], ['DEBUG', 'RELOAD'], ['GET', 'k0']);
   const [wanted, got] = await Promise.all([usual.pipeline(requests), jitless.pipeline(requests)]);
-  t.same(
+  t.strictSame(
     requests.filter((_, i) => !wanted[i].equals(got[i]) || got[i][0] === 45).map(([name]) => name),
     [],
   );

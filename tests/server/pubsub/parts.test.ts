@@ -32,7 +32,7 @@ t.test('Pubsub sends a message to subscribers of the channel and matching patter
   t.equal(one.transport.text, '*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$2\r\nhi\r\n');
   t.equal(other.transport.text, '*4\r\n$8\r\npmessage\r\n$2\r\nn*\r\n$4\r\nnews\r\n$2\r\nhi\r\n');
   for (const { client } of [one, other]) clients.closeNow(client);
-  t.same([pubsub.count('channel'), pubsub.count('pattern'), pubsub.clientCount], [0, 0, 0]);
+  t.strictSame([pubsub.count('channel'), pubsub.count('pattern'), pubsub.clientCount], [0, 0, 0]);
   t.equal(context.arena.outsideBytes, 0);
 });
 

@@ -78,7 +78,7 @@ for (const [name, steps] of [
     t.teardown(() => server.close());
     const ours = await playSteps(server.port, CLIENTS, steps);
     const real = await playSteps(reference.port, CLIENTS, steps);
-    t.same(withoutIds(ours.heard), withoutIds(real.heard));
+    t.strictSame(withoutIds(ours.heard), withoutIds(real.heard));
   });
 }
 
@@ -133,7 +133,7 @@ t.test('CLIENT LIST and INFO show subscribers, and CLIENT KILL finds them', asyn
   t.equal(await server.call('CLIENT', 'KILL', 'TYPE', 'pubsub'), 1);
   await wire.closed();
   t.match(await server.call('INFO', 'clients'), /\r\npubsub_clients:0\r\n/);
-  t.same(await server.call('PUBSUB', 'CHANNELS'), []);
+  t.strictSame(await server.call('PUBSUB', 'CHANNELS'), []);
   t.equal(await server.call('PUBSUB', 'NUMPAT'), 0);
 });
 
@@ -160,11 +160,11 @@ for (const resp of [2, 3] as const) {
     const heard: unknown[] = [];
     listener.onPush = (values) => heard.push(values);
     await listener.call('HELLO', resp);
-    t.same(await listener.call('SUBSCRIBE', 'a', 'b'), ['subscribe', 'a', 1]);
-    t.same(await listener.call('PSUBSCRIBE', '*'), ['psubscribe', '*', 3]);
+    t.strictSame(await listener.call('SUBSCRIBE', 'a', 'b'), ['subscribe', 'a', 1]);
+    t.strictSame(await listener.call('PSUBSCRIBE', '*'), ['psubscribe', '*', 3]);
     t.equal(await server.call('PUBLISH', 'b', 'word'), 2);
-    t.same(await listener.call('UNSUBSCRIBE', 'a'), ['unsubscribe', 'a', 2]);
-    t.same(heard, [
+    t.strictSame(await listener.call('UNSUBSCRIBE', 'a'), ['unsubscribe', 'a', 2]);
+    t.strictSame(heard, [
       ['subscribe', 'b', 2],
       ['message', 'b', 'word'],
       ['pmessage', '*', 'b', 'word'],

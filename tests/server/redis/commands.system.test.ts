@@ -42,24 +42,28 @@ t.test("Redis' writes are propagated as Valkey's", async (t) => {
     return propagated().filter((request) => request !== 'MULTI' && request !== 'EXEC');
   };
   await run('SET a hello; SET b d; ZADD z 7 m 8 n; SADD s n; HSET h f v');
-  t.same(await effectsOf('SET a x IFDNE 9555e8555c62dcfd'), []);
-  t.same(await effectsOf('SET a gg IFDEQ 9555E8555C62DCFD KEEPTTL'), ['SET a gg KEEPTTL']);
-  t.same(await effectsOf('BITOP ONE c a b'), ['SET c \x03g']);
-  t.same(await effectsOf('DELEX c'), ['DEL c']);
-  t.same(await effectsOf('ZUNIONSTORE z 2 z s WEIGHTS 1 2 AGGREGATE COUNT'), [
+  t.strictSame(await effectsOf('SET a x IFDNE 9555e8555c62dcfd'), []);
+  t.strictSame(await effectsOf('SET a gg IFDEQ 9555E8555C62DCFD KEEPTTL'), ['SET a gg KEEPTTL']);
+  t.strictSame(await effectsOf('BITOP ONE c a b'), ['SET c \x03g']);
+  t.strictSame(await effectsOf('DELEX c'), ['DEL c']);
+  t.strictSame(await effectsOf('ZUNIONSTORE z 2 z s WEIGHTS 1 2 AGGREGATE COUNT'), [
     'DEL z',
     'ZADD z 1 m 3 n',
   ]);
   await run('ZADD i inf m');
-  t.same(await effectsOf('ZINTERSTORE d 2 i z WEIGHTS 1 0'), ['ZINTERSTORE d 2 i z WEIGHTS 1 0']);
-  t.same(await effectsOf('ZINTERSTORE d 2 i i WEIGHTS 1 0'), ['DEL d', 'ZADD d 0 m']);
-  t.same(await effectsOf('EXPIRE d -1'), ['DEL d']);
-  t.same(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
+  t.strictSame(await effectsOf('ZINTERSTORE d 2 i z WEIGHTS 1 0'), [
+    'ZINTERSTORE d 2 i z WEIGHTS 1 0',
+  ]);
+  t.strictSame(await effectsOf('ZINTERSTORE d 2 i i WEIGHTS 1 0'), ['DEL d', 'ZADD d 0 m']);
+  t.strictSame(await effectsOf('EXPIRE d -1'), ['DEL d']);
+  t.strictSame(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
-  t.same(await effectsOf('XGROUP SETID x g 0 ENTRIESREAD 9'), ['XGROUP SETID x g 0 ENTRIESREAD 4']);
+  t.strictSame(await effectsOf('XGROUP SETID x g 0 ENTRIESREAD 9'), [
+    'XGROUP SETID x g 0 ENTRIESREAD 4',
+  ]);
   await run('XREADGROUP GROUP g c COUNT 3 STREAMS x >; XACK x g 1 3');
-  t.same(await effectsOf('XTRIM x MAXLEN 0 ACKED'), ['XDEL x 3-0', 'XTRIM x MAXLEN 2']);
-  t.same(await effectsOf('XADD x DELREF MAXLEN 1 5-* f v'), [
+  t.strictSame(await effectsOf('XTRIM x MAXLEN 0 ACKED'), ['XDEL x 3-0', 'XTRIM x MAXLEN 2']);
+  t.strictSame(await effectsOf('XADD x DELREF MAXLEN 1 5-* f v'), [
     'XADD x 5-0 f v',
     'XACK x g 2-0',
     'XTRIM x MAXLEN 1',
@@ -72,10 +76,10 @@ t.test('CLAIM delivers released entries, then idle ones, then new ones', async (
   await run('XREADGROUP GROUP g c COUNT 2 STREAMS x >');
   await clock.advance(500);
   await run('XREADGROUP GROUP g c COUNT 1 STREAMS x >; XNACK x g SILENT IDS 1 2');
-  t.same(await run('XPENDING x g 2 2 1'), [['2-0', '', -1, 0]]);
+  t.strictSame(await run('XPENDING x g 2 2 1'), [['2-0', '', -1, 0]]);
   t.equal((await run('XINFO CONSUMERS x g')).length, 1);
   const entry = (id: number, ...rest: number[]) => [`${id}-0`, ['f', 'v'], ...rest];
-  t.same(await run('XREADGROUP GROUP g d CLAIM 500 STREAMS x >'), [
+  t.strictSame(await run('XREADGROUP GROUP g d CLAIM 500 STREAMS x >'), [
     ['x', [entry(2, clock.now(), 0), entry(1, 500, 1), entry(4, 0, 0)]],
   ]);
 });
@@ -88,7 +92,7 @@ t.test('a blocked CLAIM gets an entry when it has become idle, or is released', 
     waiter.call(...'XREADGROUP GROUP g d BLOCK 9000 CLAIM 5000 STREAMS x >'.split(' '));
   const first = claim();
   await clock.advance(5100);
-  t.match(await first, [['x', [['1-0', ['f', 'v'], Number, 1]]]]);
+  t.matchStrict(await first, [['x', [['1-0', ['f', 'v'], Number, 1]]]]);
   const second = claim();
   await run('XNACK x g FATAL IDS 1 1');
   t.equal(String((await second)[0][1][0][3]), '9223372036854775807');
@@ -101,11 +105,11 @@ for (const emulate of ['valkey', 'redis'] as const) {
       await call('RESTORE', name, 0, payload(name));
     }
     for (const key of ['listpack', 'table']) {
-      t.same(await run(`HMGET ${key} a b`), ['1', 'two']);
-      t.same(await run(`HPEXPIRETIME ${key} FIELDS 2 a b`), [4102444800000, -1]);
+      t.strictSame(await run(`HMGET ${key} a b`), ['1', 'two']);
+      t.strictSame(await run(`HPEXPIRETIME ${key} FIELDS 2 a b`), [4102444800000, -1]);
     }
     const owners = (await run('XPENDING stream g - + 9')).map(([, owner]) => owner);
-    t.same(owners, ['c', emulate === 'redis' ? '' : '__released__']);
+    t.strictSame(owners, ['c', emulate === 'redis' ? '' : '__released__']);
     t.equal(await run('XLEN olderStream'), 2);
     t.match(server.warnings.last, /idempotent XADD is not supported/);
     t.ok(

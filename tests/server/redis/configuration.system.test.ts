@@ -45,7 +45,7 @@ t.test('the lines of Redis start the program, also after CONFIG REWRITE', async 
     await program.says('Ready to accept connections');
     const log = program.stdout().split('\n');
     for (const [i, warning] of isRewritten ? [] : Object.values(LINES).entries()) {
-      t.match(log.find((line) => line.includes(`line ${i + 1}:`)) ?? '', warning);
+      t.matchStrict(log.find((line) => line.includes(`line ${i + 1}:`)) ?? '', warning);
     }
     t.match(program.stdout(), /arguments of the module .*redisearch.so have no effect/);
     t.match(program.stdout(), /ACL rule -@timeseries .* no effect/);

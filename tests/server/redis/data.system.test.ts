@@ -68,7 +68,10 @@ for (const version of ['7.4', '8.8'] as const) {
     t.notMatch(String(await run(redis.wire, [...LATER[version], 'SAVE'])), /-ERR/);
     const expected = await dataOf(redis.wire);
     for (const emulate of ['valkey', 'redis']) {
-      t.same(await dataOf((await startOurs(t, { dir: redis.directory }, emulate)).wire), expected);
+      t.strictSame(
+        await dataOf((await startOurs(t, { dir: redis.directory }, emulate)).wire),
+        expected,
+      );
     }
     const { wire } = await startOurs(t);
     for (const key of lines('s; t; l; z; m; n; bits; small; large; x; once')) {
@@ -77,7 +80,7 @@ for (const version of ['7.4', '8.8'] as const) {
       if (payload.length > 0)
         await wire.send(['RESTORE', key, key === 't' ? `${FAR}` : '0', payload, 'ABSTTL']);
     }
-    t.same(await dataOf(wire), expected);
+    t.strictSame(await dataOf(wire), expected);
   });
 
   for (const preamble of ['yes', 'no']) {
@@ -102,7 +105,7 @@ for (const version of ['7.4', '8.8'] as const) {
           /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/,
         );
         const { server, wire } = await startOurs(t, config);
-        t.same(await dataOf(wire), await dataOf(redis.wire), requests[0]);
+        t.strictSame(await dataOf(wire), await dataOf(redis.wire), requests[0]);
         await server.close();
       }
     });
@@ -142,14 +145,14 @@ for (const version of ['7.4', '8.8'] as const) {
     t.equal(replies.at(-1), ':1\r\n');
     const expected = await dataOf(redis.wire);
     await run(redis.wire, ['CLIENT PAUSE 60000 WRITE']);
-    t.same(await dataOf(bridge.wire), expected);
+    t.strictSame(await dataOf(bridge.wire), expected);
     t.match(String(await run(bridge.wire, ['INFO stats'])), /unexpected_error_replies:0/);
-    t.same(
+    t.strictSame(
       (await run(bridge.wire, ['REPLICAOF NO ONE', 'PUBLISH moved 1', 'WAIT 1 0'])).at(-1),
       ':1\r\n',
     );
     await run(valkey.wire, ['REPLICAOF NO ONE']);
-    t.same(await dataOf(valkey.wire), expected);
+    t.strictSame(await dataOf(valkey.wire), expected);
   });
 }
 
@@ -177,9 +180,9 @@ t.test('a type that we lack stops the load, and is named', async (t) => {
       '--hide-user-data-from-log',
       'no',
     ];
-    t.match(await startProgram(t, args).ended(), { code: 1, stdout: inFile });
+    t.matchStrict(await startProgram(t, args).ended(), { code: 1, stdout: inFile });
     const withAof = [...args, '--appendonly', 'yes', '--emulate', 'redis'];
-    t.match(await startProgram(t, withAof).ended(), { code: 1, stdout: inAof });
+    t.matchStrict(await startProgram(t, withAof).ended(), { code: 1, stdout: inAof });
   }
 });
 

@@ -31,7 +31,7 @@ t.test('a replica has all data from the start, and then what is written', async 
     "#!lua name=l\nserver.register_function('f', function() end)",
   );
   const replica = await startReplica(t, primary);
-  t.same(replica.server.dump(), { a: '1', tags: new Set(['x']) });
+  t.strictSame(replica.server.dump(), { a: '1', tags: new Set(['x']) });
   t.match(JSON.stringify(await replica.call('FUNCTION', 'LIST')), /"l"/);
   await primary.call('SET', 'a', 2);
   await replica.server.inSync();
@@ -62,7 +62,7 @@ t.test('after a failover, writes that the new primary never got are gone', async
   network.heal();
   await follow(old, next);
   await old.server.inSync();
-  t.same(old.server.dump(), { b: '1' });
+  t.strictSame(old.server.dump(), { b: '1' });
 });
 
 t.test('reset restores who follows whom', async (t) => {
@@ -75,10 +75,10 @@ t.test('reset restores who follows whom', async (t) => {
     await follow(primary, replica);
     primary.server.reset();
     replica.server.reset();
-    t.same(replica.server.dump(), { a: '1' });
+    t.strictSame(replica.server.dump(), { a: '1' });
     await primary.call('SET', 'c', i);
     await replica.server.inSync();
-    t.same(replica.server.dump(), { a: '1', c: `${i}` });
+    t.strictSame(replica.server.dump(), { a: '1', c: `${i}` });
   }
 });
 
@@ -90,7 +90,7 @@ t.test('faults and the command history of a replica are about its clients only',
   await primary.call('SET', 'a', 1);
   await replica.server.inSync();
   t.equal(await replica.call('GET', 'a'), '1');
-  t.same(commands.matching({ command: 'set' }), []);
+  t.strictSame(commands.matching({ command: 'set' }), []);
 
   const frozen = faults.freeze();
   await primary.call('SET', 'a', 2);
@@ -109,7 +109,7 @@ t.test("a replica's handshake is not in the history, and uses up no fault", asyn
   await primary.call('CLIENT', 'KILL', 'TYPE', 'replica');
   await primary.clock.advance(2000);
   await replica.server.inSync();
-  t.same([commands.all, fault.hits], [[], 0]);
+  t.strictSame([commands.all, fault.hits], [[], 0]);
   await t.rejects(primary.server.client().call('PING'), /for the application/);
 });
 
@@ -221,12 +221,12 @@ t.test('EXEC is refused for what its queue demands, as it stands now', async (t)
   const old = /^EXECABORT Transaction discarded because of: MASTERDOWN Link with MASTER is down/;
   await t.rejects(reads(), old);
   await t.rejects(pings(), old);
-  t.same(await runsOnOldData(), [1]);
+  t.strictSame(await runsOnOldData(), [1]);
   await t.rejects(
     script(),
     /^EXECABORT Transaction discarded because of: READONLY You can't write/,
   );
-  t.match(await harmless(), [['slave']]);
+  t.matchStrict(await harmless(), [['slave']]);
 });
 
 t.test('a replica without replicas keeps its place in the stream', async (t) => {
@@ -249,7 +249,7 @@ t.test('the stream goes on in the database that it had selected', async (t) => {
   await replica.call('CLIENT', 'KILL', 'TYPE', 'primary');
   await client.call('SET', 'b', 1);
   await replica.server.inSync();
-  t.same(replica.server.dump({ db: 3 }), { a: '1', b: '1' });
+  t.strictSame(replica.server.dump({ db: 3 }), { a: '1', b: '1' });
 
   const second = await startReplica(t, replica);
   const { network } = primary.server;
@@ -263,6 +263,6 @@ t.test('the stream goes on in the database that it had selected', async (t) => {
   await replica.server.inSync();
   for (const one of [second, third, fourth]) {
     await one.server.inSync();
-    t.same(one.server.dump({ db: 3 }), { a: '1', b: '1', c: '1' });
+    t.strictSame(one.server.dump({ db: 3 }), { a: '1', b: '1', c: '1' });
   }
 });

@@ -36,7 +36,10 @@ t.test('a replica that waits for its own replicas at SHUTDOWN keeps its offset',
   primary.server.network.cut(middle.server, last.server);
   await primary.call('SET', 'a', 1);
   await middle.server.inSync();
-  const shutdown = t.rejects(middle.server.client().call('SHUTDOWN', 'NOSAVE'));
+  const shutdown = t.rejects(
+    middle.server.client().call('SHUTDOWN', 'NOSAVE'),
+    /Errors trying to SHUTDOWN/,
+  );
   await primary.clock.advance(100);
   t.equal(await fieldOf(middle, 'slave_repl_offset'), await fieldOf(primary, 'master_repl_offset'));
   await middle.call('SHUTDOWN', 'ABORT');
@@ -58,7 +61,7 @@ t.test('a replica that lost its data in a failed sync has no place in the stream
   await replica.call('REPLICAOF', 'NO', 'ONE');
   await follow(primary, replica);
   await advanceUntil(primary, /master_link_status:up/);
-  t.same(primary.server.dump(), replica.server.dump());
+  t.strictSame(primary.server.dump(), replica.server.dump());
 });
 
 for (const garbage of ['*1\r\n?\r\n', 'half of a value\r\n']) {
@@ -155,7 +158,7 @@ t.test(
       });
     };
     t.equal(await fieldOf(await start('panic-on-replicas'), 'unexpected_error_replies'), '1');
-    await t.rejects(start('panic'));
+    await t.rejects(start('panic'), /Cannot load the data/);
   },
 );
 
@@ -196,7 +199,7 @@ t.test('the log tells the story of a replica in the words of Valkey', async (t) 
   await replica.call('REPLICAOF', 'NO', 'ONE');
   await primary.clock.advance(65_000);
   const story = (...lines: string[]) => new RegExp(lines.join('.*'), 's');
-  t.match(
+  t.matchStrict(
     ofPrimary(),
     story(
       'Replica [\\d.]+:7000 asks for synchronization',
@@ -210,7 +213,7 @@ t.test('the log tells the story of a replica in the words of Valkey', async (t) 
       'Replication backlog freed after 1 seconds',
     ),
   );
-  t.match(
+  t.matchStrict(
     ofReplica(),
     story(
       'Replacing the 2 keys',
@@ -237,5 +240,5 @@ t.test('a replica loads what it received, also if another server replaces the fi
   };
   await follow(replica, primary);
   await advanceUntil(replica, /master_link_status:up/);
-  t.same(replica.server.dump(), { owner: 'the primary' });
+  t.strictSame(replica.server.dump(), { owner: 'the primary' });
 });

@@ -177,13 +177,13 @@ t.test('the replication offset counts writes before there are replicas, for WAIT
   const client = server.client();
   for (let i = 0; i < 3; i++) await client.call('INCR', 'n');
   t.match(await server.call('INFO', 'replication'), /master_repl_offset:3\r/);
-  t.same(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
+  t.strictSame(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
   const replica = await RawReplica.follow(server.port);
   t.teardown(() => replica.close());
   await client.call('INCR', 'n');
-  t.same(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
+  t.strictSame(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
   await client.call('PUBLISH', 'channel', 'only replicas get this');
-  t.same(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
+  t.strictSame(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
 });
 
 t.test('DEBUG REPLICATE sends a request to replicas, and does not run it here', async (t) => {
@@ -253,11 +253,11 @@ t.test('repl-disable-tcp-nodelay: all data and what follows go out in fewer pack
   const settings = t.capture(net.Socket.prototype, 'setNoDelay', net.Socket.prototype.setNoDelay);
   await askToFollow(t, port, 'version 9.1.2');
   await untilReply(() => call('INFO', 'replication'), /connected_slaves:1/);
-  t.same(settings(), []);
+  t.strictSame(settings(), []);
   await call('CONFIG', 'SET', 'repl-disable-tcp-nodelay', 'yes');
   await askToFollow(t, port, 'version 9.1.2');
   await untilReply(() => call('INFO', 'replication'), /connected_slaves:2/);
-  t.match(settings(), [{ args: [false] }]);
+  t.matchStrict(settings(), [{ args: [false] }]);
 });
 
 t.test('the stream is kept for a replica that got all data over another connection', async (t) => {

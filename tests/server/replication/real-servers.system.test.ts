@@ -150,7 +150,7 @@ async function syncAndCut(t: Test, primary: Member, replica: Member): Promise<vo
   await until(async () => (await fieldOf(primary, 'sync_partial_ok')) !== before);
   await stop();
   t.ok(await haveSameData(primary, replica));
-  t.same(await fullSyncsOf(primary), [1]);
+  t.strictSame(await fullSyncsOf(primary), [1]);
 }
 
 async function changeRoles(t: Test, one: Member, other: Member): Promise<void> {
@@ -164,7 +164,7 @@ async function changeRoles(t: Test, one: Member, other: Member): Promise<void> {
 
   await failOver(other, one);
   t.ok(await agreeAfterWrites(one, other), 'after FAILOVER');
-  t.same(await fullSyncsOf(one, other), [1, 0]);
+  t.strictSame(await fullSyncsOf(one, other), [1, 0]);
 }
 
 /** Hands over the role of the primary while a client writes to it. */
@@ -183,12 +183,12 @@ async function restartBoth(t: Test, primary: Member, replica: Member): Promise<v
 
   const newReplica = await replica.restart({ replicaof: `127.0.0.1 ${primary.port}` });
   t.ok(await agreeAfterWrites(primary, newReplica), 'after a restart of the replica');
-  t.same(await fullSyncsOf(primary), [1]);
+  t.strictSame(await fullSyncsOf(primary), [1]);
 
   const newPrimary = await primary.restart();
   await follow(newReplica, newPrimary);
   t.ok(await agreeAfterWrites(newPrimary, newReplica), 'after a restart of the primary');
-  t.same(await fullSyncsOf(newPrimary), [0]);
+  t.strictSame(await fullSyncsOf(newPrimary), [0]);
 }
 
 async function formChain(t: Test, starters: readonly Starter[]): Promise<void> {
@@ -203,7 +203,7 @@ async function formChain(t: Test, starters: readonly Starter[]): Promise<void> {
 
   await ask(second, 'REPLICAOF', 'NO', 'ONE');
   t.ok(await agreeAfterWrites(second, third), 'after a promotion of the second');
-  t.same(await fullSyncsOf(first, second, third), [1, 1, 0]);
+  t.strictSame(await fullSyncsOf(first, second, third), [1, 1, 0]);
 }
 
 const versions = findRealVersions();

@@ -107,10 +107,10 @@ t.test('a replica refuses writes, and says who it is', async (t) => {
   await t.rejects(replica.call('SET', 'a', 1), /^READONLY You can't write against a read only/);
   await t.rejects(replica.call('WAIT', 0, 0), /^ERR WAIT cannot be used with replica instances/);
   const role = (await replica.call('ROLE')) as unknown[];
-  t.same(role.slice(0, 4), ['slave', '127.0.0.1', primary.port, 'connected']);
+  t.strictSame(role.slice(0, 4), ['slave', '127.0.0.1', primary.port, 'connected']);
   t.ok(Number(role[4]) >= 0);
   const setting = await replica.call('CONFIG', 'GET', 'replicaof');
-  t.same(setting, ['replicaof', `127.0.0.1 ${primary.port}`]);
+  t.strictSame(setting, ['replicaof', `127.0.0.1 ${primary.port}`]);
   t.equal(
     await replica.call('REPLICAOF', '127.0.0.1', primary.port),
     'OK Already connected to specified master',
@@ -127,7 +127,7 @@ t.test(
     const reader = replica.client().call('XREAD', 'BLOCK', 0, 'STREAMS', 's', '0-0');
     await untilReply(() => replica.call('INFO', 'clients'), /blocked_clients:1/);
     await primary.call('XADD', 's', '1-1', 'f', 'v');
-    t.same(await reader, [['s', [['1-1', ['f', 'v']]]]]);
+    t.strictSame(await reader, [['s', [['1-1', ['f', 'v']]]]]);
     await primary.call('SET', 'a', 1);
     await inStep(primary, replica);
     t.match(await replica.call('INFO', 'stats'), /unexpected_error_replies:0/);
@@ -173,7 +173,7 @@ t.test('after a cut and after a promotion a chain goes on without a full sync', 
   t.equal(new Set(ids).size, 1);
   const syncs = async (server: ValkeyServer) =>
     /sync_full:(\d+)/.exec(String(await server.call('INFO', 'stats')))?.[1];
-  t.same([await syncs(first), await syncs(second)], ['1', '1']);
+  t.strictSame([await syncs(first), await syncs(second)], ['1', '1']);
 });
 
 t.test('a transaction that was cut off is applied once, and as a whole', async (t) => {
@@ -247,14 +247,14 @@ t.test('with an append-only file, too, a replica goes on where it was closed', a
   await client.call('INCR', 'n');
 
   const second = await startReplica(dir);
-  t.match(await syncs(), ['sync_full:1\r\nsync_partial_ok:1']);
+  t.matchStrict(await syncs(), ['sync_full:1\r\nsync_partial_ok:1']);
   t.equal(await second.call('DEBUG', 'DIGEST'), await primary.call('DEBUG', 'DIGEST'));
   // What a crash leaves: the file goes on behind the place.
   const crashed = folder(t);
   cpSync(dir, crashed, { recursive: true });
   await client.call('INCR', 'n');
   const third = await startReplica(crashed);
-  t.match(await syncs(), ['sync_full:2\r\nsync_partial_ok:1']);
+  t.matchStrict(await syncs(), ['sync_full:2\r\nsync_partial_ok:1']);
   t.equal(await third.call('DEBUG', 'DIGEST'), await primary.call('DEBUG', 'DIGEST'));
 });
 
@@ -423,7 +423,7 @@ for (const reply of ['-BUSY Valkey is busy running a script', '+CONTINUE']) {
       replicaof: `127.0.0.1 ${(primary.address() as AddressInfo).port}`,
     });
     await untilReply(async () => asked.length, /2/);
-    t.same(asked, ['PSYNC', 'PSYNC']);
+    t.strictSame(asked, ['PSYNC', 'PSYNC']);
     t.equal(await field(replica, 'master_link_status'), 'down');
   });
 }

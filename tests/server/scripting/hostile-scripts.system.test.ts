@@ -97,7 +97,7 @@ const ENDLESS: readonly string[] = [
 
 t.test('SCRIPT KILL ends any endless script, while other clients are answered', async (t) => {
   const connections = await start(t);
-  for (const script of ENDLESS) t.match(await killed(connections, script), KILLED, script);
+  for (const script of ENDLESS) t.matchStrict(await killed(connections, script), KILLED, script);
   t.equal(await connections.run('return 1'), ':1');
 });
 
@@ -223,7 +223,7 @@ t.test('scripts cannot load bytecode or access anything outside the sandbox', as
   ];
   for (const name of names) {
     const missing = `Script attempted to access nonexistent global variable '${name}'`;
-    t.match(await run(`return ${name}`), missing, name);
+    t.matchStrict(await run(`return ${name}`), missing, name);
   }
   for (const field of ['os.execute', 'os.exit', 'os.getenv', 'os.remove', 'string.constructor']) {
     t.equal(await run(`return ${field}`), '$-1', field);

@@ -186,9 +186,9 @@ async function agree(t: Test, script: readonly Words[], resp: 2 | 3 = 2): Promis
   for (const [i, words] of script.entries()) {
     t.equal(both.ours.replies[i], both.real.replies[i], words.join(' ').slice(0, 200));
   }
-  t.same(both.ours.events, both.real.events, 'events');
-  t.same(both.ours.propagated, both.real.propagated, 'commands in the append-only file');
-  t.same(both.ours.stored, both.real.stored, 'stored data');
+  t.strictSame(both.ours.events, both.real.events, 'events');
+  t.strictSame(both.ours.propagated, both.real.propagated, 'commands in the append-only file');
+  t.strictSame(both.ours.stored, both.real.stored, 'stored data');
 }
 
 t.test('redis.call has the same results and errors as in Valkey', async (t) => {
@@ -204,7 +204,7 @@ t.test('errors in replies are counted as in Valkey', async (t) => {
   const both = await runOnBoth(t, counted);
   if (both === null) return;
   const lines = (replies: readonly string[]) => replies.map((reply) => information.lines(reply));
-  t.same(lines(both.ours.replies), lines(both.real.replies));
+  t.strictSame(lines(both.ours.replies), lines(both.real.replies));
 });
 
 t.test('errors and library functions are the same as in Valkey', async (t) => {

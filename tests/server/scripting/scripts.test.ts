@@ -94,7 +94,7 @@ t.test('a slow function is killed by FUNCTION KILL only', async (t) => {
   t.equal(await refusalOf(other.call('SCRIPT', 'KILL')), BUSY_FUNCTION);
   const stats = (await other.call('FUNCTION', 'STATS')) as unknown[];
   const [name, command] = [1, 3].map((i) => (stats[1] as unknown[])[i]);
-  t.same([name, command], ['f', ['FCALL', 'f', '0', 'arg']]);
+  t.strictSame([name, command], ['f', ['FCALL', 'f', '0', 'arg']]);
   t.equal(await other.call('FUNCTION', 'KILL'), 'OK');
   t.match(await running, 'Script killed by user with FUNCTION KILL.');
 });
@@ -116,7 +116,7 @@ t.test('a transaction continues after a slow script', async (t) => {
   await other.call('HELLO', '2', 'SETNAME', 'one');
   t.equal(await refusalOf(other.call('GET', 'k')), BUSY);
   await server.client().call('HELLO', '2', 'SETNAME', 'two');
-  t.same(await done, ['OK', 'one', 2, 'two', '2']);
+  t.strictSame(await done, ['OK', 'one', 2, 'two', '2']);
   t.equal(await after, 3);
 });
 
@@ -133,9 +133,9 @@ t.test(
     });
     await call('DEBUG', 'SET-DISABLE-DENY-SCRIPTS', '1');
     await call('EVAL', "redis.call('SET', 'a', '1') return redis.call('INCR', 'a')", '0');
-    t.same(sent.splice(0), ['MULTI', 'SET', 'INCR', 'EXEC']);
+    t.strictSame(sent.splice(0), ['MULTI', 'SET', 'INCR', 'EXEC']);
     await call('EVAL', "redis.call('SET', 'a', '1') return redis.call('GET', 'a')", '0');
-    t.same(sent.splice(0), ['SET']);
+    t.strictSame(sent.splice(0), ['SET']);
     const running = call(
       ...[
         'EVAL',
@@ -146,10 +146,10 @@ t.test(
       ],
     );
     t.equal(await refusalOf(other.call('PING')), BUSY);
-    t.same(sent, []);
+    t.strictSame(sent, []);
     await other.call('HELLO', '2', 'SETNAME', 'enough');
     await running;
-    t.same(sent, ['MULTI', 'SET', 'INCR', 'EXEC']);
+    t.strictSame(sent, ['MULTI', 'SET', 'INCR', 'EXEC']);
   },
 );
 
@@ -185,7 +185,7 @@ for (const [name, requests] of Object.entries(MOVES)) {
     t.equal(await ended, 0);
     const next = await createServer({ listen: false, config: { dir } });
     t.teardown(() => next.close());
-    t.same(await next.call('MGET', 'from', 'to'), ['90', '10']);
+    t.strictSame(await next.call('MGET', 'from', 'to'), ['90', '10']);
   });
 }
 
@@ -215,7 +215,7 @@ t.test(
     await server.close();
     const next = await createServer({ listen: false, config: settings });
     t.teardown(() => next.close());
-    t.same(await next.call('MGET', 'from', 'to'), ['90', '10']);
+    t.strictSame(await next.call('MGET', 'from', 'to'), ['90', '10']);
   },
 );
 
@@ -276,7 +276,7 @@ t.test('of the scripts sent by EVAL, the 500 most recently used are kept', async
     ...['SCRIPT', 'EXISTS', 'c5e8f1bbbf67b2c84c7e1d0b8ab8d2d2ce3b6d91'],
     ...['f0a5d0a2c1d9ef8e0bb4d6b4e64e2f2ed3ed4d93'],
   )) as number[];
-  t.same([first, second], [0, 0]);
+  t.strictSame([first, second], [0, 0]);
 });
 
 t.test(
@@ -299,7 +299,7 @@ t.test(
 t.test('two servers in one process do not share scripts', async (t) => {
   const [one, other] = [await startServer(t), await startServer(t)];
   const sha = String(await one.call('SCRIPT', 'LOAD', 'return "only here"'));
-  t.same(await other.call('SCRIPT', 'EXISTS', sha), [0]);
+  t.strictSame(await other.call('SCRIPT', 'EXISTS', sha), [0]);
   t.equal(await refusalOf(other.call('EVALSHA', sha, '0')), NO_SCRIPT);
   t.equal(await other.call('EVAL', 'return "only here"', '0'), 'only here');
 });
@@ -308,7 +308,7 @@ t.test('EVAL tells bodies of one length apart, and compiles a dropped one again'
   const { call } = await startServer(t);
   const results = [];
   for (const digit of [1, 1, 1, 2, 1, 2]) results.push(await call('EVAL', `return ${digit}`, '0'));
-  t.same(results, [1, 1, 1, 2, 1, 2]);
+  t.strictSame(results, [1, 1, 1, 2, 1, 2]);
   const sha = createHash('sha1').update('return 1').digest('hex');
   const evictAll = async () => {
     for (let i = 100; i < 600; i++) await call('EVAL', `return ${i}`, '0');
@@ -316,9 +316,9 @@ t.test('EVAL tells bodies of one length apart, and compiles a dropped one again'
   for (const drop of [() => call('SCRIPT', 'FLUSH'), evictAll]) {
     await call('EVAL', 'return 1', '0');
     await drop();
-    t.same(await call('SCRIPT', 'EXISTS', sha), [0]);
+    t.strictSame(await call('SCRIPT', 'EXISTS', sha), [0]);
     await call('EVAL', 'return 1', '0');
-    t.same(await call('SCRIPT', 'EXISTS', sha), [1]);
+    t.strictSame(await call('SCRIPT', 'EXISTS', sha), [1]);
   }
 });
 
@@ -332,7 +332,7 @@ t.test('SCRIPT LOAD of a script sent by EVAL before protects it from eviction', 
 
 t.test('while a script runs, no key expires and TIME does not change', async (t) => {
   const { call } = await startServer(t);
-  t.same(
+  t.strictSame(
     await call(
       ...[
         'EVAL',
@@ -402,8 +402,8 @@ for (const clock of ['system', 'manual'] as const) {
       'LOAD',
       `#!lua name=l\nredis.register_function('f', function() ${WAITS} end)`,
     );
-    t.match(await call('EVAL', WAITS, '0'), [String, String]);
-    t.match(await call('FCALL', 'f', '0'), [String, String]);
+    t.matchStrict(await call('EVAL', WAITS, '0'), [String, String]);
+    t.matchStrict(await call('FCALL', 'f', '0'), [String, String]);
     for (const request of ['MULTI', 'TIME', 'XADD s * f v', 'EVAL', 'XADD s * f v', 'EXEC']) {
       const words = request === 'EVAL' ? ['EVAL', WAITS, '0'] : request.split(' ');
       const reply = await call(...words);
@@ -427,7 +427,7 @@ t.test('TIME is the same in all commands of a transaction', async (t) => {
   await call('EVAL', "return redis.call('TIME')", '0');
   await call('TIME');
   const [first, , second, third] = (await call('EXEC')) as unknown[];
-  t.same([second, third], [first, first]);
+  t.strictSame([second, third], [first, first]);
 });
 
 t.test('a write by a script to a watched key aborts EXEC', async (t) => {
@@ -463,7 +463,7 @@ t.test('a script cannot change anything for the next script', async (t) => {
     t.match(await refusalOf(call('EVAL', attempt, '0')), 'Attempt to modify a readonly table');
   }
   await call('EVAL', "KEYS[1] = 'changed' ARGV.x = 1", '1', 'k');
-  t.same(await call('EVAL', 'return {KEYS[1], ARGV.x == nil and 1}', '1', 'k'), ['k', 1]);
+  t.strictSame(await call('EVAL', 'return {KEYS[1], ARGV.x == nil and 1}', '1', 'k'), ['k', 1]);
   t.match(await refusalOf(call('EVAL', 'return x', '0')), 'nonexistent global variable');
 });
 

@@ -142,9 +142,9 @@ t.test('control characters cannot get into the configuration file', async (t) =>
   const { call, file } = await startSentinel(t, ['sentinel monitor mymaster 127.0.0.1 1 2']);
   const evil = 'x\nsentinel notification-script mymaster /bin/evil';
   const refused = /control characters are not allowed/;
-  t.match(String(await call('SENTINEL', 'MONITOR', evil, '127.0.0.1', '1', '1')), refused);
-  t.match(String(await call('SENTINEL', 'SET', 'mymaster', 'auth-pass', evil)), refused);
-  t.match(String(await call('SENTINEL', 'CONFIG', 'SET', 'announce-ip', evil)), refused);
+  t.matchStrict(String(await call('SENTINEL', 'MONITOR', evil, '127.0.0.1', '1', '1')), refused);
+  t.matchStrict(String(await call('SENTINEL', 'SET', 'mymaster', 'auth-pass', evil)), refused);
+  t.matchStrict(String(await call('SENTINEL', 'CONFIG', 'SET', 'announce-ip', evil)), refused);
   t.notMatch(file, /evil/);
 });
 

@@ -35,7 +35,7 @@ t.test('a file of either program works for the other', async (t) => {
     await before.stop();
     const next = await startSentinel(t, ofSentinel(before), isReal);
     await next.call('SENTINEL', 'FLUSHCONFIG');
-    t.same(ofSentinel(next), ofSentinel(before));
+    t.strictSame(ofSentinel(next), ofSentinel(before));
     t.equal(await next.call('SENTINEL', 'MYID'), idIn(next));
     before = next;
   }
@@ -61,9 +61,9 @@ t.test('a Sentinel starts with every file that it writes', async (t) => {
   const lines = first.file.split('\n').filter((line) => !/^(port|dir) /.test(line));
   const second = await startSentinel(t, lines);
   await second.call('SENTINEL', 'FLUSHCONFIG');
-  t.same(ofSentinel(second), ofSentinel(first));
+  t.strictSame(ofSentinel(second), ofSentinel(first));
   t.equal(ofSentinel(second).filter((line) => /monitor|known-replica/.test(line)).length, 4);
-  t.same(await second.call('ACL', 'USERS'), ['ada', 'default', "o'hara"]);
+  t.strictSame(await second.call('ACL', 'USERS'), ['ada', 'default', "o'hara"]);
 });
 
 /** The lines for a Sentinel, sorted. */

@@ -45,6 +45,6 @@ t.test('Cluster finds a cluster by its address, also when the first node is clos
   await cluster.settled();
   const redis = kept(t, new Cluster([{ host: 'cache.example', port: 7000 }]));
   for (const key of 'abc') await redis.set(key, key);
-  t.same(cluster.dump(), { a: 'a', b: 'b', c: 'c' });
+  t.strictSame(cluster.dump(), { a: 'a', b: 'b', c: 'c' });
   t.notMatch(await cluster.primaryOf('a').call('CLIENT', 'LIST'), / fd=\d+ .* cmd=set /);
 });

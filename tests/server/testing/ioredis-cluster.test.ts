@@ -10,8 +10,8 @@ t.test('Cluster reaches the nodes of a cluster in this process without sockets',
   const cluster = await startCluster(t, { addresses: 'cache.example:7000' });
   const client = new Cluster([{ host: 'cache.example', port: 7000 }]);
   for (const key of KEYS) await client.set(key, key);
-  t.same(await Promise.all(KEYS.map((key) => client.get(key))), KEYS);
-  t.same(await client.pipeline().get('a').strlen('a').exec(), [
+  t.strictSame(await Promise.all(KEYS.map((key) => client.get(key))), KEYS);
+  t.strictSame(await client.pipeline().get('a').strlen('a').exec(), [
     [null, 'a'],
     [null, 1],
   ]);
@@ -35,7 +35,7 @@ t.test('Cluster follows a failover, and gets messages', async (t) => {
   await cluster.failover(cluster.primaryOf('k'));
   t.equal(await client.get('k'), 'v');
   await cluster.call('PUBLISH', 'news', 'hello');
-  t.same(await heard, ['news', 'hello']);
+  t.strictSame(await heard, ['news', 'hello']);
   client.disconnect();
 });
 

@@ -293,6 +293,6 @@ for (const [name, play] of Object.entries(SCENARIOS)) {
   t.test(`${name}: ioredis emits the same events in this process as over a socket`, async (t) => {
     const near = await storyOf(play, false, (server, options) => new Redis({ server, ...options }));
     const far = await storyOf(play, true, ({ port }, options) => new IORedis(port, options));
-    t.same(near, far);
+    t.strictSame(near, far);
   });
 }

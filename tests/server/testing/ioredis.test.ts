@@ -18,17 +18,17 @@ t.test('Redis connects to the server in its options', async (t) => {
 t.test('pipelines, transactions, blocking and binary data work', async (t) => {
   const { server, clock } = await startServer(t);
   const redis = new Redis({ server });
-  t.same(await redis.pipeline().set('a', '1').incr('a').get('a').exec(), [
+  t.strictSame(await redis.pipeline().set('a', '1').incr('a').get('a').exec(), [
     [null, 'OK'],
     [null, 2],
     [null, '2'],
   ]);
-  t.same(await redis.multi().rpush('l', 'x', 'y').lrange('l', 0, -1).exec(), [
+  t.strictSame(await redis.multi().rpush('l', 'x', 'y').lrange('l', 0, -1).exec(), [
     [null, 2],
     [null, ['x', 'y']],
   ]);
   await redis.set('b', Buffer.of(0xff, 0));
-  t.same(await redis.getBuffer('b'), Buffer.of(0xff, 0));
+  t.strictSame(await redis.getBuffer('b'), Buffer.of(0xff, 0));
   const popped = redis.blpop('none', 5);
   await new Promise(setImmediate);
   await clock.advance(5000);
@@ -44,7 +44,7 @@ t.test('messages reach subscribers', async (t) => {
     subscriber.on('message', (...message) => resolve(message));
   });
   t.equal(await publisher.publish('news', 'hello'), 1);
-  t.same(await heard, ['news', 'hello']);
+  t.strictSame(await heard, ['news', 'hello']);
   for (const redis of [subscriber, publisher]) redis.disconnect();
 });
 
@@ -106,7 +106,7 @@ t.test('a client that is refused emits an error, and connects later', async (t) 
   const closed = server.faults.refuseConnections();
   const redis = new Redis({ server, retryStrategy: () => 1 });
   const error = await new Promise<Error>((resolve) => redis.once('error', resolve));
-  t.match(error, { code: 'ECONNREFUSED' });
+  t.matchStrict(error, { code: 'ECONNREFUSED' });
   closed.remove();
   t.equal(await redis.ping(), 'PONG');
   redis.disconnect();
@@ -199,7 +199,7 @@ for (const protocol of [2, 3] as const) {
         const call = (redis: Redis) => send(redis, name, ...args);
         // After a PING without a reply, a command cannot run directly.
         const [, expected] = await Promise.all([sent.call('PING'), outcome(call(sent))]);
-        t.same(await outcome(call(awaited)), expected, `${name} ${args.join(' ')}`);
+        t.strictSame(await outcome(call(awaited)), expected, `${name} ${args.join(' ')}`);
       }
       for (const redis of [awaited, sent]) redis.disconnect();
     },
@@ -216,7 +216,7 @@ t.test('direct commands and sent ones keep their order', async (t) => {
     redis.hset('h', 'f', '2'),
     redis.hget('h', 'f'),
   ];
-  t.same(await Promise.all(replies), [1, '1', 0, '2']);
+  t.strictSame(await Promise.all(replies), [1, '1', 0, '2']);
   redis.disconnect();
 });
 
@@ -246,7 +246,7 @@ t.test(
     await redis.set('k', 'v');
     server.faults.fail({ command: 'get', times: 1 }, 'ERR broken');
     await t.rejects(redis.get('k'), { message: 'ERR broken' });
-    t.same(server.commands.all, []);
+    t.strictSame(server.commands.all, []);
     t.equal(await redis.get('k'), 'v');
     t.equal(server.commands.matching({ command: 'get' }).length, 1);
     redis.disconnect();
@@ -284,9 +284,9 @@ t.test('a command that unblocks a client runs once, and gets its own reply', asy
     await Promise.all([consumer.ping(), producer.ping()]);
     const woken = send(consumer, ...waits);
     while (server.engine.blockedClients.count === 0) await new Promise(setImmediate);
-    t.same(await send(producer, ...wakes), reply, wakes.join(' '));
+    t.strictSame(await send(producer, ...wakes), reply, wakes.join(' '));
     t.ok(await woken);
-    t.same(await send(producer, ...looks), left, `${wakes.join(' ')}: ${looks.join(' ')}`);
+    t.strictSame(await send(producer, ...looks), left, `${wakes.join(' ')}: ${looks.join(' ')}`);
     t.equal(await producer.echo('next'), 'next');
     for (const redis of [consumer, producer]) redis.disconnect();
   }
@@ -315,7 +315,8 @@ const ARGUMENTS: readonly unknown[] = [
 t.test('arguments of every type are encoded as over a socket', async (t) => {
   const [near, far] = await nearAndFar(t);
   const echo = (redis: IORedis, arg: unknown) => outcome(redis.echo(arg as string));
-  for (const arg of ARGUMENTS) t.same(await echo(near, arg), await echo(far, arg), String(arg));
+  for (const arg of ARGUMENTS)
+    t.strictSame(await echo(near, arg), await echo(far, arg), String(arg));
 });
 
 /** All properties of an error, except for its stack trace. */
@@ -353,7 +354,7 @@ t.test('errors are the same as those of ioredis over a socket', async (t) => {
     await near.set('text', 'text');
     const [here, there] = [await errorOf(ask(near)), await errorOf(ask(far))];
     t.ok(here);
-    t.same(here, there);
+    t.strictSame(here, there);
   }
 });
 
@@ -390,7 +391,7 @@ t.test('a replacement of sendCommand gets all commands', async (t) => {
   };
   await near.set('k', 'v');
   await near.get('k');
-  t.same(names, ['set', 'get']);
+  t.strictSame(names, ['set', 'get']);
 });
 
 /** Creates a client of the original ioredis, without connecting, for its options. */
@@ -435,7 +436,7 @@ t.test('the constructor reads its arguments like that of ioredis', async (t) => 
     const redis = new Redis(...(args as []));
     redis.disconnect();
     const { Connector, ...options } = redis.options;
-    t.same(options, new Unconnected(...(args as [])).options, JSON.stringify(args));
+    t.strictSame(options, new Unconnected(...(args as [])).options, JSON.stringify(args));
   }
   t.throws(
     () => new Redis('7101', 'cache.example', 'x' as never),
@@ -448,7 +449,7 @@ t.test('host, port and options can be combined', async (t) => {
   const [one, other] = [new Redis(7102, 'cache.example', options), new Redis('cache.example:7102')];
   await one.set('k', 'v');
   await other.select(2);
-  t.same(await other.keys('*'), ['mine:k']);
+  t.strictSame(await other.keys('*'), ['mine:k']);
   for (const redis of [one, other]) redis.disconnect();
 });
 
@@ -475,8 +476,8 @@ t.test('the option data is loaded once, before the client connects', async (t) =
   const data = { name: 'Ada', queue: ['a', 'b'], user: { born: 1815 }, tags: new Set(['x']) };
   const redis = new Redis(7103, { data, db: 1 });
   t.equal(await redis.get('name'), 'Ada');
-  t.same(await redis.lrange('queue', 0, -1), ['a', 'b']);
-  t.same(await redis.hgetall('user'), { born: '1815' });
+  t.strictSame(await redis.lrange('queue', 0, -1), ['a', 'b']);
+  t.strictSame(await redis.hgetall('user'), { born: '1815' });
   await redis.set('name', 'Bo');
   const [again, same] = [redis.duplicate(), new Redis(7103, { db: 1 })];
   t.equal(await again.get('name'), 'Bo');

@@ -68,7 +68,7 @@ t.test('a pipeline goes on after an error, and a refused transaction runs nothin
     { result: ['x', null] },
   ];
   for (const path of ['/pipeline', '/multi-exec'])
-    t.same(JSON.parse((await send(path, commands)).body), replies);
+    t.strictSame(JSON.parse((await send(path, commands)).body), replies);
   for (const wrong of [['NOPE'], ['GET'], ['EXEC'], ['SUBSCRIBE', 'x']]) {
     t.match(
       brief(await send('/multi-exec', [['SET', 'b', 1], wrong, ['SET', 'c', 1]])),
@@ -83,22 +83,22 @@ t.test('a pipeline goes on after an error, and a refused transaction runs nothin
 t.test('nothing of a request reaches the next one on its connection', async (t) => {
   const { call, run, send } = await startWithRest(t, { users: { admin: 'on >secret ~* +@all' } });
   await send('/pipeline', [['AUTH', 'admin', 'secret'], ['SELECT', 3], ['MULTI'], ['SET', 'a', 1]]);
-  t.same(await run('SET', 'b', 1), { result: 'OK' });
-  t.same(await run('ACL', 'WHOAMI'), { result: 'default' });
-  t.same(await call('KEYS', '*'), ['b']);
+  t.strictSame(await run('SET', 'b', 1), { result: 'OK' });
+  t.strictSame(await run('ACL', 'WHOAMI'), { result: 'default' });
+  t.strictSame(await call('KEYS', '*'), ['b']);
   for (const words of ['HELLO 3', 'RESET', 'QUIT', 'PSYNC ? -1', 'CLIENT REPLY OFF', 'MONITOR']) {
-    t.match(await run(...words.split(' ')), { error: /REST/ }, words);
+    t.matchStrict(await run(...words.split(' ')), { error: /REST/ }, words);
   }
-  t.match(await run('SEARCH.QUERY', 'index', '{}'), { error: /Upstash/ });
+  t.matchStrict(await run('SEARCH.QUERY', 'index', '{}'), { error: /Upstash/ });
 });
 
 t.test('what Upstash adds to the syntax is accepted here alone', async (t) => {
   const { call, run } = await startWithRest(t, { data: { list: ['a'] } });
   const script = '#!lua flags=allow-key-locking\nreturn 1';
   await t.rejects(call('EVAL', script, 0), /Unexpected flag/);
-  t.same(await run('EVAL', script, 0), { result: 1 });
+  t.strictSame(await run('EVAL', script, 0), { result: 1 });
   await t.rejects(call('SCAN', 0, 'WITHTYPE'), /syntax error/);
-  t.same(await run('SCAN', 0, 'WITHTYPE'), { result: ['0', ['list', 'list']] });
+  t.strictSame(await run('SCAN', 0, 'WITHTYPE'), { result: ['0', ['list', 'list']] });
 });
 
 t.test('a token stands for its user, and is shown nowhere', async (t) => {
@@ -151,7 +151,7 @@ t.test('a page of another origin is refused unless http-origins names it', async
     t.equal(other.status, 403);
     t.equal(other.headers['access-control-allow-origin'], undefined);
     const named = await send('/ping', '', { method, headers: { origin: 'https://app.example' } });
-    t.match(named, {
+    t.matchStrict(named, {
       status: 200,
       headers: { 'access-control-allow-origin': 'https://app.example' },
     });
@@ -189,7 +189,7 @@ t.test('a body that is no command, too deep or too large is refused whole', asyn
 t.test('faults, history, maxmemory and maxclients apply', async (t) => {
   const { call, open, run, send, server } = await startWithRest(t, { recordCommands: true });
   const fault = server.faults.fail({ command: 'GET' }, 'ERR injected');
-  t.same(await run('GET', 'a'), { error: 'ERR injected' });
+  t.strictSame(await run('GET', 'a'), { error: 'ERR injected' });
   fault.remove();
   const drop = server.faults.drop({ command: 'INCR', when: 'after' });
   await t.rejects(run('INCR', 'n'), /socket hang up/);
@@ -197,7 +197,7 @@ t.test('faults, history, maxmemory and maxclients apply', async (t) => {
   t.equal(server.commands.matching({ command: 'INCR' }).length, 1);
   t.equal(await call('GET', 'n'), '1');
   await call('CONFIG', 'SET', 'maxmemory', 1);
-  t.match(await run('SET', 'a', 1), { error: /^OOM/ });
+  t.matchStrict(await run('SET', 'a', 1), { error: /^OOM/ });
   await call('CONFIG', 'SET', 'maxmemory', 0, 'maxclients', 1);
   await once(open('/subscribe/news').end(), 'response');
   t.match(brief(await send('/ping')), /^503.*max number of clients/);
@@ -219,11 +219,11 @@ t.test('a blocking command is served, times out, or ends with its caller', async
   const served = run('BLPOP', 'jobs', 0);
   await blocked(1);
   await call('RPUSH', 'jobs', 'one');
-  t.same(await served, { result: ['jobs', 'one'] });
+  t.strictSame(await served, { result: ['jobs', 'one'] });
   const late = run('BLPOP', 'jobs', 5);
   await blocked(1);
   await clock.advance(5001);
-  t.same(await late, { result: null });
+  t.strictSame(await late, { result: null });
   const gone = open('/blpop/jobs/0').end();
   await blocked(1);
   gone.destroy();
@@ -277,7 +277,7 @@ t.test('a subscriber that does not read falls under the output limits', async (t
 
 t.test('a cluster node gives its redirection as an error', async (t) => {
   const { run } = await startWithRest(t, { config: { 'cluster-enabled': 'yes' }, replays: false });
-  t.match(await run('GET', 'a'), { error: /^CLUSTERDOWN/ });
+  t.matchStrict(await run('GET', 'a'), { error: /^CLUSTERDOWN/ });
 });
 
 t.test('server.rest outlasts a restart, and needs its option', async (t) => {
@@ -286,10 +286,10 @@ t.test('server.rest outlasts a restart, and needs its option', async (t) => {
   t.equal(before.token, 'mine');
   await run('SET', 'a', 1);
   await server.restart();
-  t.same(server.rest, before);
-  t.same(await run('GET', 'a'), { result: '1' });
+  t.strictSame(server.rest, before);
+  t.strictSame(await run('GET', 'a'), { result: '1' });
   server.reset();
-  t.same(await run('GET', 'a'), { result: null });
+  t.strictSame(await run('GET', 'a'), { result: null });
   await using without = await createServer({ listen: false });
   t.throws(() => without.rest, /the option rest is not set/);
   await t.rejects(createServer({ rest: { token: 'two words' } }), /without blanks/);
@@ -333,7 +333,7 @@ t.test('the error of an unknown command names the remedy', async (t) => {
     ['VSIM k ELE a', /does not support vector sets$/],
     ['JSON.NOPE k', /^ERR unknown command 'JSON.NOPE', with args/],
   ]) {
-    t.match((await run(...words.split(' '))).error, remedy);
+    t.matchStrict((await run(...words.split(' '))).error, remedy);
   }
   for (const path of ['/pipeline', '/multi-exec'])
     t.match((await send(path, [['PING'], ['DIGEST', 'k']])).body, /emulate redis/);

@@ -27,17 +27,17 @@ for (const emulate of ['valkey', 'redis']) {
       redis.zrange('scores', 0, -1, { withScores: true }),
       redis.hgetall('hash'),
     ];
-    t.same(await Promise.all(read), [
+    t.strictSame(await Promise.all(read), [
       { name: 'Zoë', tags: ['OK'] },
       ['ada', 1.5],
       { status: 'OK', n: 1 },
     ]);
-    t.same(await redis.multi().incr('n').incrby('n', 2).exec(), [1, 3]);
+    t.strictSame(await redis.multi().incr('n').incrby('n', 2).exec(), [1, 3]);
     await t.rejects(redis.lpush('user', 'x'), /WRONGTYPE/);
     await redis.json.set('doc', '$', { a: [1] });
-    t.same(await redis.json.get('doc', '$.a'), [[1]]);
+    t.strictSame(await redis.json.get('doc', '$.a'), [[1]]);
     t.equal(await redis.createScript('return ARGV[1]').exec([], ['hello']), 'hello');
-    t.same(await redis.scan(0, { match: 'h*', withType: true, count: 100 }), [
+    t.strictSame(await redis.scan(0, { match: 'h*', withType: true, count: 100 }), [
       '0',
       [{ key: 'hash', type: 'hash' }],
     ]);
@@ -47,7 +47,7 @@ for (const emulate of ['valkey', 'redis']) {
     subscription.on('message', (message) => messages.push(message));
     await until(async () => (await redis.publish('news', { a: 'x,y' })) === 1);
     await until(() => messages.length > 0);
-    t.same(messages, [{ channel: 'news', message: { a: 'x,y' } }]);
+    t.strictSame(messages, [{ channel: 'news', message: { a: 'x,y' } }]);
     await subscription.unsubscribe();
   });
 
@@ -57,7 +57,7 @@ for (const emulate of ['valkey', 'redis']) {
     await kv.mset({ a: 1, b: 2 });
     const keys = [];
     for await (const key of kv.scanIterator()) keys.push(key);
-    t.same(keys.sort(), ['a', 'b']);
+    t.strictSame(keys.sort(), ['a', 'b']);
     process.env.UPSTASH_REDIS_REST_URL = server.rest.url;
     process.env.UPSTASH_REDIS_REST_TOKEN = server.rest.token;
     t.equal(await Redis.fromEnv().get('b'), 2);
@@ -78,14 +78,14 @@ for (const emulate of ['valkey', 'redis']) {
         await pending;
         return success;
       };
-      t.same([await attempt(), await attempt(), await attempt()], [true, true, false]);
+      t.strictSame([await attempt(), await attempt(), await attempt()], [true, true, false]);
       mock.timers.tick(30_000);
       t.equal(await attempt(), true);
       t.equal((await ratelimit.getRemaining('ada')).remaining, 1);
       await ratelimit.resetUsedTokens('ada');
       t.equal((await ratelimit.getRemaining('ada')).remaining, 2);
       const usage = await ratelimit.analytics.getUsageOverTime(1, 'success');
-      t.match(usage, [{ success: { true: 3, false: 1 } }]);
+      t.matchStrict(usage, [{ success: { true: 3, false: 1 } }]);
     });
   }
 
@@ -127,5 +127,5 @@ t.test('a body that arrives too slowly is refused', async (t) => {
   const { open } = await startWithRest(t);
   const slow = open('/set/a', { headers: { 'content-length': 100 } });
   slow.write('x');
-  t.match(await answerTo(slow), { status: 408, body: /too slowly/ });
+  t.matchStrict(await answerTo(slow), { status: 408, body: /too slowly/ });
 });

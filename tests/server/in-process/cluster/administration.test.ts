@@ -32,15 +32,15 @@ t.test('A replica that takes over deletes its keys in the slots of others', asyn
   await first.call('SET', 'b', 'own');
   await leaveKeys(first, second, 1);
   const successor = await cluster.failover(first);
-  t.same(await successor.call('KEYS', '*'), ['b']);
-  t.same(await first.call('KEYS', '*'), ['b'], 'and so do its replicas');
+  t.strictSame(await successor.call('KEYS', '*'), ['b']);
+  t.strictSame(await first.call('KEYS', '*'), ['b'], 'and so do its replicas');
 });
 
 t.test('A replica that takes over keeps the keys of a slot on its way to it', async (t) => {
   const { cluster, first, second } = await startTwo(t, { replicas: 1 });
   await leaveKeys(first, second, 1);
   await first.call('CLUSTER', 'SETSLOT', SLOT_OF_A, 'IMPORTING', idOf(second));
-  t.same(await (await cluster.failover(first)).call('KEYS', '*'), ['{a}0']);
+  t.strictSame(await (await cluster.failover(first)).call('KEYS', '*'), ['{a}0']);
 });
 
 t.test('A replica that leaves its shard treats its RDB file as FLUSHALL does', async (t) => {
@@ -63,7 +63,7 @@ t.test('Keys that are imported stay, even if their slot was still being emptied'
     first.call('SET', 'a', 'imported'),
   ]);
   await clock.advance(1000);
-  t.same(await first.call('KEYS', '*'), ['a']);
+  t.strictSame(await first.call('KEYS', '*'), ['a']);
 });
 
 t.test('Keys that are being deleted are no reason to refuse CLUSTER RESET', async (t) => {
@@ -106,7 +106,7 @@ t.test('CLUSTER FORGET removes a node that was forgotten and met again', async (
   await first.call('CLUSTER', 'FORGET', idOf(second));
   await first.call('CLUSTER', 'MEET', '127.0.0.1', tcp, bus);
   await clock.advance(1000);
-  t.match(await first.call('CLUSTER', 'NODES'), idOf(second));
+  t.matchStrict(await first.call('CLUSTER', 'NODES'), idOf(second));
   await first.call('CLUSTER', 'FORGET', idOf(second));
   t.notMatch(await first.call('CLUSTER', 'NODES'), idOf(second));
 });
@@ -122,7 +122,7 @@ t.test('CLUSTER FAILOVER TAKEOVER needs no votes, even if FORCE follows', async 
   const replica = cluster.replicasOf(first)[0] as ValkeyServer;
   cluster.network.cut(replica, second);
   await replica.call('CLUSTER', 'FAILOVER', 'TAKEOVER', 'FORCE');
-  t.match(await replica.call('ROLE'), ['master']);
+  t.matchStrict(await replica.call('ROLE'), ['master']);
 });
 
 t.test('CLUSTER BUMPEPOCH tells the others at once', async (t) => {

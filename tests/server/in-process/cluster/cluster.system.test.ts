@@ -17,11 +17,11 @@ t.test('A cluster is ready at once, and each key is served by one of its primari
   t.equal(await primary.call('GET', 'c'), 'c');
   const [replica] = cluster.replicasOf(primary);
   await replica?.inSync();
-  t.same(replica?.dump(), primary.dump());
+  t.strictSame(replica?.dump(), primary.dump());
   const others = cluster.nodes.slice(0, 3).filter((node) => node !== primary);
   for (const node of others) await t.rejects(node.call('GET', 'c'), /^MOVED 7365 127\.0\.0\.1:/);
   const shards = (await cluster.call('CLUSTER', 'SLOTS')) as unknown[][];
-  t.same(
+  t.strictSame(
     shards.map(([first, last, ...nodes]) => [first, last, nodes.length]),
     [
       [0, 5460, 2],
@@ -43,7 +43,7 @@ t.test('A message reaches subscribers at all nodes', async (t) => {
   await subscriber?.call('SUBSCRIBE', 'news');
   await first?.call('PUBLISH', 'news', 'hello');
   await cluster.clock.advance(0);
-  t.same(pushed, [['message', 'news', 'hello']]);
+  t.strictSame(pushed, [['message', 'news', 'hello']]);
 });
 
 t.test('A replica takes over from a primary that is closed, or cut off', async (t) => {
@@ -64,7 +64,7 @@ t.test('A replica takes over from a primary that is closed, or cut off', async (
 
   network.heal();
   await cluster.settled();
-  t.same(cluster.replicasOf(cluster.primaryOf('k')), [first]);
+  t.strictSame(cluster.replicasOf(cluster.primaryOf('k')), [first]);
   await second?.close();
   await cluster.settled();
   t.equal(cluster.primaryOf('k'), first);
@@ -112,10 +112,19 @@ t.test('A replica gives up a full sync when its primary is out of reach', async 
   await first.call('CONFIG', 'SET', 'rdb-key-save-delay', 50_000_000);
   await moving.call('CLUSTER', 'REPLICATE', String(await first.call('CLUSTER', 'MYID')));
   await cluster.clock.advance(10_000);
-  t.match(await moving.call('ROLE'), ['slave', String, first.port, 'sync'], 'slow is not gone');
+  t.matchStrict(
+    await moving.call('ROLE'),
+    ['slave', String, first.port, 'sync'],
+    'slow is not gone',
+  );
   cluster.network.cut(first, moving);
   await cluster.clock.advance(10_000);
-  t.match(await moving.call('ROLE'), ['slave', String, first.port, /^connect(ing)?$|handshake/]);
+  t.matchStrict(await moving.call('ROLE'), [
+    'slave',
+    String,
+    first.port,
+    /^connect(ing)?$|handshake/,
+  ]);
 });
 
 t.test('CLUSTER FLUSHSLOT empties a slot in all databases, at once or later', async (t) => {
@@ -134,8 +143,11 @@ t.test('CLUSTER FLUSHSLOT empties a slot in all databases, at once or later', as
     await other.call('MULTI');
     await other.call('CLUSTER', 'FLUSHSLOT', 3300, mode);
     await other.call('INFO', 'memory');
-    t.match(await other.call('EXEC'), ['OK', new RegExp(`lazyfree_pending_objects:${pending}\r`)]);
-    t.same([await node.call('DBSIZE'), await other.call('KEYS', '*')], [0, ['c']]);
+    t.matchStrict(await other.call('EXEC'), [
+      'OK',
+      new RegExp(`lazyfree_pending_objects:${pending}\r`),
+    ]);
+    t.strictSame([await node.call('DBSIZE'), await other.call('KEYS', '*')], [0, ['c']]);
   }
 });
 
@@ -165,7 +177,7 @@ t.test('Keys that leave with their slot cause no keyspace events', async (t) => 
   );
   await cluster.clock.advance(1000);
   t.equal(await first.call('DBSIZE'), 0);
-  t.same(events, ['{b}2']);
+  t.strictSame(events, ['{b}2']);
 });
 
 t.test(
@@ -219,12 +231,12 @@ t.test(
     }
     await cluster.failover(primary);
     await clock.advance(1000);
-    t.same(pushed, []);
+    t.strictSame(pushed, []);
     const other = nodes.find((node) => node !== primary && node !== replica);
     if (other === undefined) return t.fail();
     await cluster.moveSlots(['news'], other);
     await clock.advance(1000);
-    t.same(pushed, Array(2).fill(['sunsubscribe', 'news', 0]));
+    t.strictSame(pushed, Array(2).fill(['sunsubscribe', 'news', 0]));
   },
 );
 
@@ -265,7 +277,7 @@ t.test('A replica learns of a SETSLOT in a transaction', async (t) => {
   const client = source.client();
   await client.call('MULTI');
   await client.call('CLUSTER', 'SETSLOT', 3300, 'MIGRATING', `${target}`);
-  t.same(await client.call('EXEC'), ['OK']);
+  t.strictSame(await client.call('EXEC'), ['OK']);
   const [replica] = cluster.replicasOf(source);
   await replica?.inSync();
   t.match(await replica?.call('CLUSTER', 'NODES'), `[3300->-${target}]`);
@@ -283,9 +295,9 @@ t.test('After PSYNC FAILOVER a replica in a cluster follows its primary again', 
     socket.write(`PSYNC ${ids.id} ${offset + 1} FAILOVER\r\n`);
   });
   await cluster.clock.advance(0);
-  t.match(await replica.call('ROLE'), ['master']);
+  t.matchStrict(await replica.call('ROLE'), ['master']);
   socket.destroy();
   await primary.call('SET', 'b', 'later');
   await cluster.clock.advance(10_000);
-  t.same(replica.dump(), { b: 'later' });
+  t.strictSame(replica.dump(), { b: 'later' });
 });

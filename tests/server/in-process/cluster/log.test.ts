@@ -37,7 +37,7 @@ t.test('A failover is logged by the replica, the voters and the former primary',
   await cluster.clock.advance(25_000);
   cluster.network.heal();
   await cluster.settled();
-  t.same(
+  t.strictSame(
     replica.missing(
       'Starting a failover election for epoch 4, node config epoch is 1',
       "Failover election won: I'm the new primary.",
@@ -46,7 +46,7 @@ t.test('A failover is logged by the replica, the voters and the former primary',
     ),
     [],
   );
-  t.same(
+  t.strictSame(
     second.missing(
       'Failover auth granted to id (a) for epoch 4',
       'Reconfiguring node id (a) as primary for shard id',
@@ -54,7 +54,7 @@ t.test('A failover is logged by the replica, the voters and the former primary',
     ),
     [],
   );
-  t.same(
+  t.strictSame(
     first.missing(
       'Configuration change detected. Reconfiguring myself as a replica of node id (a) in shard id',
     ),
@@ -81,8 +81,8 @@ t.test('A slot that is moved by hand is logged', async (t) => {
   const { cluster, first, second, third } = await startLogged(t);
   await cluster.moveSlots([[7, 7]], second.server);
   await first.ask('SETSLOT 7 STABLE');
-  t.same(first.missing('Migrating slot 7 to node id (B)', 'Marking slot 7 stable'), []);
-  t.same(
+  t.strictSame(first.missing('Migrating slot 7 to node id (B)', 'Marking slot 7 stable'), []);
+  t.strictSame(
     second.missing(
       'Importing slot 7 from node id (A)',
       'Assigning slot 7 to node id (B) in shard id',
@@ -102,7 +102,7 @@ t.test('CLUSTER MIGRATESLOTS is logged', async (t) => {
     'target_node_id: id, target_node_human_name: B, slots: 0-9} (user request from client)',
   );
   t.match(second.log(), '0-9} completed successfully. This node is now the owner of the slots');
-  t.same(
+  t.strictSame(
     third.missing(
       'Slot range [0, 9] is migrated from node id (A) in shard id to node id (B) in shard id.',
     ),
@@ -120,7 +120,7 @@ t.test('Who changes the members of the cluster is logged', async (t) => {
     'MEET 127.0.0.1 7',
   ];
   for (const request of requests) await replica.ask(request);
-  t.same(
+  t.strictSame(
     replica.missing(
       'Stop replication and turning myself into empty primary (request from client).',
       'Moving myself to a new shard id.',

@@ -11,7 +11,7 @@ const DATA = Object.fromEntries(KEYS.map((key) => [key, key]));
 t.test('call covers all shards or nodes, by the tips of the command', async (t) => {
   const cluster = await startCluster(t, { replicas: 1, data: DATA });
   t.equal(await cluster.call('DBSIZE'), 8);
-  t.same((await cluster.call('keys', '*')).sort(), KEYS);
+  t.strictSame((await cluster.call('keys', '*')).sort(), KEYS);
   const scanned = [];
   let cursor = '0';
   do {
@@ -19,14 +19,14 @@ t.test('call covers all shards or nodes, by the tips of the command', async (t) 
     scanned.push(...reply[1]);
     [cursor] = reply;
   } while (cursor !== '0');
-  t.same(scanned.sort(), KEYS);
+  t.strictSame(scanned.sort(), KEYS);
   const sha = await cluster.call('SCRIPT', 'LOAD', 'return KEYS[1]');
-  t.same(await Promise.all(KEYS.map((key) => cluster.call('EVALSHA', sha, 1, key))), KEYS);
+  t.strictSame(await Promise.all(KEYS.map((key) => cluster.call('EVALSHA', sha, 1, key))), KEYS);
   await cluster.nodes[2].call('SCRIPT', 'FLUSH');
-  t.same(await cluster.call('SCRIPT', 'EXISTS', sha), [0]);
+  t.strictSame(await cluster.call('SCRIPT', 'EXISTS', sha), [0]);
   await t.rejects(cluster.call('SCRIPT', 'KILL'), /^NOTBUSY/);
   await cluster.call('CONFIG', 'SET', 'timeout', 77);
-  t.same(await cluster.nodes[5].call('CONFIG', 'GET', 'timeout'), ['timeout', '77']);
+  t.strictSame(await cluster.nodes[5].call('CONFIG', 'GET', 'timeout'), ['timeout', '77']);
   t.match(await cluster.call('INFO', 'cluster'), /cluster_enabled:1/);
   await t.rejects(cluster.call('DEL', 'a', 'b'), /^CROSSSLOT/);
   await t.rejects(cluster.call('NONSENSE'), /unknown command/);
@@ -35,7 +35,7 @@ t.test('call covers all shards or nodes, by the tips of the command', async (t) 
   await cluster.failover(cluster.nodes[1]);
   t.equal(await cluster.call('FLUSHALL'), 'OK');
   await cluster.call('SET', 'a', 'alone');
-  t.same([await cluster.call('DBSIZE'), await cluster.call('RANDOMKEY')], [1, 'a']);
+  t.strictSame([await cluster.call('DBSIZE'), await cluster.call('RANDOMKEY')], [1, 'a']);
   await cluster.primaryOf('a').close();
   for (const args of [['DBSIZE'], ['GET', 'a']]) {
     await t.rejects(cluster.call(...args), /the primary at port \d+ is closed/);
@@ -55,8 +55,8 @@ t.test('load and dump spread the keys, in each database', async (t) => {
   const cluster = await startCluster(t, { config: { 'cluster-databases': 2 } });
   cluster.load(DATA, { db: 1 });
   t.throws(() => cluster.load({ b: 'early', a: new Date() }), /Cannot load key a/);
-  t.same([cluster.dump(), Object.keys(cluster.dump({ db: 1 }))], [{}, KEYS]);
-  t.same(cluster.dump({ db: 1, match: '[ab]' }), { a: 'a', b: 'b' });
+  t.strictSame([cluster.dump(), Object.keys(cluster.dump({ db: 1 }))], [{}, KEYS]);
+  t.strictSame(cluster.dump({ db: 1, match: '[ab]' }), { a: 'a', b: 'b' });
   await cluster.call('SELECT', 1);
   t.equal(await cluster.call('GET', 'a'), 'a');
   await t.rejects(createCluster({ data: { a: new Date() } }), /Cannot load key a/);
@@ -81,11 +81,11 @@ t.test('reset keeps connections, unless the topology has changed', async (t) => 
     await change();
     await cluster.reset();
     t.equal(client.isClosed, i > 0);
-    t.same([cluster.dump(), replica.dump(), await redis.get('a')], [DATA, first.dump(), 'a']);
+    t.strictSame([cluster.dump(), replica.dump(), await redis.get('a')], [DATA, first.dump(), 'a']);
     t.equal(cluster.primaryOf('a'), third);
-    t.match(await replica.call('ROLE'), ['slave', String, first.port, 'connected']);
-    t.same(await replica.call('CONFIG', 'GET', 'timeout'), ['timeout', '0']);
-    t.same(
+    t.matchStrict(await replica.call('ROLE'), ['slave', String, first.port, 'connected']);
+    t.strictSame(await replica.call('CONFIG', 'GET', 'timeout'), ['timeout', '0']);
+    t.strictSame(
       cluster.nodes.map(({ port }) => port),
       ports,
     );
@@ -106,9 +106,9 @@ t.test('moveSlots moves several slots with keys of any kind', async (t) => {
     cluster.moveSlots(['a'], first),
   ]);
   const k109 = expiring('v', 60_000 - (cluster.clock.now() - startMs));
-  t.same(first.dump(), { ...data, k109, '{k53}\\xff': 'bytes' });
-  t.same(first.dump({ db: 1 }), { k53: 'other' });
-  t.same(cluster.replicasOf(first)[0].dump(), first.dump());
+  t.strictSame(first.dump(), { ...data, k109, '{k53}\\xff': 'bytes' });
+  t.strictSame(first.dump({ db: 1 }), { k53: 'other' });
+  t.strictSame(cluster.replicasOf(first)[0].dump(), first.dump());
   t.equal(await cluster.call('DBSIZE'), 5);
 });
 
@@ -119,7 +119,7 @@ t.test(
     const cluster = await startCluster(t, { replicas: 1, data: DATA });
     const [first] = cluster.nodes;
     await cluster.moveSlots([[5461, 10_922]], first);
-    t.same([cluster.dump(), cluster.replicasOf(first).length], [DATA, 3]);
+    t.strictSame([cluster.dump(), cluster.replicasOf(first).length], [DATA, 3]);
   },
 );
 
@@ -160,7 +160,7 @@ for (const [name, handOver] of Object.entries(HANDOVERS)) {
 t.test('Nodes without replicas log in to each other too', async (t) => {
   const cluster = await startCluster(t, { config: { requirepass: 'sécret' }, data: DATA });
   await HANDOVERS['CLUSTER MIGRATESLOTS'](cluster);
-  t.match(cluster.nodes[0].dump(), { a: 'a' });
+  t.matchStrict(cluster.nodes[0].dump(), { a: 'a' });
 });
 
 t.test('Subscribers and blocked clients have been told when moveSlots resolves', async (t) => {
@@ -175,7 +175,7 @@ t.test('Subscribers and blocked clients have been told when moveSlots resolves',
     .call('BLPOP', 'ch', 0)
     .catch((error) => pushed.push(error.message.slice(0, 5)));
   await cluster.moveSlots(['ch'], cluster.nodes[0]);
-  t.same(pushed.sort(), ['MOVED', ['sunsubscribe', 'ch', 0]]);
+  t.strictSame(pushed.sort(), ['MOVED', ['sunsubscribe', 'ch', 0]]);
 });
 
 t.test('What cannot be done rejects with the cause', async (t) => {

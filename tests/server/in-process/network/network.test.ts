@@ -69,7 +69,7 @@ t.test('where no server listens, the connection is refused', async (t) => {
   const { other, connect } = await startPair(t);
   await other.server.close();
   const [error] = await once(connect(), 'error');
-  t.match(error, { code: 'ECONNREFUSED' });
+  t.matchStrict(error, { code: 'ECONNREFUSED' });
 });
 
 t.test('what is delayed arrives in order while the clock advances', async (t) => {
@@ -121,7 +121,7 @@ t.test('a partition cuts its groups off from each other', async (t) => {
   connect(third.server, one.server).on('connect', () => opened.push('third to one'));
   connect(third.server, other.server).on('connect', () => opened.push('third to other'));
   await one.clock.advance(1000);
-  t.same(opened, ['third to other']);
+  t.strictSame(opened, ['third to other']);
   network.heal();
   await one.clock.advance(0);
   t.equal(opened.length, 3);

@@ -19,5 +19,5 @@ t.test(`replicas agree after each of ${COUNT} runs, SEED=${SEED}`, async (t) => 
   await runReplicas(SEED, COUNT, (fault) => {
     if (fault !== null) faults.push(fault);
   });
-  t.same(faults, []);
+  t.strictSame(faults, []);
 });

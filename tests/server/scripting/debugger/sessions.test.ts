@@ -23,7 +23,7 @@ t.test('The debugger has the same output as recorded from Valkey', async (t) => 
   });
   const expected = recorded();
   for (const session of DEBUGGER_SESSIONS) {
-    t.same(await runSession(port, session), expected[session.name], session.name);
+    t.strictSame(await runSession(port, session), expected[session.name], session.name);
   }
 });
 
@@ -35,6 +35,10 @@ t.test('The debugger has the same output as Valkey', async (t) => {
     config: { 'enable-debug-command': 'yes' },
   });
   for (const session of DEBUGGER_SESSIONS) {
-    t.same(await runSession(port, session), await runSession(real.port, session), session.name);
+    t.strictSame(
+      await runSession(port, session),
+      await runSession(real.port, session),
+      session.name,
+    );
   }
 });
