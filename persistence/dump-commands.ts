@@ -34,7 +34,7 @@ import { RdbWriter } from './rdb/writer.js';
 import { compressorOf, formatOf, readerFor } from './values/formats.js';
 import { LACKED_TYPES } from './values/redis.js';
 
-export const dump = command(
+const dump = command(
   {
     name: 'dump',
     group: 'generic',
@@ -64,7 +64,7 @@ export function dumpValue(keyspace: Keyspace, ref: Ref): Uint8Array {
   return finishDump(out, keyspace.singleton(Crc64), rdbVersion);
 }
 
-export const restore = command(
+const restore = command(
   {
     name: 'restore',
     group: 'generic',
@@ -88,7 +88,7 @@ export const restore = command(
   restoreKey,
 );
 
-export const restoreAsking = command(
+const restoreAsking = command(
   {
     name: 'restore-asking',
     group: 'server',

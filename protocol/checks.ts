@@ -141,7 +141,7 @@ export function isSet(value: unknown): value is ReadonlySet<unknown> {
 }
 
 /** Prints a value on one line, shortened. */
-export function shown(value: unknown): string {
+function shown(value: unknown): string {
   const text = inspect(value, { depth: 1, breakLength: Number.POSITIVE_INFINITY });
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text;
 }

@@ -61,7 +61,7 @@ export type KeyFlag =
   | 'variable_flags';
 
 /** Where the search for keys begins: at an argument, or after a keyword such as STREAMS. */
-export type BeginSearch =
+type BeginSearch =
   | { readonly index: number }
   | { readonly keyword: string; readonly from: number }
   | 'unknown';

@@ -90,12 +90,7 @@ function isSame(one: RdbContents, other: RdbContents): boolean {
 }
 
 /** As INFO names them. */
-export type ReplicaState =
-  | 'wait_bgsave'
-  | 'send_bulk'
-  | 'online'
-  | 'bg_transfer'
-  | 'rdb_transmitted';
+type ReplicaState = 'wait_bgsave' | 'send_bulk' | 'online' | 'bg_transfer' | 'rdb_transmitted';
 
 export interface Replica {
   readonly clientId: number;

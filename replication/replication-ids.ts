@@ -7,7 +7,7 @@
  */
 
 /** What INFO shows for an unset ID. */
-export const NO_ID = '0'.repeat(40);
+const NO_ID = '0'.repeat(40);
 
 /** A replication ID, and how many bytes of its stream have been applied. */
 export interface ReplicationPosition {

@@ -1,4 +1,5 @@
 /** Rules about the sources that neither the compiler nor the linter knows. */
+import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -185,6 +186,27 @@ const OTHERS = sourcesIn([...TOP_FOLDERS, 'tests', 'bench']).filter(
 t.test('there are sources to look at', async (t) => {
   t.ok(SOURCES.includes('server/main.ts'));
   t.ok(SOURCES.includes('datatypes/store/arena.ts'));
+});
+
+const ROOT_FILES = [
+  ...[
+    '.gitignore',
+    '.npmrc',
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    'LICENSE',
+    'README.md',
+    'SECURITY.md',
+  ],
+  ...['biome.json', 'package-lock.json', 'package.json', 'tsconfig.json', 'valkey.conf'],
+];
+const tracked = spawnSync('git', ['ls-files'], { cwd: ROOT, encoding: 'utf8' }).stdout;
+
+t.test('the root has only its own files', { skip: !tracked && 'it needs a clone' }, async (t) => {
+  t.strictSame(
+    tracked.split('\n').filter((path) => /^[^/]+$/.test(path)),
+    ROOT_FILES,
+  );
 });
 
 t.test('each source stands in a folder of the list', async (t) => {

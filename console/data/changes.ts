@@ -23,7 +23,7 @@ export interface Change {
 export type ExpectedReply = readonly [request: CommandWords, reply: string];
 
 /** What must still hold: checks, or whatever a reader says. */
-export type Precondition = { readonly conflict: string } & (
+type Precondition = { readonly conflict: string } & (
   | { readonly checks: readonly ExpectedReply[] }
   | { holds(): Reading<boolean> }
 );

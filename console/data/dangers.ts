@@ -1,7 +1,7 @@
 /** The commands before which the command line asks. */
 
 /** What a command would hit. */
-export interface Aim {
+interface Aim {
   readonly db: number;
   readonly address: string;
   /** Such as ` (12 keys)`, for one database or all; empty while that is not known. */

@@ -3,7 +3,7 @@ import { decode as decodeMessagePack, ExtData } from '@msgpack/msgpack';
 import { Gunzip } from 'fflate';
 import { arrayOfBytes, bytesOfText, hexOf, stringOfBytes } from './text.js';
 
-export const MAX_DECODED_BYTES = 8 * 1024 * 1024;
+const MAX_DECODED_BYTES = 8 * 1024 * 1024;
 /** A byte of MessagePack can become an object of fifty. */
 const MAX_PACKED_BYTES = 4 * 1024 * 1024;
 /** Inflates to at most 1 MiB. */

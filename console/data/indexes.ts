@@ -2,7 +2,7 @@
 import { fieldsOf, listOf, pairsOf, type Reply, stringsOf, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
-export interface IndexField {
+interface IndexField {
   /** As queries name it. */
   readonly name: string;
   /** The field of a hash, or a JSON path. */
@@ -29,7 +29,7 @@ export interface Index {
   readonly backfill: number | null;
 }
 
-export interface Hit {
+interface Hit {
   readonly key: string;
   readonly fields: readonly (readonly [name: string, value: string])[];
 }

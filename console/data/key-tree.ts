@@ -5,7 +5,7 @@
  * two have separate limits: a rare prefix is not crowded out by keys beside it.
  */
 
-export const FOLDER_LIMIT = 500;
+const FOLDER_LIMIT = 500;
 /** Keys and folders in one tree, beyond which only its first level grows. */
 const TREE_LIMIT = 100_000;
 const MAX_DEPTH = 12;

@@ -8,7 +8,7 @@ import { deleteKey, expireKey, KINDS, renameKey } from './edits.js';
 import { type CommandWords, isRedirect, type Reply, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
-export type Action = 'add' | 'edit' | 'remove' | 'expire' | 'rename' | 'delete';
+type Action = 'add' | 'edit' | 'remove' | 'expire' | 'rename' | 'delete';
 export type AllowedActions = ReadonlySet<Action>;
 
 const ROW = { cells: ['0', '0', '0'] };

@@ -3,7 +3,7 @@ import type { KeyFacts, Value } from './values.js';
 
 export type Setup = Served | { readonly report: Report };
 
-export interface Served {
+interface Served {
   readonly origins: readonly string[];
   /** Whether a test waits until this tab is closed. The page then keeps a WebSocket to `/tab` open. */
   readonly isAwaited: boolean;

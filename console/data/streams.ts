@@ -28,7 +28,7 @@ export interface PendingEntryInfo {
 
 const mapsOf = (reply: Reply | undefined) => listOf(reply).map(fieldsOf);
 
-export function groupsOf(reply: Reply | undefined): GroupInfo[] {
+function groupsOf(reply: Reply | undefined): GroupInfo[] {
   return mapsOf(reply).map((group) => ({
     name: `${group.name}`,
     consumers: Number(group.consumers),

@@ -21,7 +21,7 @@ export interface FormInput {
   readonly isNumber?: boolean;
 }
 
-export interface Form<Plan extends { readonly requests: readonly CommandWords[] }> {
+interface Form<Plan extends { readonly requests: readonly CommandWords[] }> {
   readonly title: string;
   readonly inputs: readonly FormInput[];
   /** The text of the button. */

@@ -17,7 +17,7 @@ function readBit(call: Call, i: number): 0 | 1 {
   return bit;
 }
 
-export const setbit = command(
+const setbit = command(
   {
     name: 'setbit',
     group: 'bitmap',
@@ -49,7 +49,7 @@ export const setbit = command(
   FAST_PATH,
 );
 
-export const getbit = command(
+const getbit = command(
   {
     name: 'getbit',
     group: 'bitmap',

@@ -21,10 +21,10 @@ export interface FoundKey {
  * Returns the keys of a request in order, or null if the request is malformed. A key given only by its index has the
  * flags of the command's first key spec.
  */
-export type KeyFinder = (call: RequestArguments) => Iterable<number | FoundKey> | null;
+type KeyFinder = (call: RequestArguments) => Iterable<number | FoundKey> | null;
 
 /** Returns the indexes of the arguments that are numbers of databases; none if the request is malformed. */
-export type DatabaseFinder = (call: RequestArguments) => Iterable<number>;
+type DatabaseFinder = (call: RequestArguments) => Iterable<number>;
 
 /** What the server must know of a command beyond its spec. Clients see none of it. */
 export interface CommandExtras {

@@ -48,7 +48,7 @@ function propagate(call: Call, { firstAt }: ZaddRequest): void {
   call.effects.propagateAs(wordsAfter(['ZADD'], options + 2 * points, wordAt));
 }
 
-export const geoadd = command(
+const geoadd = command(
   {
     name: 'geoadd',
     group: 'geo',
@@ -83,7 +83,7 @@ function positionAt(call: Call, set: SortedSet | null, i: number): Position | nu
   return Number.isNaN(score) ? null : positionOfScore(score);
 }
 
-export const geodist = command(
+const geodist = command(
   {
     name: 'geodist',
     group: 'geo',
@@ -111,7 +111,7 @@ export const geodist = command(
   FAST_PATH,
 );
 
-export const geohash = command(
+const geohash = command(
   {
     name: 'geohash',
     group: 'geo',
@@ -136,7 +136,7 @@ export const geohash = command(
   FAST_PATH,
 );
 
-export const geopos = command(
+const geopos = command(
   {
     name: 'geopos',
     group: 'geo',

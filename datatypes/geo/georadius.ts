@@ -67,7 +67,7 @@ const STORE_ARGUMENT = oneOf(
 const COMPLEXITY =
   'O(log N + M) for a set of N members, M of them in the geohash cells that cover the circle.';
 
-export const georadius = command(
+const georadius = command(
   {
     name: 'georadius',
     group: 'geo',
@@ -92,7 +92,7 @@ export const georadius = command(
   { findKeys: findRadiusKeys },
 );
 
-export const georadiusRo = command(
+const georadiusRo = command(
   {
     name: 'georadius_ro',
     group: 'geo',
@@ -115,7 +115,7 @@ export const georadiusRo = command(
   (call) => search(call, { radiusAt: 4, stores: false }),
 );
 
-export const georadiusbymember = command(
+const georadiusbymember = command(
   {
     name: 'georadiusbymember',
     group: 'geo',
@@ -139,7 +139,7 @@ export const georadiusbymember = command(
   { findKeys: findRadiusKeys },
 );
 
-export const georadiusbymemberRo = command(
+const georadiusbymemberRo = command(
   {
     name: 'georadiusbymember_ro',
     group: 'geo',

@@ -37,7 +37,7 @@ const SEARCH_ARGUMENTS = [
 const COMPLEXITY =
   'O(log N + M) for a set of N members, M of them in the geohash cells that cover the shape.';
 
-export const geosearch = command(
+const geosearch = command(
   {
     name: 'geosearch',
     group: 'geo',
@@ -63,7 +63,7 @@ export const geosearch = command(
   { takesFastPath: true },
 );
 
-export const geosearchstore = command(
+const geosearchstore = command(
   {
     name: 'geosearchstore',
     group: 'geo',

@@ -56,7 +56,7 @@ export function readPosition(call: Call, i: number): Position {
 }
 
 /** The position of the member in argument `i`. @throws {Refusal} noSuchMember */
-export function positionOfMember(call: Call, set: SortedSet, i: number): Position {
+function positionOfMember(call: Call, set: SortedSet, i: number): Position {
   const score = set.find(call.buffer, call.start(i), call.end(i));
   if (Number.isNaN(score)) throw noSuchMember(call.text(i));
   return positionOfScore(score);
@@ -69,7 +69,7 @@ interface Radius {
 }
 
 /** Reads `radius unit` from argument `i` on. */
-export function readRadius(call: Call, i: number): Radius {
+function readRadius(call: Call, i: number): Radius {
   const radius = readDouble(call, i, RADIUS_NOT_A_NUMBER);
   if (radius < 0) throw RADIUS_NEGATIVE;
   const unitM = readUnit(call, i + 1);

@@ -35,7 +35,7 @@ function setPairs(call: Call): number {
   return added;
 }
 
-export const hset = command(
+const hset = command(
   {
     name: 'hset',
     group: 'hash',
@@ -52,7 +52,7 @@ export const hset = command(
   FAST_PATH,
 );
 
-export const hmset = command(
+const hmset = command(
   {
     name: 'hmset',
     group: 'hash',
@@ -72,7 +72,7 @@ export const hmset = command(
   FAST_PATH,
 );
 
-export const hsetnx = command(
+const hsetnx = command(
   {
     name: 'hsetnx',
     group: 'hash',
@@ -104,7 +104,7 @@ export const hsetnx = command(
   FAST_PATH,
 );
 
-export const hget = command(
+const hget = command(
   {
     name: 'hget',
     group: 'hash',
@@ -121,7 +121,7 @@ export const hget = command(
   FAST_PATH,
 );
 
-export const hmget = command(
+const hmget = command(
   {
     name: 'hmget',
     group: 'hash',
@@ -142,7 +142,7 @@ export const hmget = command(
   FAST_PATH,
 );
 
-export const hgetall = command(
+const hgetall = command(
   {
     name: 'hgetall',
     group: 'hash',
@@ -167,7 +167,7 @@ export const hgetall = command(
   FAST_PATH,
 );
 
-export const hkeys = command(
+const hkeys = command(
   {
     name: 'hkeys',
     group: 'hash',
@@ -191,7 +191,7 @@ export const hkeys = command(
   FAST_PATH,
 );
 
-export const hvals = command(
+const hvals = command(
   {
     name: 'hvals',
     group: 'hash',
@@ -215,7 +215,7 @@ export const hvals = command(
   FAST_PATH,
 );
 
-export const hlen = command(
+const hlen = command(
   {
     name: 'hlen',
     group: 'hash',
@@ -232,7 +232,7 @@ export const hlen = command(
   FAST_PATH,
 );
 
-export const hexists = command(
+const hexists = command(
   {
     name: 'hexists',
     group: 'hash',
@@ -252,7 +252,7 @@ export const hexists = command(
   FAST_PATH,
 );
 
-export const hstrlen = command(
+const hstrlen = command(
   {
     name: 'hstrlen',
     group: 'hash',
@@ -273,7 +273,7 @@ export const hstrlen = command(
   FAST_PATH,
 );
 
-export const hdel = command(
+const hdel = command(
   {
     name: 'hdel',
     group: 'hash',

@@ -23,7 +23,7 @@ export const FieldReply = {
   deleted: 2,
 } as const;
 
-export const hexpire = command(
+const hexpire = command(
   {
     name: 'hexpire',
     group: 'hash',
@@ -47,7 +47,7 @@ export const hexpire = command(
   FAST_PATH,
 );
 
-export const hpexpire = command(
+const hpexpire = command(
   {
     name: 'hpexpire',
     group: 'hash',
@@ -74,7 +74,7 @@ export const hpexpire = command(
   FAST_PATH,
 );
 
-export const hexpireat = command(
+const hexpireat = command(
   {
     name: 'hexpireat',
     group: 'hash',
@@ -101,7 +101,7 @@ export const hexpireat = command(
   FAST_PATH,
 );
 
-export const hpexpireat = command(
+const hpexpireat = command(
   {
     name: 'hpexpireat',
     group: 'hash',
@@ -197,7 +197,7 @@ export function propagateFields(call: Call, words: readonly Word[], fields: Argu
   call.effects.propagateAs(fields.wordsAfter(words, call));
 }
 
-export const hpersist = command(
+const hpersist = command(
   {
     name: 'hpersist',
     group: 'hash',

@@ -76,7 +76,7 @@ function sumOf(hash: HashValue, delta: number | bigint): number | bigint {
   return sum;
 }
 
-export const hincrby = command(
+const hincrby = command(
   {
     name: 'hincrby',
     group: 'hash',
@@ -107,7 +107,7 @@ export const hincrby = command(
 
 const ZERO = Buffer.from('0');
 
-export const hincrbyfloat = command(
+const hincrbyfloat = command(
   {
     name: 'hincrbyfloat',
     group: 'hash',

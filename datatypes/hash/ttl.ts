@@ -43,7 +43,7 @@ function inForm(
   return inSeconds ? Math.floor((ms + rounding) / 1000) : ms;
 }
 
-export const httl = command(
+const httl = command(
   {
     name: 'httl',
     group: 'hash',
@@ -65,7 +65,7 @@ export const httl = command(
   FAST_PATH,
 );
 
-export const hpttl = command(
+const hpttl = command(
   {
     name: 'hpttl',
     group: 'hash',
@@ -87,7 +87,7 @@ export const hpttl = command(
   FAST_PATH,
 );
 
-export const hexpiretime = command(
+const hexpiretime = command(
   {
     name: 'hexpiretime',
     group: 'hash',
@@ -109,7 +109,7 @@ export const hexpiretime = command(
   FAST_PATH,
 );
 
-export const hpexpiretime = command(
+const hpexpiretime = command(
   {
     name: 'hpexpiretime',
     group: 'hash',

@@ -443,7 +443,7 @@ export class HashValue {
 const RANDOM_TRIES = 100;
 
 /** The hash of entry `ref`, valid until the next call. */
-export function hashAt(call: Call, ref: Ref): HashValue {
+function hashAt(call: Call, ref: Ref): HashValue {
   return call.keyspace.singleton(HashValue).open(call.keyspace, ref);
 }
 

@@ -44,7 +44,7 @@ function readRequest(call: Call, name: string, allowed: number, step: number): E
   return { given, expireTime, first: fieldsAt + 2, count, hash };
 }
 
-export const hsetex = command(
+const hsetex = command(
   {
     name: 'hsetex',
     group: 'hash',
@@ -152,7 +152,7 @@ function propagateSet(call: Call, { first, given, expireTime }: ExpiryRequest): 
   call.effects.propagateAs(call.wordsAfter(request, first - 2));
 }
 
-export const hgetex = command(
+const hgetex = command(
   {
     name: 'hgetex',
     group: 'hash',
@@ -207,7 +207,7 @@ export const hgetex = command(
   FAST_PATH,
 );
 
-export const hgetdel = command(
+const hgetdel = command(
   {
     name: 'hgetdel',
     group: 'hash',

@@ -16,7 +16,7 @@ function forWrite(call: Call, elements = 0): { value: HyperLogLog; created: bool
   return { value, created: false };
 }
 
-export const pfadd = command(
+const pfadd = command(
   {
     name: 'pfadd',
     group: 'hyperloglog',
@@ -82,7 +82,7 @@ function countUnion(call: Call): number | bigint {
   return estimateRegisters(call);
 }
 
-export const pfcount = command(
+const pfcount = command(
   {
     name: 'pfcount',
     group: 'hyperloglog',
@@ -100,7 +100,7 @@ export const pfcount = command(
   { takesFastPath: true, mayReplicate: true },
 );
 
-export const pfmerge = command(
+const pfmerge = command(
   {
     name: 'pfmerge',
     group: 'hyperloglog',

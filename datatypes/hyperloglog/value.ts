@@ -25,7 +25,7 @@ const ESTIMATE_AT = 8;
 /** The byte whose highest bit says that the cached estimate is invalid. */
 const STALE_AT = 15;
 const STALE = 0x80;
-export const HEADER_BYTES = 16;
+const HEADER_BYTES = 16;
 const DENSE_LENGTH = HEADER_BYTES + DENSE_BYTES;
 /** The registers of an empty HyperLogLog in the sparse form: a single run. */
 const ALL_ZEROS = [0x7f, 0xff] as const;

@@ -12,7 +12,7 @@ import { blmpop, blpop, brpop, lmpop, lpop, rpop } from './pop.js';
 import { linsert, lpos, lrem } from './search.js';
 import { End, listsOf, replyElement, replyElements } from './value.js';
 
-export const lpush = command(
+const lpush = command(
   {
     name: 'lpush',
     group: 'list',
@@ -29,7 +29,7 @@ export const lpush = command(
   FAST_PATH,
 );
 
-export const rpush = command(
+const rpush = command(
   {
     name: 'rpush',
     group: 'list',
@@ -46,7 +46,7 @@ export const rpush = command(
   FAST_PATH,
 );
 
-export const lpushx = command(
+const lpushx = command(
   {
     name: 'lpushx',
     group: 'list',
@@ -63,7 +63,7 @@ export const lpushx = command(
   FAST_PATH,
 );
 
-export const rpushx = command(
+const rpushx = command(
   {
     name: 'rpushx',
     group: 'list',
@@ -90,7 +90,7 @@ function push(call: Call, end: End, creates: boolean): void {
   call.reply.integer(length);
 }
 
-export const llen = command(
+const llen = command(
   {
     name: 'llen',
     group: 'list',
@@ -110,7 +110,7 @@ export const llen = command(
   FAST_PATH,
 );
 
-export const lindex = command(
+const lindex = command(
   {
     name: 'lindex',
     group: 'list',
@@ -136,7 +136,7 @@ export const lindex = command(
   FAST_PATH,
 );
 
-export const lrange = command(
+const lrange = command(
   {
     name: 'lrange',
     group: 'list',
@@ -168,7 +168,7 @@ function rangeOf(from: number, to: number, length: number): { first: number; cou
   return { first, count: Math.max(last - first + 1, 0) };
 }
 
-export const lset = command(
+const lset = command(
   {
     name: 'lset',
     group: 'list',
@@ -208,7 +208,7 @@ function readSetIndex(call: Call): number {
   return Number(BigInt.asIntN(32, call.bigint(2)));
 }
 
-export const ltrim = command(
+const ltrim = command(
   {
     name: 'ltrim',
     group: 'list',

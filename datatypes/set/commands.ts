@@ -11,7 +11,7 @@ import { SET_RANDOM_COMMANDS } from './random.js';
 import { replyMember, replyMembers } from './reply.js';
 import { type SetValue, SetValues, setAt } from './value.js';
 
-export const sadd = command(
+const sadd = command(
   {
     name: 'sadd',
     group: 'set',
@@ -57,7 +57,7 @@ function addMembers(call: Call, set: SetValue): number {
   return added;
 }
 
-export const srem = command(
+const srem = command(
   {
     name: 'srem',
     group: 'set',
@@ -89,7 +89,7 @@ function removeMembers(call: Call, ref: Ref): number {
   return removed;
 }
 
-export const sismember = command(
+const sismember = command(
   {
     name: 'sismember',
     group: 'set',
@@ -111,7 +111,7 @@ export const sismember = command(
   FAST_PATH,
 );
 
-export const smismember = command(
+const smismember = command(
   {
     name: 'smismember',
     group: 'set',
@@ -134,7 +134,7 @@ export const smismember = command(
   FAST_PATH,
 );
 
-export const scard = command(
+const scard = command(
   {
     name: 'scard',
     group: 'set',
@@ -153,7 +153,7 @@ export const scard = command(
   FAST_PATH,
 );
 
-export const smembers = command(
+const smembers = command(
   {
     name: 'smembers',
     group: 'set',
@@ -176,7 +176,7 @@ export const smembers = command(
   FAST_PATH,
 );
 
-export const smove = command(
+const smove = command(
   {
     name: 'smove',
     group: 'set',
@@ -220,7 +220,7 @@ function moveMember(call: Call): boolean {
   return true;
 }
 
-export const sscan = command(
+const sscan = command(
   {
     name: 'sscan',
     group: 'set',

@@ -15,7 +15,7 @@ import { SetValue, SetValues } from './value.js';
 /** Members that SINTERCARD examines between two checks of its limit. */
 const MEMBERS_PER_SCAN = 128;
 
-export const sinter = command(
+const sinter = command(
   {
     name: 'sinter',
     group: 'set',
@@ -44,7 +44,7 @@ export const sinter = command(
   { takesFastPath: true },
 );
 
-export const sinterstore = command(
+const sinterstore = command(
   {
     name: 'sinterstore',
     group: 'set',
@@ -74,7 +74,7 @@ export const sinterstore = command(
   },
 );
 
-export const sintercard = command(
+const sintercard = command(
   {
     name: 'sintercard',
     group: 'set',
@@ -124,7 +124,7 @@ function countCommon(sets: readonly SetValue[], limit: number): number {
   return count;
 }
 
-export const sunion = command(
+const sunion = command(
   {
     name: 'sunion',
     group: 'set',
@@ -141,7 +141,7 @@ export const sunion = command(
   { takesFastPath: true },
 );
 
-export const sunionstore = command(
+const sunionstore = command(
   {
     name: 'sunionstore',
     group: 'set',
@@ -156,7 +156,7 @@ export const sunionstore = command(
   (call) => store(call, union(call, readSets(call, 2), true), 'sunionstore'),
 );
 
-export const sdiff = command(
+const sdiff = command(
   {
     name: 'sdiff',
     group: 'set',
@@ -173,7 +173,7 @@ export const sdiff = command(
   { takesFastPath: true },
 );
 
-export const sdiffstore = command(
+const sdiffstore = command(
   {
     name: 'sdiffstore',
     group: 'set',

@@ -26,7 +26,7 @@ const REBUILD_RATIO = 5;
 /** A table with more than this many times the wanted members is sampled, any other set is walked through. */
 const SAMPLING_RATIO = 3;
 
-export const spop = command(
+const spop = command(
   {
     name: 'spop',
     group: 'set',
@@ -120,7 +120,7 @@ class PoppedMembers {
   }
 }
 
-export const srandmember = command(
+const srandmember = command(
   {
     name: 'srandmember',
     group: 'set',

@@ -73,7 +73,7 @@ const STORE_KEY: KeySpec = {
 
 const COMPLEXITY = 'At most O(N log N) for N elements; O(N) if BY asks for no order.';
 
-export const sort = command(
+const sort = command(
   {
     name: 'sort',
     group: 'generic',
@@ -91,7 +91,7 @@ export const sort = command(
   { findKeys: findSortKeys },
 );
 
-export const sortRo = command(
+const sortRo = command(
   {
     name: 'sort_ro',
     group: 'generic',

@@ -173,7 +173,7 @@ export function notifyAdded(call: Call, { added, updated }: ZaddOutcome, event: 
   if (added + updated > 0) call.changed(1, EventClass.zset, event, added + updated);
 }
 
-export const zadd = command(
+const zadd = command(
   {
     name: 'zadd',
     group: 'sorted_set',
@@ -206,7 +206,7 @@ export const zadd = command(
   FAST_PATH,
 );
 
-export const zincrby = command(
+const zincrby = command(
   {
     name: 'zincrby',
     group: 'sorted_set',

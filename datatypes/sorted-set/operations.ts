@@ -220,7 +220,7 @@ export const zinter = command(
   (call) => replyCombined(call, 'inter'),
 );
 
-export const zdiff = command(
+const zdiff = command(
   {
     name: 'zdiff',
     group: 'sorted_set',
@@ -300,7 +300,7 @@ export const zinterstore = command(
   (call) => storeCombined(call, 'inter'),
 );
 
-export const zdiffstore = command(
+const zdiffstore = command(
   {
     name: 'zdiffstore',
     group: 'sorted_set',
@@ -324,7 +324,7 @@ export const zdiffstore = command(
   (call) => storeCombined(call, 'diff'),
 );
 
-export const zintercard = command(
+const zintercard = command(
   {
     name: 'zintercard',
     group: 'sorted_set',

@@ -52,7 +52,7 @@ function pop(
   if (size === 0) call.removeEmptied(i);
 }
 
-export const zpopmin = command(
+const zpopmin = command(
   {
     name: 'zpopmin',
     group: 'sorted_set',
@@ -69,7 +69,7 @@ export const zpopmin = command(
   FAST_PATH,
 );
 
-export const zpopmax = command(
+const zpopmax = command(
   {
     name: 'zpopmax',
     group: 'sorted_set',
@@ -149,7 +149,7 @@ function popFirst(call: Call, request: MultiPop): boolean {
   return true;
 }
 
-export const zmpop = command(
+const zmpop = command(
   {
     name: 'zmpop',
     group: 'sorted_set',
@@ -179,7 +179,7 @@ export const zmpop = command(
   FAST_PATH,
 );
 
-export const bzmpop = command(
+const bzmpop = command(
   {
     name: 'bzmpop',
     group: 'sorted_set',
@@ -213,7 +213,7 @@ export const bzmpop = command(
   },
 );
 
-export const bzpopmin = command(
+const bzpopmin = command(
   {
     name: 'bzpopmin',
     group: 'sorted_set',
@@ -229,7 +229,7 @@ export const bzpopmin = command(
   (call) => popOneOrWait(call, 'min'),
 );
 
-export const bzpopmax = command(
+const bzpopmax = command(
   {
     name: 'bzpopmax',
     group: 'sorted_set',

@@ -12,7 +12,7 @@ import { replyMember, replyMemberCount, replySpan } from './reply.js';
 import type { SortedSet } from './sorted-set.js';
 import { readSortedSet } from './value.js';
 
-export const zrandmember = command(
+const zrandmember = command(
   {
     name: 'zrandmember',
     group: 'sorted_set',

@@ -100,7 +100,7 @@ const replied = (by: RangeForm['by'], backwards: RangeForm['backwards']): RangeF
 
 const XX = word('XX', { since: '9.2.0', optional: true });
 
-export const zrange = command(
+const zrange = command(
   {
     name: 'zrange',
     group: 'sorted_set',
@@ -130,7 +130,7 @@ export const zrange = command(
   FAST_PATH,
 );
 
-export const zrevrange = command(
+const zrevrange = command(
   {
     name: 'zrevrange',
     group: 'sorted_set',
@@ -147,7 +147,7 @@ export const zrevrange = command(
   FAST_PATH,
 );
 
-export const zrangebyscore = command(
+const zrangebyscore = command(
   {
     name: 'zrangebyscore',
     group: 'sorted_set',
@@ -171,7 +171,7 @@ export const zrangebyscore = command(
   FAST_PATH,
 );
 
-export const zrevrangebyscore = command(
+const zrevrangebyscore = command(
   {
     name: 'zrevrangebyscore',
     group: 'sorted_set',
@@ -195,7 +195,7 @@ export const zrevrangebyscore = command(
   FAST_PATH,
 );
 
-export const zrangebylex = command(
+const zrangebylex = command(
   {
     name: 'zrangebylex',
     group: 'sorted_set',
@@ -218,7 +218,7 @@ export const zrangebylex = command(
   FAST_PATH,
 );
 
-export const zrevrangebylex = command(
+const zrevrangebylex = command(
   {
     name: 'zrevrangebylex',
     group: 'sorted_set',
@@ -241,7 +241,7 @@ export const zrevrangebylex = command(
   FAST_PATH,
 );
 
-export const zrangestore = command(
+const zrangestore = command(
   {
     name: 'zrangestore',
     group: 'sorted_set',

@@ -10,7 +10,7 @@ import { type MemberRange, readLexRange, readScoreRange, spanOf } from './range-
 import type { ScoredMemberVisitor, SortedSet } from './sorted-set.js';
 import { readSortedSet } from './value.js';
 
-export const zcard = command(
+const zcard = command(
   {
     name: 'zcard',
     group: 'sorted_set',
@@ -29,7 +29,7 @@ export const zcard = command(
   FAST_PATH,
 );
 
-export const zscore = command(
+const zscore = command(
   {
     name: 'zscore',
     group: 'sorted_set',
@@ -48,7 +48,7 @@ export const zscore = command(
   FAST_PATH,
 );
 
-export const zmscore = command(
+const zmscore = command(
   {
     name: 'zmscore',
     group: 'sorted_set',
@@ -75,7 +75,7 @@ function replyScoreOf(call: Call, set: SortedSet | null, i: number): void {
   else call.reply.double(score);
 }
 
-export const zrank = command(
+const zrank = command(
   {
     name: 'zrank',
     group: 'sorted_set',
@@ -92,7 +92,7 @@ export const zrank = command(
   FAST_PATH,
 );
 
-export const zrevrank = command(
+const zrevrank = command(
   {
     name: 'zrevrank',
     group: 'sorted_set',
@@ -123,7 +123,7 @@ function replyRank(call: Call, name: string, backwards: boolean): void {
   if (withScore) reply.double(score);
 }
 
-export const zcount = command(
+const zcount = command(
   {
     name: 'zcount',
     group: 'sorted_set',
@@ -140,7 +140,7 @@ export const zcount = command(
   FAST_PATH,
 );
 
-export const zlexcount = command(
+const zlexcount = command(
   {
     name: 'zlexcount',
     group: 'sorted_set',
@@ -162,7 +162,7 @@ function replyCount(call: Call, range: MemberRange): void {
   call.reply.integer(set === null ? 0 : spanOf(set, range, false).count);
 }
 
-export const zscan = command(
+const zscan = command(
   {
     name: 'zscan',
     group: 'sorted_set',

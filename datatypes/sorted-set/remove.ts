@@ -29,7 +29,7 @@ function removeMembers(call: Call, event: string, remove: (set: SortedSet) => nu
   call.reply.integer(removed);
 }
 
-export const zrem = command(
+const zrem = command(
   {
     name: 'zrem',
     group: 'sorted_set',
@@ -63,7 +63,7 @@ function removeSpan(call: Call, event: string, findSpan: (set: SortedSet) => Ran
   });
 }
 
-export const zremrangebyrank = command(
+const zremrangebyrank = command(
   {
     name: 'zremrangebyrank',
     group: 'sorted_set',
@@ -83,7 +83,7 @@ export const zremrangebyrank = command(
   FAST_PATH,
 );
 
-export const zremrangebyscore = command(
+const zremrangebyscore = command(
   {
     name: 'zremrangebyscore',
     group: 'sorted_set',
@@ -103,7 +103,7 @@ export const zremrangebyscore = command(
   FAST_PATH,
 );
 
-export const zremrangebylex = command(
+const zremrangebylex = command(
   {
     name: 'zremrangebylex',
     group: 'sorted_set',

@@ -9,7 +9,7 @@ import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
 
-export const RELEASED: Uint8Array = latin1('__released__');
+const RELEASED: Uint8Array = latin1('__released__');
 
 /** The consumer that has the released entries of a group, which is created if need be. */
 export function releasedOf(group: ConsumerGroup, nowMs: number): Consumer {

@@ -24,7 +24,7 @@ import { append, getrange, setrange, strlen, substr } from './range.js';
 import { asString, equalsArgument, replyString, setArgument } from './value.js';
 import { getex, getset, msetex, psetex, setex, setnx, setWithOptions } from './with-expiry.js';
 
-export const get = command(
+const get = command(
   {
     name: 'get',
     group: 'string',
@@ -105,7 +105,7 @@ function hasGet(call: RequestArguments): boolean {
   return false;
 }
 
-export const mget = command(
+const mget = command(
   {
     name: 'mget',
     group: 'string',
@@ -135,7 +135,7 @@ function requirePairs(call: Call, name: string): void {
   if (call.argc % 2 === 0) throw wrongArity(name);
 }
 
-export const mset = command(
+const mset = command(
   {
     name: 'mset',
     group: 'string',
@@ -157,7 +157,7 @@ export const mset = command(
   FAST_PATH,
 );
 
-export const msetnx = command(
+const msetnx = command(
   {
     name: 'msetnx',
     group: 'string',
@@ -188,7 +188,7 @@ export function deleteKey(call: Call): void {
   if (call.effects.propagates) call.effects.propagateAs(['DEL', call.bytes(1)]);
 }
 
-export const getdel = command(
+const getdel = command(
   {
     name: 'getdel',
     group: 'string',
@@ -209,7 +209,7 @@ export const getdel = command(
   FAST_PATH,
 );
 
-export const delifeq = command(
+const delifeq = command(
   {
     name: 'delifeq',
     group: 'string',

@@ -8,8 +8,8 @@
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { splitWords } from '../../protocol/split-words.js';
 
-export const AofFileType = { base: 'b', history: 'h', increment: 'i' } as const;
-export type AofFileType = (typeof AofFileType)[keyof typeof AofFileType];
+const AofFileType = { base: 'b', history: 'h', increment: 'i' } as const;
+type AofFileType = (typeof AofFileType)[keyof typeof AofFileType];
 
 /** One file of the AOF. */
 export interface AofFile {

@@ -97,7 +97,7 @@ export function writeRdbString(
  * Writes an integer of up to 32 bits in its short encoding. Returns the offset after it, or `at` if `value` is NaN or
  * needs more bits.
  */
-export function writeRdbInteger(value: number, into: Uint8Array, at: number): number {
+function writeRdbInteger(value: number, into: Uint8Array, at: number): number {
   if ((value | 0) !== value) return at;
   if (value >= -0x80 && value <= 0x7f) {
     into[at] = INTEGER_8;

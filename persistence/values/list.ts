@@ -39,10 +39,10 @@ import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
 
 /** The type bytes of lists: plain strings, one ziplist, several ziplists, and quicklist nodes. */
-export const RDB_LIST = 1;
-export const RDB_LIST_ZIPLIST = 10;
-export const RDB_LIST_QUICKLIST = 14;
-export const RDB_LIST_QUICKLIST_2 = 18;
+const RDB_LIST = 1;
+const RDB_LIST_ZIPLIST = 10;
+const RDB_LIST_QUICKLIST = 14;
+const RDB_LIST_QUICKLIST_2 = 18;
 
 const PLAIN = 1;
 const PACKED = 2;

@@ -21,9 +21,9 @@ import {
 import { PackedValue } from './packed-value.js';
 
 /** The type bytes of sets. */
-export const RDB_SET = 2;
-export const RDB_SET_INTSET = 11;
-export const RDB_SET_LISTPACK = 20;
+const RDB_SET = 2;
+const RDB_SET_INTSET = 11;
+const RDB_SET_LISTPACK = 20;
 
 const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {

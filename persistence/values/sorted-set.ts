@@ -40,10 +40,10 @@ import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
 
 /** The type bytes of sorted sets: scores as text, as doubles, a ziplist, a listpack. */
-export const RDB_ZSET = 3;
-export const RDB_ZSET_2 = 5;
-export const RDB_ZSET_ZIPLIST = 12;
-export const RDB_ZSET_LISTPACK = 17;
+const RDB_ZSET = 3;
+const RDB_ZSET_2 = 5;
+const RDB_ZSET_ZIPLIST = 12;
+const RDB_ZSET_LISTPACK = 17;
 
 const EMPTY_LISTPACK_BYTES = 7;
 const EMPTY_ZIPLIST_BYTES = 11;

@@ -39,9 +39,9 @@ import { Deliveries, type StoredDelivery } from './stream-deliveries.js';
 import { streamRequests } from './stream-requests.js';
 
 /** The type bytes of streams, oldest first. The last one is written. */
-export const RDB_STREAM = 15;
-export const RDB_STREAM_2 = 19;
-export const RDB_STREAM_3 = 21;
+const RDB_STREAM = 15;
+const RDB_STREAM_2 = 19;
+const RDB_STREAM_3 = 21;
 /** Those of Redis 8.6 and 8.8, which are only read. */
 export const RDB_REDIS_STREAM_4 = 26;
 export const RDB_REDIS_STREAM_5 = 27;

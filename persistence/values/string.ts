@@ -9,7 +9,7 @@ import type { Digest } from './digest.js';
 import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
 import { FROZEN_FROM_BYTES, frozenString, STRING_PART_BYTES } from './frozen-value.js';
 
-export const RDB_STRING = 0;
+const RDB_STRING = 0;
 
 const RDB_WRITER: ValueWriter = {
   typeOf: () => RDB_STRING,

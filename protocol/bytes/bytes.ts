@@ -35,7 +35,7 @@ export function compareBytes(
 }
 
 /** An ASCII letter in lower case; any other byte as it is. */
-export function lowerByte(byte: number): number {
+function lowerByte(byte: number): number {
   return byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
 }
 

@@ -94,7 +94,7 @@ function parseLenient(bytes: Uint8Array, start: number, end: number): bigint | n
 }
 
 /** Whether C's isspace counts a byte as white space. */
-export function isSpace(byte: number): boolean {
+function isSpace(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }
 

@@ -3,13 +3,13 @@ import type { InstanceAddress } from './host.js';
 import type { InstanceLink } from './link.js';
 
 /** The names in replies and events. */
-export type InstanceKind = 'master' | 'slave' | 'sentinel';
+type InstanceKind = 'master' | 'slave' | 'sentinel';
 export type ReportedRole = 'master' | 'slave';
 
 const DEFAULT_PRIORITY = 100;
 
 /** Anything that is monitored. */
-export class Instance {
+class Instance {
   readonly kind: InstanceKind;
   readonly name: string;
   address: InstanceAddress;
@@ -130,7 +130,7 @@ export class Peer extends Instance {
 }
 
 /** The steps of a failover, as clients see them. */
-export const STAGES = [
+const STAGES = [
   'none',
   'wait_start',
   'select_slave',

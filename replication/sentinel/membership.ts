@@ -44,7 +44,7 @@ export function removePrimary(state: SentinelState, primary: Primary): void {
 }
 
 /** The name of a replica: `127.0.0.1:6380`, `[::1]:6380`. */
-export function replicaName(state: SentinelState, address: InstanceAddress): string {
+function replicaName(state: SentinelState, address: InstanceAddress): string {
   const host = state.nameOf(address);
   return `${host.includes(':') ? `[${host}]` : host}:${address.port}`;
 }

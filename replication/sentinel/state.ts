@@ -6,7 +6,7 @@ import type { LinkKind, ReplyHandler } from './link.js';
 const MAX_PORT = 65_535;
 
 /** Periods and limits in ms, which SENTINEL DEBUG shows and changes. */
-export const DEFAULT_PERIODS = {
+const DEFAULT_PERIODS = {
   'info-period': 10_000,
   'ping-period': 1000,
   'ask-period': 1000,

@@ -51,7 +51,7 @@ function argumentType(thread: Thread, i: number): string {
 }
 
 /** Makes the error `bad argument #1 to 'x' (number expected, got nil)`. */
-export function typeError(thread: Thread, i: number, expected: string): LuaError {
+function typeError(thread: Thread, i: number, expected: string): LuaError {
   return argumentError(thread, i, `${expected} expected, got ${argumentType(thread, i)}`);
 }
 

@@ -78,7 +78,7 @@ function message(_L: ParserState, text: string, ...values: readonly unknown[]): 
 }
 
 /** Encodes a size for an instruction, rounded up; `sizeOf` in decode.ts decodes it. */
-export function sizeByte(size: number): number {
+function sizeByte(size: number): number {
   let exponent = 0;
   let mantissa = size;
   for (; mantissa >= 16; exponent++) mantissa = Math.ceil(mantissa / 2);

@@ -13,7 +13,7 @@ import { Closure, type NativeBody } from '../machine/values.js';
 const NAME_SIZE = 80;
 
 /** The name of a chunk in messages. `given` is the name passed to `load`, or the source. */
-export function chunkName(given: string): string {
+function chunkName(given: string): string {
   const [name = ''] = given.split('\0');
   if (name.startsWith('=')) return name.slice(1, NAME_SIZE);
   if (name.startsWith('@')) {

@@ -102,7 +102,7 @@ export function loopsOf(instructions: readonly Instruction[]): Map<number, numbe
 }
 
 /** The name of a local variable, valid for the instructions from `start` until before `end`. */
-export interface LocalName {
+interface LocalName {
   readonly name: string;
   readonly start: number;
   readonly end: number;

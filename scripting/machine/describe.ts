@@ -101,7 +101,7 @@ function constantName(code: Code, operand: number): string {
 }
 
 /** Describes the value in a register: `local 'x'`, `field 'y'`. Null when nothing is known. */
-export function describeRegister(
+function describeRegister(
   code: Code,
   register: number,
   pc: number,

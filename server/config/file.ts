@@ -46,7 +46,7 @@ export interface SentinelDirective {
 export type ShardLines = Partial<Record<(typeof SHARD_DIRECTIVES)[number], string>>;
 
 /** The lines that do not set parameters, by name: the words after the name, in the order of the lines. */
-export interface Directives {
+interface Directives {
   readonly 'rename-command': (readonly string[])[];
   readonly user: (readonly string[])[];
   readonly role: (readonly string[])[];

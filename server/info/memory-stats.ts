@@ -4,7 +4,7 @@ import type { Server } from '../server.js';
 import { allocatorFigures } from './allocator.js';
 
 /** A size in bytes or a count; a ratio or a percentage; or the fields of a database. */
-export type MemoryField =
+type MemoryField =
   | number
   | { readonly ratio: number }
   | { readonly fields: readonly (readonly [name: string, bytes: number])[] };

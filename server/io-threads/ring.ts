@@ -19,7 +19,7 @@ const CONTROL_WORDS = 48;
 const HEADER_BYTES = 8;
 const KIND_SHIFT = 24;
 /** Connections are numbered below this. */
-export const CONNECTION_LIMIT = 1 << KIND_SHIFT;
+const CONNECTION_LIMIT = 1 << KIND_SHIFT;
 /** In place of the first word: the next message is at the start of the ring. */
 const SKIP = -1;
 

@@ -33,7 +33,7 @@ export function followTitleTemplate(parts: TitleParts, setTitle: (title: string)
 }
 
 /** The title, as a byte string without trailing blanks. */
-export function processTitle({ title, config, isSentinel }: TitleParts): string {
+function processTitle({ title, config, isSentinel }: TitleParts): string {
   const { values } = config;
   const mode = isSentinel ? '[sentinel]' : '';
   const words: Readonly<Record<string, string>> = {

@@ -18,7 +18,7 @@ import {
 import { fileErrorText, tlsErrorText } from './error-text.js';
 
 /** TLS cannot be used with these settings. The message is for the log. */
-export class TlsRefused extends Error {}
+class TlsRefused extends Error {}
 
 export interface Materials {
   /** For connections that clients open. */

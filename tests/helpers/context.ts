@@ -72,7 +72,7 @@ export function makeReplies(context: ServerContext, clients: Clients): Replies {
 }
 
 /** A connection that notes what its client is sent. */
-export class NotedTransport extends ProcessTransport {
+class NotedTransport extends ProcessTransport {
   override readonly isSocket = true;
   /** What was sent, as a byte string. */
   text = '';

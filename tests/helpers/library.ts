@@ -8,7 +8,6 @@ import { closeWithoutLeaks } from './leaks.js';
 import { starterFor } from './start.js';
 
 export { refusalOf, type StartedServer } from './start.js';
-export { closeWithoutLeaks };
 
 const start = starterFor(createServer);
 

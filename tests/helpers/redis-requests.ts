@@ -11,7 +11,7 @@ const SEGMENTS = [
 ];
 
 /** A path by RFC 9535. */
-export function rfcPath(random: Random): string {
+function rfcPath(random: Random): string {
   return `$${Array.from({ length: random.int(4) }, () => oneOf(random, SEGMENTS)).join('')}`;
 }
 

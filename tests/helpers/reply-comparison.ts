@@ -12,7 +12,7 @@ export interface Comparison {
 }
 
 /** Compares the results of `lines`. */
-export function by(lines: (reply: string) => readonly string[]): Comparison {
+function by(lines: (reply: string) => readonly string[]): Comparison {
   return {
     same: (ours, real) => lines(ours).join('\r\n') === lines(real).join('\r\n'),
     lines,

@@ -4,7 +4,7 @@ import { oneOf } from './seeded.js';
 
 const KEYWORDS =
   'as sortable unf weight nostem separator casesensitive withsuffixtrie nosuffixtrie text tag numeric vector schema noindex indexmissing phonetic geo';
-export const AWKWARD_NAMES = [
+const AWKWARD_NAMES = [
   ...KEYWORDS.split(' '),
   ...KEYWORDS.toUpperCase().split(' '),
   ...['AS', 'AS', 'NUMERIC', 'a', 'z', '1', '', ' ', 'a b', '\0', '\r\n', '\xff\xfe'],

@@ -79,7 +79,7 @@ export async function startSentinel(
   };
 }
 
-export function decode(reply: Buffer): ReplyValue | Push | undefined {
+function decode(reply: Buffer): ReplyValue | Push | undefined {
   const decoder = new Decoder();
   decoder.add(reply);
   return decoder.next();

@@ -133,7 +133,7 @@ export function exercise(pair: TablePair, random: Random, names: number): number
 }
 
 /** Bytes in the arena and beside it, without those of the table. */
-export function elementBytes({ arena, dict }: TablePair): number {
+function elementBytes({ arena, dict }: TablePair): number {
   return arena.usedBytes + arena.bufferBytes - dict.overheadBytes;
 }
 

@@ -49,7 +49,7 @@ export const DRAWN_WITH_MODULES: typeof DRAWN = {
   'bf.bloom-memory-usage-limit': ['134217728', '1000'],
 };
 
-export const FIXED = {
+const FIXED = {
   'enable-debug-command': 'yes',
   'hide-user-data-from-log': 'no',
   'repl-timeout': '5',

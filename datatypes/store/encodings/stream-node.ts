@@ -19,7 +19,7 @@ import { StreamId } from './stream-id.js';
 
 const TWO_32 = 2 ** 32;
 
-export const EntryFlag = { deleted: 1, sameFields: 2 } as const;
+const EntryFlag = { deleted: 1, sameFields: 2 } as const;
 
 /** The elements of an entry besides its fields and values: the flags and two for the ID. */
 const FIXED_ELEMENTS = 3;

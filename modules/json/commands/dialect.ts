@@ -10,7 +10,7 @@ import { isEqual } from '../tree/scalars.js';
 import type { Workspace } from '../workspace.js';
 
 /** The indexes from `start` up to, not including, `end`. */
-export type Range = readonly [start: number, end: number];
+type Range = readonly [start: number, end: number];
 
 /** @typeParam S - The session. */
 export interface JsonDialect<S> {

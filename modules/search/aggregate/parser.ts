@@ -21,7 +21,7 @@ import { REDUCERS } from './reducers.js';
 import type { AggregateStage, Reduction, SortKey } from './stages.js';
 
 /** A field of a hash, or a JSON path, that is not in the schema. */
-export interface StoredValue {
+interface StoredValue {
   readonly type: 'STORED';
   readonly identifier: string;
 }

@@ -26,7 +26,7 @@ import type { CpuSteps } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import { type PendingReply, writeInfo } from '../syntax/replies.js';
 
-export interface InfoParts {
+interface InfoParts {
   readonly index: SearchIndex;
   /** Of each server that the reply is about. */
   readonly counts: readonly IndexCounts[];

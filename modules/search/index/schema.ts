@@ -11,7 +11,7 @@ interface Named {
   readonly flags?: readonly FieldFlag[];
 }
 
-export const FIELD_FLAGS = [
+const FIELD_FLAGS = [
   'WITHSUFFIXTRIE',
   'INDEXEMPTY',
   'INDEXMISSING',
@@ -19,7 +19,7 @@ export const FIELD_FLAGS = [
   'UNF',
   'NOINDEX',
 ] as const;
-export type FieldFlag = (typeof FIELD_FLAGS)[number];
+type FieldFlag = (typeof FIELD_FLAGS)[number];
 
 /** The property `flags` of a field, which is left out if there are none. */
 export function flagsOf(given: readonly string[]): Pick<Named, 'flags'> {

@@ -8,8 +8,6 @@ import { NeighborHeap } from './neighbor-heap.js';
 import { NO_NODE, Nodes } from './nodes.js';
 import { Rows } from './rows.js';
 
-export type { Metric };
-
 export interface VectorOptions {
   readonly algorithm: 'FLAT' | 'HNSW';
   readonly dimensions: number;

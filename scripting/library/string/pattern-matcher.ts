@@ -9,11 +9,11 @@
 import { type ByteSet, type Item, Kind, type Pattern, Repeat } from './pattern.js';
 
 /** Maximum number of captures of a pattern. */
-export const MAX_CAPTURES = 32;
+const MAX_CAPTURES = 32;
 
 /** Special lengths of captures: not closed yet, and a position capture. */
-export const UNFINISHED = -1;
-export const POSITION = -2;
+const UNFINISHED = -1;
+const POSITION = -2;
 
 export const Outcome = { none: 0, found: 1, unfinished: 2 } as const;
 

@@ -16,7 +16,7 @@ import { substitution } from './substitute.js';
 const SPECIAL = /^[^\0]*?[$^*+?.([%-]/;
 
 /** Pushes all captures of a match; the whole match when the pattern has none. Returns their number. */
-export function pushCaptures(thread: Thread, matcher: PatternMatcher): number {
+function pushCaptures(thread: Thread, matcher: PatternMatcher): number {
   const count = Math.max(matcher.level, 1);
   for (let i = 0; i < count; i++) thread.push(matcher.capture(i));
   return count;

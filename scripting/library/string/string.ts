@@ -30,7 +30,7 @@ function mapLetters(text: string, letters: RegExp, change: (letters: string) => 
  * Converts a position given by a script, from 1 or from the end with -1, to one from 1. 0 when it is before the
  * start.
  */
-export function positionFrom(position: number, length: number): number {
+function positionFrom(position: number, length: number): number {
   if (position < 0) position += length + 1;
   return Math.max(position, 0);
 }

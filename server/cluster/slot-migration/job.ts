@@ -9,7 +9,7 @@ export const MIN_GRANT_MS = 2000;
 /** How a job ends. */
 export type JobEnd = 'success' | 'cancelled' | 'failed';
 
-export type ExportState =
+type ExportState =
   | 'connecting'
   | 'sending-auth-command'
   | 'reading-auth-response'

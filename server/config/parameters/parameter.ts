@@ -51,7 +51,7 @@ export interface Flags {
 }
 
 /** What CONFIG INFO says of a type of parameters. */
-export type TypeFacts =
+type TypeFacts =
   | { readonly type: 'bool' | 'string' | 'special' }
   | { readonly type: 'enum'; readonly values: readonly string[] }
   | {
@@ -60,7 +60,7 @@ export type TypeFacts =
     };
 
 /** A type of parameters: reads and writes their words. */
-export interface ParameterType<T> {
+interface ParameterType<T> {
   /** The default value, as CONFIG GET shows it. */
   readonly default: string;
   /** Left out for `special`. */

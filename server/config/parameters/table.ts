@@ -25,7 +25,7 @@ type Table = typeof TABLE;
 export type ParameterName = keyof Table;
 
 /** The field of `ConfigValues` for a parameter: `maxmemoryPolicy` for `maxmemory-policy`. */
-export type FieldName<Name extends string> = Name extends `${infer Head}-${infer Tail}`
+type FieldName<Name extends string> = Name extends `${infer Head}-${infer Tail}`
   ? `${Head}${Capitalize<FieldName<Tail>>}`
   : Name;
 

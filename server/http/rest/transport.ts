@@ -119,7 +119,7 @@ export abstract class RestTransport extends ProcessTransport {
   }
 }
 
-export const JSON_TYPE = 'application/json; charset=utf-8';
+const JSON_TYPE = 'application/json; charset=utf-8';
 /** A peer that reads nothing of an answer for so long is disconnected. */
 const UNREAD_TIMEOUT_MS = 30_000;
 
