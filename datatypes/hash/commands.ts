@@ -1,6 +1,7 @@
 /** The plain hash commands, and the list of all. */
+
 import { wrongArity } from '../../protocol/refusals/common.js';
-import { block, key, keyArg, text } from '../../protocol/spec.js';
+import { block, type CommandSpec, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { HASH_EXPIRY_COMMANDS, listForFound, propagateFields } from './expiry.js';
@@ -142,18 +143,22 @@ const hmget = command(
   FAST_PATH,
 );
 
+const WHOLE_HASH_SPEC = {
+  group: 'hash',
+  arity: 2,
+  flags: ['readonly'],
+  acl: ['hash'],
+  tips: ['nondeterministic_output_order'],
+  keys: [key(1, ['RO', 'access'])],
+  args: [keyArg()],
+  complexity: 'O(N) for a hash of N fields.',
+} satisfies Partial<CommandSpec>;
+
 const hgetall = command(
   {
+    ...WHOLE_HASH_SPEC,
     name: 'hgetall',
-    group: 'hash',
     since: '2.0.0',
-    arity: 2,
-    flags: ['readonly'],
-    acl: ['hash'],
-    tips: ['nondeterministic_output_order'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(N) for a hash of N fields.',
     summary: 'Returns all fields of a hash with their values.',
   },
   (call) => {
@@ -169,16 +174,9 @@ const hgetall = command(
 
 const hkeys = command(
   {
+    ...WHOLE_HASH_SPEC,
     name: 'hkeys',
-    group: 'hash',
     since: '2.0.0',
-    arity: 2,
-    flags: ['readonly'],
-    acl: ['hash'],
-    tips: ['nondeterministic_output_order'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(N) for a hash of N fields.',
     summary: 'Lists the fields of a hash.',
   },
   (call) => {
@@ -193,16 +191,9 @@ const hkeys = command(
 
 const hvals = command(
   {
+    ...WHOLE_HASH_SPEC,
     name: 'hvals',
-    group: 'hash',
     since: '2.0.0',
-    arity: 2,
-    flags: ['readonly'],
-    acl: ['hash'],
-    tips: ['nondeterministic_output_order'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(N) for a hash of N fields.',
     summary: 'Lists the values of a hash.',
   },
   (call) => {

@@ -1,6 +1,16 @@
 /** Commands that set or remove the expiry of fields: HEXPIRE and its variants, HPERSIST. */
+
 import { invalidExpire } from '../../protocol/refusals/common.js';
-import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import {
+  block,
+  type CommandSpec,
+  integer,
+  key,
+  keyArg,
+  oneOf,
+  text,
+  word,
+} from '../../protocol/spec.js';
 import type { Word } from '../../protocol/words.js';
 import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -23,15 +33,20 @@ export const FieldReply = {
   deleted: 2,
 } as const;
 
+const EXPIRE_SPEC = {
+  group: 'hash',
+  arity: -6,
+  flags: ['fast', 'write'],
+  acl: ['hash'],
+  keys: [key(1, ['RW', 'update'])],
+  complexity: 'O(N) for N fields.',
+} satisfies Partial<CommandSpec>;
+
 const hexpire = command(
   {
+    ...EXPIRE_SPEC,
     name: 'hexpire',
-    group: 'hash',
     since: '9.0.0',
-    arity: -6,
-    flags: ['fast', 'write'],
-    acl: ['hash'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('seconds'),
@@ -40,7 +55,6 @@ const hexpire = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) for N fields.',
     summary: 'Lets fields expire after a number of seconds.',
   },
   expireBy({ name: 'hexpire', inSeconds: true, relative: true }),
@@ -49,13 +63,9 @@ const hexpire = command(
 
 const hpexpire = command(
   {
+    ...EXPIRE_SPEC,
     name: 'hpexpire',
-    group: 'hash',
     since: '9.0.0',
-    arity: -6,
-    flags: ['fast', 'write'],
-    acl: ['hash'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('milliseconds'),
@@ -67,7 +77,6 @@ const hpexpire = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) for N fields.',
     summary: 'Lets fields expire after a number of milliseconds.',
   },
   expireBy({ name: 'hpexpire', inSeconds: false, relative: true }),
@@ -76,13 +85,9 @@ const hpexpire = command(
 
 const hexpireat = command(
   {
+    ...EXPIRE_SPEC,
     name: 'hexpireat',
-    group: 'hash',
     since: '9.0.0',
-    arity: -6,
-    flags: ['fast', 'write'],
-    acl: ['hash'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('unix-time-seconds'),
@@ -94,7 +99,6 @@ const hexpireat = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) for N fields.',
     summary: 'Lets fields expire at a Unix time in seconds.',
   },
   expireBy({ name: 'hexpireat', inSeconds: true, relative: false }),
@@ -103,13 +107,9 @@ const hexpireat = command(
 
 const hpexpireat = command(
   {
+    ...EXPIRE_SPEC,
     name: 'hpexpireat',
-    group: 'hash',
     since: '9.0.0',
-    arity: -6,
-    flags: ['fast', 'write'],
-    acl: ['hash'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('unix-time-milliseconds'),
@@ -121,7 +121,6 @@ const hpexpireat = command(
         token: 'FIELDS',
       }),
     ],
-    complexity: 'O(N) for N fields.',
     summary: 'Lets fields expire at a Unix time in milliseconds.',
   },
   expireBy({ name: 'hpexpireat', inSeconds: false, relative: false }),

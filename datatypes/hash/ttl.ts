@@ -1,7 +1,7 @@
 /** Commands that return the expiry of fields: HTTL, HEXPIRETIME and their like. */
 
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
-import { block, integer, key, keyArg, text } from '../../protocol/spec.js';
+import { block, type CommandSpec, integer, key, keyArg, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import type { TimeForm } from '../keys/expiry.js';
@@ -43,22 +43,26 @@ function inForm(
   return inSeconds ? Math.floor((ms + rounding) / 1000) : ms;
 }
 
+const TTL_SPEC = {
+  group: 'hash',
+  arity: -5,
+  flags: ['fast', 'readonly'],
+  acl: ['hash'],
+  keys: [key(1, ['RO', 'access'])],
+  args: [
+    keyArg(),
+    block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      token: 'FIELDS',
+    }),
+  ],
+  complexity: 'O(N) for N fields.',
+} satisfies Partial<CommandSpec>;
+
 const httl = command(
   {
+    ...TTL_SPEC,
     name: 'httl',
-    group: 'hash',
     since: '9.0.0',
-    arity: -5,
-    flags: ['fast', 'readonly'],
-    acl: ['hash'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [
-      keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
-        token: 'FIELDS',
-      }),
-    ],
-    complexity: 'O(N) for N fields.',
     summary: 'Returns the seconds until fields expire.',
   },
   replyTimes({ inSeconds: true, relative: true }),
@@ -67,20 +71,9 @@ const httl = command(
 
 const hpttl = command(
   {
+    ...TTL_SPEC,
     name: 'hpttl',
-    group: 'hash',
     since: '9.0.0',
-    arity: -5,
-    flags: ['fast', 'readonly'],
-    acl: ['hash'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [
-      keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
-        token: 'FIELDS',
-      }),
-    ],
-    complexity: 'O(N) for N fields.',
     summary: 'Returns the milliseconds until fields expire.',
   },
   replyTimes({ inSeconds: false, relative: true }),
@@ -89,20 +82,9 @@ const hpttl = command(
 
 const hexpiretime = command(
   {
+    ...TTL_SPEC,
     name: 'hexpiretime',
-    group: 'hash',
     since: '9.0.0',
-    arity: -5,
-    flags: ['fast', 'readonly'],
-    acl: ['hash'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [
-      keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
-        token: 'FIELDS',
-      }),
-    ],
-    complexity: 'O(N) for N fields.',
     summary: 'Returns the Unix times in seconds at which fields expire.',
   },
   replyTimes({ inSeconds: true, relative: false }),
@@ -111,20 +93,9 @@ const hexpiretime = command(
 
 const hpexpiretime = command(
   {
+    ...TTL_SPEC,
     name: 'hpexpiretime',
-    group: 'hash',
     since: '9.0.0',
-    arity: -5,
-    flags: ['fast', 'readonly'],
-    acl: ['hash'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [
-      keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
-        token: 'FIELDS',
-      }),
-    ],
-    complexity: 'O(N) for N fields.',
     summary: 'Returns the Unix times in milliseconds at which fields expire.',
   },
   replyTimes({ inSeconds: false, relative: false }),

@@ -1,8 +1,17 @@
 /** Expire times of keys: EXPIRE and its variants, PERSIST, TTL and its variants. */
+
 import { INT64_MAX, INT64_MIN, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { invalidExpire } from '../../protocol/refusals/common.js';
 import { GT_WITH_LT, NX_WITH_OTHERS, unsupportedOption } from '../../protocol/refusals/keys.js';
-import { integer, key, keyArg, oneOf, unixTime, word } from '../../protocol/spec.js';
+import {
+  type CommandSpec,
+  integer,
+  key,
+  keyArg,
+  oneOf,
+  unixTime,
+  word,
+} from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast } from '../command/expire-time.js';
@@ -36,15 +45,20 @@ const SCALE = 1000n;
 /** Below this amount, seconds or milliseconds can be computed exactly as numbers. */
 const PLAIN_LIMIT = 1e12;
 
+const EXPIRE_SPEC = {
+  group: 'generic',
+  arity: -3,
+  flags: ['fast', 'write'],
+  acl: ['keyspace'],
+  keys: [key(1, ['RW', 'update'])],
+  complexity: 'O(1)',
+} satisfies Partial<CommandSpec>;
+
 export const expire = command(
   {
+    ...EXPIRE_SPEC,
     name: 'expire',
-    group: 'generic',
     since: '1.0.0',
-    arity: -3,
-    flags: ['fast', 'write'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('seconds'),
@@ -53,7 +67,6 @@ export const expire = command(
         optional: true,
       }),
     ],
-    complexity: 'O(1)',
     summary: 'Lets a key expire after a number of seconds.',
   },
   expireBy({ name: 'expire', inSeconds: true, relative: true }),
@@ -62,13 +75,9 @@ export const expire = command(
 
 export const pexpire = command(
   {
+    ...EXPIRE_SPEC,
     name: 'pexpire',
-    group: 'generic',
     since: '2.6.0',
-    arity: -3,
-    flags: ['fast', 'write'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       integer('milliseconds'),
@@ -77,7 +86,6 @@ export const pexpire = command(
         optional: true,
       }),
     ],
-    complexity: 'O(1)',
     summary: 'Lets a key expire after a number of milliseconds.',
   },
   expireBy({ name: 'pexpire', inSeconds: false, relative: true }),
@@ -86,13 +94,9 @@ export const pexpire = command(
 
 export const expireat = command(
   {
+    ...EXPIRE_SPEC,
     name: 'expireat',
-    group: 'generic',
     since: '1.2.0',
-    arity: -3,
-    flags: ['fast', 'write'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       unixTime('unix-time-seconds'),
@@ -101,7 +105,6 @@ export const expireat = command(
         optional: true,
       }),
     ],
-    complexity: 'O(1)',
     summary: 'Lets a key expire at a Unix time in seconds.',
   },
   expireBy({ name: 'expireat', inSeconds: true, relative: false }),
@@ -110,13 +113,9 @@ export const expireat = command(
 
 export const pexpireat = command(
   {
+    ...EXPIRE_SPEC,
     name: 'pexpireat',
-    group: 'generic',
     since: '2.6.0',
-    arity: -3,
-    flags: ['fast', 'write'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
       unixTime('unix-time-milliseconds'),
@@ -125,7 +124,6 @@ export const pexpireat = command(
         optional: true,
       }),
     ],
-    complexity: 'O(1)',
     summary: 'Lets a key expire at a Unix time in milliseconds.',
   },
   expireBy({ name: 'pexpireat', inSeconds: false, relative: false }),
@@ -245,18 +243,22 @@ function replyFarExpiry(call: Call, ref: Ref, form: TimeForm): void {
   call.reply.integer(form.inSeconds ? (ms + 500n) / SCALE : ms);
 }
 
+const TTL_SPEC = {
+  group: 'generic',
+  arity: 2,
+  flags: ['fast', 'readonly'],
+  acl: ['keyspace'],
+  keys: [key(1, ['RO', 'access'])],
+  args: [keyArg()],
+  complexity: 'O(1)',
+} satisfies Partial<CommandSpec>;
+
 export const ttl = command(
   {
+    ...TTL_SPEC,
     name: 'ttl',
-    group: 'generic',
     since: '1.0.0',
-    arity: 2,
-    flags: ['fast', 'readonly'],
-    acl: ['keyspace'],
     tips: ['nondeterministic_output'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns the seconds until a key expires.',
   },
   replyExpiry({ inSeconds: true, relative: true }),
@@ -265,16 +267,10 @@ export const ttl = command(
 
 export const pttl = command(
   {
+    ...TTL_SPEC,
     name: 'pttl',
-    group: 'generic',
     since: '2.6.0',
-    arity: 2,
-    flags: ['fast', 'readonly'],
-    acl: ['keyspace'],
     tips: ['nondeterministic_output'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns the milliseconds until a key expires.',
   },
   replyExpiry({ inSeconds: false, relative: true }),
@@ -283,15 +279,9 @@ export const pttl = command(
 
 export const expiretime = command(
   {
+    ...TTL_SPEC,
     name: 'expiretime',
-    group: 'generic',
     since: '7.0.0',
-    arity: 2,
-    flags: ['fast', 'readonly'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns the Unix time in seconds at which a key expires.',
   },
   replyExpiry({ inSeconds: true, relative: false }),
@@ -300,15 +290,9 @@ export const expiretime = command(
 
 export const pexpiretime = command(
   {
+    ...TTL_SPEC,
     name: 'pexpiretime',
-    group: 'generic',
     since: '7.0.0',
-    arity: 2,
-    flags: ['fast', 'readonly'],
-    acl: ['keyspace'],
-    keys: [key(1, ['RO', 'access'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns the Unix time in milliseconds at which a key expires.',
   },
   replyExpiry({ inSeconds: false, relative: false }),

@@ -1,6 +1,7 @@
 /** OBJECT: the encoding of a value, and how recently or often it was used. */
+
 import { LFU_POLICY, NO_LFU_POLICY } from '../../protocol/refusals/keys.js';
-import { key, keyArg } from '../../protocol/spec.js';
+import { type CommandSpec, key, keyArg } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command, container } from '../command/command.js';
 import { replyHelp } from '../command/help.js';
@@ -19,18 +20,22 @@ function findEntry(call: Call): Ref {
   return ref;
 }
 
+const OBJECT_SPEC = {
+  group: 'generic',
+  arity: 3,
+  flags: ['readonly'],
+  acl: ['keyspace'],
+  tips: ['nondeterministic_output'],
+  keys: [key(2, ['RO'])],
+  args: [keyArg()],
+  complexity: 'O(1)',
+} satisfies Partial<CommandSpec>;
+
 const encoding = command(
   {
+    ...OBJECT_SPEC,
     name: 'object|encoding',
-    group: 'generic',
     since: '2.2.3',
-    arity: 3,
-    flags: ['readonly'],
-    acl: ['keyspace'],
-    tips: ['nondeterministic_output'],
-    keys: [key(2, ['RO'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns the name of the encoding in which a value is stored.',
   },
   (call) => {
@@ -42,16 +47,9 @@ const encoding = command(
 
 const freq = command(
   {
+    ...OBJECT_SPEC,
     name: 'object|freq',
-    group: 'generic',
     since: '4.0.0',
-    arity: 3,
-    flags: ['readonly'],
-    acl: ['keyspace'],
-    tips: ['nondeterministic_output'],
-    keys: [key(2, ['RO'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns how often a value was used, on a logarithmic scale.',
   },
   (call) => {
@@ -65,16 +63,9 @@ const freq = command(
 
 const idletime = command(
   {
+    ...OBJECT_SPEC,
     name: 'object|idletime',
-    group: 'generic',
     since: '2.2.3',
-    arity: 3,
-    flags: ['readonly'],
-    acl: ['keyspace'],
-    tips: ['nondeterministic_output'],
-    keys: [key(2, ['RO'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns for how many seconds a value was not used.',
   },
   (call) => {
@@ -88,16 +79,9 @@ const idletime = command(
 
 const refcount = command(
   {
+    ...OBJECT_SPEC,
     name: 'object|refcount',
-    group: 'generic',
     since: '2.2.3',
-    arity: 3,
-    flags: ['readonly'],
-    acl: ['keyspace'],
-    tips: ['nondeterministic_output'],
-    keys: [key(2, ['RO'])],
-    args: [keyArg()],
-    complexity: 'O(1)',
     summary: 'Returns how many references a value has: always 1, from its key.',
   },
   (call) => {

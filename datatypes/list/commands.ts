@@ -1,7 +1,8 @@
 /** The plain list commands: LPUSH, LRANGE, LTRIM and their like. */
+
 import { INDEX_OUT_OF_RANGE } from '../../protocol/refusals/collections.js';
 import { NO_SUCH_KEY } from '../../protocol/refusals/common.js';
-import { integer, key, keyArg, text } from '../../protocol/spec.js';
+import { type CommandSpec, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPosition } from '../command/options.js';
@@ -12,17 +13,21 @@ import { blmpop, blpop, brpop, lmpop, lpop, rpop } from './pop.js';
 import { linsert, lpos, lrem } from './search.js';
 import { End, listsOf, replyElement, replyElements } from './value.js';
 
+const PUSH_SPEC = {
+  group: 'list',
+  arity: -3,
+  flags: ['denyoom', 'fast', 'write'],
+  acl: ['list'],
+  keys: [key(1, ['RW', 'insert'])],
+  args: [keyArg(), text('element', { multiple: true })],
+  complexity: 'O(N) for N elements.',
+} satisfies Partial<CommandSpec>;
+
 const lpush = command(
   {
+    ...PUSH_SPEC,
     name: 'lpush',
-    group: 'list',
     since: '1.0.0',
-    arity: -3,
-    flags: ['denyoom', 'fast', 'write'],
-    acl: ['list'],
-    keys: [key(1, ['RW', 'insert'])],
-    args: [keyArg(), text('element', { multiple: true })],
-    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the head of a list, which is created if need be.',
   },
   (call) => push(call, End.head, true),
@@ -31,15 +36,9 @@ const lpush = command(
 
 const rpush = command(
   {
+    ...PUSH_SPEC,
     name: 'rpush',
-    group: 'list',
     since: '1.0.0',
-    arity: -3,
-    flags: ['denyoom', 'fast', 'write'],
-    acl: ['list'],
-    keys: [key(1, ['RW', 'insert'])],
-    args: [keyArg(), text('element', { multiple: true })],
-    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the tail of a list, which is created if need be.',
   },
   (call) => push(call, End.tail, true),
@@ -48,15 +47,9 @@ const rpush = command(
 
 const lpushx = command(
   {
+    ...PUSH_SPEC,
     name: 'lpushx',
-    group: 'list',
     since: '2.2.0',
-    arity: -3,
-    flags: ['denyoom', 'fast', 'write'],
-    acl: ['list'],
-    keys: [key(1, ['RW', 'insert'])],
-    args: [keyArg(), text('element', { multiple: true })],
-    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the head of a list, if there is one.',
   },
   (call) => push(call, End.head, false),
@@ -65,15 +58,9 @@ const lpushx = command(
 
 const rpushx = command(
   {
+    ...PUSH_SPEC,
     name: 'rpushx',
-    group: 'list',
     since: '2.2.0',
-    arity: -3,
-    flags: ['denyoom', 'fast', 'write'],
-    acl: ['list'],
-    keys: [key(1, ['RW', 'insert'])],
-    args: [keyArg(), text('element', { multiple: true })],
-    complexity: 'O(N) for N elements.',
     summary: 'Adds elements at the tail of a list, if there is one.',
   },
   (call) => push(call, End.tail, false),

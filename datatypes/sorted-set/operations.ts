@@ -2,7 +2,7 @@
 
 import { noInputKeys, WEIGHT_NOT_A_FLOAT } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
-import { integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
+import { type CommandSpec, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
@@ -165,27 +165,29 @@ export function storeCombined(call: Call, operation: Operation, mayCount = false
   return combination.isOfRedis;
 }
 
+const COMBINE_SPEC = {
+  group: 'sorted_set',
+  arity: -3,
+  flags: ['movablekeys', 'readonly'],
+  acl: ['sortedset'],
+  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } }],
+  args: [
+    integer('numkeys'),
+    keyArg('key', { multiple: true }),
+    integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
+    oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
+      token: 'AGGREGATE',
+      optional: true,
+    }),
+    word('WITHSCORES', { optional: true }),
+  ],
+} satisfies Partial<CommandSpec>;
+
 export const zunion = command(
   {
+    ...COMBINE_SPEC,
     name: 'zunion',
-    group: 'sorted_set',
     since: '6.2.0',
-    arity: -3,
-    flags: ['movablekeys', 'readonly'],
-    acl: ['sortedset'],
-    keys: [
-      { flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } },
-    ],
-    args: [
-      integer('numkeys'),
-      keyArg('key', { multiple: true }),
-      integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
-      oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
-        token: 'AGGREGATE',
-        optional: true,
-      }),
-      word('WITHSCORES', { optional: true }),
-    ],
     complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
     summary: 'Returns the members of any of several sorted sets.',
   },
@@ -194,25 +196,9 @@ export const zunion = command(
 
 export const zinter = command(
   {
+    ...COMBINE_SPEC,
     name: 'zinter',
-    group: 'sorted_set',
     since: '6.2.0',
-    arity: -3,
-    flags: ['movablekeys', 'readonly'],
-    acl: ['sortedset'],
-    keys: [
-      { flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } },
-    ],
-    args: [
-      integer('numkeys'),
-      keyArg('key', { multiple: true }),
-      integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
-      oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
-        token: 'AGGREGATE',
-        optional: true,
-      }),
-      word('WITHSCORES', { optional: true }),
-    ],
     complexity:
       'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
     summary: 'Returns the members that several sorted sets share.',
@@ -243,28 +229,32 @@ const zdiff = command(
   (call) => replyCombined(call, 'diff'),
 );
 
+const STORE_SPEC = {
+  group: 'sorted_set',
+  arity: -4,
+  flags: ['denyoom', 'movablekeys', 'write'],
+  acl: ['sortedset'],
+  keys: [
+    key(1, ['OW', 'update']),
+    { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
+  ],
+  args: [
+    keyArg('destination'),
+    integer('numkeys'),
+    keyArg('key', { multiple: true, keySpec: 1 }),
+    integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
+    oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
+      token: 'AGGREGATE',
+      optional: true,
+    }),
+  ],
+} satisfies Partial<CommandSpec>;
+
 export const zunionstore = command(
   {
+    ...STORE_SPEC,
     name: 'zunionstore',
-    group: 'sorted_set',
     since: '2.0.0',
-    arity: -4,
-    flags: ['denyoom', 'movablekeys', 'write'],
-    acl: ['sortedset'],
-    keys: [
-      key(1, ['OW', 'update']),
-      { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
-    ],
-    args: [
-      keyArg('destination'),
-      integer('numkeys'),
-      keyArg('key', { multiple: true, keySpec: 1 }),
-      integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
-      oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
-        token: 'AGGREGATE',
-        optional: true,
-      }),
-    ],
     complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
     summary: 'Stores the members of any of several sorted sets.',
   },
@@ -273,26 +263,9 @@ export const zunionstore = command(
 
 export const zinterstore = command(
   {
+    ...STORE_SPEC,
     name: 'zinterstore',
-    group: 'sorted_set',
     since: '2.0.0',
-    arity: -4,
-    flags: ['denyoom', 'movablekeys', 'write'],
-    acl: ['sortedset'],
-    keys: [
-      key(1, ['OW', 'update']),
-      { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
-    ],
-    args: [
-      keyArg('destination'),
-      integer('numkeys'),
-      keyArg('key', { multiple: true, keySpec: 1 }),
-      integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
-      oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
-        token: 'AGGREGATE',
-        optional: true,
-      }),
-    ],
     complexity:
       'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
     summary: 'Stores the members that several sorted sets share.',

@@ -1,7 +1,18 @@
 /** ZRANGE, ZRANGESTORE and the older range commands. */
+
 import { LIMIT_NEEDS_RANGE, WITHSCORES_WITH_LEX } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
-import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import {
+  block,
+  type CommandSpec,
+  double,
+  integer,
+  key,
+  keyArg,
+  oneOf,
+  text,
+  word,
+} from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPosition } from '../command/options.js';
@@ -100,15 +111,20 @@ const replied = (by: RangeForm['by'], backwards: RangeForm['backwards']): RangeF
 
 const XX = word('XX', { since: '9.2.0', optional: true });
 
+const RANGE_SPEC = {
+  group: 'sorted_set',
+  arity: -4,
+  flags: ['readonly'],
+  acl: ['sortedset'],
+  keys: [key(1, ['RO', 'access'])],
+  complexity: 'O(log N + M) to return M of N members.',
+} satisfies Partial<CommandSpec>;
+
 const zrange = command(
   {
+    ...RANGE_SPEC,
     name: 'zrange',
-    group: 'sorted_set',
     since: '1.2.0',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
       text('start'),
@@ -123,7 +139,6 @@ const zrange = command(
       word('WITHSCORES', { optional: true }),
       XX,
     ],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, scores or names.',
   },
   (call) => replyRange(call, replied('unset', 'unset')),
@@ -132,15 +147,10 @@ const zrange = command(
 
 const zrevrange = command(
   {
+    ...RANGE_SPEC,
     name: 'zrevrange',
-    group: 'sorted_set',
     since: '1.2.0',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true }), XX],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members in a range of ranks, the highest score first.',
   },
   (call) => replyRange(call, replied('rank', true)),
@@ -149,13 +159,9 @@ const zrevrange = command(
 
 const zrangebyscore = command(
   {
+    ...RANGE_SPEC,
     name: 'zrangebyscore',
-    group: 'sorted_set',
     since: '1.0.5',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
       double('min'),
@@ -164,7 +170,6 @@ const zrangebyscore = command(
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
       XX,
     ],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range.',
   },
   (call) => replyRange(call, replied('score', false)),
@@ -173,13 +178,9 @@ const zrangebyscore = command(
 
 const zrevrangebyscore = command(
   {
+    ...RANGE_SPEC,
     name: 'zrevrangebyscore',
-    group: 'sorted_set',
     since: '2.2.0',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
       double('max'),
@@ -188,7 +189,6 @@ const zrevrangebyscore = command(
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
       XX,
     ],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns members whose scores are in a range, the highest score first.',
   },
   (call) => replyRange(call, replied('score', true)),
@@ -197,13 +197,9 @@ const zrevrangebyscore = command(
 
 const zrangebylex = command(
   {
+    ...RANGE_SPEC,
     name: 'zrangebylex',
-    group: 'sorted_set',
     since: '2.8.9',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
       text('min'),
@@ -211,7 +207,6 @@ const zrangebylex = command(
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
       XX,
     ],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => replyRange(call, replied('lex', false)),
@@ -220,13 +215,9 @@ const zrangebylex = command(
 
 const zrevrangebylex = command(
   {
+    ...RANGE_SPEC,
     name: 'zrevrangebylex',
-    group: 'sorted_set',
     since: '2.8.9',
-    arity: -4,
-    flags: ['readonly'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
       text('max'),
@@ -234,7 +225,6 @@ const zrevrangebylex = command(
       block('limit', [integer('offset'), integer('count')], { token: 'LIMIT', optional: true }),
       XX,
     ],
-    complexity: 'O(log N + M) to return M of N members.',
     summary: 'Returns the members between two, the last first.',
   },
   (call) => replyRange(call, replied('lex', true)),

@@ -1,5 +1,5 @@
 /** Commands that remove members: ZREM, ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX. */
-import { double, integer, key, keyArg, text } from '../../protocol/spec.js';
+import { type CommandSpec, double, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
@@ -63,17 +63,21 @@ function removeSpan(call: Call, event: string, findSpan: (set: SortedSet) => Ran
   });
 }
 
+const REMOVE_RANGE_SPEC = {
+  group: 'sorted_set',
+  arity: 4,
+  flags: ['write'],
+  acl: ['sortedset'],
+  keys: [key(1, ['RW', 'delete'])],
+  complexity: 'At most O(M log N) to remove M of N members.',
+} satisfies Partial<CommandSpec>;
+
 const zremrangebyrank = command(
   {
+    ...REMOVE_RANGE_SPEC,
     name: 'zremrangebyrank',
-    group: 'sorted_set',
     since: '2.0.0',
-    arity: 4,
-    flags: ['write'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), integer('start'), integer('stop')],
-    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members in a range of ranks.',
   },
   (call) => {
@@ -85,15 +89,10 @@ const zremrangebyrank = command(
 
 const zremrangebyscore = command(
   {
+    ...REMOVE_RANGE_SPEC,
     name: 'zremrangebyscore',
-    group: 'sorted_set',
     since: '1.2.0',
-    arity: 4,
-    flags: ['write'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), double('min'), double('max')],
-    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members whose scores are in a range.',
   },
   (call) => {
@@ -105,15 +104,10 @@ const zremrangebyscore = command(
 
 const zremrangebylex = command(
   {
+    ...REMOVE_RANGE_SPEC,
     name: 'zremrangebylex',
-    group: 'sorted_set',
     since: '2.8.9',
-    arity: 4,
-    flags: ['write'],
-    acl: ['sortedset'],
-    keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('min'), text('max')],
-    complexity: 'At most O(M log N) to remove M of N members.',
     summary: 'Removes the members between two, of a sorted set in which all scores are the same.',
   },
   (call) => {
