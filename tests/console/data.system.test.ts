@@ -15,6 +15,7 @@ import { globMatch } from '../../protocol/bytes/bytes.js';
 import { infoFields } from '../../protocol/info-fields.js';
 import { passwordsIn } from '../../protocol/passwords.js';
 import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';
+import { closing } from '../helpers/closing.js';
 import { fc } from '../helpers/properties.js';
 import { startServer } from '../helpers/server.js';
 import { stockIndex } from '../helpers/shop.js';
@@ -104,8 +105,7 @@ t.test('rates and percentiles are those of the last interval', async (t) => {
 /** A server, and a function that runs a reader or an edit against it as the page does. */
 async function withRunner(t, options = {}) {
   const started = await startServer(t, { listen: true, modules: ['json', 'bloom'], ...options });
-  const wire = await connect(started.port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(started.port));
   const ask = async (request) => {
     const decoder = new Decoder({ buffers: true });
     decoder.add(await wire.send(request.map((word) => text.arrayOfBytes(`${word}`))));

@@ -2,9 +2,11 @@
  * Random list commands to Valkey and to ours: replies, and after each of them the bytes of DUMP, which
  * show how the elements are spread over nodes, must be the same.
  */
+
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { needReference } from '../helpers/reference.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
@@ -133,8 +135,7 @@ t.test(`${COUNT} random list commands do what they do on Valkey, SEED=${SEED}`, 
     config: { 'enable-debug-command': 'yes', save: '' },
   });
   t.teardown(() => server.close());
-  const ours = await connect(server.port);
-  t.teardown(() => ours.close());
+  const ours = closing(t, await connect(server.port));
   const random = new Random(SEED);
   let differences: string[] = [];
   for (let i = 0; i < COUNT && differences.length === 0; i += BATCH) {

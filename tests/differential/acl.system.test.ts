@@ -8,6 +8,7 @@
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
@@ -136,8 +137,7 @@ function denials(reply: Buffer): string {
 t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, async (t) => {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
   if (reference === null) return;
-  const server = await createServer({ seed: 1, config: { databases: DATABASES } });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ seed: 1, config: { databases: DATABASES } }));
   const random = new Random(SEED);
   const generator = new RequestGenerator({
     random,

@@ -10,6 +10,7 @@
 import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
@@ -632,8 +633,7 @@ async function compare(t: Test, peer: Peer): Promise<void> {
     config: { ...peer.settings, ...OURS, emulate: peer.name.toLowerCase() },
   });
   t.teardown(() => server.close());
-  const ours = await connect(server.port);
-  t.teardown(() => ours.close());
+  const ours = closing(t, await connect(server.port));
   const [[list = '']] = await Promise.all([
     ask(ours, [['COMMAND', 'LIST']]),
     ask(reference.wire, [['COMMAND', 'LIST']]),

@@ -11,6 +11,7 @@ import { Opcode } from '../../persistence/rdb/opcodes.js';
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { primaryAddress } from '../../server/config/parameters/composite.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { findRealVersions, startReference } from '../helpers/reference.js';
 import { folder, recordLog, startPrimary, startReplica } from '../helpers/replicas.js';
@@ -213,10 +214,8 @@ function settingsIn(dir: string): Record<string, string> {
 for (const [name, observe, right] of FAULTS) {
   t.test(name, async (t) => {
     const config = settingsIn(folder(t));
-    const server = await createServer({ config });
-    t.teardown(() => server.close());
-    const wire = await connect(server.port);
-    t.teardown(() => wire.close());
+    const server = closing(t, await createServer({ config }));
+    const wire = closing(t, await connect(server.port));
     t.matchStrict(await observe(new Subject(wire, server.port, config.dir)), right);
 
     await t.test('Valkey 9.1.2 has the fault', { skip: reference === undefined }, async (t) => {
@@ -264,8 +263,7 @@ t.test('EXEC fails if a key that had expired at WATCH is overwritten', async (t)
 });
 
 t.test('FUNCTION RESTORE has the time limit of FUNCTION LOAD', async (t) => {
-  const server = await createServer({ listen: false });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ listen: false }));
   const out = new RdbWriter(null);
   out.string(Buffer.from('#!lua name=endless\nwhile true do end'));
   const payload = dumpPayload(Opcode.function2, out.finish());

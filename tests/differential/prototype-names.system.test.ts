@@ -2,8 +2,10 @@
  * Names of properties that every JavaScript object inherits, such as `constructor`, must not be taken for options,
  * parameters or types of client. Both servers get them as any argument of each command, and after each of its options.
  */
+
 import t from 'tap';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
@@ -51,10 +53,8 @@ async function ask(wire: WireConnection, requests: readonly string[][]): Promise
 t.test('no command treats the inherited property names of objects specially', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = await createServer({ config: { 'enable-debug-command': 'yes' } });
-  t.teardown(() => server.close());
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const server = closing(t, await createServer({ config: { 'enable-debug-command': 'yes' } }));
+  const wire = closing(t, await connect(server.port));
   const requests = [...storedFacts()]
     .filter(([name]) => !LEFT_OUT.test(name) && server.engine.commands.named(name) !== undefined)
     .flatMap(([name, facts]) => requestsOf(name, facts))

@@ -4,11 +4,13 @@
  *
  * The environment variables `SEED` and `COUNT` select another run.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -225,8 +227,7 @@ t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`,
       words.join(' '),
     );
   t.strictSame(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(server.port));
   const digest = ['DEBUG', 'DIGEST'];
   t.strictSame(await wire.send(digest), await reference.wire.send(digest));
   const { blockedClients, watchedKeys } = server.engine;

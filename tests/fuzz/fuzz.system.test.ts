@@ -2,7 +2,9 @@
  * Runs some trials of the fuzzer, and tests the fuzzer itself. The environment variables `SEED` and `COUNT` select
  * other trials. `npm run fuzz` runs until it is stopped.
  */
+
 import t from 'tap';
+import { closing } from '../helpers/closing.js';
 import { runSize } from '../helpers/long-run.js';
 import { Laboratory } from './laboratory.js';
 import { report } from './report.js';
@@ -21,8 +23,7 @@ const ATTEMPTS = 200;
 t.setTimeout(60_000 + COUNT * 30_000);
 
 t.test(`no watcher finds a fault in ${COUNT} trials, SEED=${SEED}`, async (t) => {
-  const laboratory = new Laboratory();
-  t.teardown(() => laboratory.close());
+  const laboratory = closing(t, new Laboratory());
   for (let seed = SEED; seed < SEED + COUNT; seed++) {
     const failure = await laboratory.failureOfSeed(seed);
     if (failure === null) continue;

@@ -2,6 +2,7 @@
 
 import type { ChildProcess } from 'node:child_process';
 import type { Test } from 'tap';
+import { closing } from './closing.js';
 import { freePort } from './ports.js';
 import { startProgram } from './program.js';
 import { type RealVersion, startReference } from './reference.js';
@@ -52,9 +53,7 @@ export async function startClusterNode(
     log = program.stdout;
   }
   const open = async () => {
-    const wire = await connect(port);
-    t.teardown(() => wire.close());
-    return wire;
+    return closing(t, await connect(port));
   };
   const wire = await open();
   const ask = async (request: string) => `${await wire.send(request.split(' '))}`;

@@ -1,10 +1,12 @@
 /** Programs with an HTTP port, and requests to it. */
+
 import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
 import { Decoder } from '../../protocol/reply-decoder.js';
+import { closing } from './closing.js';
 import { freePort } from './ports.js';
 import { startProgram } from './program.js';
 import { connect } from './wire.js';
@@ -19,8 +21,7 @@ export async function get(port: number, path: string, options = {}) {
 
 /** Returns a function that runs commands on a connection of its own. */
 export async function callerAt(t: Test, port: number) {
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   return async (...words) => {
     const decoder = new Decoder();
     decoder.add(await wire.send(words.map((word) => (word.length >= 0 ? word : `${word}`))));

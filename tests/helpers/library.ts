@@ -2,8 +2,10 @@
  * Servers, clusters and Sentinels of the library as users get it: `valkey-ts` is the bundle that is packed. Each is
  * closed at teardown and checked for memory leaks. The clock is manual, unless the options name another.
  */
+
 import type { Test } from 'tap';
 import { createCluster, createSentinel, createServer } from 'valkey-ts';
+import { closing } from './closing.js';
 import { closeWithoutLeaks } from './leaks.js';
 import { starterFor } from './start.js';
 
@@ -24,9 +26,7 @@ export async function startCluster(t: Test, options = {}) {
 }
 
 export async function startSentinel(t: Test, options) {
-  const sentinel = await createSentinel({ seed: 1, ...options });
-  t.teardown(() => sentinel.close());
-  return sentinel;
+  return closing(t, await createSentinel({ seed: 1, ...options }));
 }
 
 /** A client that is disconnected at teardown, and whose `error` events are expected. */

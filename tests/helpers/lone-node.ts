@@ -2,6 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import type { Test } from 'tap';
+import { closing } from './closing.js';
 import { freePort } from './ports.js';
 import { startProgram } from './program.js';
 import { startReference } from './reference.js';
@@ -31,8 +32,7 @@ export async function startLoneNode(
   const [port, bus] = [await freePort(), await freePort()];
   const own = ['--port', `${port}`, '--cluster-port', `${bus}`, '--save', ''];
   await startProgram(t, [...own, ...SETTINGS, ...settings]).says('Ready to accept connections');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   return join(wire, slots);
 }
 

@@ -1,10 +1,12 @@
 /** Starts the program as a child process in a temporary folder, for tests of its command line. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { endWithParent } from './end-with-parent.js';
+import { freePort } from './ports.js';
 
 /** The bundle, because that is what users run. */
 const MAIN = fileURLToPath(new URL('../../bundle/main.js', import.meta.url));
@@ -102,4 +104,16 @@ export function startProgram(
       );
     });
   return { process: child, directory, stdout: () => stdout, says, ended: () => ended };
+}
+
+/** Starts the program on a free port and without snapshots, and waits until it serves. */
+export async function startServing(
+  t: Test,
+  args: readonly string[] = [],
+  node: readonly string[] = [],
+) {
+  const port = await freePort();
+  const program = startProgram(t, ['--port', `${port}`, '--save', '', ...args], '', node);
+  await program.says('Ready to accept');
+  return { port, program };
 }

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Decoder, type Push, type ReplyValue } from '../../protocol/reply-decoder.js';
+import { closing } from './closing.js';
 import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
 import { programCommand, temporaryFolder } from './program.js';
@@ -63,8 +64,7 @@ export async function startSentinel(
   t.teardown(stop);
   await eventually(() => output.includes('Sentinel ID is') || child.exitCode !== null);
   if (child.exitCode !== null) throw new Error(`The Sentinel ended:\n${output}`);
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   return {
     port,
     process: child,

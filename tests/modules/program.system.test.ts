@@ -1,8 +1,10 @@
 /** How the program loads modules: `loadmodule`, `--bundle` and MODULE LOAD. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { closing } from '../helpers/closing.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../helpers/program.js';
 import { connect } from '../helpers/wire.js';
@@ -23,8 +25,7 @@ async function start(t: Test, ...args: string[]) {
   const port = await freePort();
   const program = startProgram(t, [...args, '--port', String(port), '--save', '']);
   await program.says('Ready to accept connections');
-  const connection = await connect(port);
-  t.teardown(() => connection.close());
+  const connection = closing(t, await connect(port));
   const ask = async (...words: string[]) => String(await connection.send(words));
   return { program, ask };
 }

@@ -1,11 +1,13 @@
 /** Search across a cluster of programs: real sockets, files, passwords, TLS, and Valkey among the nodes. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Authority, identityOf, noOpenssl } from '../helpers/certificates.js';
+import { closing } from '../helpers/closing.js';
 import { addReplica, formCluster, startClusterNode } from '../helpers/cluster-nodes.js';
-import { freePort, freePorts } from '../helpers/ports.js';
-import { startProgram, temporaryFolder } from '../helpers/program.js';
+import { freePorts } from '../helpers/ports.js';
+import { startProgram, startServing, temporaryFolder } from '../helpers/program.js';
 import { findReference } from '../helpers/reference.js';
 import { connectSecure } from '../helpers/tls-server.js';
 import { untilReply } from '../helpers/until.js';
@@ -81,11 +83,8 @@ t.test('nodes that join later get the indexes, and keep no dropped one', async (
 });
 
 t.test('a query whose result does not fit the JavaScript heap is refused', async (t) => {
-  const port = await freePort();
-  const settings = ['--port', `${port}`, '--save', '', '--loadmodule', 'search'];
-  await startProgram(t, settings, '', ['--max-old-space-size=64']).says('Ready to accept');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const { port } = await startServing(t, ['--loadmodule', 'search'], ['--max-old-space-size=64']);
+  const wire = closing(t, await connect(port));
   const ask = async (request) => `${await wire.send(request.split(' '))}`.slice(0, 100);
   await ask(CREATE);
   await wire.send(['HSET', '0', 'n', '1', 'text', 'x'.repeat(100_000)]);

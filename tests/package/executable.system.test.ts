@@ -1,4 +1,5 @@
 /** The one file of `npm run executable`, on a machine without Node. */
+
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -15,6 +16,7 @@ import {
 import { join } from 'node:path';
 import t from 'tap';
 import { noOpenssl, openssl } from '../helpers/certificates.js';
+import { closing } from '../helpers/closing.js';
 import { get } from '../helpers/http.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
@@ -86,8 +88,7 @@ t.test('It is the whole program, and writes no file', { skip }, async (t) => {
     log += text;
   });
   await until(() => isReady(port));
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.equal(`${await wire.send(['EVAL', 'return 6 * 7', '0'])}`, ':42\r\n');
   t.match(`${await wire.send(['MODULE', 'LIST'])}`, /search.*function/s);
   t.match((await get(http, '/')).body, /<title>valkey-ts/);
@@ -115,8 +116,7 @@ t.test(
     await until(() => isReady(port));
     const pid = Number(readFileSync(join(folder, 'pid'), 'utf8'));
     t.teardown(() => process.kill(pid, 'SIGKILL'));
-    const wire = await connect(port);
-    t.teardown(() => wire.close());
+    const wire = closing(t, await connect(port));
     t.match(`${await wire.send(['INFO', 'server'])}`, /_mode:sentinel/);
   },
 );

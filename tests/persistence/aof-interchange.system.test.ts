@@ -1,10 +1,12 @@
 /** AOFs written by one server and loaded by the other, in both directions. */
+
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { dataDigest } from '../../server/commands/debug/digest.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { findReference, needReference, type RunningReference } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
@@ -19,9 +21,7 @@ const library = (name: string, answer: number) =>
 /** Starts our server with an AOF in a directory. */
 async function startOurs(t: Test, dir: string, preamble = 'yes'): Promise<ValkeyServer> {
   const config = { dir, appendonly: 'yes', 'aof-use-rdb-preamble': preamble };
-  const server = await createServer({ listen: false, config });
-  t.teardown(() => server.close());
-  return server;
+  return closing(t, await createServer({ listen: false, config }));
 }
 
 const digestOf = (server: ValkeyServer) => dataDigest(server.engine.context.keyspace).hex;

@@ -9,6 +9,7 @@ import {
 import { expectsPadding, padded, unpadded } from '../../persistence/rdb/back-lengths.js';
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { IS_LONG_RUN } from '../helpers/long-run.js';
 import { FIRST_REPLICA_VERSION, findRealVersions, startReference } from '../helpers/reference.js';
@@ -133,10 +134,8 @@ async function contents(wire: WireConnection): Promise<string[]> {
 
 async function startOurs(t, config = {}) {
   const usual = { 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': '0', dir: folder(t) };
-  const server = await createServer({ config: { ...usual, ...config } });
-  t.teardown(() => server.close());
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const server = closing(t, await createServer({ config: { ...usual, ...config } }));
+  const wire = closing(t, await connect(server.port));
   return { port: server.port, wire };
 }
 

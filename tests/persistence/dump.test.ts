@@ -13,6 +13,7 @@ import {
 } from '../../persistence/rdb/strings.js';
 import { viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
+import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
@@ -278,8 +279,7 @@ t.test('A count marked as an encoded string is its low six bits, as on Valkey', 
   const reference = await needReference(t);
   if (!reference) return;
   const { port } = await startServer(t, { listen: true });
-  const ours = await connect(port);
-  t.teardown(() => ours.close());
+  const ours = closing(t, await connect(port));
   const bodies: readonly (readonly [type: number, body: string])[] = [
     [1, '\xc2\x01a\x01b'],
     [2, '\xc2\x01a\x01b'],

@@ -1,5 +1,7 @@
 /** RESTORE of lists in all encodings, valid and damaged. */
+
 import t from 'tap';
+import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { rdbString, ZIPLIST_ELEMENTS, ziplist } from '../helpers/old-values.js';
 import { needReference } from '../helpers/reference.js';
@@ -106,8 +108,7 @@ t.test('payloads of lists are unchanged after RESTORE and DUMP on Valkey', async
   const reference = await needReference(t, ['--list-compress-depth', '1']);
   if (reference === null) return;
   const { port } = await startServer(t, { listen: true, config: { 'list-compress-depth': '1' } });
-  const ours = await connect(port);
-  t.teardown(() => ours.close());
+  const ours = closing(t, await connect(port));
   const { wire } = reference;
   for (const [name, payload] of [
     ...Object.entries(PAYLOADS),

@@ -1,10 +1,12 @@
 /** RDB files saved by one server and loaded by the other, in both directions, and old files of all kinds. */
+
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { dataDigest } from '../../server/commands/debug/digest.js';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { inOldForms, inOldIntset } from '../helpers/old-values.js';
 import { temporaryFolder } from '../helpers/program.js';
@@ -69,16 +71,14 @@ t.test('Function libraries are saved and loaded, in both directions', async (t) 
   const reference = await needReference(t);
   if (reference === null) return;
   const dir = reference.directory;
-  const ours = await createServer({ listen: false, config: { dir } });
-  t.teardown(() => ours.close());
+  const ours = closing(t, await createServer({ listen: false, config: { dir } }));
   await ours.call('FUNCTION', 'LOAD', ANSWER_LIBRARY);
   await ours.call('SAVE');
   await reference.wire.send(['DEBUG', 'RELOAD', 'NOSAVE']);
   t.equal(String(await reference.wire.send(['FCALL', 'answer', '0'])), ':42\r\n');
   await reference.wire.send(['FUNCTION', 'LOAD', 'REPLACE', ANSWER_LIBRARY.replace('42', '43')]);
   await reference.wire.send(['SAVE']);
-  const next = await createServer({ listen: false, config: { dir } });
-  t.teardown(() => next.close());
+  const next = closing(t, await createServer({ listen: false, config: { dir } }));
   t.equal(await next.call('FCALL', 'answer', '0'), 43);
 });
 
@@ -163,8 +163,7 @@ t.test('Values in all RDB encodings get the same encoding in memory as on Valkey
       listen: true,
       config: { ...config, dir: directory, 'enable-debug-command': 'yes' },
     });
-    const ours = await connect(port);
-    t.teardown(() => ours.close());
+    const ours = closing(t, await connect(port));
     for (const setting of Object.entries(config)) await wire.send(['CONFIG', 'SET', ...setting]);
     const compare = async (way: string) => {
       for (const { key, value } of keys) {

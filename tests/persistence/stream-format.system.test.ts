@@ -1,5 +1,6 @@
 import t from 'tap';
 import { createServer } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { contentsOf } from '../helpers/contents.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { LONG_RUN_ONLY } from '../helpers/long-run.js';
@@ -51,10 +52,8 @@ async function ask(wire: WireConnection, words: readonly (string | Buffer)[]): P
 t.test('payloads of streams are unchanged after RESTORE and DUMP on Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = await createServer({ seed: 1 });
-  t.teardown(() => server.close());
-  const ours = await connect(server.port);
-  t.teardown(() => ours.close());
+  const server = closing(t, await createServer({ seed: 1 }));
+  const ours = closing(t, await connect(server.port));
   for (const words of REQUESTS) await ask(ours, words);
   const sides = [ours, reference.wire];
   let from = ours;
@@ -146,10 +145,8 @@ t.test(
   'a payload with a changed or missing byte is refused or gives a usable stream',
   LONG_RUN_ONLY,
   async (t) => {
-    const server = await createServer({ seed: 1, config: { rdbcompression: 'no' } });
-    t.teardown(() => server.close());
-    const wire = await connect(server.port);
-    t.teardown(() => wire.close());
+    const server = closing(t, await createServer({ seed: 1, config: { rdbcompression: 'no' } }));
+    const wire = closing(t, await connect(server.port));
     for (const words of REQUESTS.slice(0, 12)) await ask(wire, words);
     for (const words of REQUESTS.slice(250)) await ask(wire, words);
     const dumped = contents(await ask(wire, ['DUMP', 's']));

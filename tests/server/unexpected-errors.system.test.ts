@@ -4,8 +4,8 @@ import t from 'tap';
 import type { Random } from '../../datatypes/random.js';
 import type { Server } from '../../server/server.js';
 import { BytesClient } from '../helpers/bytes-client.js';
-import { freePort } from '../helpers/ports.js';
-import { startProgram } from '../helpers/program.js';
+import { closing } from '../helpers/closing.js';
+import { startServing } from '../helpers/program.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { connect } from '../helpers/wire.js';
@@ -197,11 +197,12 @@ t.test('a transaction is aborted when one of its requests cannot be copied', asy
 });
 
 t.test('no command fills the heap when it gets an argument of many megabytes', async (t) => {
-  const port = await freePort();
-  const settings = ['--port', `${port}`, '--save', '', '--enable-debug-command', 'yes'];
-  await startProgram(t, settings, '', ['--max-old-space-size=40']).says('Ready to accept');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const { port } = await startServing(
+    t,
+    ['--enable-debug-command', 'yes'],
+    ['--max-old-space-size=40'],
+  );
+  const wire = closing(t, await connect(port));
   const letters = Buffer.alloc(12 * 1024 * 1024, 'r');
   const blanks = Buffer.alloc(letters.length, ' ');
   const library = Buffer.concat([Buffer.from('#!lua name='), letters, Buffer.from('\n')]);

@@ -3,6 +3,7 @@ import type { Database } from '../../../datatypes/keyspace/database.js';
 import { NONE, type Ref } from '../../../datatypes/store/arena.js';
 import { CollectionPrefetch } from '../../../datatypes/store/encodings/collection-prefetch.js';
 import { MemberTable } from '../../../datatypes/store/encodings/member-table.js';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -35,8 +36,7 @@ for (const size of [5, 3000]) {
 
 t.test('requests of a pipeline find their elements, whatever those before them did', async (t) => {
   const { server } = await startServer(t, { listen: true });
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(server.port));
   const [a, b] = [member(1), member(2)];
   await wire.send(['SADD', 's', a]);
   await wire.send(['ZADD', 'z', '1', a]);

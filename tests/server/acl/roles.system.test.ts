@@ -1,9 +1,11 @@
 /** ACL roles and ACL DIGEST. */
+
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { startForLines } from '../../helpers/lines.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
@@ -103,8 +105,7 @@ t.test('a subscriber is closed when its role loses the channel', async (t) => {
   const { port, say } = await startForLines(t);
   await say('ACL SETROLE listener +subscribe &a &b');
   await say('ACL SETUSER ada on nopass role=listener');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   await wire.pipeline([
     ['AUTH', 'ada', ''],
     ['SUBSCRIBE', 'a'],
@@ -159,8 +160,7 @@ t.test('the configuration file has roles, and CONFIG REWRITE keeps them', async 
     `port ${port}\nuser ada on nopass role=reader\nrole reader ~a:* +get\nrole gone\n`,
   );
   await startProgram(t, [path]).says('Ready to accept connections');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.equal(`${await wire.send(['ACL', 'DRYRUN', 'ada', 'GET', 'a:1'])}`, '+OK\r\n');
   await wire.pipeline([
     ['ACL', 'DELROLE', 'gone'],

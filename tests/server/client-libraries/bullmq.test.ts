@@ -1,4 +1,5 @@
 /** BullMQ, the most used job queue, works on this server. It uses Lua scripts, streams and blocking commands. */
+
 import {
   FlowProducer,
   type Job,
@@ -16,6 +17,7 @@ import {
   type ServerOptions,
   type ValkeyServer,
 } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 
 /** A queue on its own server. */
 interface TestQueue {
@@ -113,8 +115,7 @@ t.test('BullMQ retries failed jobs with exponential backoff', async (t) => {
 
 t.test('BullMQ runs child jobs before their parent, and passes their results to it', async (t) => {
   const { queue, events, connection, work } = await startQueue(t);
-  const flows = new FlowProducer({ connection });
-  t.teardown(() => flows.close());
+  const flows = closing(t, new FlowProducer({ connection }));
   const child = (name: string) => ({ name, queueName: 'jobs', data: {} });
   const tree = await flows.add({
     name: 'parent',
@@ -135,8 +136,7 @@ t.test('BullMQ runs child jobs before their parent, and passes their results to 
 
 t.test('BullMQ fails a parent when its child fails with failParentOnFailure', async (t) => {
   const { events, connection, work } = await startQueue(t);
-  const flows = new FlowProducer({ connection });
-  t.teardown(() => flows.close());
+  const flows = closing(t, new FlowProducer({ connection }));
   const failing = { name: 'child', queueName: 'jobs', opts: { failParentOnFailure: true } };
   const tree = await flows.add({ name: 'parent', queueName: 'jobs', children: [failing] });
   work(async (job) => {

@@ -1,9 +1,11 @@
 /** Clients that know clusters work with one in this process, also when slots and roles change. */
+
 import type * as Glide from '@valkey/valkey-glide';
 import { Cluster } from 'ioredis';
 import { createCluster as createClient } from 'redis';
 import t, { type Test } from 'tap';
 import { createCluster, type ValkeyCluster } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { glide } from '../../helpers/glide.js';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key:${i}`);
@@ -34,9 +36,7 @@ async function useThroughout(
 }
 
 async function start(t: Test): Promise<ValkeyCluster> {
-  const cluster = await createCluster({ shards: 3, replicas: 1 });
-  t.teardown(() => cluster.close());
-  return cluster;
+  return closing(t, await createCluster({ shards: 3, replicas: 1 }));
 }
 
 t.test('ioredis', async (t) => {

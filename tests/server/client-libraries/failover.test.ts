@@ -1,16 +1,16 @@
 /** A client library goes on after a failover: the address stays, and the server behind it changes. */
+
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t from 'tap';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 
 const ADDRESS = 'cache.example:6379';
 
 async function startPair(t: { teardown(end: () => unknown): void }) {
-  const primary = await createServer({ listen: false, addresses: ADDRESS });
-  t.teardown(() => primary.close());
-  const replica = await createServer({ listen: false, replicaOf: primary });
-  t.teardown(() => replica.close());
+  const primary = closing(t, await createServer({ listen: false, addresses: ADDRESS }));
+  const replica = closing(t, await createServer({ listen: false, replicaOf: primary }));
   return { primary, replica };
 }
 

@@ -1,15 +1,16 @@
 /** Client libraries log in as a user, and get the errors for rights that it lacks. */
+
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 
 const USERS = { app: 'on >secret ~app:* &news +@all -@dangerous +info' };
 
 t.test('ioredis', async (t) => {
-  const server = await createServer({ users: USERS });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ users: USERS }));
   const connect = (password: string) =>
     new Redis({ port: server.port, username: 'app', password, lazyConnect: true });
   const client = connect('secret');
@@ -35,8 +36,7 @@ t.test('ioredis', async (t) => {
 
 for (const RESP of [2, 3] as const) {
   t.test(`node-redis with RESP${RESP}`, async (t) => {
-    const server = await createServer({ users: USERS });
-    t.teardown(() => server.close());
+    const server = closing(t, await createServer({ users: USERS }));
     const connect = async (password: string) => {
       const socket = { port: server.port, host: '127.0.0.1', reconnectStrategy: false } as const;
       const client = createClient({ RESP, username: 'app', password, socket });

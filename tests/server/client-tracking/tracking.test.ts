@@ -1,23 +1,22 @@
 /** Client-side caching: which clients get invalidation messages for which keys, when, and in which form. */
+
 import t, { type Test } from 'tap';
 import type { Random } from '../../../datatypes/random.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { type Named, SortedNames } from '../../../server/clients/state/sorted-names.js';
 import { createServer, type ServerOptions } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 async function start(t: Test, options: ServerOptions = {}) {
-  const server = await createServer(options);
-  t.teardown(() => server.close());
-  return server;
+  return closing(t, await createServer(options));
 }
 
 async function speaker(t: Test, port: number, resp: '2' | '3' = '3'): Promise<WireConnection> {
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   await wire.send(['HELLO', resp]);
   return wire;
 }
@@ -180,8 +179,7 @@ t.test('a client gets a message when the target of its REDIRECT disconnects', as
 });
 
 t.test('expired and evicted keys are invalidated, with NOLOOP too', async (t) => {
-  const server = await createServer({ clock: 'manual' });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ clock: 'manual' }));
   const wire = await speaker(t, server.port);
   await say(wire, 'CLIENT TRACKING ON BCAST NOLOOP');
   await say(wire, 'SET short 1 PX 10');

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
@@ -10,8 +11,7 @@ async function startWatched(t: Tap, limit: string) {
   const { call, port, server } = started;
   await call('CONFIG', 'SET', 'maxmemory-clients', limit);
   const named = async (name: string): Promise<WireConnection> => {
-    const wire = await connect(port);
-    t.teardown(() => wire.close());
+    const wire = closing(t, await connect(port));
     await wire.send(['CLIENT', 'SETNAME', name]);
     return wire;
   };
@@ -83,8 +83,7 @@ t.test('CONFIG SET of a lower maxmemory-clients evicts clients at once', async (
 
 t.test('CONFIG SET of the first maxmemory-clients evicts clients at once', async (t) => {
   const { call, port, server } = await startServer(t, { listen: true });
-  const client = await connect(port);
-  t.teardown(() => client.close());
+  const client = closing(t, await connect(port));
   hold(client, 600_000);
   while (!/ qbuf=6\d{5} /.test(String(await call('CLIENT', 'LIST')))) {
     await new Promise((resolve) => setImmediate(resolve));

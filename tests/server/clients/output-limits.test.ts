@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
@@ -11,9 +12,7 @@ async function guarded(t: Test) {
   await server.call('SET', 'k', 'v'.repeat(1000));
   await server.call('SET', 'big', 'v'.repeat(100_000));
   const open = async (): Promise<WireConnection> => {
-    const wire = await connect(server.port);
-    t.teardown(() => wire.close());
-    return wire;
+    return closing(t, await connect(server.port));
   };
   const member = async (): Promise<WireConnection> => {
     const wire = await open();

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
@@ -8,9 +9,7 @@ type Tap = Parameters<typeof startServer>[0];
 async function startPausable(t: Tap) {
   const started = await startServer(t, { listen: true });
   const client = async (): Promise<WireConnection> => {
-    const wire = await connect(started.port);
-    t.teardown(() => wire.close());
-    return wire;
+    return closing(t, await connect(started.port));
   };
   const waiting = () => started.server.engine.pause.held.size;
   /** Resolves when `count` clients wait for the end of the pause. */

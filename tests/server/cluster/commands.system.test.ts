@@ -1,6 +1,7 @@
 /** CLUSTER and its subcommands on a node that is alone: replies and errors are those of Valkey. */
 
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram } from '../../helpers/program.js';
 import { findReference, startReference } from '../../helpers/reference.js';
@@ -151,7 +152,6 @@ t.test('A node alone replies as Valkey', async (t) => {
   await startProgram(t, [...own, ...settings, ...allowed, ...buses]).says(
     'Ready to accept connections',
   );
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.strictSame(await repliesOf(wire, port), await repliesOf(real.wire, real.port));
 });

@@ -7,6 +7,7 @@ import { writeNodesConf } from '../../../cluster/format/nodes-conf.js';
 import { newCluster } from '../../../cluster/new-cluster.js';
 import type { SavedState } from '../../../cluster/saved-state.js';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connectSecure } from '../../helpers/tls-server.js';
@@ -34,8 +35,7 @@ async function startNode(t: Test, more: Readonly<Record<string, string>> = {}): 
   const words = Object.entries(options).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const program = startProgram(t, words);
   await program.says('Ready to accept connections');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   return { port, bus, program, ask: async (request) => `${await wire.send(request.split(' '))}` };
 }
 
@@ -76,8 +76,7 @@ t.test(
     t.match(await first.ask('CLUSTER SETSLOT 1 STABLE'), '+OK');
     t.notMatch(await replica.ask('CLUSTER NODES'), '[1->-');
 
-    const waiting = await connect(first.port);
-    t.teardown(() => waiting.close());
+    const waiting = closing(t, await connect(first.port));
     const sentAway = waiting.send(['BLPOP', 'list{bar}', '0']);
     t.match(await replica.ask('CLUSTER FAILOVER'), '+OK');
     await untilSays(replica, 'CLUSTER NODES', /myself,master .* 0-8191/);

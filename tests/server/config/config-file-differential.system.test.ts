@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { Config } from '../../../server/config/config.js';
 import { FatalConfigError, loadConfiguration } from '../../../server/config/file.js';
 import { rewrittenText } from '../../../server/config/rewrite.js';
+import { closing } from '../../helpers/closing.js';
 import { isNewerParameter } from '../../helpers/newer.js';
 import { findReference } from '../../helpers/reference.js';
 import { connect } from '../../helpers/wire.js';
@@ -203,9 +204,7 @@ async function startWith(t: Test, args: readonly string[], socket: string, stdin
   for await (const text of child.stdout.setEncoding('latin1')) {
     if (text.includes('Ready to accept connections')) break;
   }
-  const wire = await connect(socket);
-  t.teardown(() => wire.close());
-  return wire;
+  return closing(t, await connect(socket));
 }
 
 async function compareRewrite(t: Test, { file, set = [], args = [] }: Rewrite): Promise<void> {

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
@@ -21,9 +22,7 @@ async function startWith(t: Tap, config: Record<string, string> = {}) {
 async function startListening(t: Tap) {
   const started = await startServer(t, { listen: true });
   const client = async (): Promise<WireConnection> => {
-    const wire = await connect(started.port);
-    t.teardown(() => wire.close());
-    return wire;
+    return closing(t, await connect(started.port));
   };
   const { blockedClients } = started.server.engine;
   const untilBlocked = async (count: number) => {

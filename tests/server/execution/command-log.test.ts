@@ -1,6 +1,8 @@
 /** The command log and INFO commandstats at default settings, on every path that a call can take. */
+
 import t from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -24,8 +26,7 @@ async function start(t, slowCommand: string, slowWord: string) {
     run(call);
     if (call.is(1, slowWord)) spentMs += SLOW_MS;
   };
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   const logged = async (kind: string) =>
     (await call('COMMANDLOG', 'GET', -1, kind)).map(([, , , words]) => words[0].toLowerCase());
   const usecOf = async (name: string) =>

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
@@ -62,8 +63,7 @@ t.test('an expired key is missing, and conditions count no hits or misses', asyn
 });
 
 t.test('a failed condition is a null array in RESP2, and null in RESP3', async (t) => {
-  const wire = await connect((await start(t, { listen: true })).port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect((await start(t, { listen: true })).port));
   for (const [resp, expected] of [
     ['2', '*-1\r\n'],
     ['3', '_\r\n'],

@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { Client } from '../../../server/clients/state/client.js';
 import { memoryOf } from '../../../server/clients/state/memory.js';
+import { closing } from '../../helpers/closing.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -36,8 +37,7 @@ t.test('EXEC runs all queued commands, even after an error, and returns all repl
 t.test('a pipeline that has skipped the gate is still checked after MULTI', async (t) => {
   const { call, port } = await startServer(t, { listen: true });
   await call('ACL', 'SETUSER', 'app', 'on', 'nopass', '~app:*', '+@all');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   const codes = async (...requests) =>
     (await wire.pipeline(requests)).map((reply) => /^\S+/.exec(`${reply}`)[0]);
   const [set, multi, exec] = [['SET', 'app:k', 'v'], ['MULTI'], ['EXEC']];

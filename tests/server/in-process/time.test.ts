@@ -1,9 +1,11 @@
 /** The manual clock and fake timers: what they affect, and in which order. */
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { mock } from 'node:test';
 import t, { type Test } from 'tap';
 import { createServer, ManualClock, TimersClock } from 'valkey-ts';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/library.js';
 
 const START_MS = 1_700_000_000_000;
@@ -261,8 +263,7 @@ t.test('a TimersClock sets timers only for blocked clients, on the given object'
     },
     clearTimeout: (timer) => timers.delete(timer as number),
   });
-  const server = await createServer({ listen: false, clock });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ listen: false, clock }));
   await server.call('SET', 'k', 'v', 'PX', 100);
   t.strictSame([...timers.keys()], []);
   const popped = server.client().call('BLPOP', 'none', 1);

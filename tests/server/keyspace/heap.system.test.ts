@@ -1,18 +1,18 @@
 /** Values are kept outside the JavaScript heap, and what is on it has a limit. `npm run fuzz -- large` tries all commands. */
 
-import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { send } from '../../fuzz/large.js';
 import { largeValues } from '../../fuzz/large-requests.js';
+import { closing } from '../../helpers/closing.js';
 import { callerAt } from '../../helpers/http.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
-import { startProgram, temporaryFolder } from '../../helpers/program.js';
+import { startProgram, startServing, temporaryFolder } from '../../helpers/program.js';
 import { until, untilReply } from '../../helpers/until.js';
-import { connect } from '../../helpers/wire.js';
+import { CONNECTION_LOST, connect } from '../../helpers/wire.js';
 
 const KEYS_OF_A_TYPE = 50_000;
 const KEYS_AT_ONCE = 500;
@@ -35,11 +35,12 @@ const VALUES: Readonly<Record<string, (key: string) => string[][]>> = {
 };
 
 t.test('300,000 collections fit beside a JavaScript heap of 64 MB', LONG_RUN_ONLY, async (t) => {
-  const port = await freePort();
-  const settings = ['--port', `${port}`, '--save', '', '--list-max-listpack-size', '1'];
-  await startProgram(t, settings, '', ['--max-old-space-size=64']).says('Ready to accept');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const { port } = await startServing(
+    t,
+    ['--list-max-listpack-size', '1'],
+    ['--max-old-space-size=64'],
+  );
+  const wire = closing(t, await connect(port));
   for (const [name, requests] of Object.entries(VALUES)) {
     for (let i = 0; i < KEYS_OF_A_TYPE; i += KEYS_AT_ONCE) {
       const keys = Array.from({ length: KEYS_AT_ONCE }, (_, n) => `${name}:${i + n}`);
@@ -54,10 +55,7 @@ const FULL = /OOM the request does not fit in the JavaScript heap/;
 const startSmall = (t: Test, ...args: string[]) => startWithHeap(t, 48, ...args);
 
 async function startWithHeap(t: Test, megabytes: number, ...args: string[]) {
-  const port = await freePort();
-  const settings = ['--port', `${port}`, '--save', '', ...args];
-  const program = startProgram(t, settings, '', [`--max-old-space-size=${megabytes}`]);
-  await program.says('Ready to accept');
+  const { port, program } = await startServing(t, args, [`--max-old-space-size=${megabytes}`]);
   const call = await callerAt(t, port);
   return { port, program, ask: async (...words) => `${await call(...words)}` };
 }
@@ -133,8 +131,7 @@ t.test('many pending entries and expired fields load again', async (t) => {
 
 t.test('a client that stops reading gets all messages later, in order', async (t) => {
   const { ask, port } = await startSmall(t, '--client-output-buffer-limit', 'pubsub 0 0 0');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   await wire.send(['SUBSCRIBE', 'c']);
   wire.socket.pause();
   await ask('PUBLISH', 'c', 'x'.repeat(20_000_000));
@@ -231,8 +228,7 @@ t.test('wide writes need no heap: they run, reach a replica, and load again', as
 
 /** Subscribes until that is refused. Returns the connection, which the server has not closed. */
 async function subscribeToLimit(t: Test, port: number) {
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   let text = '';
   wire.socket
     .removeAllListeners('data')

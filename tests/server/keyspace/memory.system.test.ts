@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { Server } from '../../../server/server.js';
+import { closing } from '../../helpers/closing.js';
 import { setString } from '../../helpers/keyspace.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
@@ -31,8 +32,7 @@ t.test('commands with the flag denyoom are refused above maxmemory, and others r
 
 t.test('maxmemory is checked for each request of a pipeline', async (t) => {
   const { port, server } = await startServer(t, { listen: true });
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   await wire.send(['PING']);
   await wire.send(['CONFIG', 'SET', 'maxmemory', `${server.engine.memoryUsage.usedBytes + 5000}`]);
   const requests = Array.from({ length: 100 }, (_, i) => ['SET', `new:${i}`, 'v'.repeat(100)]);

@@ -3,6 +3,7 @@ import t from 'tap';
 import { ProcessTransport } from '../../../server/clients/process-transport.js';
 import type { Client } from '../../../server/clients/state/client.js';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { closingOf, connect, encodeRequest } from '../../helpers/wire.js';
 
@@ -278,8 +279,7 @@ t.test('other clients get replies while the requests after a blocked one run', a
 });
 
 t.test('other clients get replies between slow requests of a pipeline', async (t) => {
-  const server = await createServer({ config: { 'enable-debug-command': 'yes' } });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ config: { 'enable-debug-command': 'yes' } }));
   const [slow, other] = [await connect(server.port), await connect(server.port)];
   const lines = [`ECHO ${'x'.repeat(10_000)}`, 'INCR n', 'DEBUG SLEEP 0.002'];
   const requests = lines.map((line) => `${line}\r\n`).join('');

@@ -4,10 +4,11 @@ import { spawn } from 'node:child_process';
 import net from 'node:net';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
 import { runSize } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { startServing } from '../../helpers/program.js';
 import { findReference, needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { connect } from '../../helpers/wire.js';
@@ -48,8 +49,7 @@ async function closes(port: number, bytes: string): Promise<boolean> {
 t.test('invalid frames have the same effect as on Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = await createServer();
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer());
   for (const frame of ODD_FRAMES) {
     const shown = JSON.stringify(frame.slice(0, 60));
     t.equal(await talk(server.port, [frame]), await talk(reference.port, [frame]), shown);
@@ -61,8 +61,7 @@ t.test('random streams of valid and damaged requests get the same replies', asyn
   const random = seeded(t);
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = await createServer();
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer());
   for (let i = 0; i < 1000; i++) {
     const stream = `FLUSHALL\r\n${randomStream(random)}`;
     const ours = await talk(server.port, randomPieces(random, stream, 4));
@@ -125,9 +124,7 @@ for (const modes of [[], ['--fuzz-mode', 'malformed-commands,config-commands']])
     async (t) => {
       const reference = await needReference(t);
       if (reference === null) return;
-      const port = await freePort();
-      const program = startProgram(t, ['--port', `${port}`, '--save', '']);
-      await program.says('Ready to accept connections');
+      const { port, program } = await startServing(t);
       // Its exit code is ignored: sometimes the fuzzer crashes or disconnects its clients with Valkey too.
       // A crash loses its output, so it then runs again, against the same server.
       let log = '';

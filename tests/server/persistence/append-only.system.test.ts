@@ -7,6 +7,7 @@ import { Propagation } from '../../../persistence/propagation.js';
 import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { dataDigest } from '../../../server/commands/debug/digest.js';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
@@ -20,9 +21,7 @@ type Settings = Readonly<Record<string, string>>;
 /** Starts a server with an append-only file in `dir`. It is closed at teardown. */
 async function startAppending(t: Test, dir: string, settings: Settings = {}) {
   const config = { dir, appendonly: 'yes', 'enable-debug-command': 'yes', ...settings };
-  const server = await createServer({ listen: false, seed: 1, config });
-  t.teardown(() => server.close());
-  return server;
+  return closing(t, await createServer({ listen: false, seed: 1, config }));
 }
 
 const folderOf = (dir: string) => join(dir, 'appendonlydir');
@@ -467,8 +466,7 @@ t.test('clients are answered while a slow script in the file is running', async 
   const options = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   const program = startProgram(t, ['--port', `${port}`, '--save', '', ...options]);
   await program.says('Slow script detected');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.match(String(await wire.send(['PING'])), /^-LOADING /);
   t.match(String(await wire.send(['INFO'])), /^-BUSY /);
   await program.says('DB loaded from append only file');

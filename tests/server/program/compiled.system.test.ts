@@ -1,10 +1,12 @@
 /** The packaged program keeps compiled code beside its file. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -81,8 +83,7 @@ t.test('A running program has all of its parts after its files are gone', async 
   for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
     if (`${text}`.includes('Ready to accept')) break;
   }
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   await wire.send(['PING']);
   rmSync(folder, { recursive: true });
   t.equal(`${await wire.send(['EVAL', 'return 7', '0'])}`, ':7\r\n');

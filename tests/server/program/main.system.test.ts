@@ -1,6 +1,5 @@
 /** The program as scripts and service managers see it: arguments, signals, exit codes, log. */
 
-import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -10,12 +9,13 @@ import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
 import { backlogLimit } from '../../../server/config/startup-checks.js';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { MANIFEST } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { until } from '../../helpers/until.js';
-import { connect } from '../../helpers/wire.js';
+import { CONNECTION_LOST, connect } from '../../helpers/wire.js';
 
 const READY = 'Ready to accept connections tcp';
 
@@ -165,8 +165,7 @@ t.test('SIGHUP and SIGUSR2 do nothing', async (t) => {
   const { program, port } = await started(t);
   program.process.kill('SIGHUP');
   program.process.kill('SIGUSR2');
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
   t.equal(program.process.signalCode, null);
 });
@@ -181,8 +180,7 @@ t.test('SIGUSR1 ends the program, and does not open the debugger of Node', async
 
 t.test('SHUTDOWN ends the program, and logs the client', async (t) => {
   const { program, port } = await started(t);
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   const reply = wire.send(['SHUTDOWN', 'NOSAVE']);
   await t.rejects(reply, CONNECTION_LOST);
   const { code, stdout } = await program.ended();
@@ -191,8 +189,7 @@ t.test('SHUTDOWN ends the program, and logs the client', async (t) => {
 });
 
 t.test('SHUTDOWN ABORT cancels the shutdown that a signal has scheduled', async (t) => {
-  const server = await createServer({ listen: false, clock: 'manual' });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ listen: false, clock: 'manual' }));
   await t.rejects(server.call('SHUTDOWN', 'ABORT'), { message: 'ERR No shutdown in progress.' });
   let ended = false;
   server.engine.context.shutdown.end = () => {
@@ -249,8 +246,7 @@ t.test('the program starts without an available address if there is a Unix socke
   await startProgram(t, [...noAddress, '--unixsocket', path]).says(
     'Ready to accept connections tcp',
   );
-  const wire = await connect(path);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(path));
   t.equal(`${await wire.send(['CONFIG', 'GET', 'bind'])}`, '*2\r\n$4\r\nbind\r\n$0\r\n\r\n');
 });
 
@@ -270,8 +266,7 @@ t.test('a Unix socket has its permissions, and is removed when the server ends',
 
 t.test('nobody can connect to a Unix socket before it has its group and permissions', async (t) => {
   const path = join(temporaryFolder(t), 'valkey.sock');
-  const server = await createServer({ listen: false });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ listen: false }));
   const mode = () => statSync(path).mode & 0o777;
   let before: number | undefined;
   const setGroup = () => {
@@ -362,8 +357,7 @@ t.test('a named pipe as log file does not block the server', async (t) => {
   execFileSync('mkfifo', [join(folder, 'log')]);
   const port = await freePort();
   startProgram(t, ['--port', `${port}`, '--save', '', '--dir', folder, '--logfile', 'log']);
-  const wire = await connectLater(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connectLater(port));
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
 });
 
@@ -487,8 +481,7 @@ t.test('oom-score-adj sets the score of the process', async (t) => {
 t.test('rename-command renames or disables a command', async (t) => {
   const renames = ['--rename-command', 'FLUSHDB', 'Badger', '--rename-command', 'get', ''];
   const { port } = await started(t, renames);
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.match(`${await wire.send(['FLUSHDB'])}`, /^-ERR unknown command 'FLUSHDB'/);
   t.equal(`${await wire.send(['badger'])}`, '+OK\r\n');
   t.match(`${await wire.send(['GET', 'k'])}`, /^-ERR unknown command 'GET'/);
@@ -549,8 +542,7 @@ t.test('SIGALRM is logged, and the program continues', async (t) => {
   program.process.kill('SIGALRM');
   await program.says(':signal-handler (');
   t.match(program.stdout(), /:signal-handler \(\d+\) Received SIGALRM\n/);
-  const wire = await connect(port);
-  t.teardown(() => wire.close());
+  const wire = closing(t, await connect(port));
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
 });
 
@@ -615,8 +607,7 @@ function isAlive(pid: number): boolean {
 }
 
 t.test('the memory ratios of an almost empty server trip no alert', async (t) => {
-  const client = await connect((await started(t)).port);
-  t.teardown(() => client.close());
+  const client = closing(t, await connect((await started(t)).port));
   t.match(`${await client.send(['MEMORY', 'STATS'])}`, /allocator\.allocated\r\n:[1-9]/);
   await client.send(['SET', 'a', '1']);
   const ratios = [...`${await client.send(['INFO', 'memory'])}`.matchAll(/(\w+_ratio):(\S+)/g)];

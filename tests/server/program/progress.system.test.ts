@@ -1,7 +1,9 @@
 /** The log tells of work that takes long, and of a sync that never begins. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import t from 'tap';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connect } from '../../helpers/wire.js';
@@ -13,8 +15,7 @@ async function filled(t, args: readonly string[]) {
   const port = await freePort();
   const program = startProgram(t, ['--port', `${port}`, '--rdbcompression', 'no', ...args]);
   await program.says('Ready to accept');
-  const client = await connect(port);
-  t.teardown(() => client.close());
+  const client = closing(t, await connect(port));
   await client.pipeline(Array.from({ length: 1000 }, (_, i) => ['SET', `${i}`, 'x'.repeat(1000)]));
   return { client, port, program };
 }

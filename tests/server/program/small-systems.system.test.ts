@@ -1,11 +1,13 @@
 /** The program where the system gives it less than a roomy Linux does. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
 import { oldGenerationBytes } from '../../../datatypes/heap.js';
+import { closing } from '../../helpers/closing.js';
 import { endWithParent } from '../../helpers/end-with-parent.js';
 import { freePort } from '../../helpers/ports.js';
-import { programCommand, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { programCommand, startServing, temporaryFolder } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
 import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
@@ -14,12 +16,8 @@ const READY = 'Ready to accept connections';
 const MIB = 1024 * 1024;
 
 async function started(t, node: readonly string[]) {
-  const port = await freePort();
-  const args = ['--port', `${port}`, '--save', '', '--enable-debug-command', 'yes'];
-  await startProgram(t, args, '', node).says(READY);
-  const client = await connect(port);
-  t.teardown(() => client.close());
-  return client;
+  const { port } = await startServing(t, ['--enable-debug-command', 'yes'], node);
+  return closing(t, await connect(port));
 }
 
 t.test('without WebAssembly, every reply and every dumped byte is the same', async (t) => {

@@ -1,6 +1,8 @@
 /** Pub/Sub: which clients get which messages, in which order, and which commands subscribers may send. */
+
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { needReference } from '../../helpers/reference.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
 import { connect } from '../../helpers/wire.js';
@@ -74,8 +76,7 @@ for (const [name, steps] of [
   t.test(`subscribers with ${name} get the same messages as from Valkey`, async (t) => {
     const reference = await needReference(t);
     if (reference === null) return;
-    const server = await createServer();
-    t.teardown(() => server.close());
+    const server = closing(t, await createServer());
     const ours = await playSteps(server.port, CLIENTS, steps);
     const real = await playSteps(reference.port, CLIENTS, steps);
     t.strictSame(withoutIds(ours.heard), withoutIds(real.heard));
@@ -83,8 +84,7 @@ for (const [name, steps] of [
 }
 
 t.test('PUBLISH reaches a thousand clients in order, with RESP2 and RESP3', async (t) => {
-  const server = await createServer();
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer());
   const listeners = await Promise.all(Array.from({ length: 1000 }, () => connect(server.port)));
   for (const [i, listener] of listeners.entries()) {
     if (i % 2 === 1) await listener.send(['HELLO', '3']);
@@ -105,10 +105,8 @@ t.test('PUBLISH reaches a thousand clients in order, with RESP2 and RESP3', asyn
 });
 
 t.test('CLIENT REPLY OFF suppresses replies, but not messages', async (t) => {
-  const server = await createServer();
-  t.teardown(() => server.close());
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const server = closing(t, await createServer());
+  const wire = closing(t, await connect(server.port));
   await wire.send(['HELLO', '3']);
   wire.socket.write('CLIENT REPLY OFF\r\nSUBSCRIBE a\r\nGET k\r\nPUBLISH a mine\r\n');
   t.match((await wire.nextPush()).toString(), /^>3\r\n\$9\r\nsubscribe\r\n\$1\r\na\r\n:1\r\n$/);
@@ -117,8 +115,7 @@ t.test('CLIENT REPLY OFF suppresses replies, but not messages', async (t) => {
 });
 
 t.test('CLIENT LIST and INFO show subscribers, and CLIENT KILL finds them', async (t) => {
-  const server = await createServer();
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer());
   const wire = await connect(server.port);
   await wire.send(['SUBSCRIBE', 'a']);
   await wire.send(['PSUBSCRIBE', 'b*']);
@@ -139,8 +136,7 @@ t.test('CLIENT LIST and INFO show subscribers, and CLIENT KILL finds them', asyn
 
 t.test('a subscriber that does not read is disconnected at its output limit', async (t) => {
   const config = { 'client-output-buffer-limit': 'pubsub 1mb 0 0' };
-  const server = await createServer({ config });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ config }));
   const wire = await connect(server.port);
   await wire.send(['SUBSCRIBE', 'a']);
   wire.socket.pause();
@@ -154,8 +150,7 @@ t.test('a subscriber that does not read is disconnected at its output limit', as
 
 for (const resp of [2, 3] as const) {
   t.test(`a client inside the process can subscribe, with RESP${resp}`, async (t) => {
-    const server = await createServer({ listen: false });
-    t.teardown(() => server.close());
+    const server = closing(t, await createServer({ listen: false }));
     const listener = server.client();
     const heard: unknown[] = [];
     listener.onPush = (values) => heard.push(values);

@@ -1,4 +1,5 @@
 /** Valkey 9.1 stays a replica, a target and a reader of our files for as long as the data has no path hash. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
@@ -8,6 +9,7 @@ import { finishDump } from '../../../persistence/rdb/dump-payload.js';
 import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { peek } from '../../helpers/contents.js';
 import { startLoneNode } from '../../helpers/lone-node.js';
 import { freePort } from '../../helpers/ports.js';
@@ -28,10 +30,8 @@ const asking = (wire) => async (line: string) => `${await wire.send(line.split('
 async function startOurs(t: Test, settings = {}) {
   const dir = folder(t);
   const config = { dir, 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': 0, ...settings };
-  const server = await createServer({ config });
-  t.teardown(() => server.close());
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const server = closing(t, await createServer({ config }));
+  const wire = closing(t, await connect(server.port));
   return { server, dir, port: server.port, ask: asking(wire), log: recordLog({ server }) };
 }
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram } from '../../helpers/program.js';
 import { RawReplica } from '../../helpers/raw-replica.js';
@@ -52,10 +53,8 @@ async function digests(server: ValkeyServer, replica: RunningReference) {
 
 t.test('an empty stream begins with a PING, so that no replica stays at offset 0', async (t) => {
   const config = { ...CONFIG, dir: t.testdir(), 'repl-ping-replica-period': 3600 };
-  const server = await createServer({ config });
-  t.teardown(() => server.close());
-  const replica = await RawReplica.follow(server.port);
-  t.teardown(() => replica.close());
+  const server = closing(t, await createServer({ config }));
+  const replica = closing(t, await RawReplica.follow(server.port));
   await untilReply(() => server.call('INFO', 'replication'), /state=online/);
   await server.call('SET', 'k', 'v');
   await replica.until(/SET/);
@@ -85,8 +84,7 @@ for (const way of ['yes', 'no']) {
 }
 
 t.test('after a lost connection a replica continues in the stream', async (t) => {
-  const server = await createServer({ config: CONFIG });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ config: CONFIG }));
   const replica = await follow(t, server);
   if (replica === null) return;
   await server.call('SET', 'a', 1);
@@ -105,8 +103,7 @@ t.test(
   async (t) => {
     const reference = findReference();
     if (reference === null) return t.plan(0, 'SKIPPED: Valkey is not on this machine');
-    const server = await createServer({ config: CONFIG });
-    t.teardown(() => server.close());
+    const server = closing(t, await createServer({ config: CONFIG }));
     await server.call('SET', 'a', 1);
     await server.call('FUNCTION', 'LOAD', LIBRARY);
     const dir = t.testdir();
@@ -172,14 +169,12 @@ t.test('with enough good replicas, writes are accepted again', async (t) => {
 
 t.test('the replication offset counts writes before there are replicas, for WAITAOF', async (t) => {
   const config = { ...CONFIG, appendonly: 'yes', appendfsync: 'always', dir: t.testdir() };
-  const server = await createServer({ config });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ config }));
   const client = server.client();
   for (let i = 0; i < 3; i++) await client.call('INCR', 'n');
   t.match(await server.call('INFO', 'replication'), /master_repl_offset:3\r/);
   t.strictSame(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
-  const replica = await RawReplica.follow(server.port);
-  t.teardown(() => replica.close());
+  closing(t, await RawReplica.follow(server.port));
   await client.call('INCR', 'n');
   t.strictSame(await client.call('WAITAOF', 1, 0, 0), [1, 0]);
   await client.call('PUBLISH', 'channel', 'only replicas get this');
@@ -187,10 +182,8 @@ t.test('the replication offset counts writes before there are replicas, for WAIT
 });
 
 t.test('DEBUG REPLICATE sends a request to replicas, and does not run it here', async (t) => {
-  const server = await createServer({ config: { ...CONFIG, dir: t.testdir() } });
-  t.teardown(() => server.close());
-  const replica = await RawReplica.follow(server.port);
-  t.teardown(() => replica.close());
+  const server = closing(t, await createServer({ config: { ...CONFIG, dir: t.testdir() } }));
+  const replica = closing(t, await RawReplica.follow(server.port));
   t.equal(await server.call('DEBUG', 'REPLICATE', 'SET', 'a', 1), 'OK');
   await replica.until(/\*3\r\n\$3\r\nSET\r\n\$1\r\na\r\n\$1\r\n1\r\n/);
   t.match(await server.call('INFO', 'stats'), /total_net_repl_output_bytes:[1-9]/);
@@ -264,8 +257,7 @@ t.test('the stream is kept for a replica that got all data over another connecti
   const { call, clock, port } = await startServer(t, { listen: true, config: CONFIG });
   const info = () => call('INFO', 'replication');
   await call('DEBUG', 'DELAY-RDB-CLIENT-FREE-SECONDS', 2);
-  const main = await connect(port);
-  t.teardown(() => main.close());
+  const main = closing(t, await connect(port));
   /** Gets all data over a connection, which then ends. Returns the facts for the other one. */
   const copy = async () => {
     const channel = await askToFollow(t, port, 'rdb-only 1 rdb-channel 1');
@@ -297,8 +289,7 @@ t.test('DEBUG PAUSE-AFTER-FORK stops a primary when it has sent all data', async
     ...['--port', `${port}`, '--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'],
   ]);
   await program.says('Ready to accept connections');
-  const client = await connect(port);
-  t.teardown(() => client.close());
+  const client = closing(t, await connect(port));
   await client.send(['DEBUG', 'POPULATE', '100000']);
   t.equal(`${await client.send(['DEBUG', 'PAUSE-AFTER-FORK', '1'])}`, '+OK\r\n');
   const replica = await askToFollow(t, port, 'version 9.1.2');
@@ -324,8 +315,7 @@ t.test(
 
 t.test('a replica that comes while the RDB file is written gets that file', async (t) => {
   const config = { ...CONFIG, 'repl-diskless-sync': 'no', 'rdb-key-save-delay': 10_000 };
-  const server = await createServer({ config: { ...config, dir: t.testdir() } });
-  t.teardown(() => server.close());
+  const server = closing(t, await createServer({ config: { ...config, dir: t.testdir() } }));
   await server.call('DEBUG', 'POPULATE', 100);
   const first = RawReplica.follow(server.port);
   await untilReply(() => server.call('INFO', 'persistence'), /rdb_bgsave_in_progress:1/);

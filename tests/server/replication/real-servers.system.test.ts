@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { runSize } from '../../helpers/long-run.js';
 import {
   FIRST_REPLICA_VERSION,
@@ -42,10 +43,8 @@ const fieldOf = async (member: Member, name: string) =>
 
 const startOurs: Starter = async (t, settings) => {
   const config = { ...USUAL, dir: folder(t), ...settings };
-  const server = await createServer({ config });
-  t.teardown(() => server.close());
-  const wire = await connect(server.port);
-  t.teardown(() => wire.close());
+  const server = closing(t, await createServer({ config }));
+  const wire = closing(t, await connect(server.port));
   const restart = async (more = {}) => {
     await server.call('SAVE');
     await server.close();

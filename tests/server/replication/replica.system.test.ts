@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
-import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { closing } from '../../helpers/closing.js';
+import { startServing } from '../../helpers/program.js';
 import { needReference, type RunningReference } from '../../helpers/reference.js';
 import { untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
@@ -198,12 +198,8 @@ t.test('a transaction that was cut off is applied once, and as a whole', async (
 t.test('a cut while all data comes leaves the old data as it was', async (t) => {
   const primary = await start(t, { 'rdb-key-save-delay': 20_000, rdbcompression: 'no' });
   await primary.call('DEBUG', 'POPULATE', 1000, 'key', 20_000);
-  const port = await freePort();
-  const args = ['--port', `${port}`, '--save', '', '--repl-diskless-load', 'swapdb'];
-  const program = startProgram(t, args);
-  await program.says('Ready to accept');
-  const replica = await connect(port);
-  t.teardown(() => replica.close());
+  const { port, program } = await startServing(t, ['--repl-diskless-load', 'swapdb']);
+  const replica = closing(t, await connect(port));
   await replica.send(['SET', 'old', '1']);
   await replica.send(['REPLICAOF', '127.0.0.1', `${primary.port}`]);
   await program.says('Loading RDB produced by');
@@ -356,13 +352,11 @@ t.test('a stream that begins while a slow script runs waits for its end', async 
 
 t.test('key-load-delay slows down a replica that loads the data while it comes', async (t) => {
   const config = { 'repl-diskless-sync-delay': 0, rdbcompression: 'no' };
-  const primary = await createServer({ clock: 'manual', listen: false, config });
-  t.teardown(() => primary.close());
+  const primary = closing(t, await createServer({ clock: 'manual', listen: false, config }));
   for (let i = 0; i < 100; i++) await primary.call('SET', i, 'v'.repeat(50_000));
   const { clock, network } = primary;
   const slow = { 'repl-diskless-load': 'swapdb', 'key-load-delay': 50_000 };
-  const replica = await createServer({ clock, network, listen: false, config: slow });
-  t.teardown(() => replica.close());
+  const replica = closing(t, await createServer({ clock, network, listen: false, config: slow }));
   const { host, port } = network.addressOf(primary);
   await replica.call('REPLICAOF', host, port);
   await clock.advance(2000);
@@ -374,11 +368,9 @@ t.test('key-load-delay slows down a replica that loads the data while it comes',
 t.test('WAIT waits for a write whose offset this server has had in another history', async (t) => {
   const config = { 'repl-diskless-sync-delay': 0, 'repl-ping-replica-period': 3600 };
   const options = { listen: false, config } as const;
-  const first = await createServer({ ...options, clock: 'manual' });
-  t.teardown(() => first.close());
+  const first = closing(t, await createServer({ ...options, clock: 'manual' }));
   const { clock, network } = first;
-  const second = await createServer({ ...options, clock, replicaOf: first });
-  t.teardown(() => second.close());
+  const second = closing(t, await createServer({ ...options, clock, replicaOf: first }));
   const follow = async (replica: typeof first, primary: typeof first) => {
     const { host, port } = network.addressOf(primary);
     await replica.call('REPLICAOF', host, port);

@@ -5,8 +5,8 @@ import { existsSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { closing } from '../../helpers/closing.js';
+import { startServing } from '../../helpers/program.js';
 import { RawReplica } from '../../helpers/raw-replica.js';
 import {
   advanceUntil,
@@ -183,11 +183,8 @@ t.test('FAILOVER does not choose a replica that still loads the data', async (t)
 });
 
 t.test('SHUTDOWN NOW sends replicas what is left of the stream', async (t) => {
-  const port = await freePort();
-  const program = startProgram(t, ['--port', `${port}`, '--save', '', '--dir', folder(t)]);
-  await program.says('Ready to accept connections');
-  const replica = await RawReplica.follow(port);
-  t.teardown(() => replica.close());
+  const { port } = await startServing(t, ['--dir', folder(t)]);
+  const replica = closing(t, await RawReplica.follow(port));
   const client = await connect(port);
   await client.send(['SET', 'first', '1']);
   await replica.until(/first/);

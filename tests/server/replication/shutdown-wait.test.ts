@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { RawReplica } from '../../helpers/raw-replica.js';
 
 /** Starts a server with a replica that has acknowledged nothing yet, and one write for it. */
@@ -10,8 +11,7 @@ async function startLagging(t: Test, config: Readonly<Record<string, string>> = 
   });
   t.teardown(() => server.close());
   server.engine.context.log.notice = (line) => void log.push(line);
-  const replica = await RawReplica.follow(server.port);
-  t.teardown(() => replica.close());
+  const replica = closing(t, await RawReplica.follow(server.port));
   await server.call('SET', 'a', 1);
   const { shutdown } = server.engine.context;
   const ended = new Promise<number>((resolve) => {
@@ -98,12 +98,10 @@ t.test(
       'rdb-key-save-delay': 1_000_000,
     };
     const options = { listen: false, config } as const;
-    const primary = await createServer({ ...options, clock: 'manual' });
-    t.teardown(() => primary.close());
+    const primary = closing(t, await createServer({ ...options, clock: 'manual' }));
     await primary.call('MSET', 'a', 1, 'b', 2, 'c', 3);
     const { clock, network, engine } = primary;
-    const replica = await createServer({ ...options, clock, network });
-    t.teardown(() => replica.close());
+    const replica = closing(t, await createServer({ ...options, clock, network }));
     const { host, port } = network.addressOf(primary);
     await replica.call('REPLICAOF', host, port);
     await clock.advance(500);

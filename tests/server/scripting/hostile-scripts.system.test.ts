@@ -4,8 +4,7 @@
  */
 
 import t, { type Test } from 'tap';
-import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { startServing } from '../../helpers/program.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 /** Two connections to one server. Scripts run on the first. */
@@ -24,9 +23,7 @@ const text = (reply: Buffer): string => reply.toString('latin1').trimEnd();
 const HEAP = '--max-old-space-size=160';
 
 async function start(t: Test, ...settings: string[]): Promise<Connections> {
-  const port = await freePort();
-  const args = ['--port', `${port}`, '--save', '', '--busy-reply-threshold', '10', ...settings];
-  await startProgram(t, args, '', [HEAP]).says('Ready to accept connections');
+  const { port } = await startServing(t, ['--busy-reply-threshold', '10', ...settings], [HEAP]);
   const scripts: WireConnection = await connect(port);
   const other: WireConnection = await connect(port);
   t.teardown(() => {

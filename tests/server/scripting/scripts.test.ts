@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Destination } from '../../../persistence/propagation.js';
 import { createServer } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
 import { dumpPayload } from '../../helpers/dump-payload.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
@@ -183,8 +184,7 @@ for (const [name, requests] of Object.entries(MOVES)) {
     while (!shutdown.isTakingLong) await new Promise((resolve) => setImmediate(resolve));
     void other.call('HELLO', '2', 'SETNAME', 'enough');
     t.equal(await ended, 0);
-    const next = await createServer({ listen: false, config: { dir } });
-    t.teardown(() => next.close());
+    const next = closing(t, await createServer({ listen: false, config: { dir } }));
     t.strictSame(await next.call('MGET', 'from', 'to'), ['90', '10']);
   });
 }
@@ -213,8 +213,7 @@ t.test(
       await new Promise((resolve) => setImmediate(resolve));
     }
     await server.close();
-    const next = await createServer({ listen: false, config: settings });
-    t.teardown(() => next.close());
+    const next = closing(t, await createServer({ listen: false, config: settings }));
     t.strictSame(await next.call('MGET', 'from', 'to'), ['90', '10']);
   },
 );
@@ -394,8 +393,7 @@ const WAITS = `
 for (const clock of ['system', 'manual'] as const) {
   t.test(`a slow script sees TIME advance, with a ${clock} clock`, async (t) => {
     const config = { 'busy-reply-threshold': '20' };
-    const server = await createServer({ listen: false, clock, config });
-    t.teardown(() => server.close());
+    const server = closing(t, await createServer({ listen: false, clock, config }));
     const call = (...args: string[]) => server.call(...args);
     await call(
       'FUNCTION',

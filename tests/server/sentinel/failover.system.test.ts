@@ -1,8 +1,8 @@
 /** Our Sentinel and two of Valkey watch Valkey servers together. Each way, one failover happens, and all agree. */
 
 import t, { type Test } from 'tap';
-import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { closing } from '../../helpers/closing.js';
+import { startServing } from '../../helpers/program.js';
 import { needReference, startReference } from '../../helpers/reference.js';
 import { eventually, type SentinelProcess, startSentinel } from '../../helpers/sentinels.js';
 import { connect } from '../../helpers/wire.js';
@@ -12,9 +12,7 @@ const FIND = ['SENTINEL', 'GET-PRIMARY-ADDR-BY-NAME', NAME];
 
 /** Starts a replica of ours. */
 async function startOurs(t: Test, follow: readonly string[]): Promise<{ readonly port: number }> {
-  const port = await freePort();
-  const program = startProgram(t, ['--port', `${port}`, '--save', '', ...follow]);
-  await program.says('Ready to accept');
+  const { port } = await startServing(t, follow);
   return { port };
 }
 
@@ -92,8 +90,7 @@ for (const [name, priorities, isOurs] of [
     t.equal(promotions(sentinels), 1);
     const [promoted, other] = isOurs ? [...replicas].reverse() : replicas;
     t.equal(port, `${promoted?.port}`);
-    const wire = await connect(other?.port ?? 0);
-    t.teardown(() => wire.close());
+    const wire = closing(t, await connect(other?.port ?? 0));
     await eventually(async () => String(await wire.send(['INFO', 'replication'])).includes(port));
   });
 }

@@ -1,16 +1,16 @@
 /** `addresses: 'https://…'`: the REST API at the address of a real database. No such host exists. */
+
 import { Redis } from '@upstash/redis';
 import t from 'tap';
 import { createServer } from '../../../../server/index.js';
 import { ServerForTests } from '../../../../server/testing/server-for-tests.js';
+import { closing } from '../../../helpers/closing.js';
 import { freePort } from '../../../helpers/ports.js';
 
 const DATABASE = 'https://db.invalid';
 
 async function start(t, options) {
-  const server = await createServer({ listen: false, ...options });
-  t.teardown(() => server.close());
-  return server;
+  return closing(t, await createServer({ listen: false, ...options }));
 }
 
 const clientOf = (url = DATABASE, token = 'of-production') =>
