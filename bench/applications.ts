@@ -1,6 +1,6 @@
 /**
- * What do the loads of applications cost? All run in turn against one server of each kind, which so has seen every
- * command, as one in service has. The first round is shown too: a test's server never leaves it.
+ * What do the loads of applications cost? All run in turn against one server of each kind, so each has seen every
+ * command, like a server in service. The first round is shown too: a short-lived server gets no further.
  */
 import { Random } from '../datatypes/random.js';
 import { type ApplicationLoad, applicationLoads } from './application-loads.js';

@@ -9,7 +9,7 @@ const VALUE_BYTES = [100, 5000, 700, 60_000, 30];
 /** The values of one load are this large together, unless that takes too many requests. */
 const LOAD_BYTES = 400 * 2 ** 20;
 const MAX_REQUESTS = 1_000_000;
-/** So many requests go to each collection, on average. */
+/** The mean number of requests that go to each collection. */
 const ELEMENTS = 4;
 
 const COMMANDS = [

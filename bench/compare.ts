@@ -19,7 +19,7 @@ export interface Comparison extends Load {
 interface Round {
   readonly requestsPerSecond: number;
   readonly cpuMicrosPerRequest: number;
-  /** Of the thread that runs commands. */
+  /** The CPU time of the thread that runs commands. */
   readonly mainMicrosPerRequest: number;
 }
 

@@ -1,4 +1,4 @@
-/** What the subcommands of CLUSTER change. Whether there are keys in the way is up to the caller. */
+/** The changes that the subcommands of CLUSTER make. The caller checks whether keys are in the way. */
 import type { SlotRange } from '../datatypes/keyspace/slots.js';
 import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';

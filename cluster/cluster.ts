@@ -60,7 +60,7 @@ type PingPacket = Extract<Packet, { readonly type: PingType }>;
 
 /** One random node is pinged each second. */
 const TICKS_PER_PING = 10;
-/** Of this many random nodes, the one with the oldest PONG is pinged. */
+/** The number of random nodes among which the one with the oldest PONG is pinged. */
 const CANDIDATES = 5;
 const NO_PORTS: NodePorts = { tcp: 0, tls: 0, bus: 0 };
 /** Flags that are taken from the header of each packet. */
@@ -261,7 +261,7 @@ export class Cluster {
     if (sender.primaryId === '' && sender.configEpoch > node.configEpoch) {
       node.configEpoch = sender.configEpoch;
       state.changed('synced');
-      // It has won an election since it failed. Else its replicas would replace it at once.
+      // The node has won an election since it failed. If it stayed failed, its replicas would replace it at once.
       if (node.isFailed) clearFailed(state, node, 'is reachable again');
       // An election can only be won with an epoch that is newer than all others.
       const { election } = state;

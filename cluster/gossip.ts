@@ -160,7 +160,7 @@ function logReport(
 function addGossipedNode(state: ClusterState, entry: GossipEntry): void {
   const { nodes, nowMs } = state;
   if (!isNewNode(state, entry)) return;
-  // Its shard ID is random until its first packet.
+  // The node's shard ID is random until its first packet.
   const node = new ClusterNode(
     entry.id,
     state.host.randomId(),

@@ -60,7 +60,7 @@ class Contact {
   inboundLostAtMs: number;
   /** When it was marked as failed. */
   failedAtMs = 0;
-  /** Its `currentEpoch`. A packet with a lower one is stale. */
+  /** The `currentEpoch` that the node last sent. A packet with a lower one is stale. */
   currentEpoch = 0;
 
   constructor(nowMs: number) {
@@ -140,7 +140,7 @@ export class ClusterNode {
     return this.isPrimary && this.slotCount > 0;
   }
 
-  /** Its config epoch, or for a replica that of its primary. */
+  /** The node's config epoch; for a replica, its primary's. */
   get epoch(): number {
     return (this.primary ?? this).configEpoch;
   }

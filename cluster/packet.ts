@@ -52,7 +52,7 @@ export interface NodePorts {
   readonly bus: number;
 }
 
-/** What a node says of itself beyond the header. A missing one is empty: '' or 0. */
+/** The facts that a node sends beyond the header. A missing one is '' or 0. */
 export interface Extensions {
   readonly hostname: string;
   readonly nodename: string;
@@ -76,7 +76,7 @@ export interface GossipEntry {
   readonly ports: NodePorts;
   /** Bits of `NodeFlag`. */
   readonly flags: number;
-  /** Its last PING and PONG, in seconds since 1970; 0: never. */
+  /** The node's last PING and PONG, in seconds since 1970; 0: never. */
   readonly pingSentAt: number;
   readonly pongReceivedAt: number;
 }

@@ -12,7 +12,7 @@ import type { ClusterState } from './state.js';
 export function setNodeAsPrimary(state: ClusterState, node: ClusterNode): void {
   if (node.isPrimary) return;
   logPromotion(state, node);
-  // It had a primary with replicas, so it should have some too.
+  // The node was a replica, so its shard had replicas, and others may migrate to it.
   if (node.primary !== null) node.setFlag(NodeFlag.migrateTo, true);
   state.nodes.setPrimary(node, null);
   node.setFlag(NodeFlag.replica, false);

@@ -4,7 +4,7 @@ import { slotRanges } from '../datatypes/keyspace/slot-set.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterState } from './state.js';
 
-/** What matters of a request with keys. A transaction counts as one request with all keys of its queue. */
+/** The facts of a request that decide its route. A transaction counts as one request with all keys of its queue. */
 export interface RoutedRequest {
   /** The slot of all its keys; null if they are in several. */
   readonly slot: number | null;

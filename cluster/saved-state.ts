@@ -23,7 +23,7 @@ export interface SavedNode {
   /** For a replica its primary's. */
   readonly configEpoch: number;
   readonly isConnected: boolean;
-  /** As in packets. */
+  /** The node's slots, as a bitmap like that of packets. */
   readonly slots: Uint8Array;
 }
 

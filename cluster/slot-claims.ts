@@ -23,7 +23,7 @@ import type { ClusterState } from './state.js';
 interface Claim {
   readonly claimant: ClusterNode;
   readonly epoch: number;
-  /** As in packets. */
+  /** The claimed slots, as a bitmap like that of packets. */
   readonly slots: Uint8Array;
 }
 

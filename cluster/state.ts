@@ -5,7 +5,7 @@ import { IdSet, NodeTable } from './node-table.js';
 import { NodeFlag, type Packet, type Sender } from './packet.js';
 import { SlotMap } from './slot-map.js';
 
-/** What every node of this version can do, as bits of `NodeFlag`. */
+/** The capabilities of every node of this version, as bits of `NodeFlag`. */
 export const CAPABILITIES =
   NodeFlag.extensionsSupported | NodeFlag.lightPublishSupported | NodeFlag.lightModuleSupported;
 
@@ -69,7 +69,7 @@ export interface Election {
   epoch: number;
   /** The IDs of those who voted for it. */
   readonly voters: Set<string>;
-  /** Its rank among its primary's replicas, and its primary's rank among the failed ones. 0 goes first. */
+  /** This replica's rank among its primary's replicas, and the primary's rank among the failed ones. 0 goes first. */
   rank: number;
   primaryRank: number;
 }
@@ -190,7 +190,7 @@ export class ClusterState {
     return Math.max(this.currentEpoch, ...[...this.nodes].map(({ configEpoch }) => configEpoch));
   }
 
-  /** What packets say of this node. */
+  /** This node as the header of its packets describes it. */
   sender(forceAck = false): Sender {
     const { myself } = this;
     const owner = myself.primary ?? myself;

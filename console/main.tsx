@@ -6,7 +6,7 @@ import type { Setup } from './data/setup.js';
 import { arrayOfBytes } from './data/text.js';
 import { Console } from './pages/console.js';
 import { ReportPage } from './pages/report/report-page.js';
-import { restoreTheme } from './parts/frame.js';
+import { restoreTheme } from './components/frame.js';
 
 const encoded = document.getElementById('setup')?.textContent ?? '';
 const setup: Setup = JSON.parse(utf8Text(arrayOfBytes(atob(encoded))));

@@ -320,7 +320,8 @@ export class ManualClock implements Clock {
         if (!timer.recurs) {
           if (!(await this.quiet.reached(maxIterations))) busyAtMs = this.passedMs;
         }
-        // So do other servers: what a recurring task sends leaves at the end of the round, and then sets a timer.
+        // Other servers on this clock need a round too: a recurring task's messages leave at the end of one, and then
+        // set a timer.
         else if (this.isShared) await loopIterations(1);
       }
       this.passedMs = untilMs;

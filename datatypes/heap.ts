@@ -69,7 +69,7 @@ const MAX_RETAINED_BYTES = Math.max(OLD_BYTES - 16 * MIB, OLD_BYTES / 2) / 2;
 /** Up to this total the heap is not measured: if it is full, the host program has filled it. */
 const SMALL_RETAINED_BYTES = MAX_RETAINED_BYTES / 16;
 
-/** What things take of the heap, with the room that their array or table needs to grow. */
+/** The heap that common objects take, with the room that their array or table needs to grow. */
 export const HeapBytes = {
   /** An integer in an array, and in a `Set`. */
   slot: 24,

@@ -8,8 +8,8 @@
 import { loopIterations } from './event-loop.js';
 
 /**
- * So many iterations of the event loop without a request are enough. A request and its reply take two iterations over a
- * socket, and client libraries may delay either by one.
+ * The clients are quiet after this many iterations of the event loop without a request. A request and its reply take
+ * two iterations over a socket, and client libraries may delay either by one.
  */
 const QUIET_ITERATIONS = 6;
 /** After so many requests the wait ends, as a client may poll without end. */
@@ -17,8 +17,8 @@ const MAX_REQUESTS = 10_000;
 /** Node's names for the operations of a client that is connecting. */
 const CONNECT_OPERATIONS = /ConnectWrap|GetAddrInfo|FSReq|CloseReq/;
 /**
- * Such operations are waited for up to this long, in real time, and only once: they may belong to other code, e.g. a
- * file that stays open.
+ * The longest wait for pending connections and file operations, in real time. Each is waited for once: it may belong to
+ * other code, e.g. a file that stays open.
  */
 const MAX_CONNECT_MS = 1000;
 

@@ -60,9 +60,9 @@ export type Emulated = 'valkey' | 'redis';
 export type ModuleSettings = Readonly<Record<string, number | boolean | string>>;
 
 export type ModuleParameter<Value = number | boolean | string> = ParameterOf<Value> & {
-  /** It exists only so that a configuration loads. To set it logs a warning. */
+  /** Whether the parameter exists only so that a configuration loads. To set it logs a warning. */
   readonly hasNoEffect?: boolean;
-  /** It exists only under this value of `emulate`. @internal */
+  /** The only value of `emulate` under which the parameter exists. @internal */
   readonly only?: Emulated;
 };
 
@@ -132,7 +132,7 @@ export interface ModuleHost<Settings = ModuleSettings> {
   reportKeyChanges(): void;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
-  /** What the client has set as `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
+  /** The client's `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
   libraryOf(call: Call): string;
   /** The parameter `emulate`, which never changes. @internal */
   readonly emulate: Emulated;
@@ -170,10 +170,10 @@ export interface ModuleState {
 
 /** @internal */
 export interface ModuleMetric {
-  /** Without `redis_`. */
+  /** The metric's name, without the prefix `redis_`. */
   readonly name: string;
   readonly help: string;
-  /** Their values are byte strings. */
+  /** The metric's labels. Their values are byte strings. */
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }

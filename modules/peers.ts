@@ -36,7 +36,7 @@ export interface ModuleCluster {
   after(ms: number, work: () => void): () => void;
   /** Runs `work` in the next iteration of the event loop, outside any command. */
   soon(work: () => void): void;
-  /** What the module has saved beside `nodes.conf`; empty if nothing. Only once the node is in its cluster. */
+  /** Reads the module's file beside `nodes.conf`; empty if there is none. Only once the node is in its cluster. */
   load(): string;
   /** Saves in the background. `done` is also called after a failure, which is logged. */
   save(text: () => string, done: () => void): void;

@@ -42,7 +42,6 @@ export interface ImportedSlots {
 
 /** Metadata of an RDB file: its auxiliary fields and function libraries. */
 export interface FileMetadata {
-  /** Version of this server. */
   readonly serverVersion: string;
   /** Seconds since 1970. */
   readonly createdAtSeconds: number;

@@ -30,7 +30,7 @@ export class RdbFile {
   private readonly descriptor: number;
   private readonly frame: Generator<Uint8Array, boolean> | null = null;
   private isFrameRead = false;
-  /** What was read or decoded, and has not been given to the loader. */
+  /** The bytes that were read or decoded, and have not been given to the loader. */
   private decoded: Uint8Array = NOTHING;
 
   /**

@@ -129,7 +129,7 @@ export class Snapshot implements SnapshotGuard {
   private stamp = -1;
   private readonly isInBackground: boolean;
   private done = false;
-  /** What went wrong in `beforeChange`; `step` throws it. */
+  /** The error of `beforeChange`, for `step` to throw. */
   private failure: { readonly error: unknown } | null = null;
 
   /**

@@ -114,7 +114,7 @@ export function lookalikeIn(line: string): string | undefined {
 export const TRAILING_COMMENT =
   "a '#' after the start of the line begins no comment: put the comment on a line of its own";
 
-/** What is ambiguous in a line of a format with quoting. Whatever stands in straight quotes is taken as meant. */
+/** Describes the likely mistake in a line of a format with quoting. Text in straight quotes is taken as meant. */
 export function suspicionIn(line: string): string | undefined {
   const bare = line.replace(QUOTED, '""');
   return lookalikeIn(bare) ?? (/[ \t]#/.test(bare) ? TRAILING_COMMENT : undefined);

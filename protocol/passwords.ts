@@ -47,7 +47,7 @@ function secretsOfHello(words: readonly string[]): number[] {
   return secret;
 }
 
-/** What follows AUTH and AUTH2. After KEYS all arguments are keys. */
+/** The indexes of the arguments that follow AUTH and AUTH2. After KEYS all arguments are keys. */
 function secretsOfMigrate(words: readonly string[]): number[] {
   const secret: number[] = [];
   for (let i = 6; i < words.length && words[i] !== 'keys'; i++) {
@@ -63,7 +63,7 @@ const WITH_PASSWORDS: ReadonlySet<string | undefined> = new Set([
   'sentinel',
   'module',
 ]);
-/** Their subcommands that name parameters without values. */
+/** The subcommands that name parameters without values, and so have no secrets. */
 const READING = /^(config (get|info)|sentinel config get) /;
 /** The subcommands that have a request as their arguments. */
 const WITH_REQUEST = /^(acl dryrun|command getkeys\w*) /;

@@ -91,7 +91,6 @@ export class Decoder {
     this.numbersOnly = options.numbersOnly ?? false;
   }
 
-  /** Adds `bytes[start, end)`. */
   add(bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.ownsBytes = this.at < this.end;
     if (this.ownsBytes) {

@@ -25,7 +25,7 @@ export interface PrimaryAddress {
 /** A capability of our own, which Valkey ignores: the replica reads both forms of `persistence/rdb/back-lengths.ts`. */
 export const ANY_BACK_LENGTHS = 'any-back-lengths';
 
-/** What a replica of Redis replies to the REPLCONF VERSION of a replica of ours, to which it passes Redis' stream on. */
+/** The reply to a replica's REPLCONF VERSION when this server follows a Redis, and so passes Redis' stream on. */
 export const RELAYS_REDIS = 'OK relays-redis';
 
 /** Length of the EOF mark that ends a diskless RDB transfer. */

@@ -15,19 +15,22 @@ export interface Replconf {
   port: number;
   /** `ip-address`; empty for the address of the connection. */
   address: string;
-  /** It can read a diskless transfer, which ends with an EOF mark. */
+  /** Whether the replica can read a diskless transfer, which ends with an EOF mark. */
   capaEof: boolean;
-  /** It understands a new replication ID in +CONTINUE. */
+  /** Whether the replica understands a new replication ID in +CONTINUE. */
   capaPsync2: boolean;
-  /** It needs no checksum in a diskless transfer. Granted over TLS only. */
+  /** Whether the replica needs no checksum in a diskless transfer. Granted over TLS only. */
   capaSkipRdbChecksum: boolean;
-  /** It reads listpacks of any version, so it gets those that SAVE writes, and Valkey 9.1 can load its RDB file. */
+  /**
+   * Whether the replica reads listpacks of any version. It then gets those that SAVE writes, and Valkey 9.1 can load
+   * its RDB file.
+   */
   capaAnyBackLengths: boolean;
   /** `rdb-only`: it wants the RDB, and no replication stream. */
   isRdbOnly: boolean;
-  /** Its version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it was not sent, as before 8.0. */
+  /** The replica's version as 0xMMmmpp: 0x090102 for 9.1.2. 0 if it was not sent, as before 8.0. */
   version: number;
-  /** It can receive the RDB on a second connection, and the stream meanwhile on the main channel. */
+  /** Whether the replica can receive the RDB on a second connection, and the stream meanwhile on the main channel. */
   capaDualChannel: boolean;
   /** `rdb-channel`: this is that second connection. */
   isRdbChannel: boolean;

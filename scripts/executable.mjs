@@ -27,7 +27,7 @@ const USAGE = `Options:
   --output FILE        default: dist/executable/valkey-ts`;
 /** Node looks for a program inside itself when the digit after this text is 1. */
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
-/** What every Linux with glibc has, or gets from a package of the C++ runtime. */
+/** The libraries that every Linux with glibc has, or gets from a package of the C++ runtime. */
 const SYSTEM_LIBRARY = /^(linux-vdso|ld-|lib(c|m|dl|rt|pthread|stdc\+\+|gcc_s|atomic)[.-])/;
 /** Node passes this script its own path, which server/context/own-files.ts takes for the folder of the files. */
 const AS_IN_A_FOLDER = "__filename = require('node:path').join(process.execPath, 'main.js');";

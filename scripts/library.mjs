@@ -85,11 +85,11 @@ export async function bundleLibrary() {
       format: 'esm',
       plugins,
     }),
-    // It stands alone: a module that the program imports must not start the library too.
+    // `valkey-ts/module` stands alone: a module that the program imports must not start the library too.
     build({
       ...commonJs,
       entryPoints: [`${ENTRIES.module}.ts`],
-      // It reads no files, and so may be bundled, if the bundle can require what is built into Node.
+      // This entry reads no files, and so may be bundled, if the bundle can require what is built into Node.
       banner: { js: `'use strict';\ntry { require('node:util'); } catch { ${REFUSE_BUNDLING}}` },
     }),
   ]);

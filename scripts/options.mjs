@@ -1,6 +1,6 @@
 // The options of esbuild that the bundles have in common.
 
-/** What all sources are bundled with. */
+/** The options with which all sources are bundled. */
 export const OPTIONS = {
   bundle: true,
   platform: 'node',

@@ -89,7 +89,7 @@ export async function bundleParts(build, roots, { alone = {}, inRealm, plugins =
 
 /** Which part holds each source. */
 class Layout {
-  /** Of each part, the sources that others import from it. */
+  /** For each part, the sources that other parts import from it. */
   exported = new Map();
   #homes = new Map();
   #visited = new Set();

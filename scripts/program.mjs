@@ -10,7 +10,10 @@ import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/bundle';
 
-/** What main.ts loads in place of a server. Each is a part that shares nothing, so that it does without the core. */
+/**
+ * The programs that main.ts loads in place of a server. Each is a part that shares nothing, so that it does without the
+ * core.
+ */
 const ALTERNATIVES = {
   usage: 'server/program/usage.ts',
   shards: 'server/program/shards/shards.ts',

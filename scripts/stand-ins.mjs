@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { OPTIONS } from './options.mjs';
 
 const PARSER_FILES = 'scripting/compiler/parser-files.ts';
-/** What the stand-ins are made from, beside the sources that they replace. */
+/** The inputs of the stand-ins, beside the sources that they replace. */
 export const STAND_IN_SOURCES = ['scripts/stand-ins.mjs', 'node_modules/fengari/package.json'];
 
 /** Returns the plugin. */

@@ -62,7 +62,10 @@ export class ServerLifecycle implements Lifecycle {
     blockedClients.unitEnded();
   }
 
-  /** It is unknown what the AOF and the replicas lack, so the AOF is rewritten and replicas get a full resync. */
+  /**
+   * After a failed propagation the AOF and the replicas may lack anything, so the AOF is rewritten and replicas get a
+   * full resync.
+   */
   propagationFailed(): void {
     const { aof, primaryLink, replication, slotMigrations } = this.server;
     aof.changeLost();
@@ -117,7 +120,7 @@ export class ServerLifecycle implements Lifecycle {
   pauseChanged(isPaused: boolean): void {
     const { expiryPolicy, replication, replies } = this.server;
     expiryPolicy.hold('pause', isPaused);
-    // What the pause kept out of the replication stream goes with the next flush.
+    // Writes that the pause kept out of the replication stream go with the next flush.
     if (!isPaused && replication.buffer !== null) replies.flushSoon();
   }
 

@@ -63,7 +63,7 @@ import { RdbSave } from './persistence/rdb-save.js';
 import { Monitors } from './pubsub/monitor.js';
 import { Pubsub } from './pubsub/pubsub.js';
 import { PushQueue } from './pubsub/push-queue.js';
-import { OtherCommands } from './redis/other-commands.js';
+import { DialectCommands } from './redis/dialect-commands.js';
 import { Failover } from './replication/failover.js';
 import { FullSyncReceiver } from './replication/replica/full-sync.js';
 import { ReplicaLimits } from './replication/replica/limits.js';
@@ -105,7 +105,7 @@ export class Server {
   readonly context: ServerContext;
   readonly lifecycle: ServerLifecycle;
   readonly commands: CommandTable;
-  readonly otherCommands: OtherCommands;
+  readonly dialectCommands: DialectCommands;
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
   readonly threadTime = new ThreadTime();
@@ -181,7 +181,7 @@ export class Server {
     const context = new ServerContext(parts, this.lifecycle);
     this.context = context;
     this.commands = parts.commands;
-    this.otherCommands = new OtherCommands(context, parts.commands);
+    this.dialectCommands = new DialectCommands(context, parts.commands);
     this.commandLog = new CommandLog(context.config.values, context.arena);
 
     this.clients = new Clients(context, this);

@@ -69,7 +69,7 @@ const FLOORS = [
   'modules/search',
   'console/data',
   'console/connection',
-  'console/parts',
+  'console/components',
   'console/pages/keys',
   'console/pages/activity',
   'console/pages/search',

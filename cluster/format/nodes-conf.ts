@@ -127,7 +127,7 @@ export function readNodesConf(text: string, usesTls: boolean): SavedState {
   return found;
 }
 
-/** What the lines read so far say. */
+/** The state that the lines read so far describe. */
 class Found implements SavedState {
   readonly nodes: SavedNode[] = [];
   readonly migrating = new Map<number, string>();

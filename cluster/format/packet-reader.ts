@@ -91,7 +91,7 @@ export class PacketReader {
 
   private readFull(bytes: Buffer, type: number, healthyIds?: IdSet): Packet | null {
     const name = TYPE_NAMES[type];
-    // What newer servers may send.
+    // Newer servers may send types that we do not know.
     if (name === undefined) return null;
     const sender = this.readSender(bytes);
     if (!sender) return null;

@@ -6,7 +6,7 @@ const START_BYTES = Header.type + 2;
 const NO_BYTES = Buffer.alloc(0);
 
 export class PacketStream {
-  /** What was received and not taken yet: `bytes` from `at` on, then `more`. */
+  /** The bytes that were received and not taken yet: `bytes` from `at` on, then `more`. */
   private bytes: Buffer = NO_BYTES;
   private at = 0;
   private more: Buffer[] = [];

@@ -4,7 +4,7 @@ import { type CommandWords, plainReply, type Reply, withoutErrors } from '../dat
 import type { Reading } from '../data/values.js';
 import { Channel, MAX_REPLY_BYTES, NO_ANSWER, type Target } from './channel.js';
 
-/** Of silence: a large reply on a slow link may take longer. */
+/** The longest silence of a server. A large reply on a slow link may take longer in all. */
 const REPLY_TIMEOUT_MS = 20_000;
 
 export class Connection {

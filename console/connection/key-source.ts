@@ -30,13 +30,13 @@ export interface KeySource {
   /** As TYPE names them; null where ACL forbids it. */
   types(db: number, keys: readonly string[]): Promise<(string | null)[]>;
   facts(db: number, key: string): Promise<KeyFacts>;
-  /** Its first page. */
+  /** The first page of a key's value. */
   value(db: number, key: string, type: string): Promise<Value>;
   /** Missing for a recording. */
   readonly live?: LiveSource;
 }
 
-/** What only servers can do. */
+/** A source that is a running server, not a recording. */
 export interface LiveSource extends KeySource {
   /** The servers, in words. */
   readonly place: string;

@@ -19,7 +19,7 @@ export class ServerNode implements Target {
   readonly login: ConsoleLogin | null;
   /** CLUSTER MYID; empty outside a cluster, and until the node has answered. */
   id = '';
-  /** For statistics and scans. */
+  /** The connection for statistics and scans. */
   readonly main = new Connection(this);
   /** For values, where a huge reply may end the connection. */
   readonly values = new Connection(this);

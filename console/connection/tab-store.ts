@@ -13,7 +13,7 @@ export interface Kept {
   /** The lines of the command line. */
   readonly history?: readonly string[];
   readonly db?: number;
-  /** Of the selected node. */
+  /** The origin of the selected node. */
   readonly origin?: string;
 }
 

@@ -3,12 +3,12 @@ import { Push, type ReplyValue } from '../../protocol/reply-decoder.js';
 import type { CommandWords } from '../data/replies.js';
 import { Channel, type Target } from './channel.js';
 
-/** Their reply is a push message. */
+/** The commands whose reply is a push message. */
 const SUBSCRIBING = /^[ps]?(un)?subscribe$/i;
 const MONITORED = /^\d+\.\d{6} \[/;
 
 export interface TerminalLinkListener {
-  /** Of Pub/Sub, MONITOR or tracking. */
+  /** Gets a message of Pub/Sub, MONITOR or tracking. */
   message(value: ReplyValue | Push): void;
   lost(reason: Error): void;
 }

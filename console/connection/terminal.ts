@@ -226,7 +226,7 @@ export class Terminal {
   private follow(words: Words, reply: ReplyValue | Push): void {
     const [name, { queued }] = [nameOf(words), this];
     if (reply instanceof ReplyError) {
-      // What was meant to be queued must not run by itself.
+      // After a refused MULTI, the commands that were meant to be queued must not run one by one.
       if (name === 'multi' && queued === null) this.isCutOff = true;
       if (name === 'exec' && queued !== null)
         Object.assign(this, { queued: null, isWatching: false });

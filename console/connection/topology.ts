@@ -13,7 +13,7 @@ export interface Member {
   readonly health: 'good' | 'warn' | 'bad' | 'plain';
   /** Short phrases. */
   readonly details: readonly string[];
-  /** Its console, if the page can reach it. */
+  /** The node's console, if the page can reach it. */
   readonly node?: ServerNode | undefined;
 }
 

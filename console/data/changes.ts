@@ -22,7 +22,7 @@ export interface Change {
 /** A request, and the reply that it must still get. */
 export type ExpectedReply = readonly [request: CommandWords, reply: string];
 
-/** What must still hold: checks, or whatever a reader says. */
+/** A condition that must hold when a change is sent: expected replies, or a function that reads the data. */
 type Precondition = { readonly conflict: string } & (
   | { readonly checks: readonly ExpectedReply[] }
   | { holds(): Reading<boolean> }

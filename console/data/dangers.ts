@@ -1,10 +1,10 @@
 /** The commands before which the command line asks. */
 
-/** What a command would hit. */
+/** The server and database that a command would affect. */
 interface Aim {
   readonly db: number;
   readonly address: string;
-  /** Such as ` (12 keys)`, for one database or all; empty while that is not known. */
+  /** The number of keys as a text, such as ` (12 keys)`, for one database or all; empty while it is not known. */
   keysIn(db?: number): string;
 }
 

@@ -10,7 +10,7 @@ const MAX_PACKED_BYTES = 4 * 1024 * 1024;
 const GZIP_STEP_BYTES = 1024;
 
 export interface Decoded {
-  /** Such as `gzip`, or `gzip + MessagePack`. */
+  /** The name of the format, such as `gzip` or `gzip + MessagePack`. */
   readonly format: string;
   /** A byte string. MessagePack is written like JSON. */
   readonly bytes: string;
@@ -24,7 +24,7 @@ const isGzip = (bytes: string) => bytes.startsWith('\x1f\x8b\x08');
 /** Only an array or a map counts: most single bytes are valid MessagePack. */
 const isContainer = (bytes: string) => /^[\x80-\x9f\xdc-\xdf]/.test(bytes);
 
-/** By its first bytes. */
+/** Whether a value may be encoded, judged by its first bytes. */
 export const mayBeEncoded = (start: string) => isGzip(start) || isContainer(start);
 
 /** Null for bytes in neither format. */

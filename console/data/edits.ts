@@ -14,7 +14,7 @@ import {
 
 export interface KeyKind {
   readonly label: string;
-  /** What `Value.length` counts. */
+  /** The unit of `Value.length`. */
   readonly unit: string;
   readonly columns: readonly string[];
   /** Whether a filter can select its elements, by their names. */

@@ -5,7 +5,7 @@ import { bytesOfText, quoted, stringOfBytes, textOf } from './text.js';
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 
-/** What stands for a number that is not known. */
+/** The placeholder for a number that is not known. */
 export const NONE = '–';
 
 export const count = (value: number) => (Number.isFinite(value) ? WHOLE.format(value) : NONE);

@@ -3,12 +3,12 @@ import { fieldsOf, listOf, pairsOf, type Reply, stringsOf, withoutErrors } from 
 import type { Reading } from './values.js';
 
 interface IndexField {
-  /** As queries name it. */
+  /** The name by which queries know the field. */
   readonly name: string;
   /** The field of a hash, or a JSON path. */
   readonly identifier: string;
   readonly type: string;
-  /** Its other properties, such as `separator ,` or `no_stem`. */
+  /** The field's other properties, such as `separator ,` or `no_stem`. */
   readonly options: readonly string[];
   readonly bytes: number;
 }
@@ -37,7 +37,7 @@ interface Hit {
 export interface SearchResults {
   readonly total: number;
   readonly hits: readonly Hit[];
-  /** Of FT.EXPLAIN, or its error. */
+  /** The reply of FT.EXPLAIN, or its error. */
   readonly explanation: string;
 }
 

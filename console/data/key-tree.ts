@@ -15,13 +15,13 @@ export class Folder {
   readonly prefix: string;
   /** All keys with the prefix. */
   count = 0;
-  /** Those among them that are neither in `keys` nor in `folders`. */
+  /** The keys with the prefix that are neither in `keys` nor in `folders`. */
   hidden = 0;
   limit = FOLDER_LIMIT;
   /** In order. */
   readonly keys: string[] = [];
   readonly folders = new Map<string, Folder>();
-  /** What this folder has stored, subfolders included, as the root of a scan. */
+  /** The number of keys that this folder and its subfolders hold, if it is the root of a scan. */
   private stored = 0;
 
   constructor(prefix: string) {

@@ -47,7 +47,7 @@ export interface CommandEvent extends Moment {
   /** RESP: the reply, and the pushes that the client got before its next request. */
   readonly reply: string;
   readonly cutReplyBytes: number;
-  /** What an injected fault did to the request; empty if nothing. */
+  /** The effect of an injected fault on the request; empty if there was none. */
   readonly fault: string;
 }
 

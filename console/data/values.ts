@@ -30,7 +30,7 @@ export interface KeyFacts {
 
 export interface Row {
   readonly cells: readonly string[];
-  /** Of a hash field. */
+  /** The TTL of a hash field. */
   readonly ttlMs?: number;
   /** The size of a last cell that is too large to be read, or was cut. */
   readonly hiddenBytes?: number;
@@ -39,7 +39,7 @@ export interface Row {
 export interface Value {
   /** Bytes of a string or document, elements of a collection. */
   readonly length: number;
-  /** Of a string or a JSON document. Null for other types, and for a document that is too large. */
+  /** The text of a string or a JSON document. Null for other types, and for a document that is too large. */
   readonly text: string | null;
   readonly rows: readonly Row[];
   /** Further properties, such as the consumer groups of a stream. */
@@ -50,12 +50,12 @@ export interface Value {
 
 export const JSON_TYPE = 'ReJSON-RL';
 export const BLOOM_TYPE = 'bloomfltr';
-/** What TYPE says under `emulate redis`. SCAN knows both names there. */
+/** The reply of TYPE under `emulate redis`. SCAN knows both names there. */
 export const REDIS_BLOOM_TYPE = 'MBbloom--';
 
 const PAGE_BYTES = 64 * 1024;
 const PAGE_ROWS = 100;
-/** Of a page of elements, on average: well below the largest reply that the console reads. */
+/** The mean size of a page of elements: well below the largest reply that the console reads. */
 const ROWS_BYTES = 4_000_000;
 const MAX_JSON_BYTES = 4 * 1024 * 1024;
 const EMPTY: Value = { length: 0, text: null, rows: [], notes: [], next: null };

@@ -4,8 +4,8 @@ import type { ServerNode, Session } from '../connection/session.js';
 import { type Member, type NodeGroup, readTopology } from '../connection/topology.js';
 import { count } from '../data/format.js';
 import { textOf } from '../data/text.js';
-import { Badge, Card, Empty, Problem } from '../parts/basics.js';
-import { useLoad } from '../parts/hooks.js';
+import { Badge, Card, Empty, Problem } from '../components/basics.js';
+import { useLoad } from '../components/hooks.js';
 
 const COLOURS = 6;
 

@@ -5,8 +5,8 @@ import { hasCode } from '../connection/connection.js';
 import { count, counted, duration, micros, NONE, percent, short, size } from '../data/format.js';
 import type { CommandRow, Point, Samples } from '../data/samples.js';
 import { textOf } from '../data/text.js';
-import { Bar, Card, Empty, Facts, Problem, Table } from '../parts/basics.js';
-import { Chart } from '../parts/chart.js';
+import { Bar, Card, Empty, Facts, Problem, Table } from '../components/basics.js';
+import { Chart } from '../components/chart.js';
 
 export function Overview({ error, samples }: { error: Error | undefined; samples: Samples }) {
   const { info, points } = samples;

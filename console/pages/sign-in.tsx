@@ -2,8 +2,8 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { ConsoleLogin } from '../connection/channel.js';
 import { bytesOfText } from '../data/text.js';
-import { Problem } from '../parts/basics.js';
-import { TopBar } from '../parts/frame.js';
+import { Problem } from '../components/basics.js';
+import { TopBar } from '../components/frame.js';
 
 interface SignInProps {
   readonly error: Error | undefined;

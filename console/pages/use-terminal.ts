@@ -4,11 +4,11 @@ import type { Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { Terminal } from '../connection/terminal.js';
 import { readCommandNames } from '../data/command-docs.js';
-import { linkTo, useRedraw } from '../parts/hooks.js';
+import { linkTo, useRedraw } from '../components/hooks.js';
 
 /** The pages whose address has a database. */
 const WITH_DATABASE = /^#(keys|search)\/(\d+)(\/|$)/;
-/** These can change data although they are not in `@write`. */
+/** Commands that can change data although they are not in `@write`. */
 const MAY_WRITE = /^(EVAL|EVALSHA|FCALL|EXEC|DEBUG|MODULE|ACL|REPLICAOF|SLAVEOF|CLUSTER|FT\.\S*) /;
 
 /** `revision` changes after each command that may have changed data. */

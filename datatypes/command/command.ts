@@ -33,24 +33,25 @@ export interface CommandExtras {
   /** The databases that a request names: `all`, or those in some arguments. Left out when it is only the client's. */
   readonly databases?: 'all' | DatabaseFinder;
   /**
-   * It may skip the gate when nothing could refuse it. Only for a command that never blocks, runs no other
-   * command, and changes no state that `Gate.allowsFastPath` checks.
+   * Whether the command may skip the gate when nothing could refuse it. Only for a command that never blocks, runs no
+   * other command, and changes no state that `Gate.allowsFastPath` checks.
    */
   readonly takesFastPath?: boolean;
   /**
-   * Its time is bounded by the sizes of its request, its reply and the memory that it allocates or frees, and grows at
-   * most logarithmically with the data. Its calls may then be timed in batches: see server/execution/timing.ts.
+   * Whether the command's time is bounded by the sizes of its request, its reply and the memory that it allocates or
+   * frees, and grows at most logarithmically with the data. Its calls may then be timed in batches: see
+   * server/execution/timing.ts.
    */
   readonly hasBoundedTime?: boolean;
-  /** It can be propagated although it has no flag `write`, so it waits while writes are paused. */
+  /** Whether the command can be propagated although it has no flag `write`, and so waits while writes are paused. */
   readonly mayReplicate?: boolean;
-  /** It runs a script or function, which may declare flags of its own. */
+  /** Whether the command runs a script or function, which may declare flags of its own. */
   readonly runsScript?: boolean;
   /** A RESP2 client with subscriptions may call it. */
   readonly runsWhileSubscribed?: boolean;
   /** After MULTI it runs at once instead of being queued, because it ends the transaction or the connection. */
   readonly runsInMulti?: boolean;
-  /** It can harm the process: `enable-debug-command` or `enable-module-command` must allow it. */
+  /** Set for a command that can harm the process: `enable-debug-command` or `enable-module-command` must allow it. */
   readonly guard?: 'debug' | 'module';
 }
 

@@ -15,7 +15,7 @@ import { geohashesCovering } from './search-areas.js';
 import type { Shape } from './shape.js';
 
 const FIRST_BYTES = 256;
-/** What a member takes of the heap in the arrays of `FoundMembers`, with room to grow; and again to be sorted. */
+/** The heap that a member takes in the arrays of `FoundMembers`, with room to grow; and again to be sorted. */
 const MEMBER_BYTES = 64;
 
 /** Up to this COUNT, members are selected by insertion instead of sorting all that were found. */

@@ -31,7 +31,6 @@ import { RemovalReason } from './removal-reason.js';
 export class Database {
   /** The number that SELECT takes. */
   readonly id: number;
-  /** All keys. */
   keys: KeyDict;
   /** The entries of `keys` that have an expire time. */
   expires: Dict;

@@ -6,7 +6,7 @@ import type { Database } from './database.js';
 import type { RemovalReason } from './removal-reason.js';
 
 const MAX_EXPIRES_SEEN = 1000;
-/** So many entries are still in the processor's cache when they are deleted. */
+/** The size of a batch of deletions: its entries are still in the processor's cache when they are deleted. */
 const DELETED_AT_ONCE = 1000;
 
 /** The number of keys in a hash slot. Takes constant time. */

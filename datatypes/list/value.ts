@@ -360,7 +360,6 @@ class ListsHolder {
   lists: Lists | null = null;
 }
 
-/** The lists of a keyspace. */
 export function listsOf(keyspace: Keyspace): Lists {
   const holder = keyspace.singleton(ListsHolder);
   holder.lists ??= new Lists(keyspace);

@@ -29,7 +29,7 @@ export function startsWith(name: Uint8Array, prefix: Uint8Array): boolean {
   return commonLength(prefix, name) === prefix.length;
 }
 
-/** Its methods all return the same `Path` object, which is valid until the next call. */
+/** A path hash. All methods return the same `Path` object, which is valid until the next call. */
 export class PathHash extends Collection {
   private readonly memory: CollectionMemory;
   private readonly paths: NameIndex;

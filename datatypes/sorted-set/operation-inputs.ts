@@ -12,7 +12,6 @@ export interface Operand {
   readonly size: number;
   /** The score of member `bytes[start, end)`; NaN when it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): number;
-  /** Visits all members. */
   each(visit: ScoredMemberVisitor): void;
 }
 

@@ -102,7 +102,7 @@ function replyRange(call: Call, form: RangeForm): void {
   replySpan(call.reply, set, findSpan(set), request.backwards, request.withScores);
 }
 
-const replied = (by: RangeForm['by'], backwards: RangeForm['backwards']): RangeForm => ({
+const replyForm = (by: RangeForm['by'], backwards: RangeForm['backwards']): RangeForm => ({
   by,
   backwards,
   stores: false,
@@ -141,7 +141,7 @@ const zrange = command(
     ],
     summary: 'Returns the members in a range of ranks, scores or names.',
   },
-  (call) => replyRange(call, replied('unset', 'unset')),
+  (call) => replyRange(call, replyForm('unset', 'unset')),
   FAST_PATH,
 );
 
@@ -153,7 +153,7 @@ const zrevrange = command(
     args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true }), XX],
     summary: 'Returns the members in a range of ranks, the highest score first.',
   },
-  (call) => replyRange(call, replied('rank', true)),
+  (call) => replyRange(call, replyForm('rank', true)),
   FAST_PATH,
 );
 
@@ -172,7 +172,7 @@ const zrangebyscore = command(
     ],
     summary: 'Returns members whose scores are in a range.',
   },
-  (call) => replyRange(call, replied('score', false)),
+  (call) => replyRange(call, replyForm('score', false)),
   FAST_PATH,
 );
 
@@ -191,7 +191,7 @@ const zrevrangebyscore = command(
     ],
     summary: 'Returns members whose scores are in a range, the highest score first.',
   },
-  (call) => replyRange(call, replied('score', true)),
+  (call) => replyRange(call, replyForm('score', true)),
   FAST_PATH,
 );
 
@@ -209,7 +209,7 @@ const zrangebylex = command(
     ],
     summary: 'Returns the members between two, of a sorted set in which all scores are the same.',
   },
-  (call) => replyRange(call, replied('lex', false)),
+  (call) => replyRange(call, replyForm('lex', false)),
   FAST_PATH,
 );
 
@@ -227,7 +227,7 @@ const zrevrangebylex = command(
     ],
     summary: 'Returns the members between two, the last first.',
   },
-  (call) => replyRange(call, replied('lex', true)),
+  (call) => replyRange(call, replyForm('lex', true)),
   FAST_PATH,
 );
 

@@ -99,7 +99,7 @@ export class ArenaMemory {
     return this.spareBytes + this.droppedBytes;
   }
 
-  /** Those of `idleBytes` that the system gets back for certain after `releaseReturnable`. */
+  /** The part of `idleBytes` that the system gets back for certain after `releaseReturnable`. */
   get returnableBytes(): number {
     return this.spareShared.bytes + this.droppedBytes;
   }

@@ -20,7 +20,7 @@ export interface WasmFunction {
   readonly name: string;
   /** The number of its parameters, which are 32-bit integers: locals from 0 on. */
   readonly parameters: number;
-  /** Its other variables, zero at first. They are numbered from `parameters` on. */
+  /** The function's other variables, zero at first. They are numbered from `parameters` on. */
   readonly locals: readonly WasmType[];
   /** Whether it returns the 32-bit integer that is on the stack at its end. */
   readonly returns: boolean;

@@ -14,7 +14,6 @@ export class ByteStrings {
   private ends = new Uint32Array(MIN_BYTES / 16);
   private readonly views = new ByteViews();
 
-  /** Adds `bytes[start, end)`. */
   add(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     const at = this.count === 0 ? 0 : this.ends[this.count - 1]!;

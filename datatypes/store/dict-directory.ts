@@ -428,7 +428,7 @@ export class DictDirectory {
       const base = (segment & 0xffff) << 2;
       const isShrinkable = isSparse(words, base) && words[crowdWord(base)] === NONE;
       if (isShrinkable) this.shrinkSegment(index, segment);
-      // What has replaced the segment may still be too large.
+      // If the segment was replaced, the same range is visited again: the new one may still be too large.
       if (this.segmentAt(this.indexOf(hash)) !== segment) continue;
       hash = this.rangeAt(index) + 2 ** (32 - this.depthAt(index));
     }

@@ -8,7 +8,7 @@
 import { type Arena, NONE, type Ref } from './arena.js';
 
 const CACHE_LINE_WORDS = 16;
-/** So much of an element is read: its key, and a short value. */
+/** The bytes of an element that are prefetched: its key, and a short value. */
 const ELEMENT_BYTES = 128;
 /** Stands for the page of a table that has no segment. */
 export const NO_PAGE = new Int32Array(1);

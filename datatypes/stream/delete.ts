@@ -46,7 +46,7 @@ export const xdel = command(
   FAST_PATH,
 );
 
-/** What becomes of an entry that groups refer to: they keep its ID, lose it, or prevent the deletion. */
+/** The ways to delete an entry that groups refer to: they keep its ID, lose it, or prevent the deletion. */
 export const MODES = ['keepref', 'delref', 'acked'] as const;
 export type Mode = (typeof MODES)[number];
 

@@ -95,7 +95,7 @@ export class Stream extends Collection {
   private at = 0;
   /** The position of `node` in the index. */
   private readonly place = new RecordPlace();
-  // What the properties of these names return.
+  // The objects that the getters of these IDs return, reused to avoid allocations.
   private readonly last = new StreamId();
   private readonly first = new StreamId();
   private readonly maxDeleted = new StreamId();

@@ -44,7 +44,7 @@ interface Arithmetic<T> {
   readonly badAmount: Refusal;
   parse(bytes: Uint8Array, start: number, end: number): T | null;
   isFinite(value: T): boolean;
-  /** These two return null for a result outside the range of the type. */
+  /** `add` and `subtract` return null for a result outside the range of the type. */
   add(a: T, b: T): T | null;
   subtract(a: T, b: T): T | null;
   compare(a: T, b: T): number;

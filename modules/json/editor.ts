@@ -27,7 +27,7 @@ interface Splice {
   readonly nodes: readonly Node[];
 }
 
-/** What happens to the child `index` of its parent. */
+/** A change to the child `index` of a container. */
 export class ChildChange {
   readonly index: number;
   replacement: Node | null = null;

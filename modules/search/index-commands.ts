@@ -78,7 +78,7 @@ const create = searchCommand(
     if (schema.idleSeconds !== undefined && !call.mustObey) {
       // One shard cannot tell whether the index is idle on the others.
       if (state.peer !== undefined) throw leftOut('TEMPORARY in a cluster');
-      // Its end deletes the documents.
+      // The index deletes its documents when it expires.
       checkAccess(host.callerOf(call), schema, 'write');
     }
     checkNewFields(call, host, schema, schema.fields);

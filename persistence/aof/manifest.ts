@@ -11,7 +11,6 @@ import { splitWords } from '../../protocol/split-words.js';
 const AofFileType = { base: 'b', history: 'h', increment: 'i' } as const;
 type AofFileType = (typeof AofFileType)[keyof typeof AofFileType];
 
-/** One file of the AOF. */
 export interface AofFile {
   readonly name: string;
   readonly sequence: number;

@@ -114,7 +114,6 @@ export class AofWriter implements PropagationSink {
     return this.isIdle ? this.host.offset() : this.offsetSynced;
   }
 
-  /** Number of buffered bytes. */
   get bufferedBytes(): number {
     return this.buffer.used;
   }

@@ -6,7 +6,7 @@ import { RdbWriter } from './writer.js';
 
 /** The RDB version of Valkey 9.0 and 9.1. It is written unless the data needs a newer one. */
 export const RDB_VERSION = 80;
-/** That of Valkey 9.2, which adds path hashes. */
+/** The RDB version of Valkey 9.2, which adds path hashes. */
 export const NEWEST_RDB_VERSION = 81;
 
 /** RDB versions that belong to Redis. Those after 8.8's are only read with `rdb-version-check relaxed`. */

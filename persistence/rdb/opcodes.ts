@@ -16,7 +16,7 @@ export const Opcode = {
   resizeDatabase: 251,
   /** Expire time of the next key: ms since 1970. */
   expireAtMs: 252,
-  /** The same in seconds. */
+  /** The expire time of the next key, in seconds. */
   expireAtSeconds: 253,
   selectDatabase: 254,
   end: 255,

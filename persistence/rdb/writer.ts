@@ -101,7 +101,6 @@ export class RdbWriter {
     this.stringOf(text, 0, text.length);
   }
 
-  /** The string `bytes[start, end)`. */
   stringOf(bytes: Uint8Array, start: number, end: number): void {
     this.makeRoom(rdbStringSizeMax(end - start));
     this.at = writeRdbString(bytes, start, end, this.bytes, this.at, this.compressor);

@@ -14,7 +14,7 @@ import { HashBuilder } from './hash.js';
 import { PackedValue } from './packed-value.js';
 import { RDB_REDIS_STREAM_4, RDB_REDIS_STREAM_5, streamReader } from './stream.js';
 
-/** What a file or payload may have that this server lacks, by its type byte or opcode. */
+/** The names of Redis' features that this server lacks, by their type byte or opcode in a file or payload. */
 export const LACKED_TYPES: ReadonlyMap<number, string> = new Map([
   [28, 'type array'],
   [243, 'key metadata of modules'],

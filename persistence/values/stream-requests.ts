@@ -48,7 +48,7 @@ export function* streamRequests(
     yield* consumerRequests(out, key, group, isWithin);
   }
   if (placeholders.length === 0) return;
-  // Those before the first entry are trimmed: XDEL would raise the stream's max-deleted-entry-id.
+  // Placeholders before the first entry are trimmed: XDEL would raise the stream's max-deleted-entry-id.
   const first = length === 0 ? new StreamId().toMax() : stream.edgeId(false, new StreamId());
   for (const id of placeholders) if (id.compare(first) > 0) out.request('XDEL', key, id.toString());
   out.request('XTRIM', key, 'MAXLEN', String(length));

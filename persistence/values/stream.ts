@@ -42,7 +42,7 @@ import { streamRequests } from './stream-requests.js';
 const RDB_STREAM = 15;
 const RDB_STREAM_2 = 19;
 const RDB_STREAM_3 = 21;
-/** Those of Redis 8.6 and 8.8, which are only read. */
+/** The stream types of Redis 8.6 and 8.8, which are only read. */
 export const RDB_REDIS_STREAM_4 = 26;
 export const RDB_REDIS_STREAM_5 = 27;
 

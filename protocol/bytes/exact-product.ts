@@ -7,8 +7,8 @@ export const EXACT_TENS: readonly number[] = Array.from({ length: 23 }, (_, i) =
 const SPLITTER = 2 ** 27 + 1;
 
 /**
- * What the rounded product `a * b` lacks to be exact.
- * Source: Dekker, "A floating-point technique for extending the available precision" (1971).
+ * The rounding error of the product `a * b`. Source: Dekker, "A floating-point technique for extending the available
+ * precision" (1971).
  */
 export function productError(a: number, b: number): number {
   const aHigh = a * SPLITTER - (a * SPLITTER - a);

@@ -74,7 +74,7 @@ export function grisuDigits(value: number): Digits {
   return clearDigits(value) ?? exactDigits(value);
 }
 
-/** So many digits tell all doubles apart. */
+/** The number of digits that tells all doubles apart. */
 const MAX_DIGITS = 17;
 /** Grisu2's rounding moves the value, and the ends of its interval, by less than this part of half a bit (4/1024). */
 const DOUBT = 0.01;

@@ -305,7 +305,10 @@ export function configurationLines(state: SentinelState): readonly Configuration
   ];
 }
 
-/** Such a name has no IP address to stand for it, so the next start needs `resolve-hostnames` to read the file. */
+/**
+ * Whether a host name has no IP address to stand for it. The next start then needs `resolve-hostnames` to read the
+ * file.
+ */
 function hasUnresolvedName({ primaries }: SentinelState): boolean {
   return [...primaries.values()]
     .flatMap((primary) => [primary, ...primary.replicas.values(), ...primary.peers.values()])

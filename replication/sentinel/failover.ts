@@ -161,7 +161,7 @@ export function promotionSeen(state: SentinelState, replica: MonitoredReplica): 
   return true;
 }
 
-/** What `client-reconfig-script` is given: the name, who calls, and from where to where clients must move. */
+/** The arguments of `client-reconfig-script`: the name, who calls, and from where to where clients must move. */
 export function reconfigWords(
   state: SentinelState,
   { address, name, settings }: Primary,
@@ -224,7 +224,7 @@ function endIfDone(
   others: readonly MonitoredReplica[],
 ): void {
   const isLate = isOverdue(state, primary);
-  // It may come back. If not, it is the primary that the next failover replaces.
+  // The promoted replica may come back. If not, the next failover replaces it.
   if (promoted.isSdown && !isLate) return;
   const isDone = others.every(
     ({ isSdown, reconfiguration }) => isSdown || reconfiguration === 'done',

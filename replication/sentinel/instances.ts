@@ -106,7 +106,7 @@ export class MonitoredReplica extends MonitoredServer {
 /** Another Sentinel. Its name is its ID. */
 export class Peer extends Instance {
   readonly primary: Primary;
-  /** Its last reply to IS-MASTER-DOWN-BY-ADDR, and when it came. */
+  /** The other Sentinel's last reply to IS-MASTER-DOWN-BY-ADDR, and when it came. */
   reportsPrimaryDown = false;
   repliedAtMs: number;
   /** Whom it voted for, and in which epoch; empty for nobody. */

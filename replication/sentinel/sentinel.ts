@@ -34,7 +34,7 @@ export interface Quorum {
   readonly usable: number;
   /** To agree that the primary is down. */
   readonly hasQuorum: boolean;
-  /** To elect a leader. */
+  /** Whether enough Sentinels are reachable to elect a leader. */
   readonly hasMajority: boolean;
 }
 

@@ -26,7 +26,7 @@ export type Periods = Record<keyof typeof DEFAULT_PERIODS, number>;
 
 /** Settings of this Sentinel, with the names that SENTINEL CONFIG and the configuration file use. */
 export interface SentinelSettings {
-  /** What other Sentinels are told; empty and 0 for what the connections show. */
+  /** The address that other Sentinels are told; empty and 0 for the one that the connections show. */
   announceIp: string;
   announcePort: number;
   /** How this Sentinel logs in to others; an empty password stands for `requirepass`. */

@@ -14,7 +14,7 @@ import { linesOf } from './call-lines.js';
 import type { Prototype } from './modules.js';
 import { type Constant, ParserString } from './surroundings.js';
 
-/** Whether a name is the parser's name for the table of globals; see reading.ts. */
+/** Whether a name is the parser's name for the table of globals; see lexer.ts. */
 const isEnvironment = (name: string): boolean => name.startsWith('\0');
 
 function constantOf({ value }: Constant): LuaValue {

@@ -47,7 +47,6 @@ export class Constant {
 
 const NOTHING = new Constant(0, null);
 
-/** The state of the parser. */
 export class ParserState {
   top = 0;
   /** Current nesting of the source. */

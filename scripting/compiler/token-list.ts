@@ -8,7 +8,7 @@ const CLOSE = 0x29;
 
 /** A function statement at the top level of its chunk. */
 export interface TopFunction {
-  /** Its index among the functions that are not in another function. */
+  /** The function's index among those that are not in another function. */
   readonly index: number;
   /** The source from the keyword `function` on. */
   readonly text: string;

@@ -55,7 +55,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
 /** Progress in the parameters of a function. */
 const Parameters = { none: 0, expected: 1, open: 2, dots: 3 } as const;
 
-/** What the parser and the decoder may yet make of a token, in bytes; and how often the heap is checked for that. */
+/** The heap that the parser and the decoder may yet need for a token; and how often the heap is checked for that. */
 const TOKEN_BYTES = 400;
 const TOKENS_PER_CHECK = 4096;
 

@@ -6,7 +6,7 @@ import type { Thread } from './thread.js';
 
 /** How a translation has ended. In each case the whole state of the script is in frames and on the stack again. */
 export const Outcome = {
-  /** Its function has returned. */
+  /** The translated function has returned. */
   returned: 0,
   /** The script goes on in the innermost frame of the running thread, whichever that is now. */
   left: 1,

@@ -51,7 +51,8 @@ function call(
 ): boolean {
   const { machine } = thread;
   if (callee instanceof Closure) {
-    // Its frame has it. To put a new object on the old stack would make work for the garbage collector.
+    // The closure stays in its frame, off the stack: a new object on the old stack would make work for the garbage
+    // collector.
     machine.enter(thread, thread.pushLuaFrame(func, wanted), callee);
     return runEntered(machine, thread, callee, nesting);
   }

@@ -13,7 +13,7 @@ import { type GeneratedSource, js } from './source.js';
 /** An instruction in its place in a translation. */
 export interface Site {
   readonly i: Instruction;
-  /** Its index. */
+  /** The instruction's index. */
   readonly at: number;
   /** The instruction before it. */
   readonly previous: Instruction | undefined;

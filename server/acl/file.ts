@@ -26,7 +26,7 @@ export type AclFileContents = UsersAndRoles | { readonly errors: string };
 const NOTHING_CHANGED =
   'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
-/** What the server was doing with the file when an error came, for the log. */
+/** Words for the step in which a file operation failed, for the log. */
 const STEPS: Readonly<Record<FileStep, string>> = {
   open: 'Opening temp ACL file',
   write: 'Writing ACL file',
@@ -111,7 +111,7 @@ function commentsIn(text: string) {
   return { above, atEnd: pending };
 }
 
-/** What a line declares, such as `user ada`. */
+/** The user or role that a line declares, such as `user ada`. */
 function subjectOf(line: string): string {
   const [keyword = '', name = ''] = wordsOf(line);
   return `${keyword.toLowerCase()} ${name}`;
@@ -123,7 +123,7 @@ function wordsOf(line: string): string[] {
   return /^user {2}(on|off) (?!on |off )/.test(line) ? ['user', '', ...words.slice(1)] : words;
 }
 
-/** What is ambiguous in a line. */
+/** Describes the likely mistake in a line, for its error. */
 function suspicionOf(line: string, words: readonly string[]): string | undefined {
   const rules = words.slice(2);
   if (rules.some((word) => isComment(word) && !/^#[0-9a-f]{16}/i.test(word)))

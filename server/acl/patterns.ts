@@ -5,7 +5,7 @@ import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
 
 const ANY_ACCESS = KeyAccess.read | KeyAccess.write;
 
-/** Its last `*` is neither escaped nor in brackets. */
+/** Matches a pattern that ends in a `*` which is neither escaped nor in brackets. */
 const ENDS_IN_WILDCARD = /^(?:[^\\[]|\\.|\[(?:[^\\\]]|\\.)*\])*\*$/s;
 
 interface KeyPattern {

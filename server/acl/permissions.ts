@@ -9,7 +9,7 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { Selector } from './selector.js';
 import type { User } from './user.js';
 
-/** What a user has no right to. Of several selectors' reasons the last one in this list is reported. */
+/** The reasons for a denial. If selectors have several, the last one in this list is reported. */
 const REASONS = ['database', 'command', 'key', 'channel'] as const;
 
 export interface Denial {

@@ -20,7 +20,7 @@ export interface FaultyRule {
 /** The first holds the rules that stand outside of parentheses. */
 export type Selectors = [Selector, ...Selector[]];
 
-/** What a selector, a rule and a byte of a rule take of V8's heap. Measured. */
+/** The heap that a selector, a rule and a byte of a rule take, as measured. */
 const SELECTOR_BYTES = 2000;
 const RULE_BYTES = 300;
 const HEAP_PER_BYTE = 4;

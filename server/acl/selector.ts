@@ -79,7 +79,7 @@ export class Selector {
     const parts = [...keys.rules];
     if (!channels.allowsAll) parts.push('resetchannels');
     parts.push(...channels.rules);
-    // That all databases are allowed is left out: older versions do not know the rule.
+    // `alldbs` is left out: older versions do not know the rule.
     if (databases !== null) parts.push(databases.length === 0 ? 'resetdbs' : this.databaseRule);
     return [...parts, ...`${commands}`.split(' ')];
   }

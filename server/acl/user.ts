@@ -18,7 +18,7 @@ export class User extends Rights {
   /** Whether any password is right. */
   needsNoPassword = false;
   roles: readonly Role[] = [];
-  /** Its own, and then those of its roles. */
+  /** The user's own selectors, and then those of its roles. */
   selectors: Selectors = this.ownSelectors;
   /** Whether it may do everything: then no request has to be checked. */
   isUnlimited = false;

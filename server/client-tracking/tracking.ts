@@ -39,7 +39,10 @@ const MESSAGE = latin1('message');
 const CHANNEL = latin1('__redis__:invalidate');
 const BROKEN = latin1('tracking-redir-broken');
 const NO_BYTES = new Uint8Array(0);
-/** So many invalidations are sent without waiting for the end of the command, or of the iteration. */
+/**
+ * The number of pending invalidations at which they are sent, without waiting for the end of the command or of the
+ * iteration.
+ */
 const MAX_PENDING = 10_000;
 
 export class Tracking implements KeyListener {

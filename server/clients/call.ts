@@ -10,7 +10,10 @@ import type { ServerContext } from '../context/context.js';
 import type { BlockedRequest } from './state/blocked-request.js';
 import type { Client } from './state/client.js';
 
-/** What a command about the server may make of a byte of its arguments: it folds, splits, joins and quotes them. */
+/**
+ * The heap that a command about the server may need for a byte of its arguments: it folds, splits, joins and quotes
+ * them.
+ */
 const HEAP_PER_BYTE = 48;
 
 export class ClientCall extends Call {

@@ -36,7 +36,7 @@ export interface PauseParts {
 }
 
 export class ClientPause {
-  /** What is held, over all purposes; null while there is no pause. */
+  /** The widest scope of all pauses in effect; null while there is none. */
   scope: PauseScope | null = null;
   readonly held: HeldClients;
 

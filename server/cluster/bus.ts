@@ -211,12 +211,12 @@ export class Bus<Link extends BusLink> {
     return this.sockets.get(link)?.socket.localAddress ?? '';
   }
 
-  /** What the queue of a connection takes up. */
+  /** The size of a connection's send queue. */
   queueBytes(link: Link): number {
     return this.sockets.get(link)?.queueBytes ?? 0;
   }
 
-  /** What the queues of all connections take up. */
+  /** The size of the send queues of all connections. */
   get allQueueBytes(): number {
     let bytes = 0;
     for (const { queueBytes } of this.sockets.values()) bytes += queueBytes;

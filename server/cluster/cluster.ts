@@ -32,7 +32,7 @@ export interface ClusterEffects extends HostEffects {
   readonly modules: ModuleTraffic;
 }
 
-/** What the modules that work across the cluster hear of the bus. */
+/** The events of the bus for modules that work across the cluster. */
 export interface ModuleTraffic {
   /** An outbound link is open. Its first PING follows. */
   linkOpened(link: Link): void;
@@ -58,7 +58,7 @@ export class ServerCluster {
   readonly bus: Bus<Link>;
   /** Where the configuration is kept; a test keeps it in memory. */
   file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
-  /** What modules keep beside that file, by their names, if a test's cluster keeps it in memory. So is its bus then. */
+  /** The modules' files by their names, for a test's cluster, whose files and bus are in memory. Otherwise null. */
   inMemory: Map<string, string> | null = null;
   readonly cleaner: SlotCleaner;
 
@@ -140,7 +140,7 @@ export class ServerCluster {
     else this.file.whenSafe(() => this.bus.send(link, packet));
   }
 
-  /** What is known now, for those who only read, and need no time. */
+  /** The state for callers that only read it. Its time is not brought up to date. */
   get state(): ClusterState {
     this.applySettings();
     return this.logic.state;

@@ -27,7 +27,7 @@ export interface LinkOwner {
 
 export class LinkSocket {
   socket: net.Socket;
-  /** What the queue of packets takes up, as Valkey counts it: with all that the system has not taken yet. */
+  /** The size of the queue of packets, as Valkey counts it: with all that the system has not taken yet. */
   queueBytes = EMPTY_QUEUE_BYTES;
 
   private readonly owner: LinkOwner;
@@ -37,7 +37,7 @@ export class LinkSocket {
   /** Whether the queue has to wait: for the last write, for the end of the round, or until the connection is open. */
   private isWriting = true;
   private isClosed = false;
-  /** For `writeAtOnce`. */
+  /** The socket's descriptor, for `writeAtOnce`. */
   private descriptor = -1;
 
   constructor(socket: net.Socket, owner: LinkOwner) {

@@ -2,8 +2,8 @@
 import type { Clock } from '../../datatypes/clock.js';
 
 /**
- * It follows the clock. But when a test moves the clock by a day, ticks are rare: then only a tick's time passes
- * between two of them. Else each node would take it that it, or others, had stood still.
+ * Follows the clock. When a test moves that by a day, ticks are rare, and only a tick's time passes between two of
+ * them. Otherwise each node would take itself or the others for stalled.
  */
 export class LogicTime {
   private readonly clock: Clock;

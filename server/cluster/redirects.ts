@@ -198,7 +198,10 @@ export class Redirects {
   }
 }
 
-/** It can be iterated more than once, and makes no array: a transaction may be very long. */
+/**
+ * Prepends an element without making an array, as a transaction may be very long. The result can be iterated more than
+ * once.
+ */
 function withFirst<T>(first: T, rest: Iterable<T>): Iterable<T> {
   return {
     *[Symbol.iterator]() {

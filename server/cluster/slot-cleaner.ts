@@ -15,7 +15,7 @@ const KEYS_PER_STEP = 50;
 const MAX_STEPS = 100;
 
 interface Job {
-  /** Those that are left. */
+  /** The slots that still have keys to delete. */
   readonly slots: Set<number>;
   readonly done: () => void;
 }

@@ -55,11 +55,11 @@ export type DemandsOfRequest = (entry: CommandEntry, request: Request) => Demand
 /** A command of the table, with the properties that the server tests for each request, and its statistics. */
 export class CommandEntry implements Demands {
   readonly command: Command;
-  /** Its function. Entries all have one shape and commands do not, so V8 finds it sooner here. */
+  /** The command's function. Entries all have one shape and commands do not, so V8 finds it sooner here. */
   readonly run: Command['run'];
   /** The name in COMMAND and statistics: `get`, `client|list`. */
   readonly fullName: string;
-  /** Its number among all commands and subcommands of the server: the rights of a user are looked up by it. */
+  /** The entry's number among all commands and subcommands of the server: the rights of a user are looked up by it. */
   id = 0;
   readonly subcommands: CommandTable | null;
 
@@ -98,7 +98,7 @@ export class CommandEntry implements Demands {
   readonly firstElement: number;
   /** The index of its key, if all requests have a single one at the same place; otherwise 0. */
   readonly onlyKey: number;
-  /** What it may do with that key: bits of `KeyAccess`. */
+  /** The command's access to its only key: bits of `KeyAccess`. */
   readonly onlyKeyAccess: number;
   /** Whether it names Pub/Sub channels. */
   readonly usesChannels: boolean;
@@ -174,7 +174,7 @@ export class CommandEntry implements Demands {
     return this.arity >= 0 ? argc === this.arity : argc >= -this.arity;
   }
 
-  /** Its ACL categories, without `@`. */
+  /** The command's ACL categories, without `@`. */
   get categories(): readonly string[] {
     this.knownCategories ??= aclCategories(this.command.spec);
     return this.knownCategories;
@@ -226,7 +226,7 @@ export class CommandTable {
   /** Under `emulate redis`: what ACL rules may name although this server lacks it. */
   lacked: LackedNames | null = null;
   /** Called before a request is looked up among the commands that clients do not have. It may add some. */
-  beforeObeyedOnly: ((request: Request) => void) | null = null;
+  beforeReplicationOnly: ((request: Request) => void) | null = null;
   /** A hash table with open addressing: `names[i]` is the name of `slots[i]`, in lower case. */
   private slots: (CommandEntry | undefined)[] = [];
   private names: Uint8Array[] = [];
@@ -235,7 +235,7 @@ export class CommandTable {
   private last: CommandEntry | undefined;
   private lastName = NO_NAME;
   /** Commands that clients do not have, but a primary or an AOF may send. */
-  private obeyedOnly: CommandTable | null = null;
+  private replicationOnly: CommandTable | null = null;
   private flat: readonly CommandEntry[] | null = null;
 
   constructor(commands: readonly Command[]) {
@@ -282,10 +282,10 @@ export class CommandTable {
     return replaced;
   }
 
-  addObeyedOnly(commands: readonly Command[]): void {
+  addReplicationOnly(commands: readonly Command[]): void {
     if (commands.length === 0) return;
-    this.obeyedOnly ??= new CommandTable([]);
-    this.obeyedOnly.add(...commands);
+    this.replicationOnly ??= new CommandTable([]);
+    this.replicationOnly.add(...commands);
   }
 
   /** Removes commands that no ACL rule names. @param names - In lower case. */
@@ -373,15 +373,15 @@ export class CommandTable {
   /** The command of a request from a primary or an AOF. @param known - The result of `resolve`. */
   resolveObeyed(request: Request, known = this.resolve(request)): CommandEntry | undefined {
     if (known?.arityFits(request.argc)) return known;
-    const other = this.resolveObeyedOnly(request);
+    const other = this.resolveReplicationOnly(request);
     const isRenamed = known === undefined && this.originals.has(other?.fullName ?? '');
     return isRenamed ? undefined : (other ?? known);
   }
 
   /** The command of a request among those that clients do not have. */
-  resolveObeyedOnly(request: Request): CommandEntry | undefined {
-    this.beforeObeyedOnly?.(request);
-    return this.obeyedOnly?.resolve(request);
+  resolveReplicationOnly(request: Request): CommandEntry | undefined {
+    this.beforeReplicationOnly?.(request);
+    return this.replicationOnly?.resolve(request);
   }
 
   /** Finds a command by a name such as `config|get`. */

@@ -7,7 +7,7 @@ import type { ServerCall } from '../server.js';
 /** The parameters that Valkey flags as of use for debugging, and shows in its crash report. */
 const DEBUG =
   /^(lazyfree-lazy-.*|repl-diskless-(sync|load)|dual-channel-replication-enabled|replica-read-only|activedefrag|import-mode|debug-context|io-threads|list-compress-depth|proto-max-bulk-len|client-query-buffer-limit)$/;
-/** Those that name files, whose contents can change while the setting does not. */
+/** The parameters that name files, whose contents can change while the setting does not. */
 const VOLATILE = /^tls-.*-(file|dir)$/;
 
 /** The fields of one name or alias, in the order of the reply. */

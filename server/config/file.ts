@@ -35,7 +35,7 @@ export class UnreadableConfigFile extends Error {
 
 /** A line of a Sentinel: `sentinel monitor mymaster 127.0.0.1 6379 2`. */
 export interface SentinelDirective {
-  /** What follows `sentinel`. */
+  /** The words after `sentinel`. */
   readonly words: Directive;
   /** Texts before and after an error: the line and its number; its file, and the likely cause. */
   readonly place: string;
@@ -99,7 +99,7 @@ const UNBALANCED = 'Unbalanced quotes in configuration line';
 const NEEDS_REDIS = 'this line is for Redis, and needs "emulate redis"';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
-/** What `bundle` stands for: the words after `loadmodule` for each built-in module. */
+/** The modules that `loadmodule bundle` loads, each as the words of its own line. */
 const BUNDLE = [['json'], ['bloom'], ['search']];
 
 /** Parameters of older versions, each with one value: accepted and ignored. */
@@ -189,7 +189,10 @@ function readFiles(pattern: string, folder: string): Source[] {
   });
 }
 
-/** What is ambiguous in a line. The password hashes of a `user` line begin with `#` too. */
+/**
+ * Describes the likely mistake in a line, for its error. The password hashes of a `user` line begin with `#`, like a
+ * comment.
+ */
 function suspicionOf({ text }: Line): string | undefined {
   return suspicionIn(/^user\s/i.test(text) ? text.replace(/[ \t]#[0-9a-f]{64}\b/g, '') : text);
 }
@@ -204,7 +207,10 @@ function withoutSecret(text: string): string {
   return text.replace(secret, '$1 (redacted)');
 }
 
-/** What stands around an error: before it Valkey's text, which programs match; after it the file and the likely cause. */
+/**
+ * The text around an error's reason: before it Valkey's text, which programs match; after it the file and the likely
+ * cause.
+ */
 function errorFrame(line: Line, advice = suspicionOf(line)) {
   const place = `Reading the configuration file, at line ${line.number}\n>>> '${withoutSecret(line.text)}'\n`;
   if (advice !== undefined) return { place, origin: `\n${placeOf(line)}: ${advice}` };
@@ -219,7 +225,7 @@ interface WordsOfLine {
 class Loader {
   readonly directives: Directives = { 'rename-command': [], user: [], role: [], loadmodule: [] };
   readonly warnings: string[] = [];
-  /** These two are complete after `finish`. */
+  /** `sentinel` and `shardLines` are complete only after `finish`. */
   sentinel: readonly SentinelDirective[] = [];
   shardLines: ShardLines = {};
   private readonly config: Config;

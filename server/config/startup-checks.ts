@@ -8,7 +8,10 @@ import type { ConfigValues } from './parameters/table.js';
 
 /** File descriptors that the server needs besides those of its clients. */
 const RESERVED_FILES = 32;
-/** Those of an I/O thread, besides its listening sockets: its event loop, and the channel to a child for a moment. */
+/**
+ * The descriptors of an I/O thread, besides its listening sockets: its event loop, and the channel to a child for a
+ * moment.
+ */
 const THREAD_FILES = 10;
 
 /** Descriptors that clients must leave free, or a save would fail when all of them are connected. */

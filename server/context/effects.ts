@@ -36,7 +36,7 @@ export class ServerEffects extends KeyChanges implements Effects {
   private isSeparate = false;
   /** Whether the running command has propagated other requests, or nothing, in place of its own. */
   isReplaced = false;
-  /** What `propagateArgumentAs` has replaced in the running command's request, by index. */
+  /** The arguments that `propagateArgumentAs` has replaced in the running command's request, by index. */
   private replacedArguments: Map<number, string> | null = null;
   /** The `Destination` bits to propagate the running command to even if it changes no data. */
   private forcedDestinations = 0;

@@ -2,7 +2,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { IS_EXECUTABLE, ownPath } from './own-files.js';
 
-/** What the program was called as: its name may make it a Sentinel. */
+/** The path by which the program was called: its name may make it a Sentinel. */
 export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? process.execPath);
 
 /** Starts another process of the program, under the same name and with the same options of Node. */

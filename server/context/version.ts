@@ -2,7 +2,9 @@
 
 export const VERSION = '9.1.2';
 
-/** What a replica announces to its primary, which then sends it all that this version has, such as RDB 81. */
+/**
+ * The version that a replica announces to its primary, which then sends it all that this version has, such as RDB 81.
+ */
 export const REPLICATION_VERSION = '9.2.0';
 
 /** The commit that INFO and `--version` report, 8 digits. */

@@ -101,7 +101,7 @@ export class Access {
   }
 }
 
-/** What was denied: the command itself, or one of its arguments. */
+/** The object of a denial: the command itself, or one of its arguments. */
 function objectOf({ argument }: Denial, entry: CommandEntry, request: Request): Buffer {
   return argument === 0 ? Buffer.from(entry.fullName) : Buffer.from(request.argument(argument));
 }

@@ -35,7 +35,7 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
-import type { OtherCommands } from '../redis/other-commands.js';
+import type { DialectCommands } from '../redis/dialect-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import type { Replication } from '../replication/replication.js';
@@ -61,7 +61,7 @@ const REDIRECTION_CODES: ReadonlySet<string> = new Set([
 
 export interface ExecutorParts {
   readonly commands: CommandTable;
-  readonly otherCommands: Pick<OtherCommands, 'refused' | 'reworded'>;
+  readonly dialectCommands: Pick<DialectCommands, 'refused' | 'reworded'>;
   readonly clients: Clients;
   readonly replies: Pick<Replies, 'outputOf' | 'error'>;
   readonly pushes: Pick<PushQueue, 'isWaiting' | 'release'>;
@@ -332,7 +332,7 @@ export class Executor implements CommandRunner {
         client,
         request,
         entry,
-        this.parts.otherCommands.reworded(refused ?? INTERNAL_ERROR),
+        this.parts.dialectCommands.reworded(refused ?? INTERNAL_ERROR),
       );
     } else if (pause.scope !== null && pause.holds(client, entry, request)) return;
     else if (client.transaction?.isOpen && !entry.runsInMulti) {
@@ -558,7 +558,7 @@ export class Executor implements CommandRunner {
     if (error instanceof Refusal && (isUnchanged || error !== HEAP_FULL)) {
       if (error === HEAP_FULL) call.reply.truncate(replyStart);
       try {
-        const refused = this.parts.otherCommands.refused(call, entry, error);
+        const refused = this.parts.dialectCommands.refused(call, entry, error);
         if (refused !== null) call.reply.error(refused);
       } catch (fault) {
         this.failed(call, entry, fault, replyStart, dirtyBefore);

@@ -25,7 +25,7 @@ import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { Monitors } from '../pubsub/monitor.js';
-import type { OtherCommands } from '../redis/other-commands.js';
+import type { DialectCommands } from '../redis/dialect-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { Access } from './access.js';
 
@@ -35,7 +35,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
   readonly commands: CommandTable;
-  readonly otherCommands: Pick<OtherCommands, 'unknown'>;
+  readonly dialectCommands: Pick<DialectCommands, 'unknown'>;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -85,9 +85,9 @@ export class Gate {
     if (entry === undefined) return this.refuseUnknown(client, request);
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
     if (entry.subcommands !== null && request.argc > 1)
-      return parts.otherCommands.unknown(request) ?? unknownSubcommandOf(request);
+      return parts.dialectCommands.unknown(request) ?? unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc))
-      return parts.otherCommands.unknown(request) ?? wrongArity(entry.fullName);
+      return parts.dialectCommands.unknown(request) ?? wrongArity(entry.fullName);
     if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
       return commandNotAllowed(entry.guard);
@@ -194,7 +194,7 @@ export class Gate {
     }
     if (!client.limits.authenticated) return NOAUTH;
     this.moduleHints.note(request, this.parts.commands, this.context.log);
-    return this.parts.otherCommands.unknown(request) ?? unknownCommandOf(request);
+    return this.parts.dialectCommands.unknown(request) ?? unknownCommandOf(request);
   }
 
   /** Whether the setting that guards a command lets this client run it. */

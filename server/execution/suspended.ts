@@ -138,7 +138,7 @@ export class SuspendedCommands {
 
   /** Ends a command that was taken off the list. */
   private close(left: SuspendedCommand): void {
-    // What it did, or the commands that it called, has been propagated.
+    // The command's steps, or the commands that it called, have propagated their own effects.
     this.context.effects.propagateNothing();
     this.runner.close(left.call, left.entry, left);
     this.runner.running = left.outer;

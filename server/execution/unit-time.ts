@@ -13,7 +13,7 @@ export class UnitTime {
   private depth = 0;
   /** When the outermost began, on the scale of `Clock.elapsedMs`. */
   private startMs = NaN;
-  /** Its date; 0 until a command asks. */
+  /** The date at which the outermost command began; 0 until a command asks. */
   private startMicros = 0;
 
   /** @param workedMs - How long the running script has worked while the clock stood still, as it may in a test. */

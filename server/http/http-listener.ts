@@ -68,7 +68,7 @@ export class HttpListener {
   private readonly tcp = net.createServer({ noDelay: true }, (socket) => this.accept(socket));
   /** Parses requests. It never listens. */
   private readonly http: HttpServer;
-  /** What cancels the deadline of each connection, the oldest first. */
+  /** For each connection, the function that cancels its deadline; the oldest first. */
   private readonly deadlines = new Map<net.Socket, () => void>();
   /** Connections without a deadline. */
   private readonly kept = new Set<net.Socket>();

@@ -93,7 +93,7 @@ export class Interception implements Interceptor {
       return server.executor.execute(client, request, entry);
     }
     if (faults.holdWhileFrozen(client)) return;
-    // What servers tell each other is no request of a client: see `LocalNetwork` for their faults.
+    // Faults are for clients' requests. Traffic between servers has its own in `LocalNetwork`.
     if (client.isPrimary || client.isReplica || this.isServer(client)) {
       return server.executor.execute(client, request, entry);
     }

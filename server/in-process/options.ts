@@ -172,8 +172,8 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
 };
 
 /**
- * What the option `rest` comes to: the settings of its port, the parameters with its token among them, and JSON, which
- * Upstash has. Any page may use it, as happy-dom's `fetch` acts for one.
+ * Expands the option `rest` into the settings of its port, the parameters with its token among them, and JSON, which
+ * Upstash has. Any page may use the port, as happy-dom's `fetch` acts for one.
  *
  * @internal
  */

@@ -9,7 +9,7 @@ export class RestAddresses {
   private readonly port: () => number;
   /** By `addressKey`. They outlast `close`, for a restart. */
   private readonly addresses = new Map<string, Address>();
-  /** What ends each claim; null while the port is closed. */
+  /** The functions that end the claims; null while the port is closed. */
   private releases: (() => void)[] | null = [];
   /** The connections to the port that stand for those of clients. */
   private readonly sockets = new Set<Socket>();

@@ -86,7 +86,7 @@ export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, Por
   readonly seed?: number | undefined;
 }
 
-/** What lasts from one start of a server to its end. */
+/** The state that lasts from one start of a server to its end. */
 interface Run {
   readonly engine: Server;
   readonly initial: Omit<InitialState, 'data'>;
@@ -99,7 +99,7 @@ interface Run {
 /** A running server. */
 export class ValkeyServer<C extends Clock = Clock> {
   readonly clock: C;
-  /** What connects this server with others in the process: a test can delay and cut it. */
+  /** The network between this server and others in the process: a test can delay and cut it. */
   readonly network: LocalNetwork;
   /** @internal */
   readonly setup: ServerSetup<C>;
@@ -183,7 +183,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     const { addresses = [], config, data = {}, recordCommands, replicaOf } = setup;
     try {
       const openingRest = setup.rest && this.web.openRest(setup.rest);
-      // Its error is thrown below.
+      // A failure is thrown below, where the promise is awaited.
       openingRest?.catch(() => {});
       this.listenAt(...[addresses].flat());
       const hasFolder = givenValue(config, 'dir') !== undefined;
@@ -275,7 +275,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       const isAlone = this.engine.cluster === null && this.engine.sentinel === null;
       throw refuse(isAlone ? 'the option rest is not set' : 'only a server of createServer has it');
     }
-    // Their `fetch` has sockets of its own, and would reach the real host.
+    // The `fetch` of Bun and Deno has sockets of its own, and would reach the real host.
     if (web.length > 0 && (process.versions.bun ?? process.versions.deno))
       throw refuse('only Node can redirect fetch. Give the client server.rest');
     this.ports.claim(plain);

@@ -15,7 +15,7 @@ export interface RestAccess {
   readonly token: string;
 }
 
-/** What the option `rest` comes to. @internal */
+/** The settings that the option `rest` expands to. @internal */
 export interface RestSetup {
   readonly port: number;
   readonly token: string;
@@ -25,14 +25,14 @@ export interface RestSetup {
 
 /** @internal */
 export class WebPorts {
-  /** Those that a test has opened. They outlast a restart. */
+  /** The consoles that a test has opened. They outlast a restart. */
   readonly consoles = new Set<TestConsole>();
   readonly restAddresses: RestAddresses;
   private readonly owner: LocalServer;
-  /** That of the parameter `http-port`, which is open while the engine runs. */
+  /** The port of the parameter `http-port`, which is open while the engine runs. */
   private configured: HttpPort | null = null;
 
-  /** That of the option `rest`, which outlasts a restart. Its number outlasts `close` too. */
+  /** The port of the option `rest`, which outlasts a restart. Its number outlasts `close` too. */
   private rest: HttpPort | null = null;
   restPort = 0;
 

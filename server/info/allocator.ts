@@ -27,7 +27,7 @@ export function allocatorFigures(
   arena: Arena,
   { rssBytes, usedBytes }: Pick<MemoryReport, 'rssBytes' | 'usedBytes'>,
 ): AllocatorFigures {
-  // What is kept outside the arena is on V8's heap, and in `usedBytes` already.
+  // `outsideBytes` are on V8's heap and in `usedBytes`, so they would count twice.
   const runtimeBytes = NATIVE_BYTES + heapBytes() - arena.outsideBytes;
   const allocated = usedBytes + Math.max(0, Math.min(runtimeBytes, rssBytes - usedBytes));
   const active = allocated + arena.reservedBytes - arena.usedBytes;

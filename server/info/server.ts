@@ -21,7 +21,7 @@ export const SERVER: InfoSection = {
   lines: (server) => program(server) + runtime(server) + shutdown(server) + listeners(server),
 };
 
-/** What the server is, as clients are told. */
+/** The server's mode, as INFO and HELLO report it. */
 export function modeOf({ context, sentinel }: Server): 'cluster' | 'sentinel' | 'standalone' {
   if (sentinel !== null) return 'sentinel';
   return context.config.values.clusterEnabled ? 'cluster' : 'standalone';

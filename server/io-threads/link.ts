@@ -82,7 +82,7 @@ export interface LinkMemory {
   readonly toThread: RingMemory;
   readonly threadBell: Int32Array;
   readonly engineBell: Int32Array;
-  /** Of each connection, the bytes of replies that the network has accepted: written by the thread, modulo 2^32. */
+  /** For each connection, the bytes of replies that the network has accepted: written by the thread, modulo 2^32. */
   readonly accepted: Int32Array;
 }
 

@@ -10,7 +10,7 @@ export function isSendingBack(): boolean {
   return process.env[SOCKET_COUNT] !== undefined && process.send !== undefined;
 }
 
-/** It neither reads nor accepts anything itself. */
+/** Runs the helper process, which returns each socket that it gets, and neither reads nor accepts anything itself. */
 export function sendSocketsBack(): void {
   for (let i = 0; i < Number(process.env[SOCKET_COUNT]); i++) {
     process.send?.(i, new Socket({ fd: FIRST_DESCRIPTOR + i, readable: false, writable: false }));

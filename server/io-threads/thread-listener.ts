@@ -14,7 +14,7 @@ import type { SocketToShare } from './link.js';
 import { SOCKET_COUNT } from './send-back.js';
 
 export interface ThreadListenerParts {
-  /** Those of `helperArguments`. */
+  /** The arguments that start the helper process: see `helperArguments`. */
   readonly helper: readonly string[];
   /** Called with each connection. It is paused. */
   accept(accepted: net.Socket, isSecure: boolean): void;

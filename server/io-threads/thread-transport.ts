@@ -20,7 +20,7 @@ const WINDOW_BYTES = 256 * 1024;
 export interface ThreadStats {
   reads: number;
   writes: number;
-  /** Of TLS. */
+  /** The number of TLS handshakes. */
   handshakes: number;
 }
 
@@ -54,7 +54,7 @@ export class ThreadTransport implements ThreadedConnection {
   private isOpen = true;
   /** Bytes sent to the thread, modulo 2^32, as `accepted` counts. */
   private sent: number;
-  /** What waits for the thread: the first part from `waitingFrom` on. */
+  /** The replies that wait for the thread. Of the first part, only the bytes from `waitingFrom` on are left. */
   private readonly waiting: ReplyPart[] = [];
   private waitingFrom = 0;
   private waitingBytes = 0;

@@ -29,7 +29,7 @@ export interface ThreadData {
   readonly link: LinkMemory;
   /** Brings the settings of TLS whenever they change, before the connections that they are for. */
   readonly tlsSettings: MessagePort;
-  /** Those of `helperArguments`: the thread does not know where the program is. */
+  /** The arguments that start the helper process, as the thread does not know where the program is. */
   readonly helper: readonly string[];
 }
 

@@ -38,11 +38,11 @@ const KEYS_AT_ONCE = 20;
 const ELEMENTS_AT_ONCE = 64;
 /** A slice that begins late may last so many times `active-defrag-cycle-us`. */
 const LATE_SLICE_FACTOR = 3;
-/** What an urgent pass must be able to free, in percent of the memory in use. */
+/** The least that an urgent pass must be able to free, in percent of the memory in use. */
 const LEAST_URGENT_PERCENT = 5;
 /** From this much unused memory on, in percent of that in use, an urgent pass takes more than the usual effort. */
 const PACE_LOST_PERCENT = 6;
-/** So much above `PACE_LOST_PERCENT` it takes the greatest effort. */
+/** At this many points above `PACE_LOST_PERCENT`, defragmentation takes the greatest effort. */
 const PACE_LOST_SPAN_PERCENT = 4;
 const MAX_URGENT_EFFORT_PERCENT = 90;
 /**

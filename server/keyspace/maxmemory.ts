@@ -215,7 +215,7 @@ export class Maxmemory {
         found = false;
         break;
       }
-      // What a module keeps of the key, such as entries of a search index, must be freed before memory is measured.
+      // A module's data about the key, such as entries of a search index, must be freed before memory is measured.
       this.parts.modules.reportKeyChanges();
       late = keys % KEYS_PER_LOOK === 0 && clock.elapsedMs() >= untilMs;
     }

@@ -47,7 +47,10 @@ export interface MemoryUsageParts {
 function memoryOfParts(parts: MemoryUsageParts) {
   return {
     replicationBacklog: (): number => parts.replication.backlogBytes,
-    /** What waits for replicas, or to be applied here. It does not count for eviction, whose deletions add to it. */
+    /**
+     * The bytes that wait for replicas, or to be applied here. They do not count for eviction, whose deletions add to
+     * them.
+     */
     replicaBuffers: (): number => parts.replication.surplusBytes + parts.primaryLink.pendingBytes,
     clusterLinks: (): number => parts.cluster?.bus.allQueueBytes ?? 0,
     /** Clients that are nodes whose slots come here, or go there, with what waits for them. */

@@ -54,7 +54,7 @@ const ROLE_WORDS: Readonly<Record<LogRole, string>> = {
   sentinel: 'sentinel',
 };
 
-/** What the legacy format has in place of the words for roles and levels. */
+/** The signs that the legacy format has for roles and levels. */
 const LEGACY_SIGNS: Readonly<Record<string, string>> = {
   primary: 'M',
   replica: 'S',

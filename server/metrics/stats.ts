@@ -12,10 +12,10 @@ export class Stats {
   commandsProcessed = 0;
   netInputBytes = 0;
   netOutputBytes = 0;
-  /** What came from the primary, and what went to replicas: the data as well as the stream. */
+  /** The bytes from the primary, and those to replicas: the snapshot as well as the stream. */
   replicationInputBytes = 0;
   replicationOutputBytes = 0;
-  /** What came with slots from other nodes, and what went with slots to them. */
+  /** The bytes of slot migrations from other nodes, and to them. */
   slotImportBytes = 0;
   slotExportBytes = 0;
   readsProcessed = 0;

@@ -3,14 +3,14 @@ import type net from 'node:net';
 import type { Clock, Timer } from '../../datatypes/clock.js';
 import { LineInput } from '../replication/line-input.js';
 
-/** So much is written at once. The time limit holds for each such part, as in Valkey. */
+/** The most bytes that are written at once. The time limit holds for each such part, as in Valkey. */
 const PART_BYTES = 64 * 1024;
 
-/** What came back for some requests. */
+/** The replies to a batch of requests. */
 export interface Answers {
   /** The replies, without their line ends: fewer than there were requests when the connection failed. */
   readonly lines: readonly string[];
-  /** What was being done when the connection failed; null when all replies came. */
+  /** The phase in which the connection failed; null when all replies came. */
   readonly failedWhile: 'writing' | 'reading' | null;
   /** Whether it failed because nothing was sent or received for too long. */
   readonly isTimeout: boolean;

@@ -47,7 +47,7 @@ export class MigrateLinks {
   private async connect(name: string, host: string, port: string, timeoutMs: number) {
     const [oldest] = this.links;
     if (this.links.size >= MAX_LINKS && oldest !== undefined) this.drop(...oldest);
-    // It throws for a port out of range, and for TLS without a usable certificate.
+    // `openSocket` rejects for a port out of range, and for TLS without a usable certificate.
     const opening = this.openSocket(host, Number.parseInt(port, 10) || 0, timeoutMs);
     const socket = await opening.catch(() => null);
     if (socket === null) return null;

@@ -53,9 +53,9 @@ interface Outcome {
 export interface MigrationsParts {
   readonly pause: Pick<ClientPause, 'begin' | 'end'>;
   readonly executor: Pick<Executor, 'suspended'>;
-  /** Its `runFor` runs `work` in a turn of a client that has sent nothing new. */
+  /** `runFor` runs `work` in a turn of a client that has sent nothing new. */
   readonly turns: { runFor(client: Client, work: () => void): void };
-  /** Its `resumeCaller` goes on with the script that called a command. Returns whether the script has ended. */
+  /** `resumeCaller` goes on with the script that called a command. Returns whether the script has ended. */
   readonly scripts: { resumeCaller(): boolean };
 }
 

@@ -16,7 +16,7 @@ export interface Credentials {
   readonly proofs: readonly string[];
 }
 
-/** What the bus says of the other end: nothing, that it has a certificate, or that it is in this process. */
+/** How far the bus vouches for the other end: not at all, by a certificate, or because it is in this process. */
 export type BusTrust = 'none' | 'tls' | 'process';
 
 /** @param subject - The receiver's ID and the request. */
@@ -43,7 +43,7 @@ export function userOf(
 function isProven(user: User, { proofs }: Credentials, subject: string, trust: BusTrust): boolean {
   if (!user.isOn) return false;
   if (user.needsNoPassword) return true;
-  // Such a user logs in by a certificate.
+  // A user without passwords logs in by a certificate.
   if (user.passwords.length === 0) return trust !== 'none';
   return user.passwords.some((hash) => {
     const wanted = Buffer.from(proofOf(hash, user.name, subject));

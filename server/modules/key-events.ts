@@ -8,7 +8,10 @@ import { Request } from '../../protocol/request.js';
 import type { ServerContext } from '../context/context.js';
 import type { KeyListener } from '../context/key-changes.js';
 
-/** Of more keys in one unit, the earlier ones leave V8's heap. A key that changes again after that is told twice. */
+/**
+ * The most changed keys of one unit that stay on V8's heap. A key that changes again after it has left is reported
+ * twice.
+ */
 const MAX_IN_SET = 10_000;
 
 class ChangedKeys {

@@ -242,7 +242,7 @@ export class Modules implements ModuleTraffic {
         .map((one) => context.emulation.categorized(one))
         .map((one) => commandOf(module, one, (command, call) => host.run(command, call, own)));
     this.parts.commands.add(...declared(true));
-    this.parts.commands.addObeyedOnly(declared(false));
+    this.parts.commands.addReplicationOnly(declared(false));
     this.keyEvents.add(state);
     this.loaded = [...this.loaded, { ...source, host, state }];
     if (state.peer !== undefined) host.cluster?.join(state.peer);

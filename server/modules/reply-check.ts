@@ -6,7 +6,7 @@ const INTEGER = /^-?\d+$/;
 const COUNT = /^\d+$/;
 const COUNT_OR_NIL = /^(\d+|-1)$/;
 
-/** What may follow each mark on its line. A push message is no reply. */
+/** For each type mark, the pattern of the rest of its line. A push message is no reply. */
 const RESP2: Readonly<Record<string, RegExp>> = {
   '+': TEXT,
   '-': TEXT,

@@ -26,9 +26,9 @@ const LOCAL = '127.0.0.1';
 /** The most that TLS puts into one record, and so into one `data` event. */
 const TLS_RECORD_BYTES = 16 * 1024;
 
-/** So many connections are let in however full the heap is. */
+/** The number of connections that are accepted however full the heap is. */
 const FEW_CONNECTIONS = 128;
-/** What a connection takes of the heap, with its client. */
+/** The heap that a connection takes, with its client. */
 const CONNECTION_BYTES = 8192;
 
 /** A connection that another thread has accepted, reads and writes. It came by TCP. */

@@ -16,7 +16,6 @@ import { Connections, type ConnectionsParts } from './connections.js';
 /** Accepted by every system, and reduced to the system's own limit. */
 const MAX_BACKLOG = 32_767;
 
-/** An address to listen on. */
 export interface ListeningAddress {
   readonly host: string;
   /** 0 for any free port. */

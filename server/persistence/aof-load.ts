@@ -26,7 +26,7 @@ import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
-import { leftOutError, type OtherCommands } from '../redis/other-commands.js';
+import { type DialectCommands, leftOutError } from '../redis/dialect-commands.js';
 import type { Aof } from './aof.js';
 import { LoadFailure, type Loading } from './loading.js';
 
@@ -42,7 +42,7 @@ export type SlicedWork<T> = Generator<number, T>;
 export interface AofLoaderParts {
   readonly clients: Clients;
   readonly commands: CommandTable;
-  readonly otherCommands: Pick<OtherCommands, 'refused'>;
+  readonly dialectCommands: Pick<DialectCommands, 'refused'>;
   readonly loading: Loading;
   readonly makeCall: CallMaker;
   /** `resumeLoading` runs a slice of a suspended script. */
@@ -315,7 +315,7 @@ export class AofLoader {
       if (!(error instanceof Refusal)) throw error;
       // Further requests would go to the wrong database.
       if (error === DB_OUT_OF_RANGE) throw this.tooFewDatabases(name);
-      refused = this.parts.otherCommands.refused(call, entry, error);
+      refused = this.parts.dialectCommands.refused(call, entry, error);
       if (refused !== null) reply.error(refused);
     }
     if (this.context.busy === null) this.finish(call, name, refused !== null);

@@ -312,7 +312,7 @@ export class Loading {
         log.notice(`rdbLoadObject skipping empty key${shown}`);
       },
       noChecksum: () => {
-        // Its frame has the checksum.
+        // A compressed file has the checksum in its frame.
         if (isCompressed) return;
         const outcome = rules.mayLackChecksum
           ? 'skipped checksum for this transfer'

@@ -48,7 +48,7 @@ export class Parts {
     return exports;
   }
 
-  /** Its value is a `Part`. All realms that run it share its compiled code. */
+  /** The script that evaluates to a `Part`. All realms that run it share its compiled code. */
   scriptOf(part: string): Script {
     let compiled = this.scripts.get(part);
     if (compiled === undefined) {

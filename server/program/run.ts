@@ -134,7 +134,7 @@ interface StartOptions {
   readonly readStdin: boolean;
   /** The lines for a Sentinel; null for an ordinary server. */
   readonly sentinel: readonly SentinelDirective[] | null;
-  /** Of the configuration's lines. */
+  /** The warnings about the configuration's lines. */
   readonly warnings: readonly string[];
   /** The words after each `loadmodule`. */
   readonly modules: readonly (readonly string[])[];

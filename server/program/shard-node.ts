@@ -15,7 +15,7 @@ export interface ReportedOffset {
   readonly offset: number;
 }
 
-/** What decides whether a replica takes over. */
+/** The facts that decide whether a replica takes over. */
 export interface ReplicaStatus {
   readonly isReplica: boolean;
   readonly isLoading: boolean;

@@ -46,7 +46,6 @@ export class Failover {
     context.cron.every('a failover', () => this.check());
   }
 
-  /** The replica at this address. */
   replicaAt({ host, port }: PrimaryAddress): Replica | undefined {
     const { replication } = this.parts;
     return replication.replicas.all.find((replica) => {

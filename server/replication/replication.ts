@@ -49,7 +49,7 @@ export interface ReplicationParts {
   readonly pause: Pick<ClientPause, 'scope'>;
   readonly rdbSave: RdbSave;
   readonly aof: Aof;
-  /** These two are constructed after this part. */
+  /** `failover` and `cluster` are constructed after this part, so its constructor must not read them. */
   readonly failover: { readonly state: string };
   readonly cluster: { readonly isHandingOver: boolean } | null;
 }

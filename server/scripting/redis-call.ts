@@ -35,7 +35,7 @@ import type { ServerContext } from '../context/context.js';
 import type { Access } from '../execution/access.js';
 import type { Executor } from '../execution/executor.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
-import type { OtherCommands } from '../redis/other-commands.js';
+import type { DialectCommands } from '../redis/dialect-commands.js';
 import { ScriptFlag } from './script-flags.js';
 import type { ScriptLimits } from './script-limits.js';
 import type { ScriptRun } from './script-run.js';
@@ -65,7 +65,7 @@ function numberArgument(value: number): string {
 
 export interface ScriptCallsParts {
   readonly commands: CommandTable;
-  readonly otherCommands: Pick<OtherCommands, 'reworded'>;
+  readonly dialectCommands: Pick<DialectCommands, 'reworded'>;
   readonly executor: Executor;
   readonly maxmemory: Maxmemory;
   readonly access: Access;
@@ -148,7 +148,7 @@ export class ScriptCalls {
       watcher?.callMalformed(malformed);
       return this.fail(
         thread,
-        tagged('err', this.parts.otherCommands.reworded(malformed).message),
+        tagged('err', this.parts.dialectCommands.reworded(malformed).message),
         raises,
       );
     }
@@ -158,7 +158,7 @@ export class ScriptCalls {
       this.context.stats.countError(refused);
       return this.fail(
         thread,
-        errorTable(this.parts.otherCommands.reworded(refused).message),
+        errorTable(this.parts.dialectCommands.reworded(refused).message),
         raises,
       );
     }

@@ -73,7 +73,7 @@ export class ScriptLimits {
   refuseCall(run: ScriptRun, entry: CommandEntry): Refusal | null {
     const { gate, replicaLimits, replication } = this.parts;
     const { client, hasWritten, loadingReply } = run;
-    // What stands in the append-only file has happened.
+    // A script in the append-only file has already run once, so nothing may refuse it now.
     if (loadingReply !== null) return null;
     if (entry.isWrite && !hasWritten) {
       if (replication.replicas.lacksMinReplicas) return NO_REPLICAS;

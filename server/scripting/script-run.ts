@@ -59,7 +59,7 @@ export class ScriptRun {
   isBusy = false;
   /** Whether a command that it called has not ended: MIGRATE waits for another server. */
   isWaiting = false;
-  /** Its estimated running time while a manual clock stood still. ms. */
+  /** The script's estimated running time while a manual clock stood still, in ms. */
   workedMs = 0;
 
   constructor(parts: ScriptRunParts) {

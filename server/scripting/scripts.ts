@@ -78,7 +78,7 @@ export interface Runnable {
 
 export interface ScriptsParts extends ScriptLimitsParts {
   readonly commands: CommandTable;
-  readonly otherCommands: ScriptCallsParts['otherCommands'];
+  readonly dialectCommands: ScriptCallsParts['dialectCommands'];
   readonly clients: Clients;
   readonly replies: Replies;
   readonly executor: Executor;
@@ -89,7 +89,7 @@ export interface ScriptsParts extends ScriptLimitsParts {
   readonly loading: Loading;
   readonly commandLog: CommandLog;
   readonly makeCall: CallMaker;
-  /** Its `runFor` runs `work` in a turn of a client that has sent nothing new. */
+  /** `runFor` runs `work` in a turn of a client that has sent nothing new. */
   readonly turns: { runFor(client: Client, work: () => void): void };
 }
 

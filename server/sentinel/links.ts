@@ -47,7 +47,7 @@ export class SentinelLinks {
       try {
         return decoder.next();
       } catch (error) {
-        // What is no RESP comes from no server.
+        // A peer that does not speak RESP is no server.
         this.context.log.verbose(`Closing the connection to ${socket.remoteAddress}: ${error}`);
         socket.destroy();
         return undefined;

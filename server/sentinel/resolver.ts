@@ -35,7 +35,7 @@ export class Resolver {
     try {
       known.ip = await addressOf(name);
     } catch {
-      // It keeps its old address: servers must be reached while DNS is down.
+      // The name keeps its old address: servers must be reached while DNS is down.
     }
     return known.ip;
   }

@@ -49,7 +49,7 @@ export function helpersFor(
 ): { useServer: UseServer; useCluster: UseCluster } {
   // Code under test may create its clients before `useServer` is called: they wait for the server.
   expectServer();
-  /** Those whose tests have ended, but which may still be running. */
+  /** The servers and clusters whose tests have ended, but which may still be running. */
   const finished: ForTests[] = [];
   let hasApologized = false;
   const apologize = () => {

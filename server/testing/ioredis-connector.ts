@@ -148,7 +148,7 @@ class EngineConnector extends AbstractConnector {
   }
 }
 
-/** What is no plain object stays as it is, for `load` to refuse. */
+/** Puts the keys under `prefix`. Data that is no plain object stays as it is, for `load` to refuse. */
 function withPrefix(data: PlainData, prefix: string): PlainData {
   if (!isPlainObject(data)) return data;
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [prefix + key, value]));

@@ -10,7 +10,7 @@ import type { ConfigValues } from '../config/parameters/table.js';
 import { tlsErrorText } from './error-text.js';
 import { SessionCache } from './session-cache.js';
 
-/** What becomes of a handshake: one of these is called, once. */
+/** The outcomes of a handshake: one of these is called, once. */
 export interface Handshake {
   /** Whether the peer must show a certificate, whatever `tls-auth-clients` says: the cluster bus has no password. */
   readonly needsCertificate?: boolean;

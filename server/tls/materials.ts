@@ -44,7 +44,7 @@ const PROTOCOLS: ReadonlyMap<string, number> = new Map([
   ['tlsv1.3', constants.SSL_OP_NO_TLSv1_3],
 ]);
 const DEFAULT_PROTOCOLS = 'TLSv1.2 TLSv1.3';
-/** Of ciphers before TLS 1.3: those that OpenSSL chooses. */
+/** The default of `tls-ciphers`, which is for TLS before 1.3: OpenSSL's choice. */
 const DEFAULT_CIPHERS = 'DEFAULT';
 /** Sessions are only resumed by the program that made them. */
 const SESSION_CONTEXT = 'valkey';

@@ -12,7 +12,7 @@ import type { World } from './world.js';
 
 /** Twice the usual `cluster-manual-failover-timeout`. */
 const PAUSE_MS = 10_000;
-/** So long before the end of its pause, the source asks the others. */
+/** The source asks the other nodes this long before its pause ends. */
 const NEWS_MS = 1000;
 
 interface Move {

@@ -248,7 +248,7 @@ export class ModelNode {
   follows = '';
   offset = 0;
   isSynced = false;
-  /** What it had written and the primaries that came after it did not have. */
+  /** The bytes that the node had written and its successors as primary lacked. */
   lostBytes = 0;
   primaryHeardAtMs = 0;
   /** How many slots had to be emptied because others have them now. */

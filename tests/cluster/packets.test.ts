@@ -260,7 +260,7 @@ t.test('Damaged packets are refused, or all in them can be used', async (t) => {
       if (!packet) continue;
       const flaw = flawOf(packet, bytes);
       if (flaw !== null) throw new Error(`Accepted with a wrong ${flaw}`);
-      // What is written of it says the same.
+      // The packet must read the same after it is written again.
       const written = Buffer.from(writer.write(packet));
       const again = reader.read(written);
       if (!again) throw new Error(`Its copy was refused: ${reader.refusal}`);

@@ -44,7 +44,7 @@ function strangerOf(node: SavedNode): SavedNode {
 interface Minority {
   readonly process: ModelProcess;
   readonly voters: string;
-  /** Those of them that it can reach. */
+  /** The voters that the node can reach. */
   readonly reachable: readonly string[];
   readonly sinceMs: number;
 }
@@ -172,7 +172,7 @@ export class World {
   private checkNode(node: ModelNode): void {
     const { ip, state } = node;
     const { myself } = state;
-    // It may have a majority for a moment only.
+    // The node may have a majority for a moment only.
     this.checkMinority(node);
     if (myself.isReplica && myself.slotCount > 0) this.fault(`replica ${ip} has slots`);
     const followed =
@@ -205,7 +205,7 @@ export class World {
     }
     const all = state.nodes.voters;
     const reachable = all.filter(isReachable).map(({ ip }) => ip);
-    // It takes time to notice that one voter has gone at the very moment when another one has come.
+    // A node needs time to notice that one voter has gone at the very moment when another one has come.
     const voters = all.map(({ ip }) => ip).join();
     const before = this.minorities.get(node);
     const isSame =

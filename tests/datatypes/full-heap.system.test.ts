@@ -12,7 +12,7 @@ const WRITES = COMMANDS.map(({ spec }) => spec).filter(
     flags.includes('write') && !/^(b[lrz]|xread|migrate|flush|swapdb|pfdebug)/.test(name),
 );
 const STREAM = ['xadd s 1 f v', 'xgroup create s g 0', 'xreadgroup group g first streams s >'];
-/** These create a consumer before they gather entries, or wait. */
+/** Requests that create a consumer before they gather entries, or wait. */
 const WITH_NEW_CONSUMER = [
   (name: string) => `xautoclaim s g ${name} 0 0`,
   (name: string) => `xreadgroup group g ${name} block 1 streams s >`,

@@ -58,7 +58,7 @@ export class Authority {
     return files;
   }
 
-  /** Its certificate, for the option `ca` of clients. */
+  /** The authority's certificate, for the option `ca` of clients. */
   get trusted(): Buffer {
     return readFileSync(this.cert);
   }

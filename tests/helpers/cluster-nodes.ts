@@ -20,7 +20,7 @@ export interface ClusterProgram {
   /** Sends words that are separated by spaces. */
   ask(request: string): Promise<string>;
   connect(): Promise<WireConnection>;
-  /** What it has logged; empty for Valkey. */
+  /** The node's log; empty for Valkey. */
   log(): string;
 }
 

@@ -89,7 +89,7 @@ async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<
   const changesMode = original instanceof Server && settings.values.emulate === 'redis';
   if (changesMode) config.override('emulate', 'valkey');
   const warnings: string[] = [];
-  // Of the source or of the bundle, as the original is.
+  // The copy is of the source or of the bundle, as the original is.
   const copy = new original.constructor({
     config,
     clock: new ManualClock(clock.now() + YEAR_MS),

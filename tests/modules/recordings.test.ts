@@ -202,9 +202,9 @@ for (const module of ['bloom', 'json']) {
 
 /** What we propagate where valkey-bloom's requests could make a replica differ. */
 function corrected(request: Words, reply: string, recorded: Words[]): Words[] {
-  // It sends BF.LOAD as a BF.INSERT with the data as an item.
+  // valkey-bloom sends BF.LOAD as a BF.INSERT with the data as an item.
   if (request[0] === 'BF.LOAD' && recorded.length > 0) return [request];
-  // It also sends the items that were refused, which a replica without a memory limit would add.
+  // valkey-bloom also sends the items that were refused, which a replica without a memory limit would add.
   if (!reply.includes('-ERR') || recorded[0] === undefined) return recorded;
   const accepted = reply.match(/^:/gm)?.length ?? 0;
   return [recorded[0].slice(0, recorded[0].indexOf('ITEMS') + 1 + accepted)];

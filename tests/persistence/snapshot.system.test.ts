@@ -150,7 +150,7 @@ t.test(
   'A snapshot has the data of its start while commands of all kinds run and blocks are defragmented',
   async (t) => {
     const random = seeded(t);
-    // Of all rounds together: one of them may be short, as a FLUSHALL leaves little to write.
+    // Counted over all rounds: one of them may be short, as a FLUSHALL leaves little to write.
     let moved = 0;
     for (let round = 0; round < ROUNDS; round++) {
       const started = await startServer(t, { seed: random.uint32(), config: CONFIG });

@@ -39,7 +39,7 @@ export const DRAWN: Readonly<Record<string, readonly string[]>> = {
   activedefrag: YES_NO,
 };
 
-/** Those of a run with the modules JSON and Bloom. */
+/** The settings that are drawn in a run with the modules JSON and Bloom. */
 export const DRAWN_WITH_MODULES: typeof DRAWN = {
   ...DRAWN,
   'json.max-path-limit': ['128', '128', '3'],

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import type { ServerNode } from '../../connection/session.js';
 import { count } from '../../data/format.js';
 import { fieldsOf, listOf, withoutErrors } from '../../data/replies.js';
-import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../parts/basics.js';
-import { useLoad } from '../../parts/hooks.js';
+import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../components/basics.js';
+import { useLoad } from '../../components/hooks.js';
 
 const TOP_K = 16;
 

@@ -4,8 +4,8 @@ import type { LiveKeys } from '../../connection/live-keys.js';
 import { counted, size } from '../../data/format.js';
 import { withoutErrors } from '../../data/replies.js';
 import { memoryUsage } from '../../data/values.js';
-import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../parts/basics.js';
-import { useRedraw } from '../../parts/hooks.js';
+import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 
 const KEPT = 30;
 

@@ -5,8 +5,8 @@ import { Channel } from '../../connection/channel.js';
 import type { ServerNode } from '../../connection/session.js';
 import { counted } from '../../data/format.js';
 import { briefCommandText, wordsOf } from '../../data/text.js';
-import { Card, Empty, Problem, Table } from '../../parts/basics.js';
-import { useRedraw } from '../../parts/hooks.js';
+import { Card, Empty, Problem, Table } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 
 const MAX_MS = 10_000;
 const MAX_LINES = 5000;

@@ -5,8 +5,8 @@ import type { LiveSource } from '../../connection/key-source.js';
 import { KINDS } from '../../data/edits.js';
 import { globOf } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
-import { Bar, Bytes, Problem } from '../../parts/basics.js';
-import { useRedraw } from '../../parts/hooks.js';
+import { Bar, Bytes, Problem } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 
 interface DeleteKeysProps {
   readonly live: LiveSource;

@@ -10,7 +10,7 @@ import {
 } from '../../data/edits.js';
 import { indentedJson } from '../../data/text.js';
 import type { KeyFacts, Row, Shown } from '../../data/values.js';
-import type { FormInput } from '../../parts/form-dialog.js';
+import type { FormInput } from '../../components/form-dialog.js';
 
 /** A form, without the way to run it. */
 export interface KeyForm {

@@ -3,13 +3,13 @@ import { useState } from 'preact/hooks';
 import type { LiveSource } from '../../connection/key-source.js';
 import { count, duration } from '../../data/format.js';
 import { dateOfId, type GroupInfo, readGroup, readGroups } from '../../data/streams.js';
-import { Bytes, Problem, Table } from '../../parts/basics.js';
-import { useLoad } from '../../parts/hooks.js';
+import { Bytes, Problem, Table } from '../../components/basics.js';
+import { useLoad } from '../../components/hooks.js';
 
 interface GroupsProps {
   readonly live: LiveSource;
   readonly db: number;
-  /** Of the stream. */
+  /** The stream's key. */
   readonly name: string;
   /** Changes when the stream was read again. */
   readonly revision: unknown;

@@ -4,7 +4,7 @@ import type { Databases, KeyQuery, KeySource } from '../../connection/key-source
 import type { ScanFilter } from '../../data/filter.js';
 import { Folder } from '../../data/key-tree.js';
 import { literalGlob } from '../../data/text.js';
-import { useRedraw } from '../../parts/hooks.js';
+import { useRedraw } from '../../components/hooks.js';
 
 export class Scan {
   readonly root = new Folder('');

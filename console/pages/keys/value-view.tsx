@@ -8,9 +8,9 @@ import type { AllowedActions } from '../../data/rights.js';
 import { dateOfId } from '../../data/streams.js';
 import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
-import { Empty, Facts, Table } from '../../parts/basics.js';
-import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../parts/content.js';
-import { Icon, IconButton } from '../../parts/icons.js';
+import { Empty, Facts, Table } from '../../components/basics.js';
+import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
+import { Icon, IconButton } from '../../components/icons.js';
 import { addForm, editForm, type KeyForm, removeForm } from './forms.js';
 
 interface ValueProps {

@@ -5,9 +5,9 @@ import type { RecordedKeys } from '../../connection/recorded-keys.js';
 import { count, counted, duration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import { bytesOfText, textOf } from '../../data/text.js';
-import { Bytes, Empty, Facts, KeyLink, TypeTag } from '../../parts/basics.js';
-import { moveFocus } from '../../parts/hooks.js';
-import { IconButton } from '../../parts/icons.js';
+import { Bytes, Empty, Facts, KeyLink, TypeTag } from '../../components/basics.js';
+import { moveFocus } from '../../components/hooks.js';
+import { IconButton } from '../../components/icons.js';
 import { offsetText, replyOf, requestText } from './events.js';
 
 const PAGE = 500;

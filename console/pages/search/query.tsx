@@ -4,9 +4,9 @@ import type { ServerNode } from '../../connection/session.js';
 import { count, counted } from '../../data/format.js';
 import { hasLimit, PAGE_HITS, runQuery } from '../../data/indexes.js';
 import { bytesOfText, textOf, wordsOf } from '../../data/text.js';
-import { Empty, KeyLink, Problem, Table } from '../../parts/basics.js';
-import { Pairs } from '../../parts/content.js';
-import { useLoad } from '../../parts/hooks.js';
+import { Empty, KeyLink, Problem, Table } from '../../components/basics.js';
+import { Pairs } from '../../components/content.js';
+import { useLoad } from '../../components/hooks.js';
 
 interface Asked {
   readonly query: string;

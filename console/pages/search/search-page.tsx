@@ -4,10 +4,10 @@ import type { ServerNode } from '../../connection/session.js';
 import { count, percent, size } from '../../data/format.js';
 import { type Index, readIndex, readIndexNames } from '../../data/indexes.js';
 import { textOf } from '../../data/text.js';
-import { Badge, Bytes, Empty, Facts, Problem, Table } from '../../parts/basics.js';
-import { DatabaseChoice } from '../../parts/database-choice.js';
-import { linkTo, useLoad } from '../../parts/hooks.js';
-import { Icon, IconButton } from '../../parts/icons.js';
+import { Badge, Bytes, Empty, Facts, Problem, Table } from '../../components/basics.js';
+import { DatabaseChoice } from '../../components/database-choice.js';
+import { linkTo, useLoad } from '../../components/hooks.js';
+import { Icon, IconButton } from '../../components/icons.js';
 import { Query } from './query.js';
 
 interface SearchProps {

@@ -11,7 +11,7 @@ import { PrefetchBatch, Ranges } from '../dict-prefetch.js';
 import type { Entries } from '../entries.js';
 import { Encoding } from '../entry.js';
 
-/** So much of a listpack is read. In a longer search the processor reads ahead by itself. */
+/** The bytes of a listpack that are prefetched. In a longer search the processor reads ahead by itself. */
 const PACKED_BYTES = 512;
 /** The reference count of a head, and the state of its Dict. */
 const HEAD_BYTES = (1 + DICT_STATE_WORDS) * 4;

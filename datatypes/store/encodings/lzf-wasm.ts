@@ -245,7 +245,7 @@ const takeMatch = (): WasmCode => [
   [writeLiterals(PASSED, AT, OUT, RUN), longest(), measure(), writeReference()],
   [increase(AT, get(LENGTH)), get(AT), set(PASSED)],
   provided(apply(int32.isAbove, get(AT), apply(SUBTRACT, get(END), constant(MATCH_MIN))), finish()),
-  // Of the positions in the match, liblzf puts only the last two into the table.
+  // liblzf puts only the last two positions of a match into the table. To get the same bytes, so do we.
   [beginAt(apply(SUBTRACT, get(AT), constant(2)))],
   [byte(get(AT)), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(2)))],
   [byte(get(AT), 1), set(THIRD), enter(apply(SUBTRACT, get(AT), constant(1)))],

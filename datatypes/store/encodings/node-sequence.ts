@@ -48,7 +48,7 @@ const LENGTH = 3;
 const COUNT = 1;
 const FIRST_ENTRY = 2;
 const ENTRY_WORDS = 4;
-// Of a child.
+// The offsets of a child's counts within its entry.
 const NODES = 1;
 const ELEMENTS = 2;
 

@@ -230,7 +230,6 @@ export abstract class ScoreTreeNodes {
     this.arena.words[node >>> 16]![belowWord(node, slot)]! += change;
   }
 
-  /** Writes the score and element of a slot. */
   protected write(level: number, node: Ref, slot: number, score: number, element: Ref): void {
     const view = this.arena.views[node >>> 16]!;
     const at = slotByte(node, slot, level);

@@ -94,7 +94,7 @@ const arrpop = jsonCommand(
     });
     session.commit(call, 'json.arrpop');
     if (path.isJsonPath) reply.array(texts.length);
-    for (const text of path.isJsonPath ? texts : [session.dialect.replied(texts)]) {
+    for (const text of path.isJsonPath ? texts : [session.dialect.legacyResult(texts)]) {
       if (text) reply.bulk(writer.bytes, text.start, text.end);
       else reply.nil();
     }
@@ -109,7 +109,7 @@ const arrtrim = jsonCommand(writes('JSON.ARRTRIM', 5, ['delete']), (call, sessio
   const { places } = session.selectWanted(root, path, ARRAYS);
   const lengths = resultsOf(places, ARRAYS, (array) => {
     const count = session.blocks.countOf(array);
-    const [start, end] = session.dialect.trimmed(first, last, count);
+    const [start, end] = session.dialect.trimRange(first, last, count);
     if (start > 0) session.editor.splice(array, 0, start);
     if (end < count) session.editor.splice(array, end, count - end);
     return end - start;
@@ -129,7 +129,7 @@ const arrindex = jsonCommand(
     const { matches } = session.lookUp(root, path, ARRAYS);
     const value = shortened(session.value(call, 3));
     const indexIn = (array: Place) => {
-      const [start, end] = dialect.searched(first, stop, blocks.countOf(array));
+      const [start, end] = dialect.searchRange(first, stop, blocks.countOf(array));
       const elements = session.children(array);
       for (let has = elements.seek(start); has && elements.index < end; has = elements.next()) {
         if (dialect.isSame(blocks, elements, value)) return elements.index;

@@ -1,4 +1,7 @@
-/** What differs between valkey-json and RedisJSON. That of RedisJSON is in ../redis/, and is loaded when it is needed. */
+/**
+ * The differences between valkey-json and RedisJSON. The dialect of RedisJSON is in ../redis/, and is loaded when it is
+ * needed.
+ */
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import { type Call, EventClass } from '../../module.js';
 import type { PathFacts, PathMatches, Purpose, WalkOptions } from '../path/matches.js';
@@ -22,14 +25,14 @@ export interface JsonDialect<S> {
   /** Whether a write to the root leaves the key's TTL. */
   readonly keepsTtl: boolean;
   readonly eventClass: EventClass;
-  /** The commands that it has otherwise, by name. Each gets that of valkey-json. */
+  /** Overrides by command name. Each receives the valkey-json handler, to delegate to. */
   readonly commands: ReadonlyMap<string, (call: Call, session: S, usual: () => void) => void>;
-  /** Of the results of a write with a legacy path, the one to reply with. */
-  replied<T>(results: readonly (T | null)[]): T | undefined;
-  /** What JSON.ARRTRIM keeps of `count` elements. */
-  trimmed(first: number, last: number, count: number): Range;
+  /** The one result that a write with a legacy path replies with. */
+  legacyResult<T>(results: readonly (T | null)[]): T | undefined;
+  /** The range that JSON.ARRTRIM keeps of `count` elements. */
+  trimRange(first: number, last: number, count: number): Range;
   /** Where JSON.ARRINDEX searches, and how it compares. */
-  searched(start: number, stop: number, count: number): Range;
+  searchRange(start: number, stop: number, count: number): Range;
   isSame(blocks: Blocks, one: Node, other: Node): boolean;
   /** Whether JSON.CLEAR applies to a value. */
   clears(node: Node): boolean;
@@ -48,13 +51,13 @@ export function valkeyDialect<S>(workspace: Workspace): JsonDialect<S> {
     keepsTtl: false,
     eventClass: EventClass.generic,
     commands: new Map(),
-    replied: (results) => results.find((result) => result !== null) ?? undefined,
+    legacyResult: (results) => results.find((result) => result !== null) ?? undefined,
     // A negative index does not count from the end: as the first it is 0, and as the last it empties the array.
-    trimmed(first, last, count) {
+    trimRange(first, last, count) {
       const start = Math.min(Math.max(first, 0), count);
       return [start, Math.max(start, Math.min(last + 1, count))];
     },
-    searched: (start, stop, count) => [
+    searchRange: (start, stop, count) => [
       Math.max(start, 0),
       stop === 0 || stop === -1 ? count : stop,
     ],

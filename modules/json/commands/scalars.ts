@@ -55,7 +55,7 @@ const FALSE = scalarNode(latin1('false'));
 const EMPTY_STRING = scalarNode(latin1('""'));
 const INTEGER_ZERO = integerNode(0);
 const DOUBLE_ZERO = scalarNode(latin1('0.0'));
-/** Of a number in a reply that is joined on V8's heap. */
+/** The heap that a number takes in a reply that is joined there. */
 const TEXT_BYTES = 64;
 const TWO_63 = 2 ** 63;
 
@@ -180,7 +180,7 @@ const toggle = jsonCommand(
     });
     session.commit(call, 'json.toggle');
     if (path.isJsonPath) replyIntegers(call, path, results);
-    else call.reply.latin1(String(session.dialect.replied(results) === 1));
+    else call.reply.latin1(String(session.dialect.legacyResult(results) === 1));
   },
   3,
 );
@@ -219,7 +219,7 @@ function emptyScalar(call: Call, session: JsonSession, place: Place): Node {
 export const SCALAR_COMMANDS = [
   arithmeticCommand('JSON.NUMINCRBY', add),
   arithmeticCommand('JSON.NUMMULTBY', multiply),
-  // Its work is in the dialect of Redis.
+  // Only Redis has this command, so its dialect implements it.
   { ...arithmeticCommand('JSON.NUMPOWBY', refuse), only: 'redis' as const },
   strlen,
   strappend,

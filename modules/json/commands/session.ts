@@ -67,7 +67,7 @@ export class JsonSession implements ModuleState {
   readonly workspace: Workspace;
   readonly type: Type;
   private readonly settings: JsonSettings;
-  /** That of the running command. */
+  /** The dialect in which the running JSON command is parsed and answered. */
   dialect: JsonDialect<JsonSession>;
   private readonly redisDialect: DialectMaker;
   private readonly dialects: {
@@ -78,7 +78,7 @@ export class JsonSession implements ModuleState {
   private pathText = '.';
   private walkOptions = FOR_CLIENT;
   /** Whether the running command is propagated as its effects, since valkey-json might do something else for it. */
-  private isOwn = false;
+  private propagatesEffects = false;
   private effects: JsonEffects | null = null;
 
   constructor(host: ModuleHost<JsonSettings>, redisDialect: DialectMaker) {
@@ -104,13 +104,13 @@ export class JsonSession implements ModuleState {
     const dialect = this.dialectOf(call);
     const own = dialect.commands.get(name);
     this.dialect = dialect;
-    this.isOwn = !dialect.isValkey;
+    this.propagatesEffects = !dialect.isValkey;
     this.walkOptions = call.mustObey ? FOR_OBEYED : FOR_CLIENT;
     this.blocks.indexes.beginCommand();
     try {
       if (own === undefined) run(call, this);
       else own(call, this, () => run(call, this));
-      if (this.isOwn) call.effects.propagateNothing();
+      if (this.propagatesEffects) call.effects.propagateNothing();
       for (const request of this.effects?.requests ?? []) call.effects.propagateAs(request);
     } catch (error) {
       throw error instanceof Refusal ? dialect.reworded(error, this.pathText) : error;
@@ -132,7 +132,7 @@ export class JsonSession implements ModuleState {
 
   /** Has the changes that are written from now on propagated in place of the request. */
   propagateEffects(): void {
-    this.isOwn = true;
+    this.propagatesEffects = true;
   }
 
   /** The root of the document in an entry; null for NONE. @throws {Refusal} NOT_A_DOCUMENT. */
@@ -343,7 +343,7 @@ export class JsonSession implements ModuleState {
 
   /** Where the effects of the running command go; null if they are not wanted. */
   private noted(call: Call): JsonEffects | null {
-    if (!this.isOwn || !call.effects.propagates) return null;
+    if (!this.propagatesEffects || !call.effects.propagates) return null;
     this.effects ??= new JsonEffects(this.blocks, this.workspace.savingWriter);
     return this.effects;
   }
@@ -409,7 +409,7 @@ export function replyWritten(
   path: PathFacts,
   results: readonly (number | null)[],
 ): void {
-  replyIntegers(call, path, path.isJsonPath ? results : [dialect.replied(results) ?? 0]);
+  replyIntegers(call, path, path.isJsonPath ? results : [dialect.legacyResult(results) ?? 0]);
 }
 
 /** @param maxArgc - For a command whose arity allows any number of arguments, though it takes only so many. */

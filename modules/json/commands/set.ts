@@ -107,7 +107,7 @@ function mergeInto(session: JsonSession, target: Place, patch: Node): void {
   }
 }
 
-/** What a patch makes of nothing: its objects without their null members. Arrays stay as they are. */
+/** The result of merging a patch into nothing: its objects without their null members. Arrays stay as they are. */
 function withoutNulls(session: JsonSession, patch: Node): Node {
   if (!isObject(patch)) return patch;
   const { packer } = session.workspace.reader;

@@ -1,10 +1,10 @@
 /** The parsed forms of short paths that were used lately. */
 import type { Heap } from '../../../datatypes/heap.js';
 
-/** Of the texts of all cached paths, and of one. */
+/** The most bytes of text of all cached paths, and of one. */
 const MAX_CACHED_BYTES = 16 * 1024;
 const MAX_CACHED_PATH_BYTES = 512;
-/** What a parsed path takes on V8's heap for a byte of its text, at most. */
+/** The most heap that a parsed path takes for a byte of its text. */
 const PATH_EXPANSION = 200;
 
 export class PathCache<T> {

@@ -3,7 +3,7 @@ import type { Blocks } from '../tree/blocks.js';
 import { Children } from '../tree/children.js';
 import { PLACE_BYTES, type Place } from './place.js';
 
-/** So many elements of a slice with a negative step are found at once. */
+/** The number of elements of a slice with a negative step that are found at once. */
 const BACKWARD_RUN = 4096;
 
 /** The elements with these indexes, which must exist, in their order. */

@@ -14,7 +14,7 @@ export interface PathFacts {
   readonly isPlain: boolean;
   /** Whether it can come to a place by several ways. */
   readonly mayRepeat: boolean;
-  /** Its first mistake, also within a filter. */
+  /** The path's first mistake, also within a filter. */
   readonly error: Refusal | null;
 }
 
@@ -47,7 +47,7 @@ export abstract class PathMatches {
   count = 0;
   /** The depth of the deepest value that the walk came to. */
   depth = 0;
-  /** What ended the walk. Matches that were found before are kept. */
+  /** The error that ended the walk. Matches that were found before are kept. */
   error: Refusal | null = null;
   readonly isJsonPath: boolean;
   /** Whether valkey-json may select other places. */

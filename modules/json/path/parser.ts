@@ -381,7 +381,7 @@ class PathParser {
     if (!this.skipAfterSpaces(text)) throw INVALID_PATH;
   }
 
-  /** What a sticky pattern matches here; empty if it does not. */
+  /** The text that a sticky pattern matches here; empty if it does not. */
   private peek(pattern: RegExp): string {
     pattern.lastIndex = this.at;
     return pattern.exec(this.text)?.[0] ?? '';

@@ -11,7 +11,7 @@ export class Place implements Node {
   readonly at: number;
   /** Null for the root. */
   readonly parent: Place | null;
-  /** Its position among the children of its parent. */
+  /** The node's position among the children of its parent. */
   readonly index: number;
   readonly depth: number;
   private knownIdentity: Place | null = null;

@@ -49,7 +49,7 @@ function calculate(call: Call, session: JsonSession, name: string, operation: Op
   if (path.isJsonPath) writer.text('[');
   for (const [i, result] of (path.isJsonPath
     ? results
-    : [session.dialect.replied(results)]
+    : [session.dialect.legacyResult(results)]
   ).entries()) {
     writer.beginChild(i, 0);
     if (result) writer.value(result);

@@ -119,12 +119,12 @@ export function redisDialect({ blocks }: Workspace): JsonDialect<JsonSession> {
     keepsTtl: true,
     eventClass: EventClass.module,
     commands: COMMANDS,
-    replied: (results) => results.findLast((result) => result !== null) ?? undefined,
-    trimmed(first, last, count) {
+    legacyResult: (results) => results.findLast((result) => result !== null) ?? undefined,
+    trimRange(first, last, count) {
       const start = Math.min(fromEnd(first, count), count);
       return [start, Math.max(start, Math.min(fromEnd(last, count) + 1, count))];
     },
-    searched: (start, stop, count) => [
+    searchRange: (start, stop, count) => [
       fromEnd(start, count),
       stop === 0 ? count : fromEnd(stop, count),
     ],

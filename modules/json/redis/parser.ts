@@ -39,14 +39,14 @@ export interface PathQuery {
   readonly segments: readonly Segment[];
 }
 
-/** What has one value, or none. */
+/** An expression of a filter that has one value, or none. */
 export type FilterOperand =
   | PathQuery
   | { readonly kind: 'literal'; readonly value: Node }
   | { readonly kind: 'length'; readonly of: FilterOperand }
   | { readonly kind: 'count' | 'value'; readonly of: PathQuery };
 
-/** What is true or false. A query is true if it selects something. */
+/** An expression of a filter that is true or false. A query is true if it selects something. */
 export type Test =
   | PathQuery
   | { readonly kind: 'or' | 'and'; readonly operands: readonly Test[] }

@@ -13,7 +13,7 @@ const MAX_KEPT = 16;
  * ignored; and to run an instruction.
  */
 const Steps = { patternByte: 400, atom: 20, foldedClass: 200_000, instruction: 1 / 4 } as const;
-/** What the library may take on V8's heap for one expression: for an atom, and for the states of its automaton. */
+/** The heap that re2js may take for one expression: for an atom, and for the states of its automaton. */
 const [ATOM_BYTES, STATE_BYTES, MAX_STATES_BYTES] = [300, 1000, 8 * 2 ** 20];
 
 /** An escape, a class, a counted repetition, or another character. */

@@ -31,7 +31,7 @@ const [LEAST_STEPS, STEPS_PER_BYTE] = [4_000_000, 16];
 /** A step to a member or element of a container scans up to one segment of it. */
 const BYTES_PER_STEP = 64;
 const MAX_SCANNED_BYTES = 4096;
-/** Of walks within each other, each of which goes down the document. */
+/** The deepest nesting of walks, each of which goes down the document. More would overflow the stack. */
 const MAX_RECURSION = 1500;
 
 /** Gets a match. Returns true to end the walk. */

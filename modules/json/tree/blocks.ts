@@ -33,7 +33,7 @@ const Directory = { segments: 2, count: 3, capacity: 4, weight: 5, entries: 6 } 
 const ENTRY_WORDS = 3;
 const Segment = { length: 2, modelSize: 3, filter: 4 } as const;
 const FILTER_WORDS = 64;
-/** What a segment takes on V8's heap while its directory is being made. */
+/** The heap that a segment takes while its directory is being made. */
 const ENTRY_HEAP_BYTES = 250;
 const GRANULE_BYTES = 16;
 const MAX_WEIGHT = 0x7fff_ffff;

@@ -109,7 +109,7 @@ export class JsonReader {
     packer.close(start, isObject, count, capacity);
   }
 
-  /** Of members with the same name, the last value takes the place of the first. Returns how many are left. */
+  /** Merges members with the same name: the last value takes the place of the first. Returns how many are left. */
   private mergeMembers(start: number, count: number): number {
     const { packer, transaction } = this;
     const bytes = Buffer.from(packer.bytes.subarray(start, packer.used));

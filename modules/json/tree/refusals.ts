@@ -67,7 +67,7 @@ const FATAL: ReadonlySet<Refusal> = new Set([
   TOO_MANY_REPEATS,
 ]);
 
-/** Such an error is about the server, so no command may take it for a fact about a path or a value. */
+/** Lack of memory is about the server, so no command may take it for a fact about a path or a value. */
 export function isLackOfMemory(error: Refusal): boolean {
   return error.code === 'OOM';
 }

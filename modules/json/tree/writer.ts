@@ -36,7 +36,7 @@ const FIRST_BYTES = 4096;
 export const MAX_TEXT_BYTES = 2 ** 31 - 1;
 const LONG_TEXT_BYTES = 16 * 2 ** 20;
 
-/** What a reply's text is written to. */
+/** The target of a reply's text. */
 export type TextSink = Pick<JsonWriter, 'text' | 'value' | 'beginChild' | 'name' | 'beginLine'>;
 
 export class JsonWriter extends GrowingBytes {

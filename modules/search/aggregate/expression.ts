@@ -11,7 +11,7 @@ export type Expression = (values: readonly RowValue[]) => RowValue;
 export interface ExpressionContext {
   /** The position of `@name` among a row's values. @throws {Refusal} When there is no such name. */
   columnOf(name: string): number;
-  /** Those of the PARAMS before the expression. */
+  /** The PARAMS that stand before the expression. */
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   readonly heap: Heap;

@@ -77,7 +77,7 @@ export class AggregateParser implements ExpressionContext {
   protected readonly named = new Set<string>();
   private readonly loaded: string[] = [];
   protected loadsAll = false;
-  /** Of the stage that is being read. */
+  /** The cost for each row of the stage that is being read. */
   protected cost = 0;
 
   constructor(
@@ -117,7 +117,7 @@ export class AggregateParser implements ExpressionContext {
   }
 
   protected readOption(): void {
-    // It adds nothing, as valkey-search does not rank.
+    // ADDSCORES adds nothing, as valkey-search does not rank.
     if (!this.words.accept('ADDSCORES')) this.options.read(this.words);
   }
 

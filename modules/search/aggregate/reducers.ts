@@ -54,7 +54,7 @@ class Extreme implements Accumulator {
   }
 }
 
-/** Of the values that are numbers. The deviation is that of a sample, by Welford's method. */
+/** Skips values that are no numbers. The deviation is that of a sample, by Welford's method. */
 class Statistic implements Accumulator {
   private readonly kind: 'sum' | 'mean' | 'deviation';
   private count = 0;

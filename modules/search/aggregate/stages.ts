@@ -45,7 +45,7 @@ export type AggregateStage = (
 
 type StageOf<Kind> = AggregateStage & { kind: Kind };
 
-/** It may change the rows. */
+/** Runs the stages in order. They may change the rows of `loaded`. */
 export function* runStages(
   stages: readonly AggregateStage[],
   loaded: readonly AggregateRow[],

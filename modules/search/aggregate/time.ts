@@ -28,7 +28,7 @@ function expanded(format: string): string {
   return format.replace(/%(.)/gs, (whole, letter: string) => COMPOSITES[letter] ?? whole);
 }
 
-/** From 0. */
+/** The day of the year, from 0. */
 export function dayOfYear(date: Date): number {
   return Math.round((date.getTime() - new Date(date).setUTCMonth(0, 1)) / DAY_MS);
 }

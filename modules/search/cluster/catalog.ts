@@ -29,7 +29,7 @@ export function isSameDefinition(
   return isSameWords(one, other);
 }
 
-/** Of two changes at the same time, all nodes choose the same. */
+/** Orders changes, so that all nodes choose the same of two that have the same time. */
 function isLater(one: CatalogEntry, other: CatalogEntry): boolean {
   if (one.version !== other.version) return one.version > other.version;
   if (isSameDefinition(one.meaning, other.meaning)) return false;

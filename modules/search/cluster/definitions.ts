@@ -16,7 +16,10 @@ export class Definitions {
   private readonly host: ModuleHost<unknown>;
   private readonly registry: Registry;
   private readonly catalog: Catalog;
-  /** What this node cannot carry out: an index on JSON without that module, or one in a database that it lacks. */
+  /**
+   * The definitions that this node cannot carry out: an index on JSON without that module, or one in a database that it
+   * lacks.
+   */
   private readonly refused = new WeakSet<CatalogEntry>();
   /** Each query compares them. */
   private readonly words = new WeakMap<Schema, readonly string[]>();

@@ -18,9 +18,9 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       /** The dialect of `words`. Nodes of earlier releases send none. */
       readonly emulate?: Emulated;
       readonly statistics?: CorpusStatistics;
-      /** For the caller's rights. */
+      /** Whether the command is FT.PROFILE, which the caller's rights are checked for. */
       readonly isProfiled: boolean;
-      /** Those after the name of the index. */
+      /** The request's words after the name of the index. */
       readonly words: readonly string[];
       readonly share: Share;
     }

@@ -32,7 +32,7 @@ export interface Share {
   readonly counted: readonly string[];
 }
 
-/** What a node does with a share. */
+/** The plan by which a node computes its share of a query. */
 export interface SharePlan {
   readonly served: readonly SlotRange[];
   /** Without their `counted`. */

@@ -28,7 +28,7 @@ import { type PendingReply, writeInfo } from '../syntax/replies.js';
 
 interface InfoParts {
   readonly index: SearchIndex;
-  /** Of each server that the reply is about. */
+  /** The counts of each server that the reply is about. */
   readonly counts: readonly IndexCounts[];
   readonly cursors: number;
   /** The client's library and its version. */
@@ -58,7 +58,7 @@ export interface Dialect {
 
 export type IndexUse = 'definition' | 'query' | 'explanation';
 
-/** It names the version of its package `@redis/client`, and may add a tag to its name. */
+/** node-redis 4 reports the version of its package `@redis/client`, and may add a tag to its name. */
 const NODE_REDIS_4 = /^node-redis\S* 1\./;
 
 const VALKEY: Dialect = {

@@ -22,7 +22,7 @@ export function indexExists(name: string, database: Database) {
   return failure(`Index ${name} in database ${database.id} already exists.`);
 }
 
-/** What one database has. */
+/** The indexes and aliases of one database. */
 class DatabaseIndexes {
   readonly indexes = new Map<string, SearchIndex>();
   readonly aliases = new Map<string, SearchIndex>();
@@ -126,7 +126,7 @@ export class Registry {
     this.close(old);
   }
 
-  /** Its aliases go with it. */
+  /** Drops an index with its aliases. */
   drop(index: SearchIndex, atOnce = false): void {
     for (const alias of this.aliasesOf(index)) this.deleteAlias(index.database, alias);
     this.catalog(index.database).indexes.delete(index.schema.name);

@@ -47,7 +47,7 @@ export interface TextField extends Named {
   readonly hasSuffixes: boolean;
   /** How much a word in it counts in ranking. */
   readonly weight: number;
-  /** It is only reported: words are not matched by their sound. */
+  /** The matcher of PHONETIC, for FT.INFO alone: words are not matched by their sound. */
   readonly phonetic?: string;
 }
 
@@ -61,7 +61,7 @@ export interface VectorField extends Named {
   readonly m: number;
   readonly efConstruction: number;
   readonly efRuntime: number;
-  /** These two are only kept for FT.INFO and for valkey-search: memory grows as it is needed. */
+  /** The capacity and the block size are only kept for FT.INFO and for valkey-search: memory grows as it is needed. */
   readonly initialCapacity: number;
   readonly blockSize: number;
 }

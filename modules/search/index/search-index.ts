@@ -180,7 +180,7 @@ export class SearchIndex {
     this.deadlines.set(document, deadline === Infinity ? NaN : deadline);
   }
 
-  /** What has expired, but is not deleted yet, is back if the clock is set back. */
+  /** Notes a document that has expired but is not deleted yet: it must be indexed again if the clock is set back. */
   private noteLapse(entry: Ref, document: number): void {
     const { clock, entries } = this.keyspace;
     const atMs = this.database.hasExpired(entry)

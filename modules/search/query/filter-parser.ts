@@ -40,9 +40,9 @@ export interface FilterContext {
 }
 
 const ADJACENT: Proximity = { slop: 0, isInOrder: true, isPhrase: true };
-/** These end a text, whatever the punctuation of the index is. */
+/** The characters that end a text, whatever the punctuation of the index is. */
 const OPERATORS = '()|@-';
-/** These must be escaped in a text. */
+/** The characters that must be escaped in a text. */
 const RESERVED = '{}[]:;$';
 const NUMBER = /[+-]?inf|[\d.e+-]*/iy;
 /** From an apostrophe to the next one that ends a word. */
@@ -64,7 +64,7 @@ export class FilterParser {
   protected at = 0;
   /** The aliases after the `@` that applies here; null for all text fields. */
   protected fields: readonly string[] | null = null;
-  /** Those that a word without `@` is looked for in. */
+  /** The fields in which a word without `@` is looked for. */
   protected defaultFields: readonly string[] | null = null;
   /** The last one that was dropped. An error about a missing operand names it. */
   protected stopWord: string | null = null;
@@ -102,7 +102,7 @@ export class FilterParser {
     return true;
   }
 
-  /** What a sticky pattern matches here. It is not consumed. */
+  /** The text that a sticky pattern matches here, without consuming it. */
   protected match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.at;
     return pattern.exec(this.text)?.[0];
@@ -120,7 +120,7 @@ export class FilterParser {
     return failure(stopWord === null ? message : `${message}: \`${stopWord}\` is a stop word`);
   }
 
-  /** What a query of nothing but stop words and punctuation means. */
+  /** The meaning of a query that has only stop words and punctuation. */
   protected withoutOperands(): QueryNode {
     throw this.missing();
   }
@@ -230,7 +230,7 @@ export class FilterParser {
     return term;
   }
 
-  /** After the opening parenthesis. */
+  /** Reads what follows an opening parenthesis. */
   private group(): QueryNode[] {
     if (++this.depth >= this.maxDepth) throw failure(TOO_COMPLEX);
     const isFirst = this.terms === 0;
@@ -243,7 +243,7 @@ export class FilterParser {
     return this.required(filter, isFirst ? INVALID_SYNTAX : empty);
   }
 
-  /** After the opening bracket. */
+  /** Reads what follows an opening bracket. */
   protected range(field: string): QueryNode {
     if (findField(this.context.schema, field)?.type !== 'NUMERIC') {
       throw failure(`\`${field}\` is not indexed as a numeric field`);
@@ -277,7 +277,7 @@ export class FilterParser {
     return number;
   }
 
-  /** After the opening brace. */
+  /** Reads what follows an opening brace. */
   protected tags(alias: string): QueryNode {
     const field = findField(this.context.schema, alias);
     if (field?.type !== 'TAG') throw failure(`\`${alias}\` is not indexed as a tag field`);

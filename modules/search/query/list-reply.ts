@@ -4,7 +4,7 @@ import type { Arena } from '../../module.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import type { PendingReply } from '../syntax/replies.js';
 
-/** So many items are written straight into the client's reply. */
+/** The most items that are written straight into the client's reply. */
 const MAX_DIRECT_ITEMS = 64;
 const FIRST_BUFFER_BYTES = 16 * 1024;
 

@@ -24,7 +24,7 @@ export interface QueryScope {
   readonly settings: SearchSettings;
   /** Whether a key counts, e.g. by its slot. It is asked before counting, KNN, sorting and LIMIT. */
   readonly accepts?: (key: Uint8Array) => boolean;
-  /** Those of the whole cluster, for ranking. Without them, those of this server count. */
+  /** The statistics of the whole cluster, for ranking. Default: those of this server. */
   readonly statistics?: CorpusStatistics;
 }
 

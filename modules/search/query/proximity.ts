@@ -33,7 +33,7 @@ export function nearSpans(
   const maxDistance = Math.min(proximity.slop, MAX_SLOP) + cursors.length - 1;
   const found: PositionRange[] = [];
   for (;;) {
-    // Of two at one position, the one that comes again sooner moves on.
+    // If two words are at one position, the one that comes again sooner moves on.
     if (!proximity.isInOrder) {
       cursors.sort((a, b) => startOf(a) - startOf(b) || nextStartOf(b) - nextStartOf(a));
     }

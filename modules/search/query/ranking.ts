@@ -67,7 +67,7 @@ export function lengthOf({ textIndex: { fields, terms } }: SearchIndex, document
 }
 
 export class Ranking {
-  /** That of the last `scoreOf`, in the units of `WorkBudget`. */
+  /** The cost of the last `scoreOf`, in the units of `WorkBudget`. */
   work = 0;
   private readonly index: SearchIndex;
   private readonly matcher: DocumentMatcher;

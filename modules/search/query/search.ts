@@ -47,12 +47,12 @@ export interface SearchPlan {
   readonly decorate: ((identifier: string, value: string) => string) | null;
 }
 
-/** What hits are ordered by. */
+/** The values by which hits are ordered. */
 export interface Ranked {
   readonly key: string;
   readonly distance: number | undefined;
   readonly sortValue: number | string | undefined;
-  /** Its relevance, if the query has a scorer. */
+  /** The hit's relevance, if the query has a scorer. */
   readonly score: number | undefined;
 }
 
@@ -64,7 +64,7 @@ export interface SearchHit extends Ranked {
 }
 
 export interface SearchResult {
-  /** Before LIMIT. */
+  /** The number of matches, before LIMIT. */
   readonly total: number;
   readonly hits: readonly SearchHit[];
 }

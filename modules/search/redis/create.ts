@@ -25,7 +25,7 @@ import { leftOut, readLanguage, refuseOptions } from './left-out.js';
 
 /** Redis does not split the strings of JSON into tags. A separator must be one byte, so this stands for none. */
 export const NO_SEPARATOR = '\0';
-/** These save Redis memory by giving up features, which stay here. */
+/** Options by which Redis gives up features to save memory. Here the features stay. */
 const ECONOMIES = ['MAXTEXTFIELDS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
 const COMMON_FLAGS = ['INDEXMISSING', 'SORTABLE', 'UNF', 'NOINDEX'];
 /** By the type of a field: its options without a value, and those with one. */
@@ -43,7 +43,7 @@ export const REDIS_GRAMMAR: CreateGrammar = {
     refuseOptions(words, ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD']);
     if (words.accept('LANGUAGE')) readLanguage(words);
     else if (words.accept('TEMPORARY')) schema.idleSeconds = readIdleSeconds(words);
-    // It only speeds up `*` and negations in Redis.
+    // INDEXALL only speeds up `*` and negations in Redis.
     else if (words.accept('INDEXALL')) words.choice(['ENABLE', 'DISABLE']);
     else return ECONOMIES.some((option) => words.accept(option));
     return true;

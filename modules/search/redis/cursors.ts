@@ -10,7 +10,7 @@ import { failure } from '../syntax/arguments.js';
 import type { PendingReply } from '../syntax/replies.js';
 import { redisRowsReply } from './replies.js';
 
-/** For each index. */
+/** The most cursors of one index. */
 export const MAX_CURSORS = 128;
 const BYTES_PER_VALUE = 48;
 
@@ -20,7 +20,7 @@ interface Cursor {
   readonly plan: AggregatePlan;
   readonly rows: readonly AggregateRow[];
   readonly maxIdleMs: number;
-  /** What its rows take of the heap. */
+  /** The heap that the cursor's rows take. */
   readonly bytes: number;
   count: number;
   sent: number;

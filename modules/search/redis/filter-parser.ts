@@ -342,7 +342,7 @@ export class RedisFilterParser extends FilterParser {
     return min > max ? NOTHING : { kind: 'range', field, range };
   }
 
-  /** Such as `@price>=10`. */
+  /** Reads a comparison, such as `@price>=10`. */
   private comparison(): QueryNode {
     const hasMinus = this.accept('-');
     this.accept('@');

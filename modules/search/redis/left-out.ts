@@ -1,4 +1,4 @@
-/** What Redis has and valkey-ts lacks gets an error that says so. */
+/** Errors for the features of Redis that valkey-ts lacks. */
 import { type ArgumentReader, failure } from '../syntax/arguments.js';
 
 export function leftOut(what: string) {

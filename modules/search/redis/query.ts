@@ -9,7 +9,7 @@ import { attributesIn, RedisFilterParser } from './filter-parser.js';
 import { leftOut, readLanguage } from './left-out.js';
 import { DEFAULT_SCORER, SCORERS } from './scorers.js';
 
-/** These only choose how Redis executes a filtered KNN query. */
+/** Options that only choose how Redis executes a filtered KNN query. */
 const KNN_HINTS = /\s(?:HYBRID_POLICY|BATCH_SIZE|EPSILON)\s+[^ \t-\r\]]+/gi;
 const KNN_OPTIONS: Readonly<Record<string, string>> = { yield_distance_as: 'AS' };
 

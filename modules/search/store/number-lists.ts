@@ -16,7 +16,7 @@ const BYTES_PER_NUMBER = 12;
 const BYTES_PER_SLOT = BYTES_PER_NUMBER + 16;
 
 export class NumberLists {
-  /** What a document is sorted by. */
+  /** The first number of each document, by which it is sorted. */
   readonly first: NumberIndex;
   private readonly bySlot: NumberIndex;
   /** By document: its first slot. NaN ends a list. */
@@ -51,7 +51,7 @@ export class NumberLists {
     for (let i = 1; i < values.length; i++) this.addSlot(document, values[i] as number);
   }
 
-  /** It links the slot last, so running out of memory leaves the lists whole. */
+  /** Links the slot last, so that running out of memory leaves the lists whole. */
   private addSlot(document: number, value: number): void {
     const { bySlot, freeSlot, heads, links } = this;
     const slot = freeSlot >= 0 ? freeSlot : bySlot.size;

@@ -47,7 +47,10 @@ const EFFECTIVE = {
   'tag-min-prefix-length': integer(2),
 };
 
-/** They tune threads, queues and buffers that only valkey-search has. Its configuration files must load here. */
+/**
+ * Parameters that tune threads, queues and buffers which only valkey-search has. Its configuration files must load
+ * here.
+ */
 const INERT = {
   'async-fanout-threshold': integer(30),
   'cluster-map-expiration-ms': integer(250),

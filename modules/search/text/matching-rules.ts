@@ -6,7 +6,7 @@ import { foldCase, foldLetters } from './characters.js';
 export interface MatchingRules {
   foldWord(word: string): string;
   foldTag(tag: string): string;
-  /** What lengths and edits count. */
+  /** The unit of lengths and edits. */
   readonly unit: 'byte' | 'character';
   /** Whether a swap of two neighbors is one edit, and not two. */
   readonly hasSwaps: boolean;

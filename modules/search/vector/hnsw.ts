@@ -114,7 +114,7 @@ export class Graph {
       sources: this.sourcesOf(node, layer),
       targets: this.list.slice(0, links.read(node, layer, this.list)),
     }));
-    // So that `Links.read` leaves it out.
+    // Without a row, `Links.read` leaves the node out of its neighbors' lists.
     nodes.rows[node] = -1;
     for (const [layer, { sources, targets }] of layers.entries()) {
       for (const source of sources) {

@@ -12,7 +12,7 @@ export interface VectorOptions {
   readonly algorithm: 'FLAT' | 'HNSW';
   readonly dimensions: number;
   readonly metric: Metric;
-  /** These three are for HNSW only. */
+  /** `m` and the next two options are for HNSW only. */
   readonly m: number;
   readonly efConstruction: number;
   readonly efRuntime: number;

@@ -65,7 +65,7 @@ export class VectorLists {
     }
   }
 
-  /** It links the slot last, so running out of memory leaves the lists whole. */
+  /** Links the slot last, so that running out of memory leaves the lists whole. */
   private addSlot(document: number, column: DocumentColumn, at: number): void {
     const { freeSlot, links } = this;
     const slot = freeSlot >= 0 ? freeSlot : this.usedSlots;

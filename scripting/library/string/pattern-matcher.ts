@@ -61,7 +61,6 @@ export class PatternMatcher {
     this.isSuspended = false;
   }
 
-  /** Pushes a choice. */
   private pushChoice(kind: number, at: number, position: number, limit: number): void {
     const { choices, height } = this;
     choices[height] = kind;

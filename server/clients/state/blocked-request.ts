@@ -46,7 +46,7 @@ const SPARE = 16;
 export class BlockedQueue extends TableKey {
   /** Requests that are still blocked. */
   live = 0;
-  /** Of these, the ones with `unblockOnNoKey`. */
+  /** The blocked requests that have `unblockOnNoKey`. */
   unblockOnNoKey = 0;
   /** Whether the key changed and its requests have not been looked at since. */
   isReady = false;

@@ -9,7 +9,7 @@ const CLIENT_BYTES = 1920;
 /** Measured memory of a blocked client, apart from the request and its keys. */
 const BLOCKED_BYTES = 900;
 
-/** In bytes. */
+/** The memory of a client, in bytes. */
 export function memoryOf(client: Client): number {
   const { tracking, transaction, waiting } = client;
   return (
@@ -31,7 +31,7 @@ function namesOf(client: Client): number {
   return keys + totalCount(client) + (tracking?.prefixes.size ?? 0);
 }
 
-/** What a client retains of V8's heap, beside its connection and the names, which `Arena.outsideBytes` counts. */
+/** The heap that a client retains, beside its connection and the names, which `Arena.outsideBytes` counts. */
 export function heapBytesOf(client: Client): number {
   return namesOf(client) * HeapBytes.reference + (client.transaction?.queue.heapBytes ?? 0);
 }

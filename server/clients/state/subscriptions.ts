@@ -20,7 +20,6 @@ export function plainCount({ subscriptions }: Client): number {
   return subscriptions === null ? 0 : subscriptions.channel.size + subscriptions.pattern.size;
 }
 
-/** Subscriptions of one kind. */
 export function countOf({ subscriptions }: Client, kind: TopicKind): number {
   return subscriptions === null ? 0 : subscriptions[kind].size;
 }

@@ -111,7 +111,7 @@ export class SlotExport implements SnapshotJob {
     return this.pausedUntilMs > 0;
   }
 
-  /** What the target has not been sent, in bytes. */
+  /** The bytes that the target has not been sent. */
   get unsentBytes(): number {
     return this.link?.unsentBytes ?? 0;
   }

@@ -128,7 +128,7 @@ export class SlotMigrations {
     return most;
   }
 
-  /** What the other node has not been sent, in bytes. */
+  /** The bytes that the other node has not been sent. */
   unsentBytesOf(job: SlotJob): number {
     return this.exports.get(job)?.unsentBytes ?? 0;
   }

@@ -23,7 +23,7 @@ export class TargetTransport extends ProcessTransport {
     return this.link.unsentBytes;
   }
 
-  /** It sends no requests as a client, so there are no replies. */
+  /** The target sends no requests as a client, so there are no replies. */
   send(): boolean {
     return true;
   }

@@ -61,7 +61,7 @@ function addInstance(metrics: Families, server: Server, info: InfoFields): void 
     .add(nowSeconds - Number(info.get('uptime_in_seconds')));
 }
 
-/** What the words among the values of INFO count as. */
+/** The numbers that stand for words among the values of INFO. */
 const STATES: Readonly<Record<string, number>> = { ok: 1, err: 0, fail: 0 };
 
 function addFields(metrics: Families, server: Server, info: InfoFields): void {

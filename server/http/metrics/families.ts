@@ -66,7 +66,7 @@ export class Families {
     return family;
   }
 
-  /** Those with samples. */
+  /** The families that have samples. */
   get all(): Family[] {
     return [...this.byName.values()].filter(({ isEmpty }) => !isEmpty);
   }

@@ -6,7 +6,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** What may wait on one connection, and what a request counts beside its body. */
+/** The most bytes of requests that may wait on one connection, and the bytes that a request counts beside its body. */
 const MAX_BYTES = 64 * 1024 * 1024;
 const REQUEST_BYTES = 32 * 1024;
 

@@ -30,5 +30,7 @@ export function restError({ commands }: Server, message: string): string {
     return advice(`"emulate redis" or "loadmodule ${module}"`);
   }
   const request = new RequestWriter().write([name]);
-  return commands.resolveObeyedOnly(request) === undefined ? message : advice('"emulate redis"');
+  return commands.resolveReplicationOnly(request) === undefined
+    ? message
+    : advice('"emulate redis"');
 }

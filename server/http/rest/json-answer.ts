@@ -42,7 +42,7 @@ export class JsonAnswer implements ReplyVisitor {
     if (kind === Kind.error || depth === this.itemDepth) this.out.text('}');
   }
 
-  /** What is not UTF-8 becomes U+FFFD. */
+  /** Writes a JSON string, in which bytes that are not UTF-8 become U+FFFD. */
   private string(text: Buffer, isBase64: boolean): void {
     const { out } = this;
     if (text.length <= PIECE_BYTES) {

@@ -55,7 +55,7 @@ export class Commands {
     this.check = check;
   }
 
-  /** What was appended to `text` since the last call is an argument. */
+  /** Ends an argument: all that was appended to `text` since the last call. */
   endArgument(): void {
     const { request, text } = this;
     request.push(request.ends[request.argc - 1] ?? 0, text.used);

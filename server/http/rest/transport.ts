@@ -15,7 +15,7 @@ import { addressText } from '../../network/socket-transport.js';
 import type { Server } from '../../server.js';
 import { isWithdrawn, type TokenLogin } from './tokens.js';
 
-/** What changes the protocol, or has other than one reply. RESET would log in as the default user. */
+/** The commands that change the protocol, or have other than one reply. RESET would log in as the default user. */
 const NEEDS_CONNECTION =
   /^(hello|reset|quit|monitor|p?sync|replconf|[ps]?(un)?subscribe|client\|(reply|tracking)|script\|debug|cluster\|syncslots)$/;
 
@@ -25,7 +25,7 @@ export type Headers = Readonly<Record<string, string | number>>;
 export interface Exchange extends TokenLogin {
   readonly server: Server;
   readonly response: ServerResponse;
-  /** Those of CORS. */
+  /** The CORS headers of the answer. */
   readonly headers: Headers;
 }
 

@@ -48,7 +48,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
   /** At first the primaries in the order of their slots, then a replica of each, then the next replica of each. */
   readonly nodes: readonly ValkeyServer<C>[];
   readonly clock: C;
-  /** What the nodes reach each other by: a test can delay and cut it. Clients are not affected. */
+  /** The network between the nodes: a test can delay and cut it. Clients are not affected. */
   readonly network: LocalNetwork;
   private readonly members: readonly ClusterMember<C>[];
   private readonly setup: ClusterSetup;

@@ -47,7 +47,7 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
   /** Writes that wait for an earlier one. */
   private readonly writes: Write[] = [];
   private isWriting = false;
-  /** What is called when all has been sent; null while more may be written. */
+  /** The callback for when all has been sent; null while more may be written. */
   private onFinished: Callback | null = null;
   private hasFinished = false;
 
@@ -90,7 +90,7 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
     return this;
   }
 
-  /** What was received and not read: nothing, as that waits in the network. */
+  /** Always null: bytes that were not read wait in the network, not here. */
   read(): null {
     return null;
   }
@@ -150,7 +150,7 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
     this.destroyed = true;
     this.outgoing.end();
     for (const { done } of this.writes.splice(0)) queueMicrotask(done);
-    // What still comes is lost, and must not hold up the sender.
+    // Bytes that still come are lost, and must not hold up the sender.
     this.incoming.schedule();
     queueMicrotask(() => {
       if (error !== undefined) this.emit('error', error);

@@ -137,7 +137,7 @@ export class Pipe {
     });
   }
 
-  /** What can be delivered next, if it is due. */
+  /** The next packet, if it is due. */
   private get next(): Packet | null {
     const [next] = this.packets;
     if (next === undefined || this.route.isCut) return null;

@@ -19,7 +19,7 @@ import { ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js'
 import { MAX_PART_BYTES } from './reply-tap.js';
 
 const MAX_DATA_BYTES = 5_000_000;
-/** Of one key, in whole pages. */
+/** The most bytes that are recorded of one key, in whole pages. */
 const MAX_VALUE_BYTES = 64 * 1024;
 
 /** Runs a command at once, in a database. @throws {ReplyError} */

@@ -75,7 +75,10 @@ export class Recorder {
     keyspace.observer = Object.assign(Object.create(observer), { expired });
   }
 
-  /** What happens during a request, such as the expiry of its key, is its cause, and so stands before it. */
+  /**
+   * Records an event. One that happens during a request, such as the expiry of its key, explains the reply, and so is
+   * listed before it.
+   */
   note(text: string, db = 0, keys: readonly string[] = []): void {
     if (this.isPaused) return;
     const isDuring =

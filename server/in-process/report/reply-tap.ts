@@ -7,7 +7,7 @@
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Transport } from '../../clients/state/transport.js';
 
-/** Of each request, and of each reply. */
+/** The most bytes that are recorded of each request, and of each reply. */
 export const MAX_PART_BYTES = 4096;
 
 export interface ReplyHolder {
@@ -46,7 +46,7 @@ export class ReplyTap {
     };
   }
 
-  /** What is sent from the offset `start` on belongs to `holder`, until the next request. */
+  /** Assigns the bytes that are sent from the offset `start` on to `holder`, until the next request. */
   expect(holder: ReplyHolder, start: number): void {
     // The request before has had no reply, as under CLIENT REPLY OFF.
     if (this.waiting.at(-1)?.start === start) this.waiting.pop();

@@ -53,7 +53,7 @@ function unknownAround(sentinel: ValkeyServer, primary: Primary): string[] {
 /** Whether the Sentinel has a reply to INFO from the server. Clients of this process can then reach that, too. */
 function hasAnswered(server: ValkeyServer, watched: MonitoredServer, { name, settings }: Primary) {
   if (watched.info === null || !watched.link.isConnected) {
-    // Else it connects only once in a second.
+    // Without this, the Sentinel would connect only once in a second.
     watched.link.connectTriedAtMs = 0;
     const user = server.engine.acl.users.get(settings.authUser || DEFAULT_USER);
     const fallback = server.engine.acl.users.default;

@@ -38,7 +38,7 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
 
   private startService(directives: readonly Directive[]): void {
     const { engine } = this;
-    // Its hellos announce the ports that these settings name.
+    // The Sentinel's hellos announce the ports that these settings name.
     engine.context.config.override('port', `${engine.listener.portFor(false)}`);
     engine.context.config.override('tls-port', `${engine.listener.portFor(true)}`);
     const service = new SentinelService(engine.context, engine);

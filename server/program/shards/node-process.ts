@@ -14,7 +14,7 @@ export type ExitStatus = number | string;
 
 export class NodeProcess {
   readonly plan: PlannedNode;
-  /** Its ID in the cluster. */
+  /** The node's ID in the cluster. */
   readonly id: string;
   /** `starting`: the process runs, but does not have its ports and its data yet. */
   phase: 'down' | 'starting' | 'serving' = 'down';

@@ -13,7 +13,7 @@ export interface JoinAddress {
 
 export interface ShardOptions {
   readonly shards: number;
-  /** Of each primary. */
+  /** The number of replicas of each primary. */
   readonly replicas: number;
   /** A node of another cluster, which these nodes join; null: they are a cluster of their own. */
   readonly join: JoinAddress | null;

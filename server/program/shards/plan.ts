@@ -12,9 +12,9 @@ import { type ShardOptions, ShardsRefused } from './options.js';
 
 /** One node: a process. */
 export interface PlannedNode {
-  /** What is added to the arguments that all have. */
+  /** The node's own arguments, after those that all nodes have. */
   readonly args: readonly string[];
-  /** Its port for clients, by which messages name it. */
+  /** The node's port for clients, by which messages name it. */
   readonly port: number;
   /** Where it listens, and what it tells others. */
   readonly ports: NodePorts;

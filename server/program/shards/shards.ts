@@ -140,7 +140,7 @@ async function prepareFolders(start: Start): Promise<JoinTarget | null> {
   const known = states.flatMap(({ nodes }) => nodes);
   if (known.some(({ id }) => !ownIds.has(id))) return null;
   if (known.every(({ slots }) => slots.every((bits) => bits === 0))) return reach(join, values);
-  // Of two clusters with the same slots, one would lose its keys.
+  // If two clusters with the same slots were joined, one would lose its keys.
   output.warning('--join is ignored: these nodes are a cluster of their own, with slots.');
   return null;
 }

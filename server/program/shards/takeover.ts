@@ -114,7 +114,7 @@ export class Takeover {
   private hasMore(replica: Replica | undefined, status: ReplicaStatus | null | undefined): boolean {
     if (!status) return false;
     if (status.wasLinked) return isAhead(status.position, this.dump, true);
-    // It has started since, and has only what it saved.
+    // The replica has restarted since it was linked, and has only what it saved.
     if (replica instanceof NodeProcess) return this.hasNewerFile(replica);
     return isAhead(status.position, this.dump, false);
   }

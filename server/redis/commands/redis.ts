@@ -1,4 +1,7 @@
-/** What Redis 8 has in its core beyond Valkey, or otherwise. A server in the default mode loads this late, or never. */
+/**
+ * The core commands that Redis 8 adds to Valkey's, or runs differently. A server in the default mode loads this late,
+ * or never.
+ */
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { StreamReports } from '../../../datatypes/stream/released.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
@@ -56,7 +59,7 @@ export function redisFor(context: ServerContext): RedisCore {
   return {
     obeyed: [...offered, ...passedOver],
     offer(table) {
-      table.addObeyedOnly([...table.replace(offered), ...passedOver]);
+      table.addReplicationOnly([...table.replace(offered), ...passedOver]);
       const reports = keyspace.singleton(StreamReports);
       reports.showsReleased = true;
       reports.constants = IDEMPOTENCE_FIELDS;

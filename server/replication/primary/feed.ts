@@ -7,7 +7,9 @@ import type { Client } from '../../clients/state/client.js';
 import type { OutputBufferLimit } from '../../config/parameters/composite.js';
 import type { Stats } from '../../metrics/stats.js';
 
-/** What the socket does not take at once is copied in pieces of this size, as blocks of the buffer are reused. */
+/**
+ * Bytes that the socket does not take at once are copied in pieces of this size, as blocks of the buffer are reused.
+ */
 const COPIED_BYTES = 64 * 1024;
 /** Over TLS nothing is taken at once, and Node confirms one write in an iteration of the event loop: so that is larger. */
 const COPIED_TLS_BYTES = 1024 * 1024;

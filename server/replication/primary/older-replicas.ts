@@ -41,7 +41,8 @@ export class OlderReplicas {
     const { owner } = this;
     const { buffer } = owner;
     if (buffer === null || buffer.olderSyntaxFrom === Infinity) return;
-    // Its end is known after the unit. Its start would not do: a replica may have got the SELECT before it elsewhere.
+    // The offset is set after the unit, to the request's end. Its start would not do: a replica may have got the SELECT
+    // before it elsewhere.
     buffer.olderSyntaxFrom = Infinity;
     this.context.effects.afterUnit(() => {
       buffer.olderSyntaxFrom = buffer.written;

@@ -71,7 +71,6 @@ export class PrimaryLink implements HandshakeHost {
   /** The stream that arrived before its client exists, e.g. during a dual-channel load; null before the stream. */
   private pendingStream: Buffer[] | null = null;
   pendingBytes = 0;
-  /** The peak of `pendingBytes`. */
   peakPendingBytes = 0;
   /** Dual-channel sync: whether the RDB is loaded, and +CONTINUE is still outstanding. */
   private waitsForPsync = false;

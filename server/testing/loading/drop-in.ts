@@ -1,4 +1,4 @@
-/** What makes the drop-ins for ioredis and iovalkey look like their clients. */
+/** Makes the drop-ins for ioredis and iovalkey look like their clients. */
 import { join } from 'node:path';
 
 declare const jest: { requireActual(path: string): unknown } | undefined;

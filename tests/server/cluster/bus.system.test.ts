@@ -136,7 +136,7 @@ t.test('A Valkey node meets ours, and both get messages from the other', async (
   t.equal(pong.sender.ports.bus, realPort);
   t.equal(node.bus.peerIp(link), '127.0.0.1');
   t.equal(node.bus.ownIp(link), '127.0.0.1');
-  // It opens a connection of its own, and believes our pong.
+  // The server opens a connection of its own, and believes our pong.
   t.equal((await node.hears('ping')).sender.id, id);
   // With the next ping it also learns what our node can read.
   const line = `127.0.0.1:7000@${ownPort},ours.example.com master`;

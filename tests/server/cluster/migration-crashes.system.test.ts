@@ -23,7 +23,7 @@ import { IS_LONG_RUN } from '../../helpers/long-run.js';
 import { findReference } from '../../helpers/reference.js';
 import { until } from '../../helpers/until.js';
 
-/** Its slot is in the first third. */
+/** A hash tag whose slot is in the first third. */
 const TAG = '{bar}';
 const SLOT = keySlot(Buffer.from(TAG));
 const KEYS = 500;

@@ -23,7 +23,7 @@ import {
 } from '../../helpers/reference.js';
 import { until } from '../../helpers/until.js';
 
-/** Its slot is in the first third. */
+/** A hash tag whose slot is in the first third. */
 const TAG = '{bar}';
 const SLOT = keySlot(Buffer.from(TAG));
 const SETTINGS = { 'cluster-node-timeout': 1500, 'repl-diskless-sync-delay': 0 };
@@ -66,7 +66,7 @@ async function failOver(t: Test, primaryKind: Kind, replicaKind: Kind, real: Kin
 
 /** The life of a cluster, in the hands of `valkey-cli --cluster`. */
 async function administer(t: Test, real: RealVersion): Promise<void> {
-  // Its own client: that of Valkey 9.1 aborts when it moves slots of an older node.
+  // The node's own client: that of Valkey 9.1 aborts when it moves slots of an older node.
   const cli = real.program.replace(/-server$/, '-cli');
   // An older node refuses what DUMP of Valkey 9 makes.
   const takesOurKeys = real.version >= 9;

@@ -49,7 +49,7 @@ function twin(reference: RunningReference): Config {
   loadConfiguration(config, args, { version: '9.1.2', readStdin: () => '' });
   const ignore = () => {};
   const log = { debug: ignore, verbose: ignore, notice: ignore, warning: ignore };
-  // It refuses to use TLS without certificates.
+  // `Tls` refuses to use TLS without certificates.
   new Tls(config, new ManualClock(), log);
   return config;
 }

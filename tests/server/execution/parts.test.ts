@@ -49,7 +49,7 @@ const entryOf = (name: string) => COMMANDS.named(name) as CommandEntry;
 /** Parts for a gate that refuses nothing, except for the given ones. */
 function openParts(reasons: Partial<GateParts> = {}): GateParts {
   return {
-    otherCommands: { unknown: () => null },
+    dialectCommands: { unknown: () => null },
     access: { refuse: () => null },
     clients: { closeNow() {} },
     redirects: null,
@@ -112,7 +112,10 @@ function startExecutor(t: Test) {
   const accounting = new Accounting(context, new CommandLog(context.config.values, context.arena));
   const executor = new Executor(context, {
     commands: COMMANDS,
-    otherCommands: { refused: (_call, _entry, refusal) => refusal, reworded: (refusal) => refusal },
+    dialectCommands: {
+      refused: (_call, _entry, refusal) => refusal,
+      reworded: (refusal) => refusal,
+    },
     clients,
     replies: makeReplies(context, clients),
     pushes: { isWaiting: false, release() {} },

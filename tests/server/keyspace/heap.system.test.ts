@@ -268,7 +268,7 @@ t.test('a replica outlives a write that is far too large for its heap', async (t
   await untilReply(() => replica.ask('INFO', 'replication'), /link_status:up/);
   await primary.ask('JSON.SET', 'j', '$', `[${'0,'.repeat(600_000)}0]`);
   await primary.ask('JSON.DEL', 'j', '$[*]');
-  // It gets what it could not apply by a full sync.
+  // The replica gets what it could not apply by a full sync.
   await untilReply(() => primary.ask('INFO', 'stats'), /sync_full:2/);
   await untilReply(() => replica.ask('JSON.GET', 'j'), /^\[\]$/);
   t.match(await replica.ask('INFO', 'replication'), /link_status:up/);

@@ -38,7 +38,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
       if (`${text}`.includes('Ready to accept')) break;
     }
-    // It keeps the code before it answers.
+    // The program keeps the code before it answers.
     const wire = await connect(port);
     t.match(`${await wire.send(['PING'])}`, /PONG/);
     wire.close();

@@ -25,7 +25,7 @@ function watch(server: ValkeyServer, name: string) {
     server,
     id: clusterOf(server).state.myself.id,
     ask: (request: string) => server.call('CLUSTER', ...request.split(' ')),
-    /** Those of the lines that it has not logged. */
+    /** The wanted lines that the node has not logged. */
     missing: (...wanted: string[]) => wanted.filter((line) => !lines.includes(line)),
     log: () => lines.join('\n'),
   };

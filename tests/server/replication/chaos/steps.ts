@@ -166,7 +166,7 @@ const TROUBLES: readonly Kind[] = [
   ],
 ];
 
-/** These take as long as all other steps together. */
+/** Each of these kinds takes as long as all other steps together. */
 const MANY_KEYS: readonly Kind[] = [
   [0.5, (random) => many("'set', 'many:' .. i, i", random)],
   [0.5, (random) => many("'unlink', 'many:' .. i", random)],

@@ -1,4 +1,4 @@
-/** What all pages are made of. */
+/** The small components that all pages use. */
 import type { ComponentChildren as Children } from 'preact';
 import { hasCode } from '../connection/connection.js';
 import { KINDS } from '../data/edits.js';

@@ -191,7 +191,7 @@ function Names({ begun }: { begun: readonly string[] }) {
   );
 }
 
-/** What all these names begin with. Where that adds nothing, Tab moves the focus as usual. */
+/** The common prefix of the names. Where it adds nothing to the line, Tab moves the focus as usual. */
 function completionOf(line: string, begun: readonly string[]): string {
   const names = begun.map((name) => `${name} `);
   let common = names[0] ?? '';

@@ -46,7 +46,7 @@ const MAX_JSON_BYTES = 8 * 1024 * 1024;
 
 interface ContentProps {
   readonly bytes: string;
-  /** Of the region, and of the file. */
+  /** The label of the region, and the name of the file. */
   readonly name: string;
   /** Gets the whole value, if `bytes` are only its start. */
   readonly rest?: (() => Promise<string>) | 'unavailable' | undefined;

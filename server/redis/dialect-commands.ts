@@ -42,7 +42,7 @@ export function leftOutError(request: Request): Refusal | null {
   return leftOutCommand(wordOf(request, 0), wordOf(request, 1));
 }
 
-export class OtherCommands {
+export class DialectCommands {
   private readonly context: ServerContext;
   private readonly commands: CommandTable;
   /** Null in the default mode. */
@@ -59,10 +59,10 @@ export class OtherCommands {
       acceptRulesOfRedis(commands, context.log);
       return;
     }
-    commands.beforeObeyedOnly = (request) => {
+    commands.beforeReplicationOnly = (request) => {
       if (!DIFFERENT.has(wordOf(request, 0))) return;
-      commands.beforeObeyedOnly = null;
-      commands.addObeyedOnly(redisFor(context).obeyed);
+      commands.beforeReplicationOnly = null;
+      commands.addReplicationOnly(redisFor(context).obeyed);
     };
   }
 
@@ -94,7 +94,7 @@ export class OtherCommands {
   unknown(request: Request): Refusal | null {
     if (this.redis !== null) return leftOutError(request);
     const { commands, context } = this;
-    const other = commands.resolveObeyedOnly(request);
+    const other = commands.resolveReplicationOnly(request);
     const own = other && commands.originals.get(other.fullName.toLowerCase());
     if (other?.arityFits(request.argc) && !own?.arityFits(request.argc)) {
       context.emulation.expectsRedis(`sent ${other.fullName.toUpperCase()} as Redis has it`);
@@ -103,7 +103,7 @@ export class OtherCommands {
   }
 
   private obey(call: ClientCall, entry: CommandEntry, refusal: Refusal): Refusal | null {
-    const other = this.commands.resolveObeyedOnly(call.request);
+    const other = this.commands.resolveReplicationOnly(call.request);
     if (other === undefined || other === entry || !other.arityFits(call.argc)) return refusal;
     try {
       other.run(call);
