@@ -1,7 +1,7 @@
 /** The engine may run in another realm than the test, where the engine's errors are no instances of `Error`. */
 import { isError } from './thrown.js';
 
-/** Returns `thrown`; for an error of another realm, a copy that `instanceof Error` accepts here. */
+/** Returns `thrown`; for an error of another realm, a copy that is an `Error` of this one. */
 export function ownError(thrown: unknown): unknown {
   if (!isError(thrown) || Object.prototype.isPrototypeOf.call(Error.prototype, thrown))
     return thrown;

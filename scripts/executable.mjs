@@ -29,7 +29,7 @@ const USAGE = `Options:
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 /** The libraries that every Linux with glibc has, or gets from a package of the C++ runtime. */
 const SYSTEM_LIBRARY = /^(linux-vdso|ld-|lib(c|m|dl|rt|pthread|stdc\+\+|gcc_s|atomic)[.-])/;
-/** Node passes this script its own path, which server/context/own-files.ts takes for the folder of the files. */
+/** Makes the executable look like the folder of its files, as server/context/own-files.ts expects of `__filename`. */
 const AS_IN_A_FOLDER = "__filename = require('node:path').join(process.execPath, 'main.js');";
 /** The environment of a user's start: V8 refuses code that was compiled with other flags. */
 const env = { ...process.env, NODE_OPTIONS: '' };
@@ -120,7 +120,7 @@ async function compileWith(node, folder) {
 }
 
 /** Puts the files of `folder` into a copy of Node. */
-async function inject(node, folder, output) {
+function inject(node, folder, output) {
   const main = join(folder, 'main.js');
   const names = readdirSync(folder).filter((name) => !/^main\.js|\.(map|json)$/.test(name));
   const assets = Object.fromEntries(names.map((name) => [name, join(folder, name)]));
@@ -177,7 +177,7 @@ async function makeExecutable(folder) {
   const unfinished = join(dirname(output), `unfinished-${basename(output)}`);
   mkdirSync(dirname(output), { recursive: true });
   try {
-    await inject(node, folder, unfinished);
+    inject(node, folder, unfinished);
     const version = run(unfinished, '--version');
     renameSync(unfinished, output);
     console.log(`${output}, ${Math.round(statSync(output).size / 2 ** 20)} MB\n${version}`);

@@ -1,13 +1,13 @@
 // Bundles the library into dist/package, unless that was done from the same sources before.
 //
 // All code is CommonJS, with an ES module that re-exports it, so that `import` and `require` meet the same classes.
-// The server is in parts (parts.mjs), which run once however often the entry points are loaded. An entry point holds only
-// the code that needs a peer (ioredis, a test runner). Whatever else it imports comes from the part `realm`.
+// The server is in chunks (chunks.mjs), which run once however often the entry points are loaded. An entry point holds only
+// the code that needs a peer (ioredis, a test runner). Whatever else it imports comes from the chunk `realm`.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';
+import { bundleChunks } from './chunks.mjs';
 import { COMMON_JS, OPTIONS } from './options.mjs';
-import { bundleParts } from './parts.mjs';
 import { writeLicenses } from './program.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
@@ -40,7 +40,7 @@ const NEEDS_A_PEER = /^server\/testing\/ioredis/;
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
 /**
- * The library reads files beside it: its parts and the console. In a user's bundle they are
+ * The library reads files beside it: its chunks and the console. In a user's bundle they are
  * missing, so this runs before anything else.
  */
 const REFUSE_BUNDLING = "require('./unbundled.cjs');\n";
@@ -94,7 +94,7 @@ export async function bundleLibrary() {
     }),
   ]);
   const modules = [...shared].sort();
-  const core = await bundleParts(
+  const core = await bundleChunks(
     build,
     modules.map((source) => `${source}.ts`),
     {
@@ -165,7 +165,7 @@ function writeModules(files, modules) {
   const found = `globalThis[Symbol.for('valkey-ts ${version}')] ??= require('./library.cjs').library`;
   // Not through library.cjs, which would keep the compiled code of this process, where no server runs.
   const require = createRequire(import.meta.url);
-  const run = (part, others) => require(`../${FOLDER}/${files[part]}`)(require, others, FOLDER);
+  const run = (chunk, others) => require(`../${FOLDER}/${files[chunk]}`)(require, others, FOLDER);
   const core = run('core');
   const exported = run('realm', () => core);
   // Node searches a CommonJS file that is imported for the names of its exports: the file must be small, and name them.

@@ -22,18 +22,18 @@ export const COMMON_JS = {
 };
 
 /**
- * The value of a part's file is a function (`Part` in server/program/parts.ts). Run as a script, the file gives it to the
+ * The value of a chunk's file is a function (`Chunk` in server/program/chunks.ts). Run as a script, the file gives it to the
  * caller; loaded by `require`, it exports it. Only `arguments` tells the two apart: vitest's vm pools call a module without
  * `this`, and `node -e` has a global `module`.
  */
 const GIVE_OR_EXPORT =
-  "((part) => (typeof arguments === 'undefined' ? part : (module.exports = part)))";
+  "((chunk) => (typeof arguments === 'undefined' ? chunk : (module.exports = chunk)))";
 
 /**
- * For a part of the server: see parts.mjs. It includes the packages that it needs, as Node takes as long to find and
+ * For a chunk of the server: see chunks.mjs. It includes the packages that it needs, as Node takes as long to find and
  * compile their files as all the rest of a start.
  */
-export const PART = {
+export const CHUNK = {
   ...COMMON_JS,
   packages: 'bundle',
   // ws would look for native add-ons.

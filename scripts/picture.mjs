@@ -51,7 +51,6 @@ async function pictureOfReport(browser) {
   await app.call('XADD', 'orders', '*', 'user', 'ada', 'total', '23.80');
   await tested.clock.advance(6000);
   await app.call('GET', 'lock:cart:ada');
-  await app.call('GET', 'cart:ada').catch(() => {});
   const folder = mkdtempSync(`${tmpdir()}/report-`);
   const file = tested.report(`${folder}/report.html`, {
     title: 'checkout > keeps its lock until the order is paid',

@@ -2,16 +2,16 @@
 // It is made from TypeScript without a look at the types, in a fraction of a second.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { bundleChunks } from './chunks.mjs';
 import { bundleConsole } from './console.mjs';
 import { COMMON_JS } from './options.mjs';
-import { bundleParts } from './parts.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
 import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/bundle';
 
 /**
- * The programs that main.ts loads in place of a server. Each is a part that shares nothing, so that it does without the
+ * The programs that main.ts loads in place of a server. Each is a chunk that shares nothing, so that it does without the
  * core.
  */
 const ALTERNATIVES = {
@@ -19,8 +19,8 @@ const ALTERNATIVES = {
   shards: 'server/program/shards/shards.ts',
 };
 
-const loadFromParts = {
-  name: 'load-from-parts',
+const loadFromChunks = {
+  name: 'load-from-chunks',
   setup({ onResolve }) {
     onResolve({ filter: /^\.\/program\/(run|usage|shards\/shards)\.js$/ }, () => ({
       path: join(process.cwd(), 'server/program/compiled.ts'),
@@ -35,7 +35,7 @@ export async function bundleProgram() {
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, sourcemap: true, metafile: true };
   mkdirSync(FOLDER, { recursive: true });
-  const program = await bundleParts(build, ['server/program/run.ts'], {
+  const program = await bundleChunks(build, ['server/program/run.ts'], {
     ...common,
     alone: ALTERNATIVES,
     plugins: [await standIns(build)],
@@ -47,7 +47,7 @@ export async function bundleProgram() {
     entryNames: '[name]',
     packages: 'bundle',
     define: program.define,
-    plugins: [loadFromParts],
+    plugins: [loadFromChunks],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
   const inputs = Object.keys(start.metafile.inputs);

@@ -168,8 +168,7 @@ export class Gate {
     const { aof, rdbSave } = this.parts;
     if (!rdbSave.refusesWrites)
       return aof.diskError === null ? null : aofWriteFailed(aof.diskError);
-    const { name } = this.context.emulation.identity;
-    return rdbSaveFailed(name === 'redis' ? 'Redis' : 'Valkey');
+    return rdbSaveFailed(this.context.emulation.identity.title);
   }
 
   /** `replica-ignore-disk-write-errors`: whether a replica applies writes that it cannot persist, or exits. */

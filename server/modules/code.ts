@@ -1,4 +1,4 @@
-/** The built-in modules. In the package each import is loaded when it is first read: see scripts/parts.mjs. */
+/** The built-in modules. In the package each import is loaded when it is first read: see scripts/chunks.mjs. */
 import { bloom } from '../../modules/bloom/module.js';
 import { json } from '../../modules/json/module.js';
 import { search } from '../../modules/search/module.js';

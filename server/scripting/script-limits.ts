@@ -109,8 +109,7 @@ export class ScriptLimits {
   private refuseUnsaved(client: Client): Refusal | null {
     const { aof, rdbSave } = this.parts;
     if (client.isPrimary) return null;
-    const { name } = this.context.emulation.identity;
-    const server = name === 'redis' ? 'Redis' : 'Valkey';
+    const server = this.context.emulation.identity.title;
     if (rdbSave.refusesWrites) return scriptNotSaved(server);
     return aof.diskError === null ? null : scriptNotSaved(server, aof.diskError);
   }

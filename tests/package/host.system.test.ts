@@ -51,24 +51,24 @@ t.test('The library and the program run where nothing can be written or removed'
   t.equal(await exitCodeAfterSigterm(t, folder, process.execPath, words), 0);
 });
 
-t.test('A part of the library is read when it is first needed', async (t) => {
+t.test('A chunk of the library is read when it is first needed', async (t) => {
   const body = `
     const fs = require('node:fs');
     const [{ readFileSync }, read] = [fs, []];
     fs.readFileSync = (path, ...more) => (read.push(String(path)), readFileSync(path, ...more));
     const { createCluster, createServer } = require('valkey-ts');
-    const partsOf = async (server, ...words) => {
+    const chunksOf = async (server, ...words) => {
       await server.call(...words).catch(() => {});
       return read.splice(0).flatMap((path) => /(\\w+)-[A-Z0-9]{8}\\.cjs$/.exec(path)?.[1] ?? []).sort();
     };
     const valkey = await createServer({ listen: false });
     valkey.reset();
-    const parts = [await partsOf(valkey, 'SET', 'k', 'v', 'IFDEQ', 'x'), await partsOf(valkey, 'EVAL', 'return 1', 0)];
+    const chunks = [await chunksOf(valkey, 'SET', 'k', 'v', 'IFDEQ', 'x'), await chunksOf(valkey, 'EVAL', 'return 1', 0)];
     const redis = await createServer({ emulate: 'redis', listen: false });
-    parts.push(await partsOf(redis, 'JSON.SET', 'k', '$', '["a"]'), await partsOf(redis, 'JSON.GET', 'k', '$[?@ =~ "a"]'));
+    chunks.push(await chunksOf(redis, 'JSON.SET', 'k', '$', '["a"]'), await chunksOf(redis, 'JSON.GET', 'k', '$[?@ =~ "a"]'));
     const cluster = await createCluster({ shards: 1 });
     await cluster.close();
-    return [...parts, await partsOf(cluster, 'PING')];`;
+    return [...chunks, await chunksOf(cluster, 'PING')];`;
   t.strictSame(resultOf(body, [], projectWith(t, tarball)), [
     ['core', 'realm'],
     ['lua'],
@@ -78,7 +78,7 @@ t.test('A part of the library is read when it is first needed', async (t) => {
   ]);
 });
 
-t.test('A part whose file is gone gives a clear error, and the server goes on', async (t) => {
+t.test('A chunk whose file is gone gives a clear error, and the server goes on', async (t) => {
   const body = `
     const fs = require('node:fs');
     const { createCluster, createServer } = require('valkey-ts');
@@ -102,7 +102,7 @@ t.test('A part whose file is gone gives a clear error, and the server goes on', 
 });
 
 t.test(
-  'Parts that are loaded late need neither real timers nor the real readFileSync',
+  'Chunks that are loaded late need neither real timers nor the real readFileSync',
   async (t) => {
     const body = `
     const { createCluster, createServer } = require('valkey-ts');

@@ -1,6 +1,6 @@
-/** The parts of the library. Node's own `require` loads this file once for a process, or for a worker thread. */
-import { Parts } from '../../program/parts.js';
+/** The chunks of the library. Node's own `require` loads this file once for a process, or for a worker thread. */
+import { Chunks } from '../../program/chunks.js';
 
-export const parts = new Parts((script) => script.keepSoon());
+export const chunks = new Chunks((script) => script.keepSoon());
 
-process.once('exit', () => parts.keep());
+process.once('exit', () => chunks.keep());

@@ -72,7 +72,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   t.strictSame(caches(), [name]);
 });
 
-t.test('A running program has all of its parts after its files are gone', async (t) => {
+t.test('A running program has all of its chunks after its files are gone', async (t) => {
   const folder = mkdtempSync(join(BUILT, 'bundle-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   cpSync(join(BUILT, 'bundle'), folder, { recursive: true });

@@ -1,15 +1,15 @@
-// Divides the server into files: a core, and parts that are loaded at their first use (server/program/parts.ts).
+// Divides the server into files: a core, and chunks that are loaded at their first use (server/program/chunks.ts).
 //
-// Sources have plain imports. A late part holds its entries, and the sources that only entries lead to. The import of an
-// entry becomes getters, which load the part: so others must use an entry's exports only within functions.
+// Sources have plain imports. A late chunk holds its entries, and the sources that only entries lead to. The import of an
+// entry becomes getters, which load the chunk: so others must use an entry's exports only within functions.
 import { isAscii } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, isAbsolute, join, relative, sep } from 'node:path';
-import { COMMON_JS, PART } from './options.mjs';
+import { CHUNK, COMMON_JS } from './options.mjs';
 
-/** The entries of each late part. A source that several parts need goes to the first of them. */
-const LATE_PARTS = {
+/** The entries of each late chunk. A source that several chunks need goes to the first of them. */
+const LATE_CHUNKS = {
   lua: [
     'scripting/lua-engine.ts',
     'scripting/library/libraries.ts',
@@ -35,7 +35,7 @@ const LATE_PARTS = {
     'replication/sentinel/hellos.ts',
   ],
 };
-const ENTRIES = new Set(Object.values(LATE_PARTS).flat());
+const ENTRIES = new Set(Object.values(LATE_CHUNKS).flat());
 /** Node's own modules that take long to load, and that few servers need. They are treated like entries. */
 const LATE_BUILT_INS = /^node:(child_process|tls)$/;
 
@@ -47,12 +47,16 @@ const stdinOf = (contents) => ({ contents, resolveDir: process.cwd() });
 /**
  * Bundles the server.
  *
- * @param roots - The sources that the loader is asked for. The core exports them; `realm`, if there is that part.
- * @param inRealm - Matches the sources of the part `realm`. Where the engine needs one too, it has a copy.
- * @param alone - Further parts, by their entries: each holds all that it imports.
+ * @param roots - The sources that the loader is asked for. The core exports them; `realm`, if there is that chunk.
+ * @param inRealm - Matches the sources of the chunk `realm`. Where the engine needs one too, it has a copy.
+ * @param alone - Further chunks, by their entries: each holds all that it imports.
  * @returns The option `define` for the loader, and all sources.
  */
-export async function bundleParts(build, roots, { alone = {}, inRealm, plugins = [], ...options }) {
+export async function bundleChunks(
+  build,
+  roots,
+  { alone = {}, inRealm, plugins = [], ...options },
+) {
   const everything = stdinOf(roots.map((root) => `import './${root}';`).join('\n'));
   const inMemory = { ...COMMON_JS, packages: 'bundle', write: false, metafile: true };
   const { inputs } = (await build({ ...inMemory, stdin: everything, plugins })).metafile;
@@ -60,44 +64,44 @@ export async function bundleParts(build, roots, { alone = {}, inRealm, plugins =
   const names = await namesOf(build, layout.exported);
   const files = {};
   const sources = Object.keys(inputs);
-  const bundle = async (part, contents, more) => {
+  const bundle = async (chunk, contents, more) => {
     const { metafile } = await build({
-      ...PART,
+      ...CHUNK,
       ...options,
-      entryNames: `${part}-[hash]`,
+      entryNames: `${chunk}-[hash]`,
       stdin: stdinOf(contents),
       plugins: [...more, ...plugins],
     });
     const path = Object.keys(metafile.outputs).find((output) => output.endsWith('.cjs'));
     // The loader reads it as Latin-1, and esbuild escapes all but regular expressions.
     if (!isAscii(readFileSync(path))) throw new Error(`${path} has a character that is not ASCII`);
-    files[part] = basename(path);
+    files[chunk] = basename(path);
     return Object.keys(metafile.inputs);
   };
-  for (const [part, exported] of layout.exported) {
-    await bundle(part, exportsOf(exported, names), [importFromElsewhere(part, layout, names)]);
+  for (const [chunk, exported] of layout.exported) {
+    await bundle(chunk, exportsOf(exported, names), [importFromElsewhere(chunk, layout, names)]);
   }
-  for (const [part, entry] of Object.entries(alone)) {
-    sources.push(...(await bundle(part, `export * as default from './${entry}';`, [])));
+  for (const [chunk, entry] of Object.entries(alone)) {
+    sources.push(...(await bundle(chunk, `export * as default from './${entry}';`, [])));
   }
   return {
-    define: { ...COMMON_JS.define, PART_FILES: JSON.stringify(files) },
+    define: { ...COMMON_JS.define, CHUNK_FILES: JSON.stringify(files) },
     files,
-    sources: [...sources, 'scripts/parts.mjs'],
+    sources: [...sources, 'scripts/chunks.mjs'],
   };
 }
 
-/** Which part holds each source. */
+/** Which chunk holds each source. */
 class Layout {
-  /** For each part, the sources that other parts import from it. */
+  /** For each chunk, the sources that other chunks import from it. */
   exported = new Map();
   #homes = new Map();
   #visited = new Set();
 
   constructor(inputs, roots, inRealm) {
     Object.assign(this, { inputs, inRealm });
-    for (const [part, entries] of Object.entries(LATE_PARTS)) {
-      for (const entry of entries) this.#homes.set(entry, part);
+    for (const [chunk, entries] of Object.entries(LATE_CHUNKS)) {
+      for (const entry of entries) this.#homes.set(entry, chunk);
     }
     const top = inRealm ? REALM : CORE;
     this.exported.set(top, new Set(roots));
@@ -105,7 +109,7 @@ class Layout {
     for (const entry of ENTRIES) if (entry in inputs) this.#visit(entry, this.#homes.get(entry));
   }
 
-  /** The part from which `importer`, a part, gets a source. */
+  /** The chunk from which `importer`, a chunk, gets a source. */
   homeOf(source, importer) {
     return importer === REALM && this.inRealm.test(source) ? REALM : this.#homes.get(source);
   }
@@ -148,7 +152,7 @@ function exportsOf(sources, names) {
 }
 
 /** Turns the import of an entry into getters. Other imports from elsewhere become constants, which cost nothing at each use. */
-function importFromElsewhere(part, layout, names) {
+function importFromElsewhere(chunk, layout, names) {
   const getters = (exported, load) => {
     const each = exported.map((name) => `get ${name}() { return (all ??= ${load}).${name}; }`);
     return { contents: `let all; module.exports = { ${each} };` };
@@ -163,7 +167,7 @@ function importFromElsewhere(part, layout, names) {
         const source = imports.find(({ original }) => original === path)?.path;
         return elsewhere(source);
       });
-      // The part's own list of exports has no namespace.
+      // The chunk's own list of exports has no namespace.
       onResolve({ filter: /\.ts$/ }, ({ path }) =>
         isAbsolute(path) ? elsewhere(sourceAt(path)) : undefined,
       );
@@ -171,7 +175,7 @@ function importFromElsewhere(part, layout, names) {
         getters(Object.keys(createRequire(import.meta.url)(path)), `require('${path}')`),
       );
       onLoad({ filter: /./, namespace: 'shared' }, ({ pluginData: source }) => {
-        const load = `exportsOf('${layout.homeOf(source, part)}')['${source}']`;
+        const load = `exportsOf('${layout.homeOf(source, chunk)}')['${source}']`;
         if (ENTRIES.has(source)) return getters(names.get(source), load);
         const local = (name) => (name === 'default' ? 'byDefault' : name);
         const constants = names.get(source).map((name) => `${name}: ${local(name)}`);
@@ -182,7 +186,7 @@ function importFromElsewhere(part, layout, names) {
   };
 
   function elsewhere(source) {
-    if (source === undefined || [part, undefined].includes(layout.homeOf(source, part)))
+    if (source === undefined || [chunk, undefined].includes(layout.homeOf(source, chunk)))
       return undefined;
     return { path: source.replace(/\.ts$/, ''), namespace: 'shared', pluginData: source };
   }
