@@ -1,16 +1,16 @@
 /** The console of a running server: sign-in, and then its pages. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { Badge, Tabs } from '../components/basics.js';
+import { CommandLine } from '../components/command-line.js';
+import { TopBar } from '../components/frame.js';
+import { linkTo, useLoad, useRoute } from '../components/hooks.js';
+import { Icon } from '../components/icons.js';
 import type { ConsoleLogin } from '../connection/channel.js';
 import { hasCode } from '../connection/connection.js';
 import { LiveKeys } from '../connection/live-keys.js';
 import { type ServerNode, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { textOf } from '../data/text.js';
-import { Badge, Tabs } from '../components/basics.js';
-import { CommandLine } from '../components/command-line.js';
-import { TopBar } from '../components/frame.js';
-import { linkTo, useLoad, useRoute } from '../components/hooks.js';
-import { Icon } from '../components/icons.js';
 import { ActivityPage } from './activity/activity-page.js';
 import { KeysPage } from './keys/keys-page.js';
 import { Nodes } from './nodes.js';

@@ -1,11 +1,11 @@
 /** The Nodes page: primaries with their replicas, and the slots of a cluster. */
 import { SLOT_COUNT } from '../../datatypes/store/slots/slots.js';
+import { Badge, Card, Empty, Problem } from '../components/basics.js';
+import { useLoad } from '../components/hooks.js';
 import type { ServerNode, Session } from '../connection/session.js';
 import { type Member, type NodeGroup, readTopology } from '../connection/topology.js';
 import { count } from '../data/format.js';
 import { textOf } from '../data/text.js';
-import { Badge, Card, Empty, Problem } from '../components/basics.js';
-import { useLoad } from '../components/hooks.js';
 
 const COLOURS = 6;
 

@@ -1,12 +1,12 @@
 /** The Overview page: the state of one server, its load, and its commands. */
 import { useState } from 'preact/hooks';
 import { type InfoFields, infoRecords } from '../../protocol/info-fields.js';
+import { Bar, Card, Empty, Facts, Problem, Table } from '../components/basics.js';
+import { Chart } from '../components/chart.js';
 import { hasCode } from '../connection/connection.js';
 import { count, counted, duration, micros, NONE, percent, short, size } from '../data/format.js';
 import type { CommandRow, Point, Samples } from '../data/samples.js';
 import { textOf } from '../data/text.js';
-import { Bar, Card, Empty, Facts, Problem, Table } from '../components/basics.js';
-import { Chart } from '../components/chart.js';
 
 export function Overview({ error, samples }: { error: Error | undefined; samples: Samples }) {
   const { info, points } = samples;

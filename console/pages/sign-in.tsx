@@ -1,9 +1,9 @@
 /** Asks for a user and a password. */
 import { useEffect, useRef } from 'preact/hooks';
-import type { ConsoleLogin } from '../connection/channel.js';
-import { bytesOfText } from '../data/text.js';
 import { Problem } from '../components/basics.js';
 import { TopBar } from '../components/frame.js';
+import type { ConsoleLogin } from '../connection/channel.js';
+import { bytesOfText } from '../data/text.js';
 
 interface SignInProps {
   readonly error: Error | undefined;

@@ -1,10 +1,10 @@
 /** Keeps the command line and the pages in one database, and has the pages follow its writes. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { linkTo, useRedraw } from '../components/hooks.js';
 import type { Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { Terminal } from '../connection/terminal.js';
 import { readCommandNames } from '../data/command-docs.js';
-import { linkTo, useRedraw } from '../components/hooks.js';
 
 /** The pages whose address has a database. */
 const WITH_DATABASE = /^#(keys|search)\/(\d+)(\/|$)/;

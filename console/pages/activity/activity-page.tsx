@@ -1,7 +1,8 @@
 /** The Activity page: what keeps a server busy. */
+
+import { Tabs } from '../../components/basics.js';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import type { ServerNode } from '../../connection/session.js';
-import { Tabs } from '../../components/basics.js';
 import { Clients } from './clients.js';
 import { CommandLog } from './command-log.js';
 import { HotKeys } from './hot-keys.js';

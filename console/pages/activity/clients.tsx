@@ -1,13 +1,13 @@
 /** The connected clients, by CLIENT LIST. */
 import { useState } from 'preact/hooks';
-import type { ServerNode } from '../../connection/session.js';
-import { count, counted, duration, size } from '../../data/format.js';
-import type { CommandWords } from '../../data/replies.js';
-import { textOf } from '../../data/text.js';
 import { Card, Empty, Problem, Table } from '../../components/basics.js';
 import { FormDialog } from '../../components/form-dialog.js';
 import { useLoad } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
+import type { ServerNode } from '../../connection/session.js';
+import { count, counted, duration, size } from '../../data/format.js';
+import type { CommandWords } from '../../data/replies.js';
+import { textOf } from '../../data/text.js';
 
 const MAX_SHOWN = 200;
 const COLUMNS = [

@@ -1,10 +1,11 @@
 /** Slow commands, large requests and large replies, by COMMANDLOG. */
+
+import { Card, Problem, Table } from '../../components/basics.js';
+import { useLoad } from '../../components/hooks.js';
 import type { ServerNode } from '../../connection/session.js';
 import { micros, size } from '../../data/format.js';
 import { fieldsOf, listOf, stringsOf, withoutErrors } from '../../data/replies.js';
 import { briefCommandText, textOf } from '../../data/text.js';
-import { Card, Problem, Table } from '../../components/basics.js';
-import { useLoad } from '../../components/hooks.js';
 
 const ENTRIES = 25;
 const LOGS = [

@@ -1,10 +1,10 @@
 /** The keys that are used most, by HOTKEYS. */
 import { useState } from 'preact/hooks';
+import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../components/basics.js';
+import { useLoad } from '../../components/hooks.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count } from '../../data/format.js';
 import { fieldsOf, listOf, withoutErrors } from '../../data/replies.js';
-import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../components/basics.js';
-import { useLoad } from '../../components/hooks.js';
 
 const TOP_K = 16;
 

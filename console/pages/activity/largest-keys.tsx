@@ -1,11 +1,11 @@
 /** The keys that take the most memory: a scan, with MEMORY USAGE of each key. */
 import { useEffect, useMemo } from 'preact/hooks';
+import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import { counted, size } from '../../data/format.js';
 import { withoutErrors } from '../../data/replies.js';
 import { memoryUsage } from '../../data/values.js';
-import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../components/basics.js';
-import { useRedraw } from '../../components/hooks.js';
 
 const KEPT = 30;
 

@@ -1,12 +1,12 @@
 /** Commands as they run, by MONITOR. That closes the fast path for all clients, so it runs only on request, and briefly. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ReplyError } from '../../../protocol/reply-decoder.js';
+import { Card, Empty, Problem, Table } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 import { Channel } from '../../connection/channel.js';
 import type { ServerNode } from '../../connection/session.js';
 import { counted } from '../../data/format.js';
 import { briefCommandText, wordsOf } from '../../data/text.js';
-import { Card, Empty, Problem, Table } from '../../components/basics.js';
-import { useRedraw } from '../../components/hooks.js';
 
 const MAX_MS = 10_000;
 const MAX_LINES = 5000;

@@ -1,12 +1,12 @@
 /** The dialog that deletes keys by a pattern. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Bar, Bytes, Problem } from '../../components/basics.js';
+import { useRedraw } from '../../components/hooks.js';
 import { Deletion } from '../../connection/deletion.js';
 import type { LiveSource } from '../../connection/key-source.js';
 import { KINDS } from '../../data/edits.js';
 import { globOf } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
-import { Bar, Bytes, Problem } from '../../components/basics.js';
-import { useRedraw } from '../../components/hooks.js';
 
 interface DeleteKeysProps {
   readonly live: LiveSource;

@@ -1,4 +1,6 @@
 /** The dialogs that change a key. */
+
+import type { FormInput } from '../../components/form-dialog.js';
 import type { Change } from '../../data/changes.js';
 import {
   addElement,
@@ -10,7 +12,6 @@ import {
 } from '../../data/edits.js';
 import { indentedJson } from '../../data/text.js';
 import type { KeyFacts, Row, Shown } from '../../data/values.js';
-import type { FormInput } from '../../components/form-dialog.js';
 
 /** A form, without the way to run it. */
 export interface KeyForm {

@@ -1,10 +1,10 @@
 /** The consumer groups of a stream, and the consumers and pending entries of one of them. */
 import { useState } from 'preact/hooks';
+import { Bytes, Problem, Table } from '../../components/basics.js';
+import { useLoad } from '../../components/hooks.js';
 import type { LiveSource } from '../../connection/key-source.js';
 import { count, duration } from '../../data/format.js';
 import { dateOfId, type GroupInfo, readGroup, readGroups } from '../../data/streams.js';
-import { Bytes, Problem, Table } from '../../components/basics.js';
-import { useLoad } from '../../components/hooks.js';
 
 interface GroupsProps {
   readonly live: LiveSource;

@@ -1,5 +1,11 @@
 /** One key: its facts, its value, and what can be done to it. */
 import { useState } from 'preact/hooks';
+import { Bytes, Empty, Problem, TypeTag } from '../../components/basics.js';
+import { LongBytes } from '../../components/content.js';
+import { FilterInput } from '../../components/filter-input.js';
+import { FormDialog } from '../../components/form-dialog.js';
+import { linkTo, useLoad } from '../../components/hooks.js';
+import { Icon, IconButton } from '../../components/icons.js';
 import { TOO_LARGE } from '../../connection/channel.js';
 import type { KeySource } from '../../connection/key-source.js';
 import { applyChange, type Change } from '../../data/changes.js';
@@ -8,12 +14,6 @@ import { ALL } from '../../data/filter.js';
 import { counted, duration, size } from '../../data/format.js';
 import type { AllowedActions } from '../../data/rights.js';
 import { type KeyFacts, readWhole, type Shown, type Value } from '../../data/values.js';
-import { Bytes, Empty, Problem, TypeTag } from '../../components/basics.js';
-import { LongBytes } from '../../components/content.js';
-import { FilterInput } from '../../components/filter-input.js';
-import { FormDialog } from '../../components/form-dialog.js';
-import { linkTo, useLoad } from '../../components/hooks.js';
-import { Icon, IconButton } from '../../components/icons.js';
 import { deleteForm, expiryForm, type KeyForm, renameForm } from './forms.js';
 import { Groups } from './groups.js';
 import { useKey } from './use-key.js';

@@ -1,18 +1,18 @@
 /** The Keys page: the tree beside the selected key. */
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { KeySource } from '../../connection/key-source.js';
-import { applyChange, type Change } from '../../data/changes.js';
-import { type KeyKind, KINDS } from '../../data/edits.js';
-import { ALL } from '../../data/filter.js';
-import { count, counted } from '../../data/format.js';
-import { REDIS_BLOOM_TYPE } from '../../data/values.js';
 import { Bar, Empty, KeyLink, Problem } from '../../components/basics.js';
 import { DatabaseChoice } from '../../components/database-choice.js';
 import { FilterInput } from '../../components/filter-input.js';
 import { FormDialog } from '../../components/form-dialog.js';
 import { linkTo, useLoad } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
+import type { KeySource } from '../../connection/key-source.js';
+import { applyChange, type Change } from '../../data/changes.js';
+import { type KeyKind, KINDS } from '../../data/edits.js';
+import { ALL } from '../../data/filter.js';
+import { count, counted } from '../../data/format.js';
+import { REDIS_BLOOM_TYPE } from '../../data/values.js';
 import { DeleteKeys } from './delete-keys.js';
 import { newKeyForm } from './forms.js';
 import { KeyView } from './key-view.js';

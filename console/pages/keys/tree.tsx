@@ -1,11 +1,11 @@
 /** The tree of keys. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { KeySource } from '../../connection/key-source.js';
-import { count, counted } from '../../data/format.js';
-import { type Folder, type TreeRow, treeRows } from '../../data/key-tree.js';
 import { Bytes, TypeTag } from '../../components/basics.js';
 import { linkTo, moveFocus, useRedraw } from '../../components/hooks.js';
 import { Icon } from '../../components/icons.js';
+import type { KeySource } from '../../connection/key-source.js';
+import { count, counted } from '../../data/format.js';
+import { type Folder, type TreeRow, treeRows } from '../../data/key-tree.js';
 import type { Scan } from './use-scan.js';
 
 /** Up to this many keys, all folders are open at first. */

@@ -1,10 +1,10 @@
 /** Reads a key for its view: the facts, the first page of the value, and more on request. */
 import { useMemo, useState } from 'preact/hooks';
+import { useLoad } from '../../components/hooks.js';
 import type { KeySource } from '../../connection/key-source.js';
 import { mayBeEncoded } from '../../data/decoding.js';
 import { ALL, type ScanFilter } from '../../data/filter.js';
 import { type Reading, readPages, readWhole, type Value } from '../../data/values.js';
-import { useLoad } from '../../components/hooks.js';
 
 /** A string that looks encoded is read whole up to this size, as a part of it cannot be decoded. */
 const MAX_ENCODED_BYTES = 4 * 1024 * 1024;

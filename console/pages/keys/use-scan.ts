@@ -1,10 +1,10 @@
 /** Scans keys into a tree, to the end, and tells how far it is. */
 import { useEffect, useMemo } from 'preact/hooks';
+import { useRedraw } from '../../components/hooks.js';
 import type { Databases, KeyQuery, KeySource } from '../../connection/key-source.js';
 import type { ScanFilter } from '../../data/filter.js';
 import { Folder } from '../../data/key-tree.js';
 import { literalGlob } from '../../data/text.js';
-import { useRedraw } from '../../components/hooks.js';
 
 export class Scan {
   readonly root = new Folder('');

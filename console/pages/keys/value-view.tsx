@@ -1,6 +1,9 @@
 /** A value: text, or a table of elements. */
 import { useState } from 'preact/hooks';
 import { positionOfScore } from '../../../datatypes/geo/geohash.js';
+import { Empty, Facts, Table } from '../../components/basics.js';
+import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
+import { Icon, IconButton } from '../../components/icons.js';
 import type { KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
 import { pairsOf } from '../../data/replies.js';
@@ -8,9 +11,6 @@ import type { AllowedActions } from '../../data/rights.js';
 import { dateOfId } from '../../data/streams.js';
 import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
-import { Empty, Facts, Table } from '../../components/basics.js';
-import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
-import { Icon, IconButton } from '../../components/icons.js';
 import { addForm, editForm, type KeyForm, removeForm } from './forms.js';
 
 interface ValueProps {

@@ -1,11 +1,11 @@
 /** The report of a test. */
 import { useEffect, useMemo } from 'preact/hooks';
-import { RecordedKeys } from '../../connection/recorded-keys.js';
-import { counted, duration } from '../../data/format.js';
-import type { Report } from '../../data/setup.js';
 import { Badge, Scroller, Tabs } from '../../components/basics.js';
 import { TopBar } from '../../components/frame.js';
 import { useRoute } from '../../components/hooks.js';
+import { RecordedKeys } from '../../connection/recorded-keys.js';
+import { counted, duration } from '../../data/format.js';
+import type { Report } from '../../data/setup.js';
 import { KeysPage } from '../keys/keys-page.js';
 import { Timeline } from './timeline.js';
 

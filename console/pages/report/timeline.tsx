@@ -1,13 +1,13 @@
 /** What happened in a test, in order, beside the details of one event. */
 import { Fragment } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { Bytes, Empty, Facts, KeyLink, TypeTag } from '../../components/basics.js';
+import { moveFocus } from '../../components/hooks.js';
+import { IconButton } from '../../components/icons.js';
 import type { RecordedKeys } from '../../connection/recorded-keys.js';
 import { count, counted, duration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import { bytesOfText, textOf } from '../../data/text.js';
-import { Bytes, Empty, Facts, KeyLink, TypeTag } from '../../components/basics.js';
-import { moveFocus } from '../../components/hooks.js';
-import { IconButton } from '../../components/icons.js';
 import { offsetText, replyOf, requestText } from './events.js';
 
 const PAGE = 500;

@@ -1,12 +1,12 @@
 /** A query on an index, with its hits and its explanation. */
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { Empty, KeyLink, Problem, Table } from '../../components/basics.js';
+import { Pairs } from '../../components/content.js';
+import { useLoad } from '../../components/hooks.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count, counted } from '../../data/format.js';
 import { hasLimit, PAGE_HITS, runQuery } from '../../data/indexes.js';
 import { bytesOfText, textOf, wordsOf } from '../../data/text.js';
-import { Empty, KeyLink, Problem, Table } from '../../components/basics.js';
-import { Pairs } from '../../components/content.js';
-import { useLoad } from '../../components/hooks.js';
 
 interface Asked {
   readonly query: string;

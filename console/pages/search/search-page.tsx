@@ -1,13 +1,14 @@
 /** The Search page: the indexes of a database beside one of them. */
+
+import { Badge, Bytes, Empty, Facts, Problem, Table } from '../../components/basics.js';
+import { DatabaseChoice } from '../../components/database-choice.js';
+import { linkTo, useLoad } from '../../components/hooks.js';
+import { Icon, IconButton } from '../../components/icons.js';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count, percent, size } from '../../data/format.js';
 import { type Index, readIndex, readIndexNames } from '../../data/indexes.js';
 import { textOf } from '../../data/text.js';
-import { Badge, Bytes, Empty, Facts, Problem, Table } from '../../components/basics.js';
-import { DatabaseChoice } from '../../components/database-choice.js';
-import { linkTo, useLoad } from '../../components/hooks.js';
-import { Icon, IconButton } from '../../components/icons.js';
 import { Query } from './query.js';
 
 interface SearchProps {

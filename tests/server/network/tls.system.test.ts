@@ -1,6 +1,5 @@
 /** Clients with TLS get what all others get, and those who fail to connect disturb nobody. */
 
-import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { once } from 'node:events';
 import net from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -11,7 +10,7 @@ import { Acceptor } from '../../../server/tls/acceptor.js';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
 import { freePort } from '../../helpers/ports.js';
 import { connectSecure, startTlsServer, type TlsServer } from '../../helpers/tls-server.js';
-import { closingOf, connect } from '../../helpers/wire.js';
+import { CONNECTION_LOST, closingOf, connect } from '../../helpers/wire.js';
 
 const skip = noOpenssl;
 

@@ -1,6 +1,5 @@
 /** The program and the library run in Bun and Deno. Skipped when those are not on PATH. */
 
-import { CONNECTION_LOST } from '../../helpers/wire.js';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js'
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connectSecure } from '../../helpers/tls-server.js';
+import { CONNECTION_LOST } from '../../helpers/wire.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 
