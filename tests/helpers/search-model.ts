@@ -25,7 +25,8 @@ export type Document = Record<string, string>;
 
 export interface ModelQuery {
   readonly text: string;
-  matches(document: Document): boolean;
+  /** @param rules - In Redis, a swap of two neighbors is two edits. */
+  matches(document: Document, rules?: 'redis'): boolean;
 }
 
 const some = (random: Random, max: number, make) =>
@@ -53,7 +54,7 @@ const wordsIn = (text = '') =>
     .split(/[ ,]+/)
     .filter((word) => word !== 'the' && word !== '');
 
-function editDistance(a: string, b: string): number {
+function editDistance(a: string, b: string, hasSwaps: boolean): number {
   const rows = [];
   for (let i = 0; i <= a.length; i++) {
     rows[i] = [i];
@@ -66,7 +67,7 @@ function editDistance(a: string, b: string): number {
               rows[i - 1][j] + 1,
               rows[i][j - 1] + 1,
               rows[i - 1][j - 1] + Number(a[i - 1] !== b[j - 1]),
-              isSwap ? rows[i - 2][j - 2] + 1 : Infinity,
+              hasSwaps && isSwap ? rows[i - 2][j - 2] + 1 : Infinity,
             );
     }
   }
@@ -84,8 +85,8 @@ function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
   ];
   const family = FAMILIES.find((one) => one.includes(word)) ?? [word];
   const near = new Map();
-  const isNear = (one) =>
-    near.get(one) ?? near.set(one, editDistance(one, word) <= distance).get(one);
+  const isNear = (one, _field, _following, rules) =>
+    near.get(one) ?? near.set(one, editDistance(one, word, rules !== 'redis') <= distance).get(one);
   const stop = oneOf(random, [' ', ' ', ' the ', ', of the ']);
   const [text, fits] = oneOf(random, [
     [word, (one, field) => (field === 'a' ? family.includes(one) : one === word)],
@@ -101,24 +102,25 @@ function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
         ]
       : []),
   ]);
-  const isIn = (document, field) =>
-    wordsIn(document[field]).some((one, i, all) => fits(one, field, all[i + 1]));
+  const isIn = (document, field, rules) =>
+    wordsIn(document[field]).some((one, i, all) => fits(one, field, all[i + 1], rules));
   return {
     text,
-    matches: (document) => [...(scope || 'ab')].some((field) => isIn(document, field)),
+    matches: (document, rules) =>
+      [...(scope || 'ab')].some((field) => isIn(document, field, rules)),
   };
 }
 
 function every(parts: ModelQuery[], separator: string, around = ''): ModelQuery {
   return {
     text: around + parts.map(({ text }) => text).join(separator) + around,
-    matches: (document) => parts.every((one) => one.matches(document)),
+    matches: (document, rules) => parts.every((one) => one.matches(document, rules)),
   };
 }
 
 function maybeNegated(random: Random, query: ModelQuery): ModelQuery {
   if (random.int(4) > 0) return query;
-  return { text: `-${query.text}`, matches: (one) => !query.matches(one) };
+  return { text: `-${query.text}`, matches: (one, rules) => !query.matches(one, rules) };
 }
 
 function tagQuery(random: Random): ModelQuery {
@@ -181,7 +183,7 @@ function alternatives(random: Random, depth: number, scope: string): ModelQuery 
   );
   return {
     text: all.map(({ text }) => text).join(oneOf(random, ['|', ' | '])),
-    matches: (document) => all.some((one) => one.matches(document)),
+    matches: (document, rules) => all.some((one) => one.matches(document, rules)),
   };
 }
 

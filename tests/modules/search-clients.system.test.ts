@@ -46,7 +46,7 @@ async function useGlide(t, client) {
   if (isCluster) {
     t.matchStrict(await ft.info(client, 'bikes', { scope: 'PRIMARY' }), {
       mode: 'PRIMARY',
-      num_docs: 4,
+      num_docs: '4',
     });
     t.matchStrict(await ft.info(client, 'bikes', { scope: 'CLUSTER' }), { mode: 'CLUSTER' });
   }

@@ -155,7 +155,7 @@ t.test('DIALECT 2 reads the grammar of valkey-search as the model does', async (
     );
     assert.deepEqual(
       keys.map(Number).sort((a, b) => a - b),
-      documents.flatMap((one, i) => (matches(one) ? i : [])),
+      documents.flatMap((one, i) => (matches(one, 'redis') ? i : [])),
       text,
     );
   }

@@ -20,7 +20,7 @@ const DATA = {
   number: expiring('42', 1000),
   set: new Set(['x', 'y']),
   stream: stream([{ id: '1-1', fields: { f: 'v' } }], { groups: { group: GROUP } }),
-  string: Buffer.from('text\xff', 'latin1'),
+  string: new Uint8Array(Buffer.from('text\xff', 'latin1')),
   zset: new Map([
     ['a', 1.5],
     ['b', 2],
