@@ -46,6 +46,7 @@ const REDIS_STAGES = [
   'LOAD 3 g AS h',
   'GROUPBY 0 REDUCE TOLIST 1 a AS n REDUCE QUANTILE 2 n 0.5 AS t',
   'APPLY format("%s",geodistance(@n,@t)) AS f',
+  'APPLY split(@t) AS s APPLY matched_terms() AS m GROUPBY 2 @s @m REDUCE TOLIST 1 s AS n',
   'WITHCURSOR COUNT 1',
 ];
 const JSON_SCHEMA =
