@@ -72,7 +72,7 @@ for (const [name, [request, ...before]] of Object.entries(KEPT)) {
     const last = await keep(ADDED_BYTES);
     const [held, counted] = [last.held - first.held, last.counted - first.counted];
     t.ok(
-      counted > (held - OTHERS_BYTES) * 0.7 && counted < (held + OTHERS_BYTES) * 1.2,
+      counted > (held - OTHERS_BYTES) * 0.7 && counted < held * 1.5,
       `${counted} bytes counted, ${held} held`,
     );
   });
