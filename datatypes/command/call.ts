@@ -208,11 +208,18 @@ export abstract class Call extends RequestArguments {
     effects.notify(this.db, eventClass, event, key);
   }
 
+  /** Reports a change of the key in argument `i` that has no keyspace event. */
+  changedWithoutEvent(i: number, changes: number): void {
+    const { effects } = this;
+    if (effects.hasListeners) effects.changed(this.db, this.bytes(i), changes);
+    else effects.dirty += changes;
+  }
+
   /** As `changed`, for the groups or the last ID of a stream. Redis hides such a change from WATCH and tracking. */
   changedMetadata(i: number, event: string | null, changes = 1): void {
     const { effects } = this;
-    if (effects.hasListeners && !this.speaksRedis) effects.changed(this.db, this.bytes(i), changes);
-    else effects.dirty += changes;
+    if (this.speaksRedis) effects.dirty += changes;
+    else this.changedWithoutEvent(i, changes);
     if (effects.hasListeners && event !== null)
       effects.notify(this.db, EventClass.stream, event, this.bytes(i));
   }
