@@ -101,12 +101,23 @@ t.test('a failed test of node:test leaves a report', async (t) => {
   leavesReports(t, projectBeside(t, FAILING), process.execPath, '--test', 'node.mjs');
 });
 
-t.test('the package works with the lowest versions of its peers', { skip }, async (t) => {
-  const path = emptyProject(t);
-  run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', 'vitest@1.6.0');
-  cpSync(join(CONSUMERS, 'vitest-pools'), join(path, 'pools'), { recursive: true });
-  t.equal(run(join(path, 'pools'), 'npm', 'test', '--silent').match(/2 passed/g).length, 4);
-});
+/**
+ * The oldest vitest for each pool. Before 3.1 the vm pools keep no reference to a CommonJS module that they have linked,
+ * and Node crashes if V8 collects it before it is evaluated, whichever package it belongs to.
+ */
+const OLDEST_VITEST = { '1.6.0': ['forks', 'threads'], '3.1.0': ['vmForks', 'vmThreads'] };
+
+for (const [version, pools] of Object.entries(OLDEST_VITEST)) {
+  t.test(`the package works with ioredis 5.0.0 and vitest ${version}`, { skip }, async (t) => {
+    const path = emptyProject(t);
+    run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', `vitest@${version}`);
+    const project = join(path, 'pools');
+    cpSync(join(CONSUMERS, 'vitest-pools'), project, { recursive: true });
+    for (const pool of pools) {
+      t.match(run(project, 'npm', 'run', 'vitest', '--', `--pool=${pool}`), /2 passed/, pool);
+    }
+  });
+}
 
 t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
   const path = emptyProject(t);
