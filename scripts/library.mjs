@@ -63,7 +63,7 @@ export async function bundleLibrary() {
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, entryNames: '[name]', metafile: true };
   const commonJs = { ...COMMON_JS, ...common, outExtension: { '.js': '.cjs' } };
-  const shared = new Set([INDEX, 'server/in-process/test-file']);
+  const shared = new Set([INDEX, 'server/in-process/connection/test-file']);
   const plugins = [importFromCore(shared), keepClassNames];
   const entries = await Promise.all([
     build({

@@ -327,7 +327,7 @@ t.test('only these modules have an object that lives as long as the process', as
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
     'server/in-process/connection/claimed-addresses.ts',
-    'server/in-process/test-file.ts',
+    'server/in-process/connection/test-file.ts',
     'server/testing/loading/engine.ts',
     'server/testing/server-in-use.ts',
   ]);

@@ -33,6 +33,7 @@ import {
 import { claimAddress } from './connection/claimed-addresses.js';
 import { connectError } from './connection/connect-error.js';
 import { EngineStream } from './connection/engine-stream.js';
+import { testFile } from './connection/test-file.js';
 import { type CommandDefinition, type CommandFunction, defineCommand } from './define-command.js';
 import { dump } from './dump.js';
 import { type EngineOptions, givenValue, makeEngine, textOfSetting, Warnings } from './engine.js';
@@ -52,7 +53,6 @@ import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } fro
 import { Snapshot } from './snapshot.js';
 import { TestConnection } from './test-connection.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
-import { testFile } from './test-file.js';
 import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
 
 export interface DataOptions {

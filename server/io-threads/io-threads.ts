@@ -19,7 +19,6 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
-import { readOwnFile } from '../context/own-files.js';
 import { helperArguments } from '../context/own-program.js';
 import { handleOf } from '../context/sockets.js';
 import type { AcceptingThreads, Listener, ListeningSocket } from '../network/listener.js';
@@ -64,6 +63,7 @@ export class IoThreads implements AcceptingThreads {
   private readonly turns: Turns;
   private readonly replies: Pick<Replies, 'flushAfter'>;
   private readonly listener: Listener;
+  private readonly threadCode: Buffer;
   private readonly bellWords = makeWords(1);
   private readonly bell = new Bell(this.bellWords);
   /** By number. Null while a thread starts, or when it cannot be used. */
@@ -76,7 +76,8 @@ export class IoThreads implements AcceptingThreads {
   /** When a thread was last interrupted while it got a socket: on the scale of `Clock.elapsedMs`. */
   private interruptedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ context, turns, replies, listener }: IoThreadsParts) {
+  constructor({ context, turns, replies, listener }: IoThreadsParts, threadCode: Buffer) {
+    this.threadCode = threadCode;
     this.context = context;
     this.turns = turns;
     this.replies = replies;
@@ -129,7 +130,7 @@ export class IoThreads implements AcceptingThreads {
       const memory = makeLink(this.bellWords);
       const { port1: tlsSettings, port2 } = new MessageChannel();
       const data: ThreadData = { helper: helperArguments(), link: memory, tlsSettings: port2 };
-      const worker = new Worker(readOwnFile('thread.js').toString(), {
+      const worker = new Worker(this.threadCode.toString(), {
         eval: true,
         workerData: data,
         // Options of this program, such as modules to load first, would only delay the thread.

@@ -1,5 +1,6 @@
 /** Gives the program's server I/O threads. Servers inside other programs have none. */
 import { openFileLimit, reduceMaxClients } from '../config/startup-checks.js';
+import { readOwnFile } from '../context/own-files.js';
 import { IoThreads } from '../io-threads/io-threads.js';
 import type { Server } from '../server.js';
 
@@ -9,11 +10,13 @@ import type { Server } from '../server.js';
  */
 export async function useIoThreads(server: Server): Promise<void> {
   const { config, log } = server.context;
+  // After an upgrade the file is that of another version, whose threads may lay out the shared memory otherwise.
+  const threadCode = readOwnFile('thread.js');
   const follow = async (): Promise<void> => {
     const { ioThreads: wanted } = config.values;
     if (wanted === 1 && server.ioThreads === null) return;
     if (server.ioThreads === null) {
-      server.ioThreads = new IoThreads(server);
+      server.ioThreads = new IoThreads(server, threadCode);
       server.listener.threads = server.ioThreads;
     }
     await server.ioThreads.start();

@@ -12,9 +12,9 @@ import {
 } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
 import { DEFAULT_PORT } from '../in-process/connection/address.js';
-import { isClaimedHost, type LocalServer } from '../in-process/connection/claimed-addresses.js';
+import { isClaimedHost } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
-import type { Server } from '../server.js';
+import { engineOf } from './ioredis-connector.js';
 import { chosenNode, ownServerAt } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
@@ -68,15 +68,4 @@ class NodeConnector extends AbstractConnector {
     const address = { host, port, ...(family !== undefined && { family }) };
     return secure ? tls.connect({ ...address, ...secure }) : net.connect(address);
   }
-}
-
-/** @throws {Error} When the server refuses new connections. */
-async function engineOf(
-  found: LocalServer | Promise<LocalServer>,
-  address: { host: string; port: number },
-): Promise<Server> {
-  const server = await found;
-  const refusal = server.refusalAt(address);
-  if (refusal !== null) throw refusal;
-  return server.engine;
 }

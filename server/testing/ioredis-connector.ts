@@ -7,7 +7,6 @@ import { type Address, DEFAULT_PORT } from '../in-process/connection/address.js'
 import type { LocalServer } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import type { PlainData } from '../in-process/plain-values.js';
-import { testFile } from '../in-process/test-file.js';
 import type { ValkeyServer } from '../index.js';
 import type { Server } from '../server.js';
 import { isOwnAddress, serverAt } from './server-in-use.js';
@@ -116,20 +115,12 @@ class EngineConnector extends AbstractConnector {
     return new Promise((resolve, reject) => {
       nextTick(() => {
         if (!this.connecting) return reject(new Error('Connection is closed.'));
-        this.stream = new EngineSocket(this.findEngine()) as unknown as Stream;
+        this.stream = new EngineSocket(
+          engineOf(this.findServer(), this.address),
+        ) as unknown as Stream;
         resolve(this.stream);
       });
     });
-  }
-
-  /** @throws {Error} When the server refuses new connections. */
-  private async findEngine(): Promise<Server> {
-    const server = await this.findServer();
-    // After its test file, a client that was refused would try again for ever.
-    if (testFile.hasEnded) return new Promise(() => {});
-    const refusal = server.refusalAt(this.address);
-    if (refusal !== null) throw refusal;
-    return server.engine;
   }
 
   private async findServer(): Promise<LocalServer> {
@@ -152,6 +143,17 @@ class EngineConnector extends AbstractConnector {
 function withPrefix(data: PlainData, prefix: string): PlainData {
   if (!isPlainObject(data)) return data;
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [prefix + key, value]));
+}
+
+/** @throws {Error} When the server refuses new connections. @internal */
+export async function engineOf(
+  found: LocalServer | Promise<LocalServer>,
+  address: Address,
+): Promise<Server> {
+  const server = await found;
+  const refusal = server.refusalAt(address);
+  if (refusal !== null) throw refusal;
+  return server.engine;
 }
 
 const DISCONNECT_TIMEOUT_MS = 2000;

@@ -11,7 +11,7 @@
 
 import { SystemClock } from '../../datatypes/clock.js';
 import { forgetVacated, releaseAddresses } from '../in-process/connection/claimed-addresses.js';
-import { testFile } from '../in-process/test-file.js';
+import { testFile } from '../in-process/connection/test-file.js';
 import type { ValkeyServer } from '../index.js';
 
 const UNUSED_MS = 250;

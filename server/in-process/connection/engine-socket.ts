@@ -10,6 +10,7 @@ import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
 import { EngineConnection, noEffect, type ReplyConsumer } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
+import { testFile } from './test-file.js';
 
 export class EngineSocket extends EventEmitter implements ReplyConsumer {
   readonly remoteAddress = LOOPBACK_ADDRESS;
@@ -35,7 +36,11 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   private finishing = false;
   private readonly idle = new IdleTimer(() => this.emit('timeout'));
 
-  /** @param target - The server to connect to; rejects with the error of a refused connection. */
+  /**
+   * After the end of its test file the socket stays connecting: a client that was refused would try again for ever.
+   *
+   * @param target - The server to connect to; rejects with the error of a refused connection.
+   */
   constructor(target: Promise<Server>) {
     super();
     target.then(
@@ -43,12 +48,12 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
         this.isServerFound = true;
         nextIteration(() => this.connect(server));
       },
-      (error: Error) => this.destroy(error),
+      (error: Error) => testFile.hasEnded || this.destroy(error),
     );
   }
 
   private connect(server: Server): void {
-    if (this.destroyed) return;
+    if (this.destroyed || testFile.hasEnded) return;
     this.connection = new EngineConnection(server, this);
     this.connecting = false;
     this.emit('connect');

@@ -12,6 +12,7 @@ import type { Server } from '../../server.js';
 import type { Address } from './address.js';
 import { ipOf } from './connect-error.js';
 import { EngineStream } from './engine-stream.js';
+import { testFile } from './test-file.js';
 
 /** A server that sockets can be linked to. */
 export interface LinkTarget {
@@ -70,6 +71,8 @@ class SocketLink {
   connect({ address, open, server }: LinkOptions): void {
     const { socket } = this;
     if (socket.destroyed) return;
+    // After a refusal or a timeout the client would connect again, and the address leads to the network by now.
+    if (testFile.hasEnded) return void socket.setTimeout(0);
     const refusal = server.refusalAt(address);
     const isSecure = this.isSecure && server.engine.listener.portFor(true) !== 0;
     if (refusal !== null) socket.destroy(refusal);

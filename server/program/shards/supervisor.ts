@@ -16,7 +16,7 @@ export interface SupervisorParts {
   readonly config: Config;
   readonly clock: Clock;
   readonly nodes: readonly NodeProcess[];
-  /** The script, and the arguments that all nodes have. */
+  /** The arguments that all nodes have. */
   readonly args: readonly string[];
   readonly warn: (text: string) => void;
 }

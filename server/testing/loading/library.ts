@@ -9,7 +9,7 @@ import type { Chunk, ChunkExports } from '../../program/chunks.js';
 
 import { watchFileEnd } from './file-end.js';
 
-type TestFileModule = typeof import('../../in-process/test-file.js');
+type TestFileModule = typeof import('../../in-process/connection/test-file.js');
 type Engine = typeof import('./engine.js');
 
 function load(): ChunkExports {
@@ -21,7 +21,7 @@ function load(): ChunkExports {
   const [path, context] = [chunks.pathOf('realm'), ownContext()];
   const run = (context ? chunks.scriptOf('realm').runInContext(context) : require(path)) as Chunk;
   const realm = run(require, chunks.exportsOf, path);
-  const { testFile } = realm['server/in-process/test-file.ts'] as TestFileModule;
+  const { testFile } = realm['server/in-process/connection/test-file.ts'] as TestFileModule;
   watchFileEnd(() => testFile.begin());
   return realm;
 }

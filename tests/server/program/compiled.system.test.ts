@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { freePort } from '../../helpers/ports.js';
+import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const BUILT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -72,7 +73,8 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   t.strictSame(caches(), [name]);
 });
 
-t.test('A running program has all of its chunks after its files are gone', async (t) => {
+/** Starts a copy of the program, whose files the test may change. */
+async function startCopy(t) {
   const folder = mkdtempSync(join(BUILT, 'bundle-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   cpSync(join(BUILT, 'bundle'), folder, { recursive: true });
@@ -85,7 +87,25 @@ t.test('A running program has all of its chunks after its files are gone', async
   }
   const wire = closing(t, await connect(port));
   await wire.send(['PING']);
+  return { folder, port, wire };
+}
+
+t.test('A running program has all of its chunks after its files are gone', async (t) => {
+  const { folder, wire } = await startCopy(t);
   rmSync(folder, { recursive: true });
   t.equal(`${await wire.send(['EVAL', 'return 7', '0'])}`, ':7\r\n');
   t.equal(`${await wire.send(['MODULE', 'LOAD', 'search'])}`, '+OK\r\n');
+});
+
+t.test('An I/O thread that starts after an upgrade runs the code of its own server', async (t) => {
+  const { folder, port, wire } = await startCopy(t);
+  writeFileSync(join(folder, 'thread.js'), "throw new Error('This is another version');");
+  t.equal(`${await wire.send(['CONFIG', 'SET', 'io-threads', '2'])}`, '+OK\r\n');
+  const isReadByThread = async () => {
+    const other = await connect(port);
+    const stats = `${await other.send(['INFO', 'stats'])}`;
+    other.close();
+    return /^io_threaded_reads_processed:[1-9]/m.test(stats);
+  };
+  await until(isReadByThread);
 });

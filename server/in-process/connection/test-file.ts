@@ -2,7 +2,7 @@
  * The end of a test file, where a runner gives each file a realm within a process that goes on. A port, a timer or an
  * address that is left would reach into the next file, and would keep all memory of this one.
  */
-import { nextIteration } from '../../datatypes/event-loop.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
 
 class TestFile {
   /** Null unless a runner will tell of the end: a task would then keep its server from being collected. */
