@@ -6,12 +6,14 @@ import {
   forgetNode,
   replicate,
   reset,
+  stopReplicating,
 } from '../../cluster/administration.js';
 import { markFailed } from '../../cluster/failure-detection.js';
 import { openSlotsText, readOpenSlots } from '../../cluster/format/open-slots.js';
 import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
 import { type RoutedRequest, routeOf } from '../../cluster/routing.js';
+import { receiveClaim } from '../../cluster/slot-claims.js';
 import type { ClusterState } from '../../cluster/state.js';
 import { DEFAULT_SETTINGS } from '../../cluster/state.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
@@ -442,4 +444,37 @@ t.test('with `if-empty`, only a replica that has data takes over', async (t) => 
 
 t.test('The logic has the default settings of a server', async (t) => {
   t.strictSame(DEFAULT_SETTINGS, settingsOf(new Config().values));
+});
+
+t.test('a new primary, and the new epoch of another node, are synced to the disk', async (t) => {
+  const world = new World(4, { primaries: 3, replicas: 3 });
+  world.time.advance(3000);
+  const [first, second, , replica] = world.nodes;
+  const { host } = replica.state;
+  const saves = t.capture(host, 'save', host.save);
+  const hasSynced = () => saves().some(({ args }) => args[0] === 'synced');
+  change(replica, (state) => replicate(state, known(replica, second)));
+  t.equal(hasSynced(), true, 'the primary');
+  world.time.advance(3000);
+  saves();
+  world.takesEpochsAlone = true;
+  change(first, (state) => state.bumpEpoch());
+  world.time.advance(TIMEOUT_MS);
+  t.equal(known(replica, first).configEpoch, first.state.myself.configEpoch);
+  t.equal(hasSynced(), true, 'the epoch');
+});
+
+t.test('of two primaries without slots in a shard, the older follows the newer', async (t) => {
+  const world = new World(5, { primaries: 3, replicas: 3 });
+  world.time.advance(3000);
+  const [older, newer] = world.nodes.slice(3);
+  for (const node of [older, newer]) change(node, stopReplicating);
+  world.time.advance(TIMEOUT_MS);
+  const [{ myself }, claimant] = [older.state, known(older, newer)];
+  claimant.shardId = myself.shardId;
+  const slots = new Uint8Array(SLOT_COUNT / 8);
+  change(older, (state) => receiveClaim(state, { claimant, epoch: myself.epoch, slots }));
+  t.equal(myself.isPrimary, true);
+  change(older, (state) => receiveClaim(state, { claimant, epoch: myself.epoch + 1, slots }));
+  t.equal(myself.primary?.id, claimant.id);
 });

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { propagatedBy } from '../helpers/modules.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 
@@ -239,4 +240,30 @@ t.test('hashes agree with a Map over random changes', async (t) => {
       model.clear();
     }
   }
+});
+
+t.test(
+  'HSETNX over an expired field reaches replicas as HSET, since they still have the field',
+  async (t) => {
+    const { call, clock, server } = await startServer(t, {
+      config: { 'enable-debug-command': 'yes' },
+    });
+    await call('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    await call('HSET', 'h', 'stays', 'v');
+    await call('HSETEX', 'h', 'PX', 10, 'FIELDS', 1, 'f', 'old');
+    await clock.advance(11);
+    const propagated = propagatedBy(server);
+    t.equal(await call('HSETNX', 'h', 'f', 'new'), 1);
+    t.strictSame(propagated(), ['HSET h f new']);
+  },
+);
+
+t.test('a field that expires aborts a transaction that watches its hash', async (t) => {
+  const { call, clock } = await startServer(t);
+  await call('HSET', 'h', 'stays', 'v');
+  await call('HSETEX', 'h', 'PX', 10, 'FIELDS', 1, 'f', 'v');
+  await call('WATCH', 'h');
+  await clock.advance(1000);
+  await call('MULTI');
+  t.equal(await call('EXEC'), null);
 });

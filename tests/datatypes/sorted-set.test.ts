@@ -237,3 +237,18 @@ t.test('ZUNION is right when an expired key is saved and deleted meanwhile', asy
   t.strictSame(await call('ZUNION', 2, 'kept', 'expired'), ['a', 'b']);
   snapshot.finish();
 });
+
+t.test('ZRANDMEMBER gives each member the same chance', async (t) => {
+  for (const entries of [128, 0]) {
+    const { call } = await startServer(t, { config: { 'zset-max-listpack-entries': entries } });
+    const counts = { a: 0, b: 0, c: 0, d: 0 };
+    for (const member of Object.keys(counts)) await call('ZADD', 'z', 0, member);
+    for (let i = 0; i < 1000; i++)
+      for (const member of await call('ZRANDMEMBER', 'z', 2)) counts[member]++;
+    // The standard deviation is 16.
+    t.strictSame(
+      Object.values(counts).filter((count) => Math.abs(count - 500) > 80),
+      [],
+    );
+  }
+});

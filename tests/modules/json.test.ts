@@ -134,3 +134,15 @@ t.test('a large object that one command searches often gives the same answers', 
   const expected = Object.entries(patch).filter(([, value]) => value !== null);
   t.ok((await call('JSON.GET', 'k', '[0]')) === JSON.stringify(Object.fromEntries(expected)));
 });
+
+t.test(
+  'a sum that depends on a whole number being a double is propagated as its result',
+  async (t) => {
+    const { call, server } = await startWithModules(t);
+    await call('JSON.SET', 'n', '$', '[1.5]');
+    await call('JSON.NUMINCRBY', 'n', '$[0]', '1.5');
+    const propagated = propagatedBy(server);
+    t.equal(await call('JSON.NUMINCRBY', 'n', '$[0]', '9007199254740992'), '[9007199254740996]');
+    t.strictSame(propagated(), ['JSON.SET n $[0] 9007199254740996']);
+  },
+);

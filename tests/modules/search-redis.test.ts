@@ -415,3 +415,16 @@ t.test('a TEMPORARY index goes with its documents when it has been idle', async 
   for (const line of [...lines, 'FT.DROPINDEX i']) await run(line);
   t.strictSame(await run('KEYS *'), ['o'], 'and when it is dropped');
 });
+
+t.test('FT.ALTER is propagated as a new index, with the aliases', async (t) => {
+  const { run, server } = await start(t, ['FT.CREATE i SCHEMA n NUMERIC', 'FT.ALIASADD other i']);
+  const propagated = propagatedBy(server);
+  await run('FT.ALTER i SCHEMA ADD m NUMERIC');
+  t.matchStrict(propagated(), [
+    /^MULTI$/,
+    /^FT.DROPINDEX i$/,
+    /^FT.CREATE i .* n NUMERIC .*m NUMERIC$/,
+    /^FT.ALIASADD other i$/,
+    /^EXEC$/,
+  ]);
+});

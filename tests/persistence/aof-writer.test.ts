@@ -243,3 +243,16 @@ t.test('an incomplete transaction is removed, whether it is written or not', asy
   const expected = [SELECT_0, SET, SELECT_0, SET, SET, SELECT_0, SET, SET];
   t.equal(disk.bytes.toString(), expected.join(''));
 });
+
+t.test(
+  'the first write after a flush asks for the next, also if no client awaits a reply',
+  async (t) => {
+    const { append, state, writer } = makeWriter();
+    append();
+    t.equal(state.wakes, 1);
+    append();
+    writer.flush();
+    append();
+    t.equal(state.wakes, 2);
+  },
+);

@@ -373,3 +373,19 @@ t.test('parseLeadingDouble reads the start of a text and ignores the rest', (t) 
   t.strictSame(['nan', '-NaN', 'nanx'].map(read), [NaN, NaN, NaN]);
   t.end();
 });
+
+t.test(
+  "formatDouble has Valkey's last digit where it depends on a rounded power of ten",
+  async (t) => {
+    const recorded = [
+      '1.0142857142857142e-290',
+      '2.3714285714285716e-98',
+      '1.1285714285714285e-59',
+      '2.1714285714285715e-32',
+    ];
+    t.strictSame(
+      recorded.map((text) => formatDouble(Number(text))),
+      recorded,
+    );
+  },
+);

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { latin1 } from '../../protocol/bytes/bytes.js';
+import { readInt64, writeInt64 } from '../../protocol/bytes/int64.js';
 import {
   INT64_MAX,
   INT64_MIN,
@@ -129,5 +130,21 @@ t.test('strict and lenient integers agree with INCR and SCAN of Valkey', async (
     t.equal(`${replies[3 * i + 1]}`.trim(), expected, JSON.stringify(text));
     const cursor = parseLenientUint64(latin1(text), 0, text.length);
     t.equal(cursor === null, replies[3 * i + 2]?.[0] === 0x2d, `cursor ${JSON.stringify(text)}`);
+  }
+});
+
+t.test('readInt64 gives a number just where that is a safe integer', async (t) => {
+  const words = new Int32Array(2);
+  for (const value of [
+    INT64_MIN,
+    -(2n ** 53n),
+    1 - 2 ** 53,
+    -1,
+    2 ** 53 - 1,
+    2n ** 53n,
+    INT64_MAX,
+  ]) {
+    writeInt64(words, 0, value);
+    t.equal(readInt64(words, 0), value);
   }
 });

@@ -14,10 +14,12 @@ const SETTINGS: ReplicasSettings = {
 /** Replicas with a host that notes what it is asked for. */
 function start(settings: Partial<ReplicasSettings> = {}) {
   const asked: string[] = [];
+  const paddings: boolean[] = [];
   const replicas: Replicas = new Replicas({
     settings: { ...SETTINGS, ...settings },
     isReplica: false,
-    startBgsave(who, way, { parts, version }) {
+    startBgsave(who, way, { padsBackLengths, parts, version }) {
+      paddings.push(padsBackLengths);
       const what = parts === 'all' && version === 80 ? '' : ` with ${parts} in version ${version}`;
       asked.push(`sync ${who.map(({ clientId }) => clientId)} by ${way}${what}`);
       replicas.syncBegan(who, way, 100);
@@ -38,7 +40,7 @@ function start(settings: Partial<ReplicasSettings> = {}) {
       replicas.closed(clientId);
     },
   });
-  return { replicas, taken: () => asked.splice(0) };
+  return { paddings, replicas, taken: () => asked.splice(0) };
 }
 
 const able = () => ({ ...newReplconf(), capaEof: true, version: 0x090102 });
@@ -173,3 +175,20 @@ t.test('writes need as many good replicas as the settings say', async (t) => {
   replicas.tick(11_000);
   t.equal(replicas.lacksMinReplicas, true);
 });
+
+t.test(
+  'a backup tool gets the back lengths of SAVE, and a server those of its version',
+  async (t) => {
+    for (const [isRdbOnly, version, pads] of [
+      [true, 0, false],
+      [false, 0, true],
+      [true, 0x080100, true],
+      [true, 0x090102, false],
+    ] as const) {
+      const { paddings, replicas } = start();
+      replicas.addForFullSync(1, { ...able(), isRdbOnly, version }, false, 0);
+      replicas.tick(5000);
+      t.strictSame(paddings, [pads]);
+    }
+  },
+);

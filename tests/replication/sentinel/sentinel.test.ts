@@ -2,8 +2,10 @@
 
 import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
+import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { bestReplica } from '../../../replication/sentinel/candidate.js';
 import { type Directive, readDirective } from '../../../replication/sentinel/configuration.js';
+import { startFailover } from '../../../replication/sentinel/failover.js';
 import { checkOdown } from '../../../replication/sentinel/health.js';
 import { addReplica } from '../../../replication/sentinel/membership.js';
 import { askPeers } from '../../../replication/sentinel/votes.js';
@@ -131,9 +133,49 @@ t.test('stale reports of peers do not count toward the quorum', async (t) => {
   };
   Object.assign(peer, { reportsPrimaryDown: true, repliedAtMs: state.nowMs });
   t.ok(isOdownAfter(1000));
-  t.notOk(isOdownAfter(5000), 'too old');
+  t.ok(isOdownAfter(4000), 'five periods old');
+  t.notOk(isOdownAfter(1), 'too old');
   peer.repliedAtMs = state.nowMs;
   primary.isSdown = false;
   askPeers(state, primary, false);
   t.notOk(isOdownAfter(1000), 'about an earlier outage');
+});
+
+t.test(
+  'a refused SUBSCRIBE ends the Pub/Sub connection; a refused AUTH or name does not',
+  async (t) => {
+    for (const [directives, expected] of [
+      [[], ['CLIENT', 'SUBSCRIBE']],
+      [[['auth-pass', 'mymaster', 'secret']], ['AUTH', 'CLIENT', 'SUBSCRIBE']],
+    ] as const) {
+      const { logic, primary, sentinel, state } = start(...directives);
+      const [sent, closed] = [t.capture(sentinel, 'send'), t.capture(sentinel, 'close')];
+      logic.at(state.nowMs + 1000).tick();
+      const names = sent().flatMap(({ args: [, kind, [name]] }) =>
+        kind === 'pubsub' ? [name] : [],
+      );
+      t.strictSame(names, expected);
+      for (const name of names) {
+        logic.receivePubsub(primary.link, new ReplyError('ERR refused'));
+        t.equal(closed().length, name === 'SUBSCRIBE' ? 1 : 0, name);
+      }
+    }
+  },
+);
+
+t.test('an election without a majority is given up after its timeout', async (t) => {
+  const { logic, primary, state } = start([
+    'known-sentinel',
+    'mymaster',
+    '10.0.0.101',
+    '26379',
+    OTHER,
+  ]);
+  startFailover(state, primary);
+  const endMs = primary.failover.startedAtMs + state.periods['election-timeout'];
+  // A longer step would put the Sentinel into TILT.
+  while (state.nowMs < endMs) logic.at(Math.min(state.nowMs + 100, endMs)).tick();
+  t.equal(primary.failover.isRunning, true);
+  logic.at(endMs + 1).tick();
+  t.equal(primary.failover.isRunning, false);
 });

@@ -61,6 +61,8 @@ t.test('databases are checked where a request names them', async (t) => {
   for (const words of [['SELECT', '1'], ['MOVE', 'k', '1'], ['SWAPDB', '0', '1'], ['FLUSHALL']]) {
     t.equal(await refusalOf(ada.call(...words)), denied, words.join(' '));
   }
+  t.equal(await refusalOf(ada.call('COPY', 'k', 'k', 'DB', '2', 'DB', '1')), denied);
+  t.equal(await refusalOf(ada.call('COPY', 'k', 'k', 'DB', '1', 'DB')), 'ERR syntax error');
   t.match(await refusalOf(ada.call('SELECT', '99')), /^ERR DB index is out of range/);
   await ada.call('MULTI');
   await ada.call('SELECT', '2');

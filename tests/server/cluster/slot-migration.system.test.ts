@@ -211,6 +211,17 @@ t.test(
   },
 );
 
+t.test('while a slot changes hands, writes to other slots go on', async (t) => {
+  const { source, target, begin } = await stopHalfway(t, {
+    'cluster-manual-failover-timeout': 10_000,
+  });
+  await target.ask('DEBUG SLOTMIGRATION PREVENT-FAILOVER 1');
+  await begin();
+  await untilState(source, 'failover-granted');
+  t.equal(await source.ask(`SET ${otherKey()} value`), '+OK\r\n');
+  t.match(await source.ask('INFO clients'), 'paused_actions:write');
+});
+
 /** A key of the source that does not move. */
 function otherKey(): string {
   const isNear = (slot: number) => slot !== SLOT && SLOT < 8192 === slot < 8192;

@@ -7,6 +7,7 @@ import { Redis as IORedis } from 'ioredis';
 import t from 'tap';
 import { expiring, stream } from 'valkey-ts';
 import { Redis } from 'valkey-ts/ioredis';
+import { withoutSyncDelay } from '../../../server/in-process/replica.js';
 import { kept, startCluster, startServer } from '../../helpers/library.js';
 import { temporaryFolder } from '../../helpers/program.js';
 
@@ -170,4 +171,11 @@ t.test('Each node of a cluster has files of its own', async (t) => {
   await Promise.all(cluster.nodes.map((node) => node.restart()));
   t.strictSame(cluster.dump(), { a: '1', b: '2' });
   t.ok(existsSync(join(dir, 'node-1/appendonlydir')));
+});
+
+t.test('restarts that overlap put repl-diskless-sync-delay back', async (t) => {
+  const { call, server } = await startServer(t, { config: { 'repl-diskless-sync-delay': 7 } });
+  const first = withoutSyncDelay([server.engine], async () => {});
+  await withoutSyncDelay([server.engine], () => first);
+  t.equal((await call('CONFIG', 'GET', 'repl-diskless-sync-delay'))[1], '7');
 });

@@ -182,6 +182,18 @@ t.test('timeZone reads TZ in all formats of POSIX', async (t) => {
   }
 });
 
+t.test('summer time begins and ends on the second, in both hemispheres', async (t) => {
+  for (const [TZ, date, hours] of [
+    ['CET-1CEST,M3.5.0,M10.5.0/3', '2026-03-29T01:00Z', [1, 2]],
+    ['CET-1CEST,M3.5.0,M10.5.0/3', '2026-10-25T01:00Z', [2, 1]],
+    ['NZST-12NZDT,M9.5.0,M4.1.0/3', '2026-04-04T14:00Z', [13, 12]],
+    ['NZST-12NZDT,M9.5.0,M4.1.0/3', '2026-09-26T14:00Z', [12, 13]],
+  ] as const) {
+    const hoursAt = (second: number) => timeZone({ TZ })(Date.parse(date) / 1000 + second) / 3600;
+    t.strictSame([-1, 0].map(hoursAt), hours, date);
+  }
+});
+
 /** The output of `date` for these times in a time zone; null without GNU date or time zone files. */
 function datesOf(TZ: string, moments: readonly number[]): string[] | null {
   try {

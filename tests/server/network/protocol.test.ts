@@ -9,6 +9,7 @@ import { BytesClient } from '../../helpers/bytes-client.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
 import { seeded } from '../../helpers/seeded.js';
 import { startServer } from '../../helpers/server.js';
+import { until } from '../../helpers/until.js';
 
 interface Outcome {
   readonly text: string;
@@ -230,4 +231,29 @@ t.test('thousands of idle connections keep no read buffer', async (t) => {
   t.match(await call('INFO', 'clients'), `connected_clients:${count}\r\n`);
   const pending = [...server.engine.clients.values()].map((client) => client.input.bytes.length);
   t.equal(Math.max(...pending), 0, 'no buffer is kept for an idle client');
+});
+
+t.test('requests that look like HTTP are logged once a minute', async (t) => {
+  const { clock, server } = await startServer(t);
+  const warnings = t.capture(server.engine.context.log, 'warning');
+  for (const [afterMs, count] of [
+    [0, 1],
+    [60_000, 0],
+    [1, 1],
+  ]) {
+    await clock.advance(afterMs);
+    t.equal(outcomeOf(server, ['POST / HTTP/1.1\r\n']).isClosed, true);
+    t.equal(warnings().filter(({ args }) => args[0].includes('SECURITY ATTACK')).length, count);
+  }
+});
+
+t.test('a connection without AUTH follows what ACL SETUSER does to the default user', async (t) => {
+  const { call, server } = await startServer(t, { config: { requirepass: 'secret' } });
+  const client = new BytesClient(server.engine);
+  for (const rule of ['nopass', '>other']) {
+    await call('ACL', 'SETUSER', 'default', rule);
+    client.write('PING\r\n');
+  }
+  await until(() => client.text.includes('NOAUTH'));
+  t.equal(client.text, '+PONG\r\n-NOAUTH Authentication required.\r\n');
 });

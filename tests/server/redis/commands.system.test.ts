@@ -192,3 +192,12 @@ t.test('ACL GETUSER names databases only where they are restricted', async (t) =
   const selector = ['commands', '-@all', 'keys', '', 'channels', ''];
   t.strictSame(user.slice(4), [...selector, 'selectors', [[...selector, 'databases', 'db=1']]]);
 });
+
+t.test('XNACK of a deleted entry ends its delivery, on replicas too', async (t) => {
+  const { propagated, run } = await start(t);
+  await run('XADD x 1 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >; XDEL x 1');
+  propagated();
+  t.equal(await run('XNACK x g FAIL IDS 1 1'), 1);
+  t.strictSame(await run('XPENDING x g - + 9'), []);
+  t.matchStrict(propagated(), [/^XCLAIM x g c 0 1-0 /]);
+});

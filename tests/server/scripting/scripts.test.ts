@@ -510,3 +510,25 @@ t.test('the memory of scripts and functions is counted until they are deleted', 
   await call('FUNCTION', 'FLUSH');
   t.equal(await infoField(call, 'used_memory_scripts'), '0');
 });
+
+t.test("the character classes of patterns are those of C's locale, for all bytes", async (t) => {
+  const { call } = await startServer(t);
+  const script = `local found = {}
+    for code = 0, 255 do if string.char(code):find(ARGV[1]) then found[#found + 1] = code end end
+    return found`;
+  const classes = {
+    a: /[a-z]/i,
+    c: /[^ -~\x80-\xff]/,
+    d: /\d/,
+    l: /[a-z]/,
+    p: /[!-/:-@[-`{-~]/,
+    s: /[ \t\n\v\f\r]/,
+    u: /[A-Z]/,
+    w: /[a-z\d]/i,
+    x: /[a-f\d]/i,
+  };
+  for (const [letter, members] of Object.entries(classes)) {
+    const codes = [...Array(256).keys()].filter((code) => members.test(String.fromCharCode(code)));
+    t.strictSame(await call('EVAL', script, 0, `%${letter}`), codes, letter);
+  }
+});

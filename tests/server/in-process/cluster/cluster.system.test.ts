@@ -301,3 +301,11 @@ t.test('After PSYNC FAILOVER a replica in a cluster follows its primary again', 
   await cluster.clock.advance(10_000);
   t.strictSame(replica.dump(), { b: 'later' });
 });
+
+t.test('CLUSTER FLUSHSLOT aborts a transaction that watches a key of the slot', async (t) => {
+  const node = (await startCluster(t, { shards: 1, data: { b: 'v' } })).primaryOf('b');
+  await node.call('WATCH', 'b');
+  await node.call('CLUSTER', 'FLUSHSLOT', 3300);
+  await node.call('MULTI');
+  t.equal(await node.call('EXEC'), null);
+});
