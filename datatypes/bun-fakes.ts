@@ -6,7 +6,8 @@ import { performance } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 
 class BunFakes {
-  readonly realNow = runInNewContext('Date.now') as () => number;
+  /** The call must stand in the other context too: Bun compiles a call of any `Date.now` to the date of the caller's. */
+  readonly realNow = runInNewContext('() => Date.now()') as () => number;
   private readonly originMs = this.realNow() - (this.hasTimers ? 0 : performance.now());
   private lastElapsedMs = 0;
 
