@@ -13,11 +13,11 @@ import { dropInSteps } from './index/deletion.js';
 import { checkPaths } from './index/document-readers.js';
 import { countsOf, type IndexCounts } from './index/info.js';
 import { checkAccess } from './index/rights.js';
-import { type Field, isSameWords, type Schema, schemaWords } from './index/schema.js';
+import { isSameWords, schemaWords } from './index/schema.js';
 import type { SearchIndex } from './index/search-index.js';
 import { parseStoredDefinition } from './redis/create.js';
 import { leftOut } from './redis/left-out.js';
-import type { SearchHost, SearchState } from './state.js';
+import type { SearchState } from './state.js';
 import { finish } from './store/work-budget.js';
 import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
 import { writeInfo } from './syntax/replies.js';
@@ -46,23 +46,6 @@ export function define(
   call.reply.ok();
 }
 
-/** Tells a client of fields that would not do what it has asked for. */
-export function checkNewFields(
-  call: Call,
-  host: SearchHost,
-  schema: Schema,
-  fields: readonly Field[],
-): void {
-  if (call.mustObey) return;
-  checkPaths(call.keyspace, schema, fields);
-  for (const { alias } of fields.filter((field) => 'phonetic' in field)) {
-    host.log(
-      'warning',
-      `PHONETIC of the field ${JSON.stringify(alias)} has no effect: words are matched by their spelling`,
-    );
-  }
-}
-
 const create = searchCommand(
   'FT.CREATE',
   ['write', 'denyoom', 'fast'],
@@ -81,7 +64,7 @@ const create = searchCommand(
       // The index deletes its documents when it expires.
       checkAccess(host.callerOf(call), schema, 'write');
     }
-    checkNewFields(call, host, schema, schema.fields);
+    if (!call.mustObey) checkPaths(call.keyspace, schema, schema.fields);
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {
       throw failure(

@@ -6,8 +6,9 @@ import type { Steps } from '../module.js';
 import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
 import { splitTagValues } from './cluster/split-query.js';
 import { WIDEST_LIMITS } from './index/create.js';
+import { checkPaths } from './index/document-readers.js';
 import { schemaWords } from './index/schema.js';
-import { checkNewFields, define } from './index-commands.js';
+import { define } from './index-commands.js';
 import { listReply } from './query/list-reply.js';
 import { tagValues } from './query/tag-values.js';
 import { scopeOf, TIMED_OUT, targetOf } from './query-commands.js';
@@ -29,7 +30,8 @@ const alter = searchCommand(
       wordsFrom(call, 2),
       call.mustObey ? WIDEST_LIMITS : host.settings,
     );
-    checkNewFields(call, host, schema, schema.fields.slice(index.schema.fields.length));
+    if (!call.mustObey)
+      checkPaths(call.keyspace, schema, schema.fields.slice(index.schema.fields.length));
     const requests = [
       ['FT.DROPINDEX', schema.name],
       ['FT.CREATE', ...schemaWords(schema)],

@@ -306,6 +306,46 @@ t.test('a prefix finds all of its words, and a field with NOINDEX nothing', asyn
   }
 });
 
+t.test('in a PHONETIC field, a word also finds those that sound like it', async (t) => {
+  const { call, keys, run } = await start(t, [
+    'FT.CREATE i SCHEMA name TEXT PHONETIC dm:en note TEXT old TEXT NOINDEX PHONETIC dm:en',
+    "HSET a name 'John Philips'",
+    "HSET b name 'Jon Smith'",
+    "HSET c name 'Al François 1234' note john old john",
+  ]);
+  for (const [query, expected] of Object.entries({
+    jon: 'ba',
+    '@name:filips': 'a',
+    '@note:jon': '',
+    '-smyth': 'ac',
+    '(jon filips)=>{$slop: 0; $inorder: true}': 'a',
+    '(filips jon)=>{$slop: 0; $inorder: true}': '',
+    'jon=>{$phonetic: true}': 'ba',
+    '(jon -smyth)=>{$phonetic: FALSE}': 'b',
+    '"jon"': 'b',
+    FRANSOIS: 'c',
+    'el | 5678': '',
+  })) {
+    t.equal(await keys(query, 'DIALECT', 2), expected, query);
+  }
+  t.equal(await keys('jon', 'VERBATIM'), 'b');
+  t.strictSame(await run('FT.SEARCH i smyth HIGHLIGHT'), [1, 'b', ['name', 'Jon <b>Smith</b>']]);
+  await t.rejects(keys('@note:jon=>{$phonetic: true}'), /field does not support phonetics/);
+  await t.rejects(keys('jon=>{$phonetic: maybe}'), /phonetic must be true or false/);
+  await call('HSET', 'a', 'name', 'Smithe');
+  t.strictSame([await keys('jon'), await keys('smyth')], ['b', 'ab'], 'after a change');
+});
+
+t.test('the scores of the older BM25, and of `*` by TFIDF', async (t) => {
+  const { run } = await start(t, ['FT.CREATE i SCHEMA a TEXT WEIGHT 4', "HSET k a 'sun hat'"]);
+  const score = async (query: string, scorer: string) =>
+    Number((await run(`FT.SEARCH i ${query} NOCONTENT WITHSCORES SCORER ${scorer}`))[2]);
+  t.equal(await score('hat', 'BM25'), 4 / (4 + 1.2000000476837158 * 1.5));
+  t.strictSame([await score('*', 'TFIDF'), await score('*', 'TFIDF.DOCNORM')], [0.25, 0.5]);
+  await run("HSET k a ''");
+  t.strictSame([await score('*', 'TFIDF'), await score('*', 'TFIDF.DOCNORM')], [1, 1], 'no words');
+});
+
 for (const algorithm of ['FLAT', 'HNSW']) {
   t.test(`${algorithm}: a document is as near as the nearest of its vectors`, async (t) => {
     const { call, run } = await start(t, [

@@ -47,7 +47,7 @@ export interface TextField extends Named {
   readonly hasSuffixes: boolean;
   /** How much a word in it counts in ranking. */
   readonly weight: number;
-  /** The matcher of PHONETIC, for FT.INFO alone: words are not matched by their sound. */
+  /** The matcher of PHONETIC. All languages have the same algorithm. */
   readonly phonetic?: string;
 }
 

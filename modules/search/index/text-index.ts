@@ -1,4 +1,4 @@
-/** The words of all text fields of an index, and the ways to find them: by stem, prefix, suffix and edit distance. */
+/** The words of all text fields of an index, and the ways to find them: by stem, sound, prefix, suffix and edit distance. */
 
 import { NONE } from '../../../datatypes/store/arena.js';
 import type { Arena, Keyspace } from '../../module.js';
@@ -9,6 +9,7 @@ import { Analyzer } from '../text/analyzer.js';
 import { fitsPattern } from '../text/characters.js';
 import { EditDistance } from '../text/edit-distance.js';
 import type { MatchingRules } from '../text/matching-rules.js';
+import { soundOf } from '../text/sounds.js';
 import { type Schema, type TextField, textFields } from './schema.js';
 
 /** Sorts after every byte of a word, as UTF-8 never has it. */
@@ -31,6 +32,11 @@ export function fitsAffix(form: string, text: string, word: string): boolean {
   return form === 'infix' ? word.includes(text) : word === text;
 }
 
+/** The words that a list of stems or of sounds has for one of them. */
+function* wordsUnder(list: TermList | null, head: string): Generator<string, void> {
+  for (const name of list?.withPrefix(head + LAST_BYTE) ?? []) yield name.slice(head.length + 1);
+}
+
 export class TextIndex implements TermListener {
   readonly analyzer: Analyzer;
   /** The position of a field here is its number in `terms`. */
@@ -42,6 +48,8 @@ export class TextIndex implements TermListener {
   private readonly stems: TermList | null;
   /** Each word backwards. Null if no field has WITHSUFFIXTRIE. */
   private readonly endings: TermList | null;
+  /** For each word: its sound, `LAST_BYTE` and the word. Null if no field is PHONETIC. */
+  private readonly sounds: TermList | null;
 
   constructor(keyspace: Keyspace, schema: Schema, rules: MatchingRules) {
     const { arena } = keyspace;
@@ -52,10 +60,12 @@ export class TextIndex implements TermListener {
     this.terms = new InvertedIndex(keyspace, this.fields.length, this);
     this.stems = this.fields.some((one) => one.isStemmed) ? new TermList(arena) : null;
     this.endings = this.fields.some((one) => one.hasSuffixes) ? new TermList(arena) : null;
+    this.sounds = this.fields.some((one) => one.phonetic) ? new TermList(arena) : null;
   }
 
   private *entriesOf(word: string): Generator<[TermList, string], void> {
     if (this.endings !== null) yield [this.endings, reversed(word)];
+    if (this.sounds !== null) yield [this.sounds, soundOf(word) + LAST_BYTE + word];
     if (this.stems === null) return;
     const stem = this.analyzer.indexedStem(word);
     if (stem !== word) yield [this.stems, stem + LAST_BYTE + word];
@@ -83,15 +93,14 @@ export class TextIndex implements TermListener {
   /** The stem itself, whether a document has it or not, and the words that have this stem. */
   *withStem(stem: string): Generator<string, void> {
     yield stem;
-    for (const name of this.stems?.withPrefix(stem + LAST_BYTE) ?? []) {
-      yield name.slice(stem.length + 1);
-    }
+    yield* wordsUnder(this.stems, stem);
   }
 
   /** The words, of any field, that a term stands for. A null is for work that found none, so that the caller can pause. */
   *expand({ distance, form, text }: Expansion): Generator<string | null, void> {
     if (form === 'prefix') yield* this.terms.sorted.withPrefix(text);
     else if (form === 'fuzzy') yield* this.near(text, distance);
+    else if (form === 'sound') yield* wordsUnder(this.sounds, text);
     else if (form === 'suffix' && this.endings !== null) {
       for (const name of this.endings.withPrefix(reversed(text))) yield reversed(name);
     } else {
@@ -115,6 +124,7 @@ export class TextIndex implements TermListener {
 
   *free(): CpuSteps {
     yield* this.terms.free();
-    for (const list of [this.stems, this.endings]) if (list !== null) yield* list.free();
+    for (const list of [this.stems, this.endings, this.sounds])
+      if (list !== null) yield* list.free();
   }
 }

@@ -65,7 +65,7 @@ function wordText({ distance, fields, form, text }: TermNode): string {
     exact: `"${text}"`,
     root: `${text} (or ${stemOf(text)})`,
     stemmed: `${text} (any word with the stem ${stemOf(text)})`,
-
+    sound: `(any word with the sound ${text})`,
     fuzzy: marks + text + marks,
   };
   return (fields === null ? '' : `@${fields.join('|')}:`) + (forms[form] ?? starred(form, text));

@@ -5,8 +5,17 @@ import type { NumberRange } from '../store/number-index.js';
 export interface TermNode {
   readonly kind: 'word';
   /** In fields that are stemmed, `root` also finds the word's stem, and `stemmed` all words with that stem. */
-  readonly form: 'exact' | 'root' | 'stemmed' | 'prefix' | 'suffix' | 'infix' | 'pattern' | 'fuzzy';
-  /** With its case folded. */
+  readonly form:
+    | 'exact'
+    | 'root'
+    | 'stemmed'
+    | 'prefix'
+    | 'suffix'
+    | 'infix'
+    | 'pattern'
+    | 'fuzzy'
+    | 'sound';
+  /** With its case folded. For `sound`: the code of `soundOf`. */
   readonly text: string;
   /** For `fuzzy`: the most edits. */
   readonly distance: number;

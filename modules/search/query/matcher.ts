@@ -17,6 +17,7 @@ import { Cost } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import { stemOf } from '../text/analyzer.js';
 import { EditDistance } from '../text/edit-distance.js';
+import { soundOf } from '../text/sounds.js';
 import type {
   AbsenceNode,
   AndNode,
@@ -45,7 +46,7 @@ export function searchedFields({ fields }: TextIndex, node: TermNode): boolean[]
 /** Whether a word of a document fits a filter's. */
 export function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: string) => boolean {
   const { form, text } = filter;
-
+  if (form === 'sound') return (word) => soundOf(word) === text;
   if (form === 'fuzzy') {
     const edits = new EditDistance(text, filter.distance, analyzer.rules);
     return (word) => edits.isNear(word);
@@ -58,7 +59,7 @@ export function wordTest({ analyzer }: TextIndex, filter: TermNode): (word: stri
 
 /** The bytes that a fitting word can begin with; null for any. A stem keeps the first, unless that is an apostrophe. */
 function initialsOf({ form, text }: TermNode): number[] | null {
-  if (['suffix', 'infix', 'pattern', 'fuzzy'].includes(form)) return null;
+  if (['suffix', 'infix', 'pattern', 'fuzzy', 'sound'].includes(form)) return null;
   return [text, stemOf(text), "'"].map((one) => one.charCodeAt(0));
 }
 

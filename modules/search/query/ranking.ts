@@ -53,6 +53,8 @@ export interface Scorer {
   ofTerm(match: TermMatch): number;
   /** Whether only the best of several alternatives counts. */
   readonly takesBestAlternative?: boolean;
+  /** Whether the query `*` counts as a term that each document has once. */
+  readonly scoresAll?: boolean;
   /** Makes the score of the sum. */
   finish?(sum: number): number;
 }
@@ -100,7 +102,10 @@ export class Ranking {
     this.length = lengthOf(this.index, document);
     this.maxFrequency = undefined;
     this.work = this.length * (1 + this.documentFrequencies.size);
-    const sum = this.share(this.filter, document);
+    const sum =
+      this.filter.kind === 'all' && this.scorer.scoresAll
+        ? this.ofFrequencies(1, this.statistics.documents || 1, document)
+        : this.share(this.filter, document);
     return this.scorer.finish?.(sum) ?? sum;
   }
 
@@ -129,7 +134,10 @@ export class Ranking {
     });
     if (frequency === 0) return 0;
     // The document may have come after the statistics were taken.
-    const documentFrequency = this.documentFrequencies.get(term) || 1;
+    return this.ofFrequencies(frequency, this.documentFrequencies.get(term) || 1, document);
+  }
+
+  private ofFrequencies(frequency: number, documentFrequency: number, document: number): number {
     const documents = Math.max(this.statistics.documents, documentFrequency);
     return this.scorer.ofTerm({
       frequency,

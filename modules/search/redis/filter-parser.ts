@@ -19,7 +19,7 @@ import {
 import { type FilterContext, FilterParser, unescaped } from '../query/filter-parser.js';
 import { failure, isSyntaxError, lowerAscii, parseCount, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { leftOut } from './left-out.js';
+import { checkSounds, withoutSounds, withSound } from './phonetics.js';
 
 const NAME = /(?:\\.|[^\\ \t-\r:|=!<>])*/sy;
 const COMPARISON = /-?\s*@(?:\\.|[^\\ \t-\r:|=!<>])+\s*(?:[=!]=|[<>])/sy;
@@ -47,6 +47,11 @@ export function attributesIn(text: string): [name: string, value: string][] {
       if (name === undefined) throw failure(`Invalid attribute \`${part}\``);
       return [lowerAscii(name), value];
     });
+}
+
+function isTrue(attribute: string, value: string): boolean {
+  if (!/^(true|false)$/i.test(value)) throw failure(`$${attribute} must be true or false`);
+  return /^t/i.test(value);
 }
 
 export class RedisFilterParser extends FilterParser {
@@ -140,9 +145,9 @@ export class RedisFilterParser extends FilterParser {
       else if (name === 'yield_distance_as' && node.kind === 'vectors')
         node = { ...node, scoreName: value };
       else if (name === 'slop' || name === 'inorder') node = this.withProximity(node, name, value);
-      else if (name === 'phonetic' && value !== 'false') throw leftOut('Phonetic matching');
-      else if (name !== 'phonetic' && name !== 'epsilon')
-        throw failure(`Invalid attribute ${name}`);
+      else if (name === 'phonetic' && isTrue(name, value)) checkSounds(this.context.schema, node);
+      else if (name === 'phonetic') node = withoutSounds(node);
+      else if (name !== 'epsilon') throw failure(`Invalid attribute ${name}`);
     }
     return node;
   }
@@ -151,8 +156,7 @@ export class RedisFilterParser extends FilterParser {
     if (node.kind !== 'and') return node;
     const { isInOrder = false, slop = Infinity } = node.proximity ?? {};
     if (name === 'slop') return { ...node, proximity: { isInOrder, slop: parseCount(value) } };
-    if (!/^(true|false)$/i.test(value)) throw failure('$inorder must be true or false');
-    const proximity = { isInOrder: /^t/i.test(value), slop };
+    const proximity = { isInOrder: isTrue(name, value), slop };
     return { ...node, proximity: proximity.isInOrder || slop < Infinity ? proximity : null };
   }
 
@@ -246,6 +250,10 @@ export class RedisFilterParser extends FilterParser {
       return nodes;
     };
     return this.alternatives(words, /\s*\|\s*(?!w'|ismissing\()(?=[\w\x80-\xff\\$%"])/y);
+  }
+
+  protected override term(): QueryNode[] {
+    return super.term().map((node) => withSound(this.context.schema, node));
   }
 
   protected override termText(): string {

@@ -16,9 +16,9 @@ function tfIdf({ documentFrequency, documents, frequency }: TermMatch): number {
   return frequency * Math.log2(1 + documents / documentFrequency);
 }
 
-/** Redis' older BM25, which takes the mean length of documents for that of each. */
+/** Redis' older BM25, which takes the mean length of documents for that of each, and has k1 in 32 bits. */
 function legacyBm25(match: TermMatch): number {
-  return tfIdf(match) / (match.frequency + (K1 * (1 + match.meanLength)) / 2);
+  return tfIdf(match) / (match.frequency + (Math.fround(K1) * (1 + match.meanLength)) / 2);
 }
 
 export const DEFAULT_SCORER: Scorer = { ofTerm: bm25 };
@@ -27,8 +27,8 @@ export const SCORERS: ReadonlyMap<string, Scorer> = new Map<string, Scorer>([
   ['BM25STD', DEFAULT_SCORER],
   ['BM25', { ofTerm: legacyBm25 }],
   ['BM25STD.TANH', { ofTerm: bm25, finish: (sum) => Math.tanh(sum / TANH_FACTOR) }],
-  ['TFIDF', { ofTerm: (match) => tfIdf(match) / match.maxFrequency() }],
-  ['TFIDF.DOCNORM', { ofTerm: (match) => tfIdf(match) / match.length }],
+  ['TFIDF', { ofTerm: (match) => tfIdf(match) / (match.maxFrequency() || 1), scoresAll: true }],
+  ['TFIDF.DOCNORM', { ofTerm: (match) => tfIdf(match) / (match.length || 1), scoresAll: true }],
   ['DISMAX', { ofTerm: ({ frequency }) => frequency, takesBestAlternative: true }],
   ['DOCSCORE', { ofTerm: () => 0, finish: () => 1 }],
 ]);

@@ -30,6 +30,7 @@ const REDIS_QUERIES = [
   '@g:[1 2 300 km]',
   '@t:{"red"|*ee*}',
   '(run x)=>{$slop:1;$weight:2}',
+  '(@s:ran -runs)=>{$phonetic:false}',
   '@v:[VECTOR_RANGE 9 $q]=>{$yield_distance_as:d}',
 ];
 const REDIS_OPTIONS = [
@@ -102,6 +103,7 @@ export function searchAttacker({ random, client }: Means): Attacker {
         ['FT.DROPINDEX', index(), ...few(['DD'])],
         ['FT.INFO', index()],
         ['FT.ALTER', index(), 'SCHEMA', 'ADD', 'g', 'GEO', 'INDEXMISSING'],
+        ['FT.ALTER', index(), ...'SCHEMA ADD a AS s TEXT PHONETIC dm:en'.split(' ')],
         ['HSET', key(), 'g', sometimesMalformed('1.5,2')],
         ['FT.TAGVALS', index(), 't'],
         ['FT.CURSOR', 'READ', index(), '1'],
