@@ -1,5 +1,5 @@
 /**
- * Replays what valkey-search 1.2.1 answered under Valkey 9.1.2. The form is that of recordings.test.ts. The fields of a
+ * Replays what valkey-search 1.2.1 answered under Valkey 9.1.2. The form is that of recordings.system.test.ts. The fields of a
  * document have no order; in a step marked `set`, the documents have none either.
  */
 import { isDeepStrictEqual } from 'node:util';
