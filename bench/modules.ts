@@ -1,5 +1,5 @@
 /**
- * What do requests of the JSON and Bloom modules cost? CPU time of the server's process, beside a plain GET.
+ * What do requests of the modules cost? CPU time of the server's process, beside a plain GET and XADD.
  *
  * Valkey is measured only if `$VALKEY_MODULES` names a folder with `libjson.so` and `libvalkey_bloom.so`.
  */
@@ -44,14 +44,55 @@ const ROWS: readonly (readonly [string, readonly string[], number?])[] = [
   ['BF.EXISTS', ['BF.EXISTS', `filter:${NUMBER}`, NUMBER]],
 ];
 
-/** Runs `work` on a server with both modules. Both servers take the same paths. */
+/** Valkey has no time series, so the peer is our own XADD. A sample a second, of whole numbers below 1,000. */
+async function seriesCosts(server: MeasuredServer, { rounds, requests }: BenchOptions) {
+  const wire = await connect(server.port);
+  const cost = async (count: number, request: (i: number) => string) => {
+    const before = server.cpuMicros();
+    for (let i = 0; i < count; i += 100) {
+      await wire.pipeline(Array.from({ length: 100 }, (_, n) => request(i + n).split(' ')));
+    }
+    return (server.cpuMicros() - before) / count;
+  };
+  const sample = (i: number) => [1_700_000_000_000 + 1000 * i, (i * 7919) % 1000];
+  const range = (key: string) => `TS.RANGE ${key} ${sample(500)[0]} ${sample(599)[0]}`;
+  const rows = new Map<string, number[]>();
+  for (let round = 0; round < rounds; round++) {
+    const setup = [
+      'FLUSHALL',
+      'TS.CREATE r',
+      'TS.CREATE d',
+      'TS.CREATERULE r d AGGREGATION avg 60000',
+    ];
+    await wire.pipeline(setup.map((line) => line.split(' ')));
+    await cost(1000, (i) => `TS.ADD short ${sample(i).join(' ')}`);
+    await cost(10_000, (i) => `TS.ADD s${i} 1 1 LABELS kind sensor id ${i}`);
+    const figures = {
+      XADD: await cost(requests, (i) => `XADD x ${sample(i).join(' v ')}`),
+      'TS.ADD': await cost(requests, (i) => `TS.ADD long ${sample(i).join(' ')}`),
+      'TS.ADD with a rule': await cost(requests, (i) => `TS.ADD r ${sample(i).join(' ')}`),
+      'TS.RANGE, 100 of 1,000': await cost(10_000, () => range('short')),
+      'TS.RANGE, 100 of all': await cost(10_000, () => range('long')),
+      'TS.MGET, 1 of 10,000': await cost(100, (i) => `TS.MGET FILTER id=${i}`),
+      'bytes for a sample':
+        Number(`${await wire.send(['MEMORY', 'USAGE', 'long'])}`.slice(1)) / requests,
+    };
+    for (const [name, figure] of Object.entries(figures))
+      rows.set(name, [...(rows.get(name) ?? []), figure]);
+  }
+  wire.close();
+  return rows;
+}
+
+/** Runs `work` on a server with modules. Both servers take the same paths. */
 async function withModules<T>(
   contestant: Contestant,
   work: (server: MeasuredServer) => Promise<T>,
+  files = ['libjson.so', 'libvalkey_bloom.so'],
 ): Promise<T> {
   const dir = mkdtempSync(join(tmpdir(), 'bench-modules-'));
   const load = (file: string) => ['--loadmodule', join(process.env.VALKEY_MODULES ?? '', file)];
-  const settings = [...load('libjson.so'), ...load('libvalkey_bloom.so'), '--dir', dir];
+  const settings = [...files.flatMap(load), '--dir', dir];
   const server = await MeasuredServer.start(contestant, () => settings);
   try {
     return await work(server);
@@ -114,4 +155,10 @@ export async function modules(options: BenchOptions): Promise<void> {
     const own = ours[i] ?? [];
     report({ name, ours: own, real: real[i] ?? own.map(() => Number.NaN), digits: 1 });
   }
+  const series = await withModules(first, (server) => seriesCosts(server, options), [
+    'timeseries.so',
+  ]);
+  title('Time series: CPU µs for a request, 1 client, pipeline 100');
+  for (const [name, own] of series)
+    report({ name, ours: own, real: own.map(() => Number.NaN), digits: 2 });
 }

@@ -21,7 +21,7 @@ export { EventClass } from '../datatypes/command/call.js';
 export type { Database } from '../datatypes/keyspace/database.js';
 export type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 export type { Arena, Ref } from '../datatypes/store/arena.js';
-export { Collection } from '../datatypes/store/collection.js';
+export { Collection, filled } from '../datatypes/store/collection.js';
 export type { ModuleReader, ModuleWriter } from '../persistence/rdb/modules.js';
 export type { AofRequests } from '../persistence/values/aof-requests.js';
 export type {
@@ -31,11 +31,21 @@ export type {
   ValueType,
 } from '../persistence/values/module.js';
 export type { Answer } from '../protocol/answer.js';
-export { refusal } from '../protocol/refusals/refusal.js';
+export { wrongArity } from '../protocol/refusals/common.js';
+export { isRefusal, type Refusal, refusal } from '../protocol/refusals/refusal.js';
 export type { ReplyWriter } from '../protocol/reply.js';
 export { key } from '../protocol/spec.js';
+export { BlockValue, blockType } from './block-value.js';
 export { type EncodedType, type EncodedTypeOptions, encodedType } from './encoded-type.js';
-export { addValue, readValue, writeValue } from './values.js';
+export {
+  addKey,
+  addValue,
+  forEachValue,
+  readKey,
+  readValue,
+  writeKey,
+  writeValue,
+} from './values.js';
 export type { Caller, Pause, Steps, TimeLimit, Wait } from './work.js';
 
 /** Commands, data types and settings that a server has besides its own. */
@@ -46,6 +56,8 @@ export interface Module<Settings = ModuleSettings, State extends ModuleState = M
   readonly version: number;
   /** An ACL category with all its commands: `json` for `+@json`. */
   readonly aclCategory?: string;
+  /** Further ACL categories, for the commands that name them in `acl`. */
+  readonly aclCategories?: readonly string[];
   /** By name, without the module's: `max-path-limit` of the module `json` is `json.max-path-limit` in CONFIG. */
   readonly parameters?: { readonly [Name in keyof Settings]: ModuleParameter<Settings[Name]> };
   readonly commands: readonly ModuleCommand<Settings, State>[];
@@ -132,6 +144,14 @@ export interface ModuleHost<Settings = ModuleSettings> {
   reportKeyChanges(): void;
   /** The user of a command, for one that reaches keys which are not among its arguments. */
   callerOf(call: Call): Caller;
+  /** The DUMP payload of the key in argument `i`; null if there is none. @throws {Refusal} If it is not of this type. */
+  dump(call: Call, i: number, type: string): Uint8Array | null;
+  /**
+   * Sets the key in argument `i` to a DUMP payload, and propagates that as RESTORE. Report it with `call.changed`.
+   *
+   * @throws {Refusal} If the payload is invalid, or if it or the key's value is not of this type of a module.
+   */
+  restore(call: Call, i: number, type: string, payload: Uint8Array): void;
   /** The client's `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
   libraryOf(call: Call): string;
   /** The parameter `emulate`, which never changes. @internal */

@@ -1,10 +1,11 @@
-/** Finds and stores the values of a module's type under the keys of a request. */
+/** Finds and stores the values of a module's type under the keys of a request, and under others. */
 import type { Call } from '../datatypes/command/call.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import type { Collection } from '../datatypes/store/collection.js';
 import { Encoding, type Type } from '../datatypes/store/entry.js';
 import type { ValueType } from '../persistence/values/module.js';
+import { Misuse } from '../protocol/misuse.js';
 import { WRONG_TYPE } from '../protocol/refusals/common.js';
 
 /** The code of a type in this keyspace. It depends on the order in which modules were loaded. */
@@ -33,8 +34,17 @@ export function writeValue<T extends Collection>(
 }
 
 function valueIn<T extends Collection>(keyspace: Keyspace, ref: Ref, type: ValueType<T>): T | null {
-  if (ref === NONE) return null;
-  if (keyspace.entries.type(ref) !== typeCode(keyspace, type)) throw WRONG_TYPE;
+  const value = valueIfOfType(keyspace, ref, type);
+  if (value === null && ref !== NONE) throw WRONG_TYPE;
+  return value;
+}
+
+function valueIfOfType<T extends Collection>(
+  keyspace: Keyspace,
+  ref: Ref,
+  type: ValueType<T>,
+): T | null {
+  if (ref === NONE || keyspace.entries.type(ref) !== typeCode(keyspace, type)) return null;
   return new type.collection(keyspace).open(keyspace.entries.value(ref));
 }
 
@@ -45,8 +55,62 @@ export function addValue<T extends Collection>(
   type: ValueType<T>,
   value: T,
 ): void {
-  const { buffer, db, keyspace } = call;
-  const previous = call.write(i);
+  addKey(call, call.bytes(i), type, value);
+}
+
+/** As `addValue`, for a key of the client's database that need not be an argument. */
+export function addKey<T extends Collection>(
+  call: Call,
+  key: Uint8Array,
+  type: ValueType<T>,
+  value: T,
+): void {
+  const { db, keyspace } = call;
+  const previous = db.findForWrite(key, 0, key.length, false);
   const code = typeCode(keyspace, type);
-  db.addCollection(buffer, call.start(i), call.end(i), code, Encoding.module, value.head, previous);
+  db.addCollection(key, 0, key.length, code, Encoding.module, value.head, previous);
+}
+
+/** As `readValue`, for a key that need not be an argument. A value of another type gives null too. */
+export function readKey<T extends Collection>(
+  call: Call,
+  key: Uint8Array,
+  type: ValueType<T>,
+): T | null {
+  return valueIfOfType(
+    call.keyspace,
+    call.db.findForRead(key, 0, key.length, call.touchesKeys),
+    type,
+  );
+}
+
+/** As `readKey`, for a command that writes. */
+export function writeKey<T extends Collection>(
+  call: Call,
+  key: Uint8Array,
+  type: ValueType<T>,
+): T | null {
+  return valueIfOfType(
+    call.keyspace,
+    call.db.findForWrite(key, 0, key.length, call.touchesKeys),
+    type,
+  );
+}
+
+/**
+ * Visits the values of a type with `isListed` in the client's database. The visitor must not look up or change keys, nor
+ * keep its arguments.
+ */
+export function forEachValue<T extends Collection>(
+  { db, keyspace }: Call,
+  type: ValueType<T>,
+  visit: (value: T, key: () => Uint8Array) => void,
+): void {
+  if (!type.isListed) throw new Misuse(`forEachValue needs isListed in the type ${type.name}`);
+  const { entries } = keyspace;
+  const [code, value] = [typeCode(keyspace, type), new type.collection(keyspace)];
+  db.listedKeys.forEach((ref) => {
+    if (entries.type(ref) !== code || db.isExpired(ref) || keyspace.isHidden(ref)) return;
+    visit(value.open(entries.value(ref)), () => entries.key(ref));
+  });
 }

@@ -21,6 +21,8 @@ export interface TimeLimit {
 export interface Caller {
   /** Whether the user's ACL rules allow this for every key that begins with `prefix`, a byte string. */
   mayAccess(prefix: string, access: 'read' | 'write'): boolean;
+  /** As `mayAccess`, for one key. */
+  mayAccessKey(key: Uint8Array, access: 'read' | 'write'): boolean;
 }
 
 /** Changes data outside any command. Words and keys are byte strings. @internal */

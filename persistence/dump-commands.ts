@@ -124,11 +124,18 @@ interface RestoreOptions {
   frequency: number;
 }
 
+const NO_OPTIONS: RestoreOptions = {
+  replace: false,
+  absoluteTtl: false,
+  idleSeconds: -1,
+  frequency: -1,
+};
+
 function restoreKey(call: Call): void {
   const options = readRestoreOptions(call);
   if (!options.replace && call.write(1) !== NONE) throw BUSY_KEY;
   const expireAtMs = readExpiry(call, options);
-  const ref = readValue(call, expireAtMs, options);
+  const ref = entryOfPayload(call, call.bytes(3), 1, expireAtMs, options);
   const [start, end] = [call.start(1), call.end(1)];
   if (isPast(call, expireAtMs)) {
     call.keyspace.releaseEntry(ref);
@@ -143,7 +150,7 @@ function restoreKey(call: Call): void {
 
 /** Reads `[REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]` from argument 4 on. */
 function readRestoreOptions(call: Call): RestoreOptions {
-  const options = { replace: false, absoluteTtl: false, idleSeconds: -1, frequency: -1 };
+  const options = { ...NO_OPTIONS };
   for (let i = 4; i < call.argc; i++) {
     const hasValue = i + 1 < call.argc;
     if (call.is(i, 'replace')) options.replace = true;
@@ -180,9 +187,14 @@ function readExpiry(call: Call, options: RestoreOptions): bigint {
   return expireAtMs;
 }
 
-/** Makes an entry of the payload in argument 3. It is not in a database yet. */
-function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref {
-  const payload = call.bytes(3);
+/** Makes an entry of a payload, with the key in argument `keyAt`. It is not in a database yet. */
+export function entryOfPayload(
+  call: Call,
+  payload: Uint8Array,
+  keyAt: number,
+  expireAtMs = 0n,
+  options = NO_OPTIONS,
+): Ref {
   const { keyspace } = call;
   const relaxed = keyspace.settings.rdbVersionCheck === 'relaxed';
   const rules = { relaxed, skipsChecksum: keyspace.skipsChecksums };
@@ -194,8 +206,8 @@ function readValue(call: Call, expireAtMs: bigint, options: RestoreOptions): Ref
   const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
   const target = {
     key: call.buffer,
-    keyStart: call.start(1),
-    keyEnd: call.end(1),
+    keyStart: call.start(keyAt),
+    keyEnd: call.end(keyAt),
     expireAtMs: atMs,
     access: accessOf(call, options),
   };

@@ -20,6 +20,8 @@ const LATE_CHUNKS = {
   regex: ['modules/json/regex/regex.ts'],
   bloom: ['modules/bloom/module.ts'],
   search: ['modules/search/module.ts'],
+  timeseries: ['modules/timeseries/module.ts'],
+  sketches: ['modules/sketches/module.ts'],
   http: ['server/http/http-port.ts'],
   cluster: [
     'server/cluster/cluster.ts',
@@ -135,7 +137,8 @@ class Layout {
 async function namesOf(build, exported) {
   const entryPoints = [...new Set([...exported.values()].flatMap((sources) => [...sources]))];
   const options = { entryPoints, format: 'esm', outdir: 'dist', write: false, metafile: true };
-  const { outputs } = (await build(options)).metafile;
+  // A CommonJS package would get a warning about code that is not used.
+  const { outputs } = (await build({ ...options, logLevel: 'error' })).metafile;
   return new Map(Object.values(outputs).map(({ entryPoint, exports }) => [entryPoint, exports]));
 }
 

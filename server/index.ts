@@ -90,6 +90,13 @@ export {
 export type { ReportOptions } from './in-process/report/report.js';
 export type { ResetOptions } from './in-process/reset.js';
 export { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
+export {
+  type SeriesOptions,
+  type SeriesRule,
+  type SeriesSample,
+  SeriesValue,
+  series,
+} from './in-process/series-value.js';
 export type { Snapshot } from './in-process/snapshot.js';
 export type { OpenConsole } from './in-process/test-console.js';
 export {

@@ -48,6 +48,8 @@ const FLOORS = [
   'scripting',
   'modules',
   'modules/bloom',
+  'modules/sketches',
+  'modules/timeseries',
   'modules/json/tree',
   'modules/json/path',
   'modules/json',
@@ -223,6 +225,13 @@ t.test('imports lead into the own folder or to a floor below', async (t) => {
       .map((imported) => `${file} -> ${imported}`),
   );
   t.strictSame(upward, []);
+});
+
+t.test('time series and sketches use no more of the server than `valkey-ts/module`', async (t) => {
+  const others = sourcesIn(['modules'])
+    .filter((file) => /^modules\/(timeseries|sketches)\//.test(file))
+    .flatMap((file) => importsOf(file).filter((one) => posix.dirname(one) !== posix.dirname(file)));
+  t.strictSame([...new Set(others)], ['modules/module.ts']);
 });
 
 /** Files of one folder that import each other, types included, each circle with its reason. */

@@ -2,13 +2,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
 import { duration } from '../data/format.js';
-import type { Point } from '../data/samples.js';
+import { dateOfId } from '../data/streams.js';
 
-type Measure = Exclude<keyof Point, 'atMs'>;
-
-interface ChartProps {
+interface ChartProps<Measure extends string> {
   readonly title: string;
-  readonly points: readonly Point[];
+  readonly points: readonly Readonly<Record<NoInfer<Measure> | 'atMs', number>>[];
   /** Each measure, with its label where there are two. */
   readonly series: readonly (readonly [measure: Measure, label?: string])[];
   readonly format: (value: number) => string;
@@ -17,13 +15,15 @@ interface ChartProps {
   readonly max?: number;
   /** Ticks are multiples of this. */
   readonly steps?: readonly number[];
+  /** For a user's data, which may be of any date and sign: the axes fit the points. */
+  readonly isStored?: boolean;
 }
 
 const HEIGHT = 104;
 const MIN_SPAN_MS = 10_000;
 
-export function Chart(props: ChartProps) {
-  const { format, note, points, series, title } = props;
+export function Chart<Measure extends string>(props: ChartProps<Measure>) {
+  const { format, isStored, note, points, series, title } = props;
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | null>(null);
   const [pointed, setPointed] = useState<number | null>(null);
@@ -47,11 +47,16 @@ export function Chart(props: ChartProps) {
     ]);
   }, [points]);
   const point = points[pointed ?? points.length - 1];
-  const spanMs = Math.max(MIN_SPAN_MS, (points.at(-1)?.atMs ?? 0) - (points[0]?.atMs ?? 0));
+  const spanMs = Math.max(
+    isStored ? 0 : MIN_SPAN_MS,
+    (points.at(-1)?.atMs ?? 0) - (points[0]?.atMs ?? 0),
+  );
   const time =
     pointed === null || !point
-      ? `last ${duration(spanMs)}`
-      : new Date(point.atMs).toLocaleTimeString('en-GB');
+      ? `${isStored ? 'over' : 'last'} ${duration(spanMs)}`
+      : isStored
+        ? dateOfId(`${point.atMs}`) || `${point.atMs}`
+        : new Date(point.atMs).toLocaleTimeString('en-GB');
   return (
     <section class="card chart">
       <div class="chart-head">
@@ -72,8 +77,12 @@ export function Chart(props: ChartProps) {
   );
 }
 
-function optionsOf(props: ChartProps, element: HTMLElement, point: (index: number | null) => void) {
-  const { format, max, series, steps } = props;
+function optionsOf<Measure extends string>(
+  props: ChartProps<Measure>,
+  element: HTMLElement,
+  point: (index: number | null) => void,
+) {
+  const { format, isStored, max, series, steps } = props;
   // A canvas cannot use variables of CSS, so the style sheet puts the colours into properties of the element.
   const colour = (property: string) => () => getComputedStyle(element).getPropertyValue(property);
   const axis = {
@@ -89,10 +98,15 @@ function optionsOf(props: ChartProps, element: HTMLElement, point: (index: numbe
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
     hooks: { setCursor: [({ cursor }) => point(cursor.idx ?? null)] },
-    scales: {
-      x: { time: false, range: (_, first, last) => [Math.min(first, last - MIN_SPAN_MS), last] },
-      y: { range: (_, __, highest) => [0, top(highest ?? 0)] },
-    },
+    scales: isStored
+      ? { x: { time: false } }
+      : {
+          x: {
+            time: false,
+            range: (_, first, last) => [Math.min(first, last - MIN_SPAN_MS), last],
+          },
+          y: { range: (_, __, highest) => [0, top(highest ?? 0)] },
+        },
     axes: [
       { show: false },
       {

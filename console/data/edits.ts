@@ -8,7 +8,9 @@ import {
   isUnchanged,
   JSON_TYPE,
   REDIS_BLOOM_TYPE,
+  REDIS_SERIES_TYPE,
   type Row,
+  SERIES_TYPE,
   type Shown,
 } from './values.js';
 
@@ -184,6 +186,15 @@ const BLOOM: KeyKind = {
   add: (key, inputs) => one(key, 'BF.ADD', key, ...inputs),
 };
 
+const SERIES: KeyKind = {
+  label: 'series',
+  unit: 'sample',
+  columns: ['Time', 'Value'],
+  inputs: ['Time in ms, or * for now', 'Value'],
+  add: (key, inputs) => one(key, 'TS.ADD', key, ...inputs),
+  remove: (key, { cells: [time = ''] }) => one(key, 'TS.DEL', key, time, time),
+};
+
 /** By the names of TYPE. */
 export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
   ['string', STRING],
@@ -196,6 +207,8 @@ export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
   [JSON_TYPE, DOCUMENT],
   [BLOOM_TYPE, BLOOM],
   [REDIS_BLOOM_TYPE, BLOOM],
+  [SERIES_TYPE, SERIES],
+  [REDIS_SERIES_TYPE, SERIES],
 ]);
 
 export function createKey(key: string, kind: KeyKind, inputs: readonly string[]): Change {

@@ -52,7 +52,9 @@ export class RightsReader {
    * a reader, until a key turns out to be writable.
    */
   *ofDatabase(sample: string): Reading<AllowedActions> {
-    const adds = [...new Set(KINDS.values())].flatMap(
+    // Few servers have time series, and an unknown command would pass for an allowed one.
+    const kinds = [...new Set(KINDS.values())].filter(({ label }) => label !== 'series');
+    const adds = kinds.flatMap(
       (kind) =>
         kind.add(
           sample,

@@ -5,6 +5,7 @@
  * and the server, for the report of a test, without one.
  */
 import { ALL, type ScanFilter } from './filter.js';
+import { duration } from './format.js';
 import {
   type CommandWords,
   fieldsOf,
@@ -44,14 +45,18 @@ export interface Value {
   readonly rows: readonly Row[];
   /** Further properties, such as the consumer groups of a stream. */
   readonly notes: readonly (readonly [name: string, value: string])[];
+  /** The course of a time series, for a chart. */
+  readonly points?: readonly { readonly atMs: number; readonly value: number }[];
   /** Where the next page begins; null after the last. */
   readonly next: string | null;
 }
 
 export const JSON_TYPE = 'ReJSON-RL';
 export const BLOOM_TYPE = 'bloomfltr';
-/** The reply of TYPE under `emulate redis`. SCAN knows both names there. */
+export const SERIES_TYPE = 'ts-series';
+/** The replies of TYPE under `emulate redis`. SCAN knows both names there. */
 export const REDIS_BLOOM_TYPE = 'MBbloom--';
+export const REDIS_SERIES_TYPE = 'TSDB-TYPE';
 
 const PAGE_BYTES = 64 * 1024;
 const PAGE_ROWS = 100;
@@ -131,7 +136,7 @@ export function* isUnchanged(key: string, { again, facts, value }: Shown): Readi
 
 export function joinPages(before: Value, page: Value): Value {
   const text = before.text === null ? null : before.text + page.text;
-  return { ...page, text, rows: [...before.rows, ...page.rows] };
+  return { ...before, ...page, text, rows: [...before.rows, ...page.rows] };
 }
 
 type Reader = (key: string, cursor: string, filter: ScanFilter) => Reading<Partial<Value>>;
@@ -260,6 +265,49 @@ function* readBloom(key: string): Reading<Partial<Value>> {
   return { length: Number(items), notes };
 }
 
+/** A chart has so many points, which are the means of about so many of the newest samples. */
+const [CHART_POINTS, CHART_SAMPLES] = [500, 1_000_000];
+
+/** The newest samples first. */
+function* readSeries(key: string, cursor: string): Reading<Partial<Value>> {
+  const [reply, samples] = yield* ask(
+    ['TS.INFO', key],
+    ['TS.REVRANGE', key, '-', cursor || '+', 'COUNT', PAGE_ROWS + 1],
+  );
+  const info = fieldsOf(reply);
+  const [length, last] = [Number(info.totalSamples), Number(info.lastTimestamp)];
+  const rules = stringsOf(listOf(info.rules).flat());
+  const notes: Value['notes'] = [
+    ['Retention', info.retentionTime ? duration(Number(info.retentionTime)) : 'for ever'],
+    ['Duplicates', `${info.duplicatePolicy}`],
+    ...pairsOf(stringsOf(listOf(info.labels).flat())).map(
+      ([name, value]) => [`Label ${name}`, value] as const,
+    ),
+    ...pairsOf(pairsOf(rules)).map(
+      ([[to, ms], [how]]) => [`Rule to ${to}`, `${how} of ${duration(Number(ms))}`] as const,
+    ),
+    ...(info.sourceKey === null ? [] : [['Source', `${info.sourceKey}`] as const]),
+  ];
+  const rows = listOf(samples).map((sample) => ({ cells: stringsOf(sample) }));
+  const page = {
+    length,
+    notes,
+    rows: rows.slice(0, PAGE_ROWS),
+    next: rows[PAGE_ROWS]?.cells[0] ?? null,
+  };
+  if (cursor !== '' || length < 2) return page;
+  const spanMs = Math.ceil(
+    (last - Number(info.firstTimestamp)) * Math.min(CHART_SAMPLES / length, 1),
+  );
+  const means =
+    length > CHART_POINTS ? ['AGGREGATION', 'avg', Math.ceil(spanMs / CHART_POINTS)] : [];
+  const [course] = yield* ask(['TS.RANGE', key, last - spanMs, last, ...means]);
+  const points = listOf(course)
+    .map(listOf)
+    .map(([atMs, value]) => ({ atMs: Number(atMs), value: Number(value) }));
+  return { ...page, points };
+}
+
 /** The cursor of the paths, and those of the paths whose fields are not all read yet. */
 type PathCursor = [paths: string | null, open: [path: string, cursor: string][]];
 
@@ -292,4 +340,6 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   [JSON_TYPE, readJson],
   [BLOOM_TYPE, readBloom],
   [REDIS_BLOOM_TYPE, readBloom],
+  [SERIES_TYPE, readSeries],
+  [REDIS_SERIES_TYPE, readSeries],
 ]);

@@ -4,8 +4,9 @@
  * `bytes` and `text` create an object or a string for each call, so hot paths use `buffer`, `start` and `end` instead.
  */
 import { equalsIgnoreCase, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { parseBigInt64, parseSafeInteger } from '../../protocol/bytes/numbers.js';
-import { NOT_AN_INTEGER } from '../../protocol/refusals/common.js';
+import { NOT_A_FLOAT, NOT_AN_INTEGER } from '../../protocol/refusals/common.js';
 import { Request } from '../../protocol/request.js';
 import { type Word, type Words, wordsAfter } from '../../protocol/words.js';
 
@@ -80,6 +81,13 @@ export abstract class RequestArguments {
   int(i: number, otherwise = NOT_AN_INTEGER): number {
     const value = parseSafeInteger(this.buffer, this.start(i), this.end(i));
     return Number.isNaN(value) ? Number(this.bigint(i, otherwise)) : value;
+  }
+
+  /** Argument `i`, a double that may be infinite but not NaN. @throws {Refusal} NOT_A_FLOAT, or `otherwise`. */
+  double(i: number, otherwise = NOT_A_FLOAT): number {
+    const value = parseDouble(this.buffer, this.start(i), this.end(i));
+    if (Number.isNaN(value)) throw otherwise;
+    return value;
   }
 
   /** Argument `i`, an int64. @throws {Refusal} NOT_AN_INTEGER, or `otherwise`. */

@@ -1,5 +1,5 @@
 /** Parsing of arguments and options that several commands share. Nothing here reads or changes keys. */
-import { formatDouble, isHexadecimal, parseDouble } from '../../protocol/bytes/doubles.js';
+import { formatDouble, isHexadecimal } from '../../protocol/bytes/doubles.js';
 import { longDoubleToNumber, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import { INT64_MAX, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import {
@@ -165,8 +165,7 @@ export function readPosition(call: Call, i: number): number {
 /** Argument `i` as a double. @throws {Refusal} `otherwise`. */
 export function readDouble(call: Call, i: number, otherwise: Refusal): number {
   const { buffer } = call;
-  const value = parseDouble(buffer, call.start(i), call.end(i));
-  if (Number.isNaN(value)) throw otherwise;
+  const value = call.double(i, otherwise);
   // Valkey 9.1.0 to 9.1.2 refuse hexadecimal numbers, also as replicas.
   if (isHexadecimal(buffer, call.start(i), call.end(i))) {
     call.effects.propagateArgumentAs(i, formatDouble(value));

@@ -11,6 +11,11 @@ import { readInt32 } from '../command/options.js';
 import type { Database } from '../keyspace/database.js';
 import { NONE, type Ref } from '../store/arena.js';
 
+/** The functions of modules that follow a renaming, by the code of a type: `keyspace.singleton(RenameHooks)`. */
+export class RenameHooks {
+  readonly byType: (((call: Call) => void) | undefined)[] = [];
+}
+
 export const rename = command(
   {
     name: 'rename',
@@ -50,18 +55,20 @@ export const renamenx = command(
 
 /** Returns whether the key was renamed. @throws {Refusal} NO_SUCH_KEY. */
 function renameKey(call: Call, replace: boolean): boolean {
-  const { db, effects } = call;
+  const { db, effects, keyspace } = call;
   const source = call.write(1);
   if (source === NONE) throw NO_SUCH_KEY;
   if (sameKeys(call)) return false;
   const taken = call.write(2);
   if (taken !== NONE && !replace) return false;
+  const hook = keyspace.singleton(RenameHooks).byType[keyspace.entries.type(source)];
   putCopy(call, source, db, 2, taken, true);
   db.deleteEvenExpired(call.buffer, call.start(1), call.end(1));
   effects.changed(db, call.bytes(1), 0);
   effects.changed(db, call.bytes(2), 1);
   effects.notify(db, EventClass.generic, 'rename_from', call.bytes(1));
   effects.notify(db, EventClass.generic, 'rename_to', call.bytes(2));
+  hook?.(call);
   return true;
 }
 

@@ -3,7 +3,14 @@ import type { Call } from '../command/call.js';
 import type { Ref } from '../store/arena.js';
 
 /** Redis' names of types, by those that are stored. */
-const REDIS_NAMES: ReadonlyMap<string, string> = new Map([['bloomfltr', 'MBbloom--']]);
+const REDIS_NAMES: ReadonlyMap<string, string> = new Map([
+  ['bloomfltr', 'MBbloom--'],
+  ['ts-series', 'TSDB-TYPE'],
+  ['cf-filter', 'MBbloomCF'],
+  ['count-min', 'CMSk-TYPE'],
+  ['topk-list', 'TopK-TYPE'],
+  ['td-digest', 'TDIS-TYPE'],
+]);
 
 /** The name of an entry's type, as the client knows it. */
 export function typeNameOf(call: Call, ref: Ref): string {

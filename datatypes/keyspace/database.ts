@@ -1,9 +1,9 @@
 /**
  * One database of a keyspace: lookups, and adding, replacing and deleting keys.
  *
- * A database has three tables of the same entries: all keys, keys with an expire time, and hashes that have fields with
- * one. All changes go through this class. It keeps the tables consistent, deletes expired keys on lookup, and tells the
- * keyspace's observer and a running snapshot.
+ * A database has four tables of the same entries: all keys, keys with an expire time, hashes that have fields with one,
+ * and keys that a module goes through. All changes go through this class. It keeps the tables consistent, deletes expired
+ * keys on lookup, and tells the keyspace's observer and a running snapshot.
  */
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import { expiredBefore } from '../clock.js';
@@ -36,6 +36,8 @@ export class Database {
   expires: Dict;
   /** The entries of `keys` that are hashes with fields that have an expire time. */
   keysWithVolatileFields: Dict;
+  /** The entries of `keys` whose type is among `Keyspace.listedTypes`. */
+  listedKeys: Dict;
   /** The number of keys, by the code of their type. */
   keysOfType = new Float64Array(TYPE_CODES);
   readonly keyspace: Keyspace;
@@ -54,6 +56,7 @@ export class Database {
     this.keys = this.newKeys();
     this.expires = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
     this.keysWithVolatileFields = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
+    this.listedKeys = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
   }
 
   /** The hash of the entry's key. */
@@ -199,6 +202,11 @@ export class Database {
     this.keys.replace(hash, ref, next);
     if (this.entries.hasExpiry(next)) this.expires.replace(hash, ref, next);
     if (this.entries.hasVolatileFields(next)) this.keysWithVolatileFields.replace(hash, ref, next);
+    if (this.isListed(next)) this.listedKeys.replace(hash, ref, next);
+  }
+
+  private isListed(ref: Ref): boolean {
+    return ((this.keyspace.listedTypes >>> this.entries.type(ref)) & 1) !== 0;
   }
 
   private newKeys(): KeyDict {
@@ -213,6 +221,7 @@ export class Database {
     const { keys } = this;
     this.expires.clear();
     this.keysWithVolatileFields.clear();
+    this.listedKeys.clear();
     this.keys = this.newKeys();
     this.keysOfType.fill(0);
     return keys;
@@ -222,6 +231,7 @@ export class Database {
   swapWith(other: Database): void {
     [this.keys, other.keys] = [other.keys, this.keys];
     [this.keysOfType, other.keysOfType] = [other.keysOfType, this.keysOfType];
+    [this.listedKeys, other.listedKeys] = [other.listedKeys, this.listedKeys];
     [this.expires, other.expires] = [other.expires, this.expires];
     [this.keysWithVolatileFields, other.keysWithVolatileFields] = [
       other.keysWithVolatileFields,
@@ -405,6 +415,7 @@ export class Database {
     else if (hadExpiry) this.expires.remove(hash, previous);
     if (this.entries.hasVolatileFields(previous))
       this.keysWithVolatileFields.remove(hash, previous);
+    if (this.isListed(previous)) this.listedKeys.remove(hash, previous);
     this.keyspace.releaseEntry(previous);
   }
 
@@ -419,6 +430,7 @@ export class Database {
       if (inKeys) this.keys.insert(hash, next);
       if (inExpires) this.expires.insert(hash, next);
       if (this.entries.hasVolatileFields(next)) this.keysWithVolatileFields.insert(hash, next);
+      if (this.isListed(next)) this.listedKeys.insert(hash, next);
     } catch (error) {
       this.keysWithVolatileFields.remove(hash, next);
       this.expires.remove(hash, next);
@@ -589,6 +601,7 @@ export class Database {
     this.keyspace.observer.removed(this, ref);
     if (this.entries.hasExpiry(ref)) this.expires.remove(hash, ref);
     if (this.entries.hasVolatileFields(ref)) this.keysWithVolatileFields.remove(hash, ref);
+    if (this.isListed(ref)) this.listedKeys.remove(hash, ref);
     this.keys.remove(hash, ref);
     this.countType(ref, -1);
     this.keyspace.releaseEntry(ref, removal);

@@ -62,6 +62,8 @@ export class Keyspace {
   readonly databases: readonly Database[];
   /** The names that TYPE returns, by the code of a type. Modules add theirs. */
   readonly typeNames: string[] = [...TYPE_NAMES];
+  /** The types whose keys are in `Database.listedKeys`: a bit for each code. */
+  listedTypes = 0;
   readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0 };
 
   /** Slots whose keys clients must not see; null without `cluster-enabled`. */

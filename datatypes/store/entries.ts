@@ -25,6 +25,8 @@ import { blockBytesFor } from './size-classes.js';
 const ACCEPTED_WASTE_BYTES = 32;
 /** Longer values are external. */
 const MAX_EMBEDDED = 4096;
+/** The most that word 1 can say. The block of a long key may have more room. */
+const MAX_LENGTH_IN_PLACE = 0x7fff;
 
 /** Where the value or the reference to it begins, in bytes from the start of the entry; but see `view` for strings. */
 function valueOffset(keyLength: number, hasExpiry: boolean): number {
@@ -58,17 +60,17 @@ export class Entries {
   }
 
   type(ref: Ref): Type {
-    return (this.kind(ref) & 0xf) as Type;
+    return (this.kind(ref) & 0x1f) as Type;
   }
 
   encoding(ref: Ref): Encoding {
-    return ((this.kind(ref) >>> 4) & 0xf) as Encoding;
+    return ((this.kind(ref) >>> 5) & 0xf) as Encoding;
   }
 
   setEncoding(ref: Ref, encoding: Encoding): void {
     const words = this.arena.words[ref >>> 16]!;
     const word = ((ref & 0xffff) << 2) + 1;
-    words[word] = (words[word]! & ~0xf0) | (encoding << 4);
+    words[word] = (words[word]! & ~0x1e0) | (encoding << 5);
   }
 
   /** The 24 bits of word 2. */
@@ -183,10 +185,10 @@ export class Entries {
     const word = (ref & 0xffff) << 2;
     words[word + 1] =
       type |
-      (encoding << 4) |
+      (encoding << 5) |
       this.stampBits |
       (hasExpiry ? EXPIRES : 0) |
-      (isExternal ? EXTERNAL : valueLength << 16);
+      (isExternal ? EXTERNAL : valueLength << 17);
     words[word + 2] = access;
     words[word + 3] = keyLength;
     this.writeKey(ref, bytes, start, keyLength);
@@ -326,7 +328,7 @@ export class Entries {
     const ref = arena.allocate(valueOffset(keyLength, hasExpiry) + valueBytes);
     const words = arena.words[ref >>> 16]!;
     const word = (ref & 0xffff) << 2;
-    words[word + 1] = type | (encoding << 4) | this.stampBits | (hasExpiry ? EXPIRES : 0);
+    words[word + 1] = type | (encoding << 5) | this.stampBits | (hasExpiry ? EXPIRES : 0);
     words[word + 2] = access;
     words[word + 3] = keyLength;
     this.writeKey(ref, bytes, start, keyLength);
@@ -372,8 +374,9 @@ export class Entries {
     if (words[word] !== 1 || (words[word + 1]! & (TYPE | EXPIRES | EXTERNAL)) !== 0) return false;
     const offset = KEY_BYTE + words[word + 3]!;
     const spare = this.arena.capacity(ref) - offset - length;
-    if (spare < 0 || spare > length + ACCEPTED_WASTE_BYTES) return false;
-    words[word + 1] = (encoding << 4) | this.stampBits | (length << 16);
+    if (spare < 0 || spare > length + ACCEPTED_WASTE_BYTES || length > MAX_LENGTH_IN_PLACE)
+      return false;
+    words[word + 1] = (encoding << 5) | this.stampBits | (length << 17);
     words[word + 2] = access;
     this.write(ref, ((ref & 0xffff) << 4) + offset, from, start, length);
     return true;
@@ -399,7 +402,7 @@ export class Entries {
       const offset = (kind & EXPIRES) === 0 ? keyEnd : ((keyEnd + 3) & ~3) + 8;
       view.bytes = this.arena.bytes[page]!;
       view.start = ((ref & 0xffff) << 4) + offset;
-      view.end = view.start + (kind >>> 16);
+      view.end = view.start + (kind >>> 17);
       view.block = ref;
       return view;
     }
@@ -495,7 +498,7 @@ export class Entries {
     if (this.hasExternalValue(ref)) return this.arena.capacity(this.value(ref)) - 4;
     const keyEnd = KEY_BYTE + this.keyLength(ref);
     const offset = this.hasExpiry(ref) ? ((keyEnd + 3) & ~3) + 8 : keyEnd;
-    return Math.min(this.arena.capacity(ref) - offset, 0xffff);
+    return Math.min(this.arena.capacity(ref) - offset, MAX_LENGTH_IN_PLACE);
   }
 
   /** Changes the length of a string in place; there must be room. */
@@ -506,7 +509,7 @@ export class Entries {
       return;
     }
     const word = ((ref & 0xffff) << 2) + 1;
-    words[word] = (words[word]! & 0xffff) | (length << 16);
+    words[word] = (words[word]! & 0x1_ffff) | (length << 17);
   }
 
   /** Whether the string's blocks have a single owner, so that it may be changed in place. */

@@ -2,9 +2,9 @@
  * Entries: a key of the keyspace with its value, in one arena block, or in several if the value is long.
  *
  *   word 0   reference count (the arena's)
- *   word 1   bits 0-3 type; 4-7 encoding; 8 has an expire time; 9 has an external value;
- *            10 is a hash with fields that expire; 11-15 stamp: the last snapshot that has written the entry, or that
- *            was begun before the entry was made; 16-31 length of an embedded string
+ *   word 1   bits 0-4 type; 5-8 encoding; 9 has an expire time; 10 has an external value;
+ *            11 is a hash with fields that expire; 12-16 stamp: the last snapshot that has written the entry, or that
+ *            was begun before the entry was made; 17-31 length of an embedded string
  *   word 2   bits 0-23 access: LRU clock of the last one, or LFU counter and its last decrement in minutes
  *   word 3   length of the key
  *   byte 16  the key; behind it, aligned to a word:
@@ -33,7 +33,7 @@ export const Type = {
 export type Type = (typeof Type)[keyof typeof Type];
 /** The types of modules get the codes from this one on, in the order of loading. */
 export const FIRST_MODULE_TYPE = 7;
-export const TYPE_CODES = 16;
+export const TYPE_CODES = 32;
 
 export const Encoding = {
   raw: 0,
@@ -80,12 +80,12 @@ export const NEVER = -1;
 /** The offset of the key in the entry's block. */
 export const KEY_BYTE = 16;
 /** The bits of word 1. */
-export const TYPE = 0xf;
-export const EXPIRES = 0x100;
-export const EXTERNAL = 0x200;
-export const FIELDS_EXPIRE = 0x400;
-export const STAMP = 0xf800;
-export const STAMP_SHIFT = 11;
+export const TYPE = 0x1f;
+export const EXPIRES = 0x200;
+export const EXTERNAL = 0x400;
+export const FIELDS_EXPIRE = 0x800;
+export const STAMP = 0x1_f000;
+export const STAMP_SHIFT = 12;
 /** The number of different stamps. */
 export const STAMPS = 32;
 

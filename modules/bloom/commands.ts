@@ -133,6 +133,22 @@ export const BLOOM_COMMANDS = [
     if (filter === null) throw NOT_FOUND;
     DIALECTS[host.emulate].replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
   }),
+
+  {
+    only: 'redis' as const,
+    ...bloomCommand('BF.DEBUG', READS, [2, 2], (call) => {
+      const filter = readValue(call, 1, BLOOM_TYPE);
+      if (filter === null) throw NOT_FOUND;
+      call.reply.array(1 + filter.filterCount);
+      call.reply.text(`size:${filter.items}`);
+      for (let i = 0; i < filter.filterCount; i++) {
+        const sizes = `capacity:${filter.capacityOf(i)} size:${filter.itemsOf(i)}`;
+        call.reply.text(
+          `bytes:${filter.bitmapOf(i).length} ${sizes} ratio:${errorRateOf(filter, i)}`,
+        );
+      }
+    }),
+  },
 ];
 
 function itemAt(call: Call, i: number): ItemHash {

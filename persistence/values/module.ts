@@ -1,5 +1,7 @@
 /** The format of a module's type, made from what the module declares; and the data of modules that is in no key. */
+import type { Call } from '../../datatypes/command/call.js';
 import type { Heap } from '../../datatypes/heap.js';
+import { RenameHooks } from '../../datatypes/keys/rename-copy-move.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import type { Collection, CollectionClass } from '../../datatypes/store/collection.js';
@@ -47,6 +49,10 @@ export interface ValueType<Value extends Collection = Collection> {
   digest?(value: Value, into: ModuleDigest): NoPromise;
   /** The duplicate for a snapshot, if that differs from the one for COPY. */
   freeze?(value: Value): Value;
+  /** Whether each database keeps a table of the keys of this type, for `forEachValue`. */
+  readonly isListed?: boolean;
+  /** RENAME or RENAMENX has moved a value from the key in argument 1 to that in argument 2. It may change other keys. */
+  renamed?(call: Call): NoPromise;
 }
 
 /** Data of a module that belongs to no key, in RDB files. */
@@ -103,6 +109,8 @@ export class ModuleFormats {
     const code = (keyspace.typeNames.push(type.name) - 1) as Type;
     // The memory that collections are given is their keyspace.
     keyspace.collections.viewer(code, type.collection as CollectionClass<Collection>);
+    keyspace.singleton(RenameHooks).byType[code] = type.renamed?.bind(type);
+    if (type.isListed) keyspace.listedTypes |= 1 << code;
     this.types.push(type);
     this.formats.push(formatOfModuleType(type, code));
   }
@@ -110,6 +118,7 @@ export class ModuleFormats {
   /** Removes the types from this code on, of a module that could not be loaded after all. */
   removeFrom(keyspace: Keyspace, code: number): void {
     keyspace.typeNames.length = code;
+    keyspace.listedTypes &= 2 ** code - 1;
     this.types.length = code - FIRST_MODULE_TYPE;
     this.formats.length = code - FIRST_MODULE_TYPE;
   }

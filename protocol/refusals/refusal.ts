@@ -36,6 +36,11 @@ export function refusal(code: string, text: string): Refusal {
   return new Refusal(code, text.replace(/[\r\n]+$/, ''));
 }
 
+/** Whether a thrown value is an error reply, also one of another copy of this file. */
+export function isRefusal(thrown: unknown): thrown is Refusal {
+  return (thrown as Partial<Refusal> | null | undefined)?.name === 'Refusal';
+}
+
 /** An error reply with the text of a script. Its first word is the code, if there are several words. */
 export function scriptError(line: string): Refusal {
   const space = line.indexOf(' ');

@@ -260,8 +260,13 @@ export class CommandTable {
   }
 
   add(...commands: readonly Command[]): void {
+    const { size } = this.byName;
     for (const command of commands) this.enter(command);
-    this.fill();
+    const added = [...this.byName].slice(size);
+    // Filling the table anew for each module would slow the start of a server.
+    if (added.length < commands.length || this.byName.size * 2 > this.mask) this.fill();
+    else for (const [name, entry] of added) this.place(Buffer.from(name, 'latin1'), entry);
+    this.flat = null;
     this.onAdded();
   }
 

@@ -29,6 +29,13 @@ export const MODULE_ALIASES: ReadonlyMap<string, string> = new Map([
   ['bf-expansion-factor', 'bf.bloom-expansion'],
   ['bf-initial-size', 'bf.bloom-capacity'],
   ['search-default-dialect', 'search.default-dialect'],
+  ...['bucket-size', 'expansion-factor', 'initial-size', 'max-expansions', 'max-iterations'].map(
+    (name) => [`cf-${name}`, `sketches.cf-${name}`] as const,
+  ),
+  ...[
+    ...['chunk-size-bytes', 'compaction-policy', 'duplicate-policy', 'encoding'],
+    ...['ignore-max-time-diff', 'ignore-max-val-diff', 'retention-policy'],
+  ].map((name) => [`ts-${name}`, `timeseries.${name}`] as const),
 ]);
 
 const OF_MODULES = /^(search|bf|cf|ts)-[\w-]+$/;
@@ -53,12 +60,6 @@ export interface TranslatedLine {
 /** What `emulate redis` makes of a line that only Redis understands. Undefined for any other line. */
 export function translated([given = '', ...values]: readonly string[]): TranslatedLine | undefined {
   const [name, value] = [given.toLowerCase(), values.join(' ')];
-  if (name === 'loadmodule' && /(^|[\\/])redistimeseries\.so$/.test(values[0] ?? '')) {
-    return {
-      words: [],
-      warning: 'this server has no time series, so redistimeseries is not loaded',
-    };
-  }
   const nearest = NEAREST.get(name)?.(value) ?? value;
   if (nearest !== value) {
     const warning = `${name} "${value}" exists only in Redis, and is read as "${nearest}"`;

@@ -25,7 +25,7 @@ interface Profile {
   /** `redis_version` of INFO, and `REDIS_VERSION` in scripts. */
   readonly redisVersion: string;
   /** The built-in modules that are loaded without being asked for. */
-  readonly modules: readonly ('json' | 'bloom' | 'search')[];
+  readonly modules: readonly ('json' | 'bloom' | 'search' | 'timeseries' | 'sketches')[];
   /** Whether the error of a script has its SHA-1, or the name of its function. */
   readonly namesScripts: boolean;
   /** The names of INFO that differ from Valkey's. An empty one leaves its line out. */
@@ -49,7 +49,7 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
   redis: {
     identity: { name: 'redis', title: 'Redis', version: '8.8.0' },
     redisVersion: '8.8.0',
-    modules: ['json', 'bloom', 'search'],
+    modules: ['json', 'bloom', 'search', 'timeseries', 'sketches'],
     namesScripts: true,
     infoNames: new Map([
       ['server_name', ''],
@@ -63,6 +63,9 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
       ['json', { name: 'ReJSON', version: 80800 }],
       ['bf', { name: 'bf', version: 80800 }],
       ['search', { name: 'search', version: 80800 }],
+      ['timeseries', { name: 'timeseries', version: 80800 }],
+      // Redis has them in `bf`.
+      ['sketches', null],
     ]),
     dangerous: ['FT.DROPINDEX', 'FT.TAGVALS'],
   },

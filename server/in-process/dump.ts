@@ -16,6 +16,12 @@ import {
   type StreamGroup,
   type StreamState,
 } from './plain-values.js';
+import {
+  SERIES_DEFAULTS,
+  SERIES_TYPE_NAME,
+  type SeriesOptions,
+  SeriesValue,
+} from './series-value.js';
 
 /** Reads the keys that match a glob pattern. Bytes of a name that are not UTF-8 are written as `\xff`. */
 export function dump(client: InternalClient, match: string): PlainData {
@@ -50,6 +56,8 @@ function keyValueOf(client: InternalClient, key: Uint8Array): PlainValue {
       const text = client.text('JSON.GET', key);
       return new JsonValue(JSON.parse(text), text);
     }
+    case SERIES_TYPE_NAME:
+      return seriesOf(client, key);
     default:
       return new Serialized(type, client.run('DUMP', key) as Uint8Array);
   }
@@ -107,6 +115,34 @@ function pathHashOf(client: InternalClient, key: Uint8Array): PathHash {
   const [, paths] = reply as [Uint8Array, Uint8Array[]];
   return new PathHash(
     new Map(paths.map((path) => [textOf(path), fieldsOf(client.list('PHGETALL', key, path))])),
+  );
+}
+
+function seriesOf(client: InternalClient, key: Uint8Array): SeriesValue {
+  const info = Object.fromEntries(pairsOf(client.run('TS.INFO', key) as ReplyValue[]));
+  const rules = (info.rules as [Uint8Array, number, string, number][]).map(
+    ([to, bucketMs, name, alignMs]) => [
+      nameOf(to),
+      { aggregator: `${name}`.toLowerCase(), bucketMs, ...(alignMs > 0 && { alignMs }) },
+    ],
+  );
+  const options = Object.entries({
+    labels: Object.fromEntries((info.labels as Uint8Array[][]).map((pair) => pair.map(nameOf))),
+    retentionMs: info.retentionTime,
+    duplicatePolicy: `${info.duplicatePolicy}`,
+    encoding: `${info.chunkType}`,
+    chunkSize: info.chunkSize,
+    ignoreMaxTimeDiff: info.ignoreMaxTimeDiff,
+    ignoreMaxValDiff: numberOf(info.ignoreMaxValDiff),
+    rules: Object.fromEntries(rules),
+  }).filter(
+    ([name, value]) =>
+      JSON.stringify(value) !== JSON.stringify(SERIES_DEFAULTS[name as keyof SeriesOptions]),
+  );
+  const rows = client.run('TS.RANGE', key, '-', '+') as [number, string][];
+  return new SeriesValue(
+    Array.from(rows, ([time, value]) => [time, Number(value)]),
+    Object.fromEntries(options),
   );
 }
 

@@ -33,6 +33,7 @@ import {
   type StreamGroup,
   type StreamState,
 } from './plain-values.js';
+import { ruleCommands, SeriesValue } from './series-value.js';
 
 /** Larger values are written by several commands. */
 const MAX_ARGUMENTS = 1000;
@@ -45,7 +46,7 @@ interface Types {
 }
 
 const A_KEYS_VALUE: Requirement = {
-  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...), pathHash(...), json(...), bloom(...) or expiring(...)`,
+  what: `${A_TEXT.what}, an array, Set, Map or plain object, stream(...), pathHash(...), json(...), bloom(...), series(...) or expiring(...)`,
   fits: (value) =>
     A_TEXT.fits(value) ||
     Array.isArray(value) ||
@@ -109,14 +110,19 @@ export function checkData(server: Types, data: PlainData): void {
 
 function commandsFor({ typeNames }: Types, data: PlainData): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
-  for (const [key, value] of Object.entries(data)) {
-    const type = moduleTypeOf(value instanceof Expiring ? value.value : value);
+  const entries = Object.entries(data);
+  const values = entries.map(
+    ([key, value]) => [key, value instanceof Expiring ? value.value : value] as const,
+  );
+  for (const [key, value] of values) {
+    const type = moduleTypeOf(value);
     if (type === undefined || typeNames.includes(type)) continue;
     throw new TypeError(
       `Cannot load key ${key}: the server has no type ${type}. Start it with the option \`modules\``,
     );
   }
-  return Object.entries(data).flatMap(([key, value]) => [['DEL', key], ...commandsOf(key, value)]);
+  const commands = entries.flatMap(([key, value]) => [['DEL', key], ...commandsOf(key, value)]);
+  return [...commands, ...ruleCommands(values)];
 }
 
 /** The commands that create a key with this value. */
@@ -141,6 +147,7 @@ function commandsOf(key: string, value: PlainValue): Command[] {
   if (isMap(value)) return inParts(['ZADD', key], scoresAndMembers(key, value));
   if (value instanceof Stream) return [...streamCommands(key, value)];
   if (value instanceof PathHash) return pathHashCommands(key, value);
+  if (value instanceof SeriesValue) return value.commandsFor(key);
   if (moduleTypeOf(value) !== undefined) return [(value as ModuleValue).commandFor(key)];
   return hashCommands(key, value as PlainHash);
 }

@@ -10,6 +10,7 @@ import {
   wholeNumber,
 } from '../../protocol/checks.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
+import { SERIES_TYPE_NAME, SeriesValue } from './series-value.js';
 
 const A_JSON_VALUE: Requirement = {
   what: 'a value that JSON.stringify takes',
@@ -125,5 +126,6 @@ export const JSON_TYPE_NAME = 'ReJSON-RL';
 export function moduleTypeOf(value: unknown): string | undefined {
   if (value instanceof JsonValue) return JSON_TYPE_NAME;
   if (value instanceof BloomValue) return 'bloomfltr';
+  if (value instanceof SeriesValue) return SERIES_TYPE_NAME;
   return value instanceof Serialized ? value.type : undefined;
 }

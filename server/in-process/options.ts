@@ -66,12 +66,12 @@ export interface ServerOptions {
    */
   readonly users?: Readonly<Record<string, string>>;
   /**
-   * The modules to load: `json`, `bloom`, `search`, or one made with `valkey-ts/module`. Their settings go into
-   * `config`, as `json.max-path-limit`. Default: none, or those of `replicaOf`.
+   * The modules to load: `json`, `bloom`, `search`, `timeseries`, `sketches`, or one made with `valkey-ts/module`.
+   * Their settings go into `config`, as `json.max-path-limit`. Default: none, or those of `replicaOf`.
    */
-  readonly modules?: readonly ('json' | 'bloom' | 'search' | object)[];
+  readonly modules?: readonly ('json' | 'bloom' | 'search' | 'timeseries' | 'sketches' | object)[];
   /**
-   * `redis`: the server answers as Redis 8 does, and has JSON, Bloom and Search. Default: `valkey`, or that of
+   * `redis`: the server answers as Redis 8 does, and has all built-in modules. Default: `valkey`, or that of
    * `replicaOf`.
    */
   readonly emulate?: 'valkey' | 'redis';

@@ -11,6 +11,7 @@
  * | `stream(...)`                      | a stream, with its groups                              |
  * | `pathHash(...)`                    | a path hash                                            |
  * | `json(...)`, `bloom(...)`          | a document or filter: see module-values.ts             |
+ * | `series(...)`                      | a time series: see series-value.ts                     |
  * | `expiring(...)` around any of them | a key that expires                                     |
  */
 import {
@@ -22,6 +23,7 @@ import {
   type Requirement,
 } from '../../protocol/checks.js';
 import type { ModuleValue } from './module-values.js';
+import type { SeriesValue } from './series-value.js';
 
 /** Text or bytes. A number is written in digits. */
 export type PlainText = string | number | bigint | Uint8Array;
@@ -35,6 +37,7 @@ export type PlainValue =
   | Stream
   | PathHash
   | ModuleValue
+  | SeriesValue
   | Expiring;
 
 export interface PlainHash {

@@ -10,7 +10,7 @@ import {
   wholeNumber,
 } from '../../protocol/checks.js';
 import { withoutPromise } from '../../protocol/misuse.js';
-import { Refusal, refusal } from '../../protocol/refusals/refusal.js';
+import { isRefusal, Refusal, refusal } from '../../protocol/refusals/refusal.js';
 import type { CommandSpec } from '../../protocol/spec.js';
 import { aclCategories } from '../command-table/facts.js';
 import type { Flags, Parameter } from '../config/parameters/parameter.js';
@@ -48,9 +48,16 @@ export function checkModule(given: unknown): AnyModule {
   const module = given as AnyModule;
   check('load a module', 'its name', A_WORD, module.name);
   const action = `load module ${module.name}`;
-  const { aclCategory = module.name, commands, parameters = {}, types = [] } = module;
+  const {
+    aclCategory = module.name,
+    aclCategories = [],
+    commands,
+    parameters = {},
+    types = [],
+  } = module;
   check(action, 'version', wholeNumber(0), module.version);
-  check(action, 'aclCategory', A_WORD, aclCategory);
+  check(action, 'aclCategories', AN_ARRAY, aclCategories);
+  for (const one of [aclCategory, ...aclCategories]) check(action, 'aclCategory', A_WORD, one);
   check(action, 'commands', AN_ARRAY, commands);
   for (const command of commands) checkCommand(action, command, '');
   check(action, 'parameters', AN_OBJECT, parameters);
@@ -128,8 +135,9 @@ export function commandOf(
 /** A module may have its own copy of the class. */
 export function ownRefusal(thrown: unknown): Refusal | null {
   if (thrown instanceof Refusal) return thrown;
-  const { code = '', message = '', name } = (thrown ?? {}) as Partial<Refusal>;
-  return name === 'Refusal' ? refusal(code, message.slice(code.length + 1)) : null;
+  if (!isRefusal(thrown)) return null;
+  const { code = '', message = '' } = thrown;
+  return refusal(code, message.slice(code.length + 1));
 }
 
 export function parameterOf(declared: ModuleParameter): Parameter<unknown> {

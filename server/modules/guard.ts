@@ -64,11 +64,18 @@ export class Guard {
   }
 
   type(type: ValueType): ValueType {
-    const { collection, digest, freeze, name, rewrite, version } = type;
+    const { collection, digest, freeze, isListed = false, name, renamed, rewrite, version } = type;
     return {
       name,
       version,
       collection,
+      isListed,
+      ...(renamed && {
+        renamed: (call) =>
+          this.event('renamed', () =>
+            this.lending(`renamed of ${name}`, call, (lent) => renamed.call(type, lent)),
+          ),
+      }),
       save: (value, out) => this.inParts(`save of ${name}`, out, (lent) => type.save(value, lent)),
       load: (keyspace, reader, from) =>
         this.lending(`load of ${name}`, reader, (lent) => {

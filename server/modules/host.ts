@@ -21,7 +21,8 @@ import { UserCaller } from './caller.js';
 import type { AnyCommand } from './declaration.js';
 import type { KeyEvents } from './key-events.js';
 import { ClusterMembership, type MemberParts } from './membership.js';
-import { builtInNamed } from './names.js';
+import { BUNDLE, builtInNamed } from './names.js';
+import { dump, restore } from './payloads.js';
 import { Scheduler, type Waiter } from './scheduler.js';
 import { ModuleBackgroundWriter } from './writer.js';
 
@@ -40,9 +41,12 @@ export class Host implements ModuleHost<unknown> {
   readonly cluster: ClusterMembership | null;
 
   readonly reportKeyChanges: () => void;
+  readonly dump = dump;
+  readonly restore = restore;
 
   private readonly name: string;
-  private readonly isBuiltIn: boolean;
+  /** Whether its replies are Valkey's, which node-redis misreads in RESP3. */
+  private readonly isOfValkey: boolean;
   private readonly context: ServerContext;
   private readonly parts: HostParts;
 
@@ -57,7 +61,7 @@ export class Host implements ModuleHost<unknown> {
     this.context = context;
     this.parts = parts;
     this.name = name;
-    this.isBuiltIn = builtInNamed(name) !== undefined;
+    this.isOfValkey = BUNDLE.some((one) => one === builtInNamed(name));
     this.args = args;
     this.keyspace = context.keyspace;
     this.scheduler = new Scheduler(context, name);
@@ -76,7 +80,7 @@ export class Host implements ModuleHost<unknown> {
 
   /** Runs a command of the module. */
   run(command: AnyCommand, call: Call, state: unknown): void {
-    if (call.reply.resp === 3 && this.isBuiltIn && isNodeRedis((call as ClientCall).client)) {
+    if (call.reply.resp === 3 && this.isOfValkey && isNodeRedis((call as ClientCall).client)) {
       this.expectsRedis(`asked the module ${this.name} in RESP3 with node-redis`);
     }
     command.run(call, this, state);

@@ -99,15 +99,25 @@ export class Modules implements ModuleTraffic {
     if (taken !== undefined) {
       throw new RangeError(`Cannot load module ${module.name}: the server already has ${taken}`);
     }
+    this.add(source, settings);
+  }
+
+  private add(source: ModuleSource, settings: GivenSettings): void {
+    const { module } = source;
     this.install(source, settings);
     this.context.log.notice(`Module '${module.name}' loaded from ${source.path ?? module.name}`);
   }
 
-  /** Loads the built-in modules that `emulate` implies, but for those that are there. Throws as `load`. */
+  /** Loads the built-in modules that `emulate` implies, but for those that are there, or that a user's replaces. Throws as `load`. */
   loadImplied(settings: GivenSettings): void {
     for (const module of this.context.emulation.profile.modules.map(builtInModule)) {
       if (this.loaded.some((one) => one.module === module)) continue;
-      this.load({ module, path: null, args: [] }, settings);
+      const taken = this.takenName(module);
+      if (taken === undefined) this.add({ module, path: null, args: [] }, settings);
+      else
+        this.context.log.warning(
+          `The built-in module ${module.name} is not loaded: the server already has ${taken}`,
+        );
     }
   }
 
@@ -130,12 +140,12 @@ export class Modules implements ModuleTraffic {
     const { all, allRoles } = this.parts.acl.users;
     const selectors = [...all, ...allRoles].flatMap(({ ownSelectors }) => ownSelectors);
     // A rule that outlived what it names would be saved, and no server could start with that file.
-    const category = this.ownCategoryOf(one.module);
-    const named = category === undefined ? names : [...names, `@${category}`];
+    const categories = this.ownCategoriesOf(one.module);
+    const named = [...names, ...categories.map((category) => `@${category}`)];
     if (selectors.some(({ commands }) => named.some((each) => commands.mentions(each)))) {
       throw MODULE_IN_ACL;
     }
-    if (category !== undefined) this.parts.commands.removeCategory(category);
+    for (const category of categories) this.parts.commands.removeCategory(category);
     this.loaded = this.loaded.filter((other) => other !== one);
     this.parts.commands.remove(names);
     this.keyEvents?.remove(one.state);
@@ -144,14 +154,12 @@ export class Modules implements ModuleTraffic {
     this.context.log.notice(`Module ${name} unloaded`);
   }
 
-  /** The ACL category that exists only because of this module. */
-  private ownCategoryOf(module: AnyModule): string | undefined {
+  /** The ACL categories that exist only because of this module. */
+  private ownCategoriesOf(module: AnyModule): string[] {
     const others = this.loaded.flatMap((one) =>
-      one.module === module ? [] : one.module.aclCategory,
+      one.module === module ? [] : categoriesOf(one.module),
     );
-    return [...ACL_CATEGORIES, ...others].includes(module.aclCategory)
-      ? undefined
-      : module.aclCategory;
+    return categoriesOf(module).filter((one) => ![...ACL_CATEGORIES, ...others].includes(one));
   }
 
   /** Calls `keyChanged` of the modules for each key that has changed since the last call. */
@@ -235,7 +243,7 @@ export class Modules implements ModuleTraffic {
     }
     const state = guard?.state(own) ?? own;
     if (state.aux !== undefined) formats.auxiliaries.add(state.aux);
-    if (module.aclCategory !== undefined) this.parts.commands.addCategory(module.aclCategory);
+    for (const category of categoriesOf(module)) this.parts.commands.addCategory(category);
     const declared = (areOffered: boolean) =>
       module.commands
         .filter(({ only = host.emulate }) => (only === host.emulate) === areOffered)
@@ -285,6 +293,10 @@ export class Modules implements ModuleTraffic {
       this.runSlices();
     });
   }
+}
+
+function categoriesOf({ aclCategories = [], aclCategory }: AnyModule): readonly string[] {
+  return aclCategory === undefined ? aclCategories : [aclCategory, ...aclCategories];
 }
 
 function parametersOf({ parameters = {} }: AnyModule, emulate: Emulated) {

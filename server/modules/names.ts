@@ -1,7 +1,9 @@
 /** The names of the built-in modules. */
 import type { Module, ModuleState } from '../../modules/module.js';
 
-export const BUILT_IN_MODULES = ['json', 'bloom', 'search'] as const;
+/** The modules that Valkey has too. */
+export const BUNDLE = ['json', 'bloom', 'search'] as const;
+export const BUILT_IN_MODULES = [...BUNDLE, 'timeseries', 'sketches'] as const;
 export type BuiltInModuleName = (typeof BUILT_IN_MODULES)[number];
 
 /** A module, whatever the types of its settings and state. */
@@ -14,6 +16,7 @@ const OTHER_NAMES = new Map([
   ['rejson', 'json'],
   ['redisbloom', 'bloom'],
   ['redisearch', 'search'],
+  ['redistimeseries', 'timeseries'],
 ]);
 
 /**

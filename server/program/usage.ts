@@ -18,7 +18,7 @@ Common settings (valkey.conf explains all; each is also a line of the file):
   --save ''           writes no snapshots: the data ends with the process
   --requirepass text  the password of clients
   --maxmemory size    a limit for the data, such as 256mb
-  --bundle            loads the built-in modules: JSON, Bloom and Search
+  --bundle            loads Valkey's modules: JSON, Bloom and Search
   --emulate redis     loads them too, and answers as Redis 8 does
   --http-port number  serves the web console, probes and Prometheus metrics
   --rest-token text   serves Upstash's REST API on that port

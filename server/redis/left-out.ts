@@ -14,18 +14,14 @@ const LEFT_OUT: readonly (readonly [names: RegExp, feature: string])[] = [
   [/^(xcfgset|xidmprecord)\|/, 'idempotent XADD'],
   [/^(trimslots\||cluster\|migration$)/, "Redis' slot migration (it has CLUSTER MIGRATESLOTS)"],
   [/^hotkeys\|(start|stop)$/, "Redis' HOTKEYS (it has that of Valkey)"],
-  [/^cf\./, 'cuckoo filters'],
-  [/^cms\./, 'count-min sketches'],
-  [/^topk\./, 'Top-K'],
-  [/^tdigest\./, 't-digests'],
-  [/^ts\./, 'time series'],
-  [/^bf\.(scandump|loadchunk)\|/, "RedisBloom's format of filters"],
+  [/^cf\.(debug|compact)\|/, "RedisBloom's undocumented commands"],
+  [/^ts\.(nrange|nrevrange|read|querylabels)\|/, 'the commands of Redis 8.10'],
 ];
 
-const CATEGORIES = ['array', 'cms', 'cuckoo', 'tdigest', 'timeseries', 'topk'];
+const CATEGORIES = ['array'];
 /** Old, internal and finer names of Redis' modules. A prefix would also pass a misspelt `-json.sett`, which denies nothing. */
 const OF_MODULES =
-  /^(ft\.(synadd|_\w+if(nx|x))|_ft\..+|(search|timeseries)\.cluster\w+|bf\.debug|ft\.config\|(get|set|help)|ft\.cursor\|(read|del|gc)|json\.debug\|(memory|help))$/;
+  /^(ft\.(synadd|_\w+if(nx|x))|_ft\..+|(search|timeseries)\.cluster\w+|ft\.config\|(get|set|help)|ft\.cursor\|(read|del|gc)|json\.debug\|(memory|help))$/;
 
 /** The error for a command of a feature that is left out; null for others. The names are in lower case. */
 export function leftOutCommand(name: string, subcommand = ''): Refusal | null {

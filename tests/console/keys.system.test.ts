@@ -45,6 +45,7 @@ const TYPES = [
   ['pathhash', ['/a', 'f', 'old'], 'new', /1 path.* \/a f new/],
   ['stream', ['name "Ada L"'], null, /1 entry.* name Ada L/],
   ['bloom', ['item'], null, /1 item.*Capacity 100/],
+  ['series', ['5', '1.5'], null, /1 sample.*Retention for ever.* 5 1.5/],
 ];
 
 t.test('keys of each type are created, edited and removed', WITH_BROWSER, async (t) => {
@@ -164,4 +165,24 @@ t.test('a huge value is read in parts, or refused', LONG_WITH_BROWSER, async (t)
   await enter(page, 'del string list');
   await untilReply(() => call('DBSIZE'), /^0$/);
   t.notMatch(await textIn(page, 'header'), 'reconnecting');
+});
+
+t.test('a time series is drawn, above its newest samples', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t, { emulate: 'redis' });
+  await call('TS.CREATE', 'heat', 'LABELS', 'room', '<b>');
+  await call('TS.CREATE', 'hourly');
+  await call('TS.CREATERULE', 'heat', 'hourly', 'AGGREGATION', 'max', 3_600_000);
+  const sample = (_, i) => [
+    'heat',
+    1_700_000_000_000 + 1000 * i,
+    Math.round(20 * Math.sin(i / 200)),
+  ];
+  await call('TS.MADD', ...Array.from({ length: 2000 }, sample).flat());
+  await goTo(page, '#keys?key=heat');
+  await page.locator('.chart canvas').waitFor();
+  if (process.env.SHOT) await page.screenshot({ path: process.env.SHOT });
+  t.match(
+    await textIn(page, 'main'),
+    /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX of 1.*1700001999000 ?2023-11-14/,
+  );
 });

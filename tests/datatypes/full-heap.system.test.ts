@@ -24,7 +24,7 @@ for (const emulate of ['valkey', 'redis'] as const) {
     const random = seeded(t);
     const { call, clock, server } = await startServer(t, {
       emulate,
-      modules: ['json', 'bloom', 'search'],
+      modules: ['json', 'bloom', 'search', 'timeseries', 'sketches'],
     });
     for (const line of STREAM) await call(...line.split(' '));
     const faults: string[] = [];

@@ -31,7 +31,7 @@ export interface Means {
   readonly settable: readonly Settable[];
   /** Values of all types and encodings in RDB format: the type byte, then the value without its key. */
   readonly values: readonly Buffer[];
-  /** JSON documents and Bloom filters, in the same format. */
+  /** Values of the modules' types, in the same format. */
   readonly moduleValues: readonly Buffer[];
 }
 

@@ -27,6 +27,23 @@ export const LINES: readonly Words[] = [
   ...['xreadgroup group g d claim 0 streams stream0 >', 'xtrim stream0 maxlen 1 delref'],
   ...['zunionstore a 1 sorted_set0 aggregate count', 'hexpire hash0 1000 fields 1 1 nx'],
   ...['bf.madd bloom1 a', 'bf.mexists bloom1 a', 'bf.insert bloom1 capacity 1 items a'],
+  ...[
+    'ts.add series1 * 1 labels a b',
+    'ts.madd series0 1 1',
+    'ts.range series0 - + filter_by_ts 1',
+    'ts.queryindex a=(b,c) d=',
+  ],
+  ...[
+    'ts.mrange - + selected_labels a filter a=b groupby a reduce sum',
+    'ts.revrange series0 - + aggregation twa 1 empty',
+  ],
+  ...[
+    'cf.insertnx cf1 items a',
+    'cms.incrby cms0 a 1',
+    'topk.add topk0 a',
+    'tdigest.add tdigest0 1',
+    'tdigest.rank tdigest0 1',
+  ],
   ...['ft.search docs a limit 0 1', 'ft.search docs @n:[-inf~inf] sortby n return 1 t'],
   ...['ft.aggregate docs a load 1 @t groupby 1 @t reduce count 0', 'ft.search docs @g:{a}'],
   ...['ft.create a prefix 1 a schema t text', 'ft.aliasadd a docs', 'hset doc:a t a g a n 1'],
@@ -54,6 +71,13 @@ export function largeValues(count: number): Record<string, () => Iterable<Words>
   };
   return {
     string0: () => [['set', 'string0', 'ab'.repeat(count)]],
+    *series0() {
+      yield ['ts.create', 'series0', 'labels', 'a', 'b'];
+      yield* inParts(['ts.madd'], (i) => ['series0', i, i]);
+    },
+    cms0: () => [['cms.initbydim', 'cms0', `${count}`, '2']],
+    topk0: () => [['topk.reserve', 'topk0', '100']],
+    tdigest0: () => [['tdigest.create', 'tdigest0']],
     list0: () => inParts(['rpush', 'list0'], (i) => [i]),
     set0: () => inParts(['sadd', 'set0'], (i) => [`m${i}`]),
     sorted_set0: () => inParts(['zadd', 'sorted_set0'], (i) => [i, i]),

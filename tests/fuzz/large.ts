@@ -16,6 +16,7 @@ const COUNT = HEAP_MB * 10_000;
 const PATIENCE_MS = 120_000;
 const SEEDS_PER_PROGRAM = 40;
 const SETTINGS = [
+  ...['--loadmodule', 'timeseries', '--loadmodule', 'sketches'],
   ...['--bundle', '--save', '', '--enable-debug-command', 'yes', '--appendonly', 'yes'],
   ...['--appendfsync', 'no', '--auto-aof-rewrite-percentage', '0', '--aof-use-rdb-preamble', 'no'],
 ];

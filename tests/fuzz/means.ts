@@ -2,7 +2,7 @@
 
 import { Random } from '../../datatypes/random.js';
 import { InternalClient } from '../../server/in-process/internal-client.js';
-import { bloom, createServer, json, type ValkeyServer } from '../../server/index.js';
+import { bloom, createServer, json, series, type ValkeyServer } from '../../server/index.js';
 import { BUILT_IN_MODULES } from '../../server/modules/names.js';
 import { variedValues } from '../helpers/damaged-files.js';
 import { randomJson } from '../helpers/module-requests.js';
@@ -45,10 +45,21 @@ function valuesOfModules(server: ValkeyServer): Buffer[] {
     large: json(randomJson(new Random(1), 3000)),
     empty: bloom([]),
     scaled: bloom([1, 2, 3, 4, 5], { capacity: 2 }),
+    source: series(
+      [
+        [1, 1.5],
+        [9, 1 / 3],
+      ],
+      { labels: { a: 'b' }, rules: { s2: { aggregator: 'twa', bucketMs: 5 } } },
+    ),
+    s2: series(),
   });
   const client = new InternalClient(server.engine);
   client.run('CONFIG', 'SET', 'rdbcompression', 'no');
-  return ['small', 'large', 'empty', 'scaled'].map((key) =>
+  const lines =
+    'CF.INSERT cf CAPACITY 4 ITEMS 1 2 3 4 5; CMS.INITBYDIM cms 8 2; TOPK.RESERVE topk 2 2 2 0.9; TOPK.ADD topk 1 2; TDIGEST.CREATE td; TDIGEST.ADD td 1 2; TDIGEST.MERGE td 1 td';
+  for (const line of lines.split('; ')) client.runAll(line.split(' '));
+  return ['small', 'large', 'empty', 'scaled', 'source', 'cf', 'cms', 'topk', 'td'].map((key) =>
     Buffer.from(client.run('DUMP', key) as Uint8Array).subarray(0, -FOOTER_BYTES),
   );
 }

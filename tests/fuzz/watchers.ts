@@ -107,9 +107,10 @@ interface Checked {
   check?(): void;
 }
 
-function checkAll({ expires, keys, keyspace, keysWithVolatileFields: volatile }: Database): void {
+function checkAll(database: Database): void {
+  const { expires, keys, keyspace, keysWithVolatileFields: volatile, listedKeys } = database;
   const { collections, entries } = keyspace;
-  for (const table of [keys, expires, volatile]) table.check();
+  for (const table of [keys, expires, volatile, listedKeys]) table.check();
   keys.forEach((ref) => {
     if (!isCollection(entries.encoding(ref))) return;
     const value: Checked & { readonly table: Checked | null } = collections.peek(

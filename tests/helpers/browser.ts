@@ -49,7 +49,11 @@ export async function openPage(t: Test, url: string, options = {}): Promise<Page
 
 /** An in-process server in real time, and a page of its console. */
 export async function openConsole(t: Test, options = {}, hash = '') {
-  const started = await startServer(t, { clock: 'system', modules: ['json', 'bloom'], ...options });
+  const started = await startServer(t, {
+    clock: 'system',
+    modules: ['json', 'bloom', 'timeseries'],
+    ...options,
+  });
   const { url } = await started.server.console();
   return { ...started, url, page: await openPage(t, url + hash) };
 }

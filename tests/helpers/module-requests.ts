@@ -1,4 +1,4 @@
-/** Generates JSON values, and requests of the JSON and Bloom modules that are mostly valid. */
+/** Generates JSON values, and requests of the modules that are mostly valid. */
 import type { Random } from '../../datatypes/random.js';
 import { oneOf } from './seeded.js';
 
@@ -90,4 +90,121 @@ export function bloomRequest(random: Random, key: () => string): string[] {
     () => ['BF.MEXISTS', key(), ...items()],
     () => [oneOf(random, ['BF.CARD', 'BF.INFO']), key()],
   ])();
+}
+
+export const AGGREGATORS =
+  'avg sum min max range count countnan countall std.p std.s var.p var.s first last twa'.split(' ');
+export const POLICIES = ['block', 'first', 'last', 'min', 'max', 'sum'];
+
+/** One of some lines, in which `{name}` stands for a word or several of a pool. */
+function fromLines(
+  random: Random,
+  lines: readonly string[],
+  pools: Record<string, () => unknown>,
+): string[] {
+  return oneOf(random, lines)
+    .split(' ')
+    .flatMap((word) => (word.startsWith('{') ? pools[word.slice(1, -1)]() : word))
+    .map(String);
+}
+
+const SERIES_LINES = [
+  ...[
+    'TS.CREATE {key} {option} LABELS a b',
+    'TS.ALTER {key} {option}',
+    'TS.DEL {key} {time} {time}',
+  ],
+  ...['TS.ADD {key} {time} {value} {option}', 'TS.ADD {key} {time} {value} ON_DUPLICATE {policy}'],
+  ...['TS.MADD {samples}', 'TS.MADD {samples}', 'TS.INCRBY {key} {value} TIMESTAMP {time}'],
+  ...['TS.DECRBY {key} {value}', 'TS.DEL {key} {time} +', 'TS.DELETERULE {key} {key}'],
+  ...['TS.CREATERULE {key} {key} AGGREGATION {aggregator} {span} {span}', 'RENAME {key} {key}'],
+  ...[
+    'TS.CREATERULE {key} {key} AGGREGATION twa {span}',
+    'TS.GET {key} LATEST',
+    'TS.INFO {key} DEBUG',
+  ],
+  'TS.REVRANGE {key} - {time} LATEST COUNT 500 ALIGN {span} AGGREGATION {aggregator} {span} EMPTY',
+  'TS.RANGE {key} {time} + FILTER_BY_TS {time} {time} FILTER_BY_VALUE 0 {value}',
+  'TS.MRANGE - + WITHLABELS AGGREGATION {aggregator} {span} FILTER a=(b,c) GROUPBY a REDUCE avg',
+  ...['TS.MGET LATEST SELECTED_LABELS a c FILTER a=b c!=d', 'TS.QUERYINDEX a=b c='],
+];
+
+export function seriesRequest(random: Random, key: () => string): string[] {
+  const time = () => (random.int(100) === 0 ? oneOf(random, ['*', 2 ** 53 - 1]) : random.int(300));
+  const value = () =>
+    oneOf(random, [random.int(9), random.unit(), 2.5, '-0', 'NaN', 1e308, -1e308]);
+  const policy = () => oneOf(random, POLICIES);
+  const span = () => oneOf(random, [1, 7, 50, 1000]);
+  const options = ['RETENTION {span}', 'CHUNK_SIZE 48', 'UNCOMPRESSED', 'IGNORE 3 2', 'LABELS a c'];
+  return fromLines(random, SERIES_LINES, {
+    ...{ key, time, value, policy, span },
+    aggregator: () => oneOf(random, AGGREGATORS),
+    option: () => fromLines(random, [...options, 'DUPLICATE_POLICY {policy}'], { span, policy }),
+    samples: () =>
+      Array.from({ length: 1 + random.int(20) }, () => [key(), time(), value()]).flat(),
+  });
+}
+
+const SKETCH_LINES = {
+  cf: [
+    ...[
+      'CF.RESERVE {key} {size} BUCKETSIZE 2 EXPANSION {few}',
+      'CF.ADD {key} {item}',
+      'CF.DEL {key} {item}',
+    ],
+    ...[
+      'CF.INSERT {key} CAPACITY 8 ITEMS {items}',
+      'CF.INSERTNX {key} ITEMS {items}',
+      'CF.INFO {key}',
+    ],
+    ...[
+      'CF.ADDNX {key} {item}',
+      'CF.MEXISTS {key} {items}',
+      'CF.COUNT {key} {item}',
+      'CF.SCANDUMP {key} 0',
+    ],
+  ],
+  cms: [
+    ...[
+      'CMS.INITBYDIM {key} {size} 2',
+      'CMS.INITBYPROB {key} 0.25 0.25',
+      'CMS.QUERY {key} {items}',
+    ],
+    ...[
+      'CMS.INCRBY {key} {item} {few} {item} {amount}',
+      'CMS.MERGE {key} 2 {key} {key} WEIGHTS {few} {amount}',
+    ],
+  ],
+  topk: [
+    ...[
+      'TOPK.RESERVE {key} 3 {size} 2 0.9',
+      'TOPK.ADD {key} {items}',
+      'TOPK.INCRBY {key} {item} {amount}',
+    ],
+    ...['TOPK.LIST {key} WITHCOUNT', 'TOPK.COUNT {key} {items}', 'TOPK.QUERY {key} {items}'],
+  ],
+  tdigest: [
+    ...[
+      'TDIGEST.CREATE {key} COMPRESSION {few}',
+      'TDIGEST.ADD {key} {items}',
+      'TDIGEST.ADD {key} {items} 1e308 -1e308',
+    ],
+    ...['TDIGEST.MERGE {key} 2 {key} {key}', 'TDIGEST.MERGE {key} 1 {key} COMPRESSION 5 OVERRIDE'],
+    ...['TDIGEST.RESET {key}', 'TDIGEST.QUANTILE {key} 0 0.3 1', 'TDIGEST.REVRANK {key} {items}'],
+    ...['TDIGEST.BYRANK {key} {items}', 'TDIGEST.TRIMMED_MEAN {key} 0.1 0.8', 'TDIGEST.INFO {key}'],
+  ],
+};
+
+/** Most sketches are small, so that items soon collide. @param key - Gets the kind: `cf`, `cms`, `topk` or `tdigest`. */
+export function sketchRequest(random: Random, key: (kind: string) => string): string[] {
+  const [kind, lines] = oneOf(random, Object.entries(SKETCH_LINES));
+  const item = () => random.int(60);
+  return fromLines(random, lines, {
+    item,
+    key: () => key(kind),
+    items: () => Array.from({ length: 1 + random.int(20) }, item),
+    size: () => oneOf(random, [8, 8, 8, 8, 8, 40_000]),
+    few: () => random.int(3),
+    amount: () => oneOf(random, [1, 1, 50, 3e9]),
+  });
 }

@@ -1,6 +1,7 @@
 /** Servers with the built-in modules, and clients that see their exact replies. */
 import type { Test } from 'tap';
 import { Destination } from '../../persistence/propagation.js';
+import { InternalClient } from '../../server/in-process/internal-client.js';
 import type { ValkeyServer } from '../../server/index.js';
 import { BytesClient } from './bytes-client.js';
 import { type StartedServer, startServer } from './server.js';
@@ -10,6 +11,22 @@ type Options = Parameters<typeof startServer>[1];
 export function startWithModules(t: Test, options: Options = {}): Promise<StartedServer> {
   const config = { 'enable-debug-command': 'yes', ...options.config };
   return startServer(t, { modules: ['json', 'bloom'], ...options, config });
+}
+
+/** A server with time series and sketches. `run` takes requests with `; ` between them, and returns the last reply. */
+export async function startWithSeries(t: Test, options: Options = {}) {
+  const started = await startWithModules(t, {
+    modules: ['json', 'bloom', 'timeseries', 'sketches'],
+    ...options,
+  });
+  const run = async (lines: string) => {
+    let last: unknown;
+    for (const line of lines.split('; ')) last = await started.call(...line.split(' '));
+    return last;
+  };
+  const client = new InternalClient(started.server.engine);
+  const raw = (...words) => client.run(...words);
+  return { ...started, raw, run };
 }
 
 /** A request in RESP. Each character of a word is one byte. */

@@ -1,4 +1,4 @@
-/** The helpers that client libraries have for JSON and Bloom, on a server and on a cluster. */
+/** The helpers that client libraries have for the modules, on a server and on a cluster. */
 import { Queue, QueueEvents, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
@@ -172,3 +172,42 @@ t.test('GLIDE, on a server', NEEDS_GLIDE, async (t) => {
 t.test('GLIDE, on a cluster', NEEDS_GLIDE, async (t) => {
   await useGlide(t, glide.GlideClusterClient, (await startCluster(t, options)).url);
 });
+
+for (const [name, make, RESP] of [
+  ['4', redis4.createClient],
+  ['5', redis5.createClient],
+  ['6 in RESP2', createClient, 2],
+  ['6', createClient, 3],
+]) {
+  t.test(`node-redis ${name} has time series and sketches`, async (t) => {
+    const { server } = await startServer(t, { emulate: 'redis', listen: true });
+    const client = await make({ url: server.url, RESP }).connect();
+    const { cf, cms, tDigest, topK, ts } = client;
+    await ts.create('s', {
+      LABELS: { room: 'hall' },
+      IGNORE: { maxTimeDiff: 1, maxValDiff: 1, MAX_TIME_DIFF: 1, MAX_VAL_DIFF: 1 },
+    });
+    await ts.create('d');
+    await ts.createRule('s', 'd', 'AVG', 10);
+    await ts.mAdd([1, 2, 11].map((timestamp) => ({ key: 's', timestamp, value: timestamp })));
+    t.strictSame(await ts.range('d', '-', '+'), [{ timestamp: 0, value: 1.5 }]);
+    const { labels, rules } = await ts.info('s');
+    t.strictSame(
+      [labels, rules],
+      [[{ name: 'room', value: 'hall' }], [{ key: 'd', timeBucket: 10, aggregationType: 'AVG' }]],
+    );
+    t.matchStrict(Object.values(await ts.mGetWithLabels('room=hall')), [
+      { labels: { room: 'hall' }, sample: { value: 11 } },
+    ]);
+    t.strictSame(
+      [await cf.add('f', 'a'), await cf.del('f', 'a'), await cf.exists('f', 'a')],
+      [true, true, false],
+    );
+    await Promise.all([cms.initByProb('c', 0.01, 0.01), topK.reserve('k', 1), tDigest.create('t')]);
+    t.strictSame(await cms.incrBy('c', { item: 'a', incrementBy: 3 }), [3]);
+    await Promise.all([topK.add('k', ['a', 'b', 'b']), tDigest.add('t', [1, 2, 3])]);
+    t.strictSame(await topK.listWithCount('k'), [{ item: 'b', count: 2 }]);
+    t.strictSame(await tDigest.byRank('t', [1, 3]), [2, Infinity]);
+    await client.quit();
+  });
+}

@@ -3,7 +3,13 @@
 import type { Command } from '../../datatypes/command/command.js';
 import type { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
-import { bloomRequest, jsonRequest, jsonText } from '../helpers/module-requests.js';
+import {
+  bloomRequest,
+  jsonRequest,
+  jsonText,
+  seriesRequest,
+  sketchRequest,
+} from '../helpers/module-requests.js';
 import { redisCoreRequest, redisJsonRequest } from '../helpers/redis-requests.js';
 import { definitionRequest } from '../helpers/search-definitions.js';
 import { oneOf } from '../helpers/seeded.js';
@@ -61,7 +67,7 @@ export class Requests {
   private readonly random: Random;
   private readonly specs: readonly CommandSpec[];
   private readonly surroundings: Surroundings;
-  /** The share of requests for JSON, Bloom and Search, whose specs describe no arguments. */
+  /** The share of requests for the modules, whose specs describe no arguments. */
   private readonly moduleShare: number;
   private spec: CommandSpec;
 
@@ -81,6 +87,8 @@ export class Requests {
     }
     if (given === undefined && this.choosesModule()) {
       if (random.int(6) === 0) return definitionRequest(random);
+      if (random.int(4) === 0) return seriesRequest(random, () => this.key('series'));
+      if (random.int(4) === 0) return sketchRequest(random, (kind) => this.key(kind));
       if (random.int(3) === 0) return bloomRequest(random, () => this.key('bloom'));
       return jsonRequest(random, () => this.key('json'));
     }
@@ -155,7 +163,7 @@ export class Requests {
   key(group: string = this.spec.group): string {
     const kinds = ['string', 'list', 'set', 'sorted_set', 'geo', 'hash', 'stream', 'hyperloglog'];
     kinds.push('pathhash');
-    if (this.moduleShare > 0) kinds.push('json', 'bloom');
+    if (this.moduleShare > 0) kinds.push('json', 'bloom', 'series', 'cf', 'cms', 'topk', 'tdigest');
     const kind = group === 'bitmap' ? 'string' : group;
     const isAny = kind === 'generic' || this.random.int(20) === 0;
     const name = `${this.tag}${isAny ? this.pick(kinds) : kind}${this.random.int(2)}`;

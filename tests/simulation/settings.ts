@@ -39,12 +39,16 @@ export const DRAWN: Readonly<Record<string, readonly string[]>> = {
   activedefrag: YES_NO,
 };
 
-/** The settings that are drawn in a run with the modules JSON and Bloom. */
+/** The settings that are drawn in a run with the modules. */
 export const DRAWN_WITH_MODULES: typeof DRAWN = {
   ...DRAWN,
   'json.max-path-limit': ['128', '128', '3'],
   'json.max-document-size': ['0', '0', '2000'],
   'bf.bloom-capacity': ['2', '100'],
+  'sketches.cf-initial-size': ['4', '1024'],
+  'sketches.cf-max-expansions': ['1', '32'],
+  'timeseries.duplicate-policy': ['block', 'last', 'sum'],
+  'timeseries.compaction-policy': ['', 'avg:20m:0m'],
   'bf.bloom-use-random-seed': YES_NO,
   'bf.bloom-memory-usage-limit': ['134217728', '1000'],
 };

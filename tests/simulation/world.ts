@@ -69,7 +69,7 @@ export class World implements Site {
   private readonly expectations: { machine: Machine; kind: 'aof' | 'rdb'; contents: Contents }[] =
     [];
 
-  /** Whether the servers have JSON and Bloom: every fourth seed. */
+  /** Whether the servers have the modules: every fourth seed. */
   readonly hasModules: boolean;
   /** Whether replicas may lack a command, the modules or databases: every fifth seed. */
   readonly hasHandicaps: boolean;

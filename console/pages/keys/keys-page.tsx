@@ -12,7 +12,7 @@ import { applyChange, type Change } from '../../data/changes.js';
 import { type KeyKind, KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
-import { REDIS_BLOOM_TYPE } from '../../data/values.js';
+import { REDIS_BLOOM_TYPE, REDIS_SERIES_TYPE } from '../../data/values.js';
 import { DeleteKeys } from './delete-keys.js';
 import { newKeyForm } from './forms.js';
 import { KeyView } from './key-view.js';
@@ -167,7 +167,7 @@ function TypeOptions() {
   return (
     <>
       {[...KINDS]
-        .filter(([type]) => type !== REDIS_BLOOM_TYPE)
+        .filter(([type]) => type !== REDIS_BLOOM_TYPE && type !== REDIS_SERIES_TYPE)
         .map(([type, { label }]) => (
           <option key={type} value={type}>
             {label}

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { positionOfScore } from '../../../datatypes/geo/geohash.js';
 import { Empty, Facts, Table } from '../../components/basics.js';
+import { Chart } from '../../components/chart.js';
 import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import type { KeyKind } from '../../data/edits.js';
@@ -28,6 +29,9 @@ interface ValueProps {
 /** A larger text would make the dialog unusable. */
 const MAX_EDITED_BYTES = 4 * 1024 * 1024;
 
+const shortNumber = (value: number) =>
+  value.toLocaleString('en', { maximumSignificantDigits: 5, notation: 'compact' });
+
 export function ValueView(props: ValueProps) {
   const { ask, kind, name, rights, type, value, whole } = props;
   if (value.text !== null) return <TextView {...props} text={value.text} />;
@@ -48,6 +52,16 @@ export function ValueView(props: ValueProps) {
   const hasNotes = notes.length > 0 && !(whole && type === 'stream');
   return (
     <>
+      {value.points && (
+        <Chart
+          title="Value"
+          points={value.points}
+          series={[['value']]}
+          format={shortNumber}
+          note={value.points.length < value.length ? 'mean of several samples' : undefined}
+          isStored
+        />
+      )}
       {hasNotes && <Facts of={notes} />}
       {value.rows.length > 0 && <RowsView {...props} />}
       {rights.has('add') && (
@@ -99,7 +113,7 @@ function RowsView(props: ValueProps) {
     ...(hasActions ? ['.Actions'] : []),
   ];
   const noteOf = ({ cells: [first = ''] }: Row) => {
-    if (!isGeo) return type === 'stream' ? dateOfId(first) : '';
+    if (!isGeo) return type === 'stream' || kind.unit === 'sample' ? dateOfId(first) : '';
     const { latitude, longitude } = positionOfScore(Number(first));
     return `${longitude.toFixed(6)}, ${latitude.toFixed(6)}`;
   };

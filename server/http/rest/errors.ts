@@ -1,17 +1,12 @@
 /** Upstash has every command, so a caller of the REST API is told what an unknown one needs here. */
 
 import { RequestWriter } from '../../../protocol/request-writer.js';
+import { missingModule } from '../../command-table/module-hints.js';
 import { leftOutCommand } from '../../redis/left-out.js';
 import type { Server } from '../../server.js';
 import { NULL_ARGUMENT } from './request.js';
 
 const UNKNOWN_COMMAND = /^ERR unknown command '([^']{1,64})'(?:$|, with args)/;
-/** By the prefix of its commands: a module, and a command that shows whether it is loaded. */
-const MODULES = new Map([
-  ['json', { module: 'json', command: 'json.get' }],
-  ['bf', { module: 'bloom', command: 'bf.add' }],
-  ['ft', { module: 'search', command: 'ft.search' }],
-]);
 
 /** The text of an error reply in an answer. */
 export function restError({ commands }: Server, message: string): string {
@@ -25,10 +20,8 @@ export function restError({ commands }: Server, message: string): string {
   if (leftOut !== null) return leftOut.message;
   const advice = (settings: string) =>
     `ERR unknown command '${given}': start the server with ${settings}`;
-  const { command, module } = MODULES.get(name.slice(0, name.indexOf('.'))) ?? {};
-  if (command !== undefined && !commands.originals.has(command)) {
-    return advice(`"emulate redis" or "loadmodule ${module}"`);
-  }
+  const module = missingModule(name.slice(0, Math.max(name.indexOf('.'), 0)), commands);
+  if (module !== undefined) return advice(`"emulate redis" or "loadmodule ${module.name}"`);
   const request = new RequestWriter().write([name]);
   return commands.resolveReplicationOnly(request) === undefined
     ? message

@@ -1,7 +1,13 @@
-/** Requests of the JSON and Bloom modules, often with a damaged document, path or payload. */
+/** Requests of the modules but Search, often with a damaged document, path or payload. */
 import { damaged } from '../../helpers/damage.js';
 import { dumpPayload } from '../../helpers/dump-payload.js';
-import { bloomRequest, jsonRequest, randomPath } from '../../helpers/module-requests.js';
+import {
+  bloomRequest,
+  jsonRequest,
+  randomPath,
+  seriesRequest,
+  sketchRequest,
+} from '../../helpers/module-requests.js';
 import { oneOf } from '../../helpers/seeded.js';
 import type { Attacker, Means } from '../attackers.js';
 import { ask, type Words } from '../step.js';
@@ -30,7 +36,8 @@ function filterData(): Buffer {
 }
 
 export function moduleAttacker({ random, client, moduleValues }: Means): Attacker {
-  const anyKey = () => oneOf(random, ['j1', 'j2', 'b1', 'b2', 'l1']);
+  const anyKey = () =>
+    oneOf(random, ['j1', 'j2', 'b1', 'b2', 'l1', 's1', 's2', 'cf1', 'cms1', 'topk1', 'tdigest1']);
   const keyOf = (prefix: string) => () =>
     random.int(10) === 0 ? anyKey() : `${prefix}${1 + random.int(2)}`;
   const sometimesDamaged = (bytes: Buffer) => (random.int(3) > 0 ? damaged(random, bytes) : bytes);
@@ -41,9 +48,13 @@ export function moduleAttacker({ random, client, moduleValues }: Means): Attacke
     const times = oneOf(random, [1, 1, 1, 2, 30, 3000]);
     return word.slice(0, at) + piece.repeat(times) + word.slice(at + random.int(2));
   };
+  const others = [
+    () => bloomRequest(random, keyOf('b')),
+    () => seriesRequest(random, keyOf('s')),
+    () => sketchRequest(random, (kind) => keyOf(kind)()),
+  ];
   const request = (): Words => {
-    const words =
-      random.int(4) > 0 ? jsonRequest(random, keyOf('j')) : bloomRequest(random, keyOf('b'));
+    const words = random.int(5) < 2 ? jsonRequest(random, keyOf('j')) : oneOf(random, others)();
     if (random.int(20) === 0) return words.slice(0, 1 + random.int(words.length));
     return words.map((word, i) => (i > 1 && random.int(6) === 0 ? malformed(word) : word));
   };
@@ -60,6 +71,7 @@ export function moduleAttacker({ random, client, moduleValues }: Means): Attacke
         ['DEL', 'b1'],
         ['BF.LOAD', 'b1', sometimesDamaged(filterData()).toString('latin1')],
       ],
+      () => [[oneOf(random, ['BF.LOADCHUNK', 'CF.LOADCHUNK']), anyKey(), '1', restore()[3]]],
       () => [['COPY', anyKey(), anyKey(), 'REPLACE']],
       () => [['CONFIG', 'SET', oneOf(random, SETTINGS), oneOf(random, ['0', '3', '128', '9999'])]],
       () => [oneOf(random, [['BGSAVE'], ['DEBUG', 'RELOAD'], ['DEBUG', 'DIGEST']])],

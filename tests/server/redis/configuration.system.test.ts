@@ -9,9 +9,9 @@ import { startServer } from '../../helpers/server.js';
 
 /** Each line, and what its warning says. */
 const LINES = {
-  'loadmodule ./modules/redistimeseries/redistimeseries.so': 'is not loaded',
   'search-timeout 1000': 'has no effect',
-  'ts-retention-policy 0': 'has no effect',
+  'ts-num-threads 3': 'has no effect',
+  'ts-retention-policy 0': 'read as timeseries.retention-policy',
   'search-default-dialect 2': 'read as search.default-dialect',
   'bf-error-rate 0.02': 'read as bf.bloom-fp-rate',
   'maxmemory-policy allkeys-lrm': 'read as "allkeys-lru"',
@@ -36,9 +36,10 @@ t.test('the lines of Redis start the program, also after CONFIG REWRITE', async 
   const file = fileOf(t, [
     ...Object.keys(LINES),
     'loadmodule ./modules/redisearch/redisearch.so MINPREFIX 1',
+    'loadmodule ./modules/redistimeseries/redistimeseries.so',
     'loadmodule ./modules/redisjson/rejson.so',
     'loadmodule ./modules/redisbloom/redisbloom.so',
-    'user app on nopass ~* +@all -@timeseries -arset',
+    'user app on nopass ~* +@all -@array -arset',
   ]);
   for (const isRewritten of [false, true]) {
     const { port, program } = await start(t, file, '--emulate', 'redis');
@@ -48,12 +49,12 @@ t.test('the lines of Redis start the program, also after CONFIG REWRITE', async 
       t.matchStrict(log.find((line) => line.includes(`line ${i + 1}:`)) ?? '', warning);
     }
     t.match(program.stdout(), /arguments of the module .*redisearch.so have no effect/);
-    t.match(program.stdout(), /ACL rule -@timeseries .* no effect/);
+    t.match(program.stdout(), /ACL rule -@array .* no effect/);
     const client = new Redis({ port, host: '127.0.0.1', protocol: 2 });
     t.teardown(() => client.disconnect());
     t.strictSame(await client.config('GET', 'bf-error-rate'), ['bf-error-rate', '0.02']);
     t.equal(await client.config('REWRITE'), 'OK');
-    t.match(readFileSync(file, 'utf8'), /\+@all -@timeseries -arset/);
+    t.match(readFileSync(file, 'utf8'), /\+@all -@array -arset/);
   }
 });
 

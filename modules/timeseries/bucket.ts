@@ -1,0 +1,124 @@
+/** The aggregators, for ranges, groups and rules alike. */
+import type { Sample } from './coder.js';
+
+/** Buckets of equal length, one of which begins at `alignment`. */
+export interface Grid {
+  readonly duration: number;
+  readonly alignment: number;
+}
+
+/** The start of the first bucket may be negative. Its sample then has the time 0. */
+export function bucketStart({ alignment, duration }: Grid, time: number): number {
+  const offset = (time - alignment) % duration;
+  return time - (offset < 0 ? offset + duration : offset);
+}
+
+/** All that the aggregators need to know of some samples. Only `nans` is about those that are NaN. */
+export class Bucket {
+  nans = 0;
+  count = 0;
+  sum = 0;
+  /** The mean, and the sum of the squared distances from it. Source: Welford (1962). */
+  mean = 0;
+  squares = 0;
+  min = NaN;
+  max = NaN;
+  firstTime = NaN;
+  first = NaN;
+  lastTime = NaN;
+  last = NaN;
+  /** Below the line through the samples. It alone needs them in the order of time. */
+  area = 0;
+
+  add({ time, value }: Sample): this {
+    if (Number.isNaN(value)) {
+      this.nans++;
+      return this;
+    }
+    const isOnly = ++this.count === 1;
+    const distance = value - this.mean;
+    this.sum += value;
+    this.mean += Number.isFinite(distance)
+      ? distance / this.count
+      : value / this.count - this.mean / this.count;
+    this.squares += distance * (value - this.mean);
+    if (isOnly || value < this.min) this.min = value;
+    if (isOnly || value > this.max) this.max = value;
+    if (!isOnly) this.area += ((this.last + value) / 2) * (time - this.lastTime);
+    if (isOnly || time < this.firstTime) {
+      this.firstTime = time;
+      this.first = value;
+    }
+    if (isOnly || time > this.lastTime) {
+      this.lastTime = time;
+      this.last = value;
+    }
+    return this;
+  }
+}
+
+/** The part of a bucket that lies within a range, and the nearest samples outside of that part. */
+export interface Frame {
+  readonly start: number;
+  readonly end: number;
+  before(): Sample | null;
+  after(): Sample | null;
+}
+
+/** The mean height, from one time to another, of the line through two samples. */
+function meanOfLine(one: Sample, other: Sample, start: number, end: number): number {
+  const middle = start - one.time + (end - start) / 2;
+  return one.value + ((other.value - one.value) * middle) / (other.time - one.time);
+}
+
+/** The mean height of the line through all samples, as far as the frame has it. */
+function timeWeighted(bucket: Bucket, frame: Frame): number {
+  const [before, after, { end, start }] = [frame.before(), frame.after(), frame];
+  if (bucket.count === 0) return before && after ? meanOfLine(before, after, start, end) : NaN;
+  const first = { time: bucket.firstTime, value: bucket.first };
+  const last = { time: bucket.lastTime, value: bucket.last };
+  const head = before ? meanOfLine(before, first, start, first.time) * (first.time - start) : 0;
+  const tail = after ? meanOfLine(last, after, last.time, end) * (end - last.time) : 0;
+  const span = (after ? end : last.time) - (before ? start : first.time);
+  return span === 0 ? first.value : (head + bucket.area + tail) / span;
+}
+
+const populationVariance = ({ count, squares }: Bucket) => squares / count;
+const sampleVariance = ({ count, squares }: Bucket) => squares / (count > 1 ? count - 1 : count);
+
+/** The aggregators that do not depend on time, which GROUPBY has too. */
+export const REDUCERS = {
+  avg: ({ count, mean, sum }) => (Number.isFinite(sum) ? sum / count : mean),
+  sum: ({ sum }) => sum,
+  min: ({ min }) => min,
+  max: ({ max }) => max,
+  range: ({ max, min }) => max - min,
+  count: ({ count }) => count,
+  countnan: ({ nans }) => nans,
+  countall: ({ count, nans }) => count + nans,
+  'std.p': (bucket) => Math.sqrt(populationVariance(bucket)),
+  'std.s': (bucket) => Math.sqrt(sampleVariance(bucket)),
+  'var.p': populationVariance,
+  'var.s': sampleVariance,
+} satisfies Record<string, (bucket: Bucket) => number>;
+
+export type Reducer = keyof typeof REDUCERS;
+export type Aggregator = Reducer | 'first' | 'last' | 'twa';
+
+export const AGGREGATORS: Readonly<Record<Aggregator, (bucket: Bucket, frame: Frame) => number>> = {
+  ...REDUCERS,
+  first: ({ first }) => first,
+  last: ({ count, last }, frame) => (count > 0 ? last : (frame.before()?.value ?? NaN)),
+  twa: timeWeighted,
+};
+
+/** Saved rules have the indexes of these. */
+export const AGGREGATOR_NAMES: readonly Aggregator[] = [
+  ...(['avg', 'sum', 'min', 'max', 'range', 'count', 'countnan', 'countall'] as const),
+  ...(['std.p', 'std.s', 'var.p', 'var.s', 'first', 'last', 'twa'] as const),
+];
+
+/** A bucket of nothing but NaN is empty, except to the aggregators that count those. */
+export function isEmptyFor(aggregator: Aggregator, { count, nans }: Bucket): boolean {
+  return count === 0 && (nans === 0 || (aggregator !== 'countnan' && aggregator !== 'countall'));
+}

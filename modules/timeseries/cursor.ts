@@ -1,0 +1,95 @@
+/** Reads the samples of a series in both directions. The series must not change meanwhile. */
+import { indexIn, type Run, type Sample } from './coder.js';
+import type { Series } from './series.js';
+
+/** Each move returns whether it has reached a sample. */
+export class Cursor implements Sample {
+  time = NaN;
+  value = NaN;
+  private readonly series: Series;
+  private readonly latest: Sample | null;
+  private readonly horizon: number;
+  private readonly chunkCount: number;
+  private chunk = -1;
+  private run: Run = { times: [], values: [] };
+  private index = 0;
+
+  /** @param latest - A sample after those of the series, which counts as one more chunk. */
+  constructor(series: Series, latest: Sample | null = null) {
+    this.series = series;
+    this.latest = latest;
+    this.horizon = series.horizon;
+    this.chunkCount = series.chunkCount + (latest === null ? 0 : 1);
+  }
+
+  another(): Cursor {
+    return new Cursor(this.series, this.latest);
+  }
+
+  /** Goes to the first sample at or after a time, or with the direction -1 to the last one at or before it. */
+  seek(time: number, direction: 1 | -1 = 1): boolean {
+    const from = direction === 1 ? Math.max(time, this.horizon) : time + 1;
+    const { times } = this.run;
+    const isInRun = from >= (times[0] ?? NaN) && from <= (times.at(-1) ?? NaN);
+    if (!isInRun && !this.open(Math.min(this.series.chunkAt(from), this.chunkCount - 1)))
+      return false;
+    this.index = indexIn(this.run, from) - (direction === 1 ? 1 : 0);
+    return this.step(direction);
+  }
+
+  step(direction: 1 | -1 = 1): boolean {
+    this.index += direction;
+    if (this.index < 0 || this.index >= this.run.times.length) {
+      if (!this.open(this.chunk + direction)) return false;
+      this.index = direction === 1 ? 0 : this.run.times.length - 1;
+    }
+    this.time = this.run.times[this.index] as number;
+    this.value = this.run.values[this.index] as number;
+    return this.time >= this.horizon;
+  }
+
+  private open(chunk: number): boolean {
+    const { latest, series } = this;
+    if (chunk < 0 || chunk >= this.chunkCount) return false;
+    if (chunk === this.chunk) return true;
+    const isLatest = latest !== null && chunk === series.chunkCount;
+    this.run = isLatest ? { times: [latest.time], values: [latest.value] } : series.decode(chunk);
+    this.chunk = chunk;
+    return true;
+  }
+}
+
+/** Finds the samples on both sides of a time that are numbers and pass a filter. */
+export class Neighbors {
+  private readonly cursor: Cursor;
+  private readonly passes: (sample: Sample) => boolean;
+  /** The last result. Without it, each empty bucket of a gap would search all of the gap. */
+  private gap: { before: Sample | null; after: Sample | null } | null = null;
+
+  constructor(cursor: Cursor, passes: (sample: Sample) => boolean = () => true) {
+    this.cursor = cursor;
+    this.passes = passes;
+  }
+
+  /** A sample at the time itself is `after`. */
+  around(time: number): { before: Sample | null; after: Sample | null } {
+    const { gap } = this;
+    if (
+      gap !== null &&
+      (gap.before?.time ?? -Infinity) < time &&
+      time <= (gap.after?.time ?? Infinity)
+    )
+      return gap;
+    this.gap = { before: this.find(time - 1, -1), after: this.find(time, 1) };
+    return this.gap;
+  }
+
+  private find(from: number, direction: 1 | -1): Sample | null {
+    const { cursor } = this;
+    for (let has = cursor.seek(from, direction); has; has = cursor.step(direction)) {
+      if (!Number.isNaN(cursor.value) && this.passes(cursor))
+        return { time: cursor.time, value: cursor.value };
+    }
+    return null;
+  }
+}

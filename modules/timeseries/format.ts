@@ -1,0 +1,102 @@
+/**
+ * A series in RDB and DUMP. Equal series give equal bytes, wherever their chunks end.
+ *
+ *   options   a double each
+ *   labels    their number; the name and value of each
+ *   source    1 and its key, or 0
+ *   rules     their number; the key and the doubles of each
+ *   samples   strings of 512, or fewer in the last, as coder.ts compresses them
+ */
+import { filled, type ModuleReader, type ValueType } from '../module.js';
+import { MAX_SAMPLE_BYTES, SampleCoder } from './coder.js';
+import { Cursor } from './cursor.js';
+import { areValid, MAX_LABEL_BYTES } from './options.js';
+import { MAX_RULES, RULE_NUMBERS, Rule } from './rule.js';
+import { MAX_CHUNK_SAMPLES, OPTION_NAMES, Series, type SeriesOptions, textOf } from './series.js';
+import { isTime } from './words.js';
+
+const VERSION = 1;
+const RUN = new Uint8Array(MAX_CHUNK_SAMPLES * MAX_SAMPLE_BYTES);
+
+export const SERIES_TYPE: ValueType<Series> = {
+  name: 'ts-series',
+  version: VERSION,
+  collection: Series,
+  isListed: true,
+  freeze: (series) => series.freeze(),
+
+  *save(series, out) {
+    const { labels, source } = series;
+    for (const name of OPTION_NAMES) out.double(series.option(name));
+    out.unsigned(labels.size);
+    for (const text of [...labels].flat()) out.string(Buffer.from(text, 'latin1'));
+    out.unsigned(Number(source !== null));
+    if (source !== null) out.string(source);
+    out.unsigned(series.ruleCount);
+    for (const { key, numbers } of Rule.allOf(series)) {
+      out.string(key);
+      // The bits of a computed NaN depend on the processor.
+      for (const number of numbers) out.double(Number.isNaN(number) ? NaN : number);
+    }
+    const cursor = new Cursor(series);
+    for (let has = cursor.seek(0); has; yield) {
+      const coder = new SampleCoder(RUN);
+      for (let i = 0; has && i < MAX_CHUNK_SAMPLES; i++, has = cursor.step())
+        coder.write(cursor.time, cursor.value, true);
+      out.string(RUN.subarray(0, coder.at));
+    }
+  },
+
+  load(keyspace, reader, version) {
+    if (version !== VERSION) throw new RangeError(`its version is ${version}, not ${VERSION}`);
+    return filled(new Series(keyspace).create(), (series) => {
+      series.begin(readOptions(reader));
+      if (reader.unsigned() !== 0) series.source = reader.string();
+      for (let left = Number(reader.unsigned()); left > 0; left--) {
+        expect(left <= MAX_RULES, 'rules');
+        Rule.restore(
+          series,
+          reader.string(),
+          Array.from({ length: RULE_NUMBERS }, () => reader.double()),
+        );
+      }
+      while (reader.remaining > 0) appendSaved(series, reader.string());
+      expect(
+        Rule.allOf(series).every(({ isValid }) => isValid),
+        'rules',
+      );
+    });
+  },
+};
+
+function expect(isValid: boolean, part: string): void {
+  if (!isValid) throw new RangeError(`its ${part} are not valid`);
+}
+
+function readOptions(reader: ModuleReader): SeriesOptions {
+  const numbers = Object.fromEntries(OPTION_NAMES.map((name) => [name, reader.double()]));
+  const labels = new Map<string, string>();
+  for (let [left, bytes] = [Number(reader.unsigned()), 0]; left > 0; left--) {
+    const [name, value] = [reader.string(), reader.string()];
+    bytes += name.length + value.length;
+    expect(bytes <= MAX_LABEL_BYTES, 'labels');
+    labels.set(textOf(name), textOf(value));
+  }
+  const options = { ...(numbers as Omit<SeriesOptions, 'labels'>), labels };
+  expect(areValid(options), 'options');
+  return options;
+}
+
+function appendSaved(series: Series, bytes: Uint8Array): void {
+  const coder = new SampleCoder(bytes);
+  const run = coder.readRun(Math.min(bytes.length, RUN.length));
+  const lastTime = series.chunkCount === 0 ? -1 : series.last.time;
+  const isInOrder = run.times.every(
+    (time, i) => isTime(time) && time > (run.times[i - 1] ?? lastTime),
+  );
+  expect(
+    isInOrder && coder.at === bytes.length && run.times.length <= MAX_CHUNK_SAMPLES,
+    'samples',
+  );
+  series.appendRun(run);
+}
