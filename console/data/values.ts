@@ -5,7 +5,6 @@
  * and the server, for the report of a test, without one.
  */
 import { ALL, type ScanFilter } from './filter.js';
-import { duration } from './format.js';
 import {
   type CommandWords,
   fieldsOf,
@@ -278,13 +277,13 @@ function* readSeries(key: string, cursor: string): Reading<Partial<Value>> {
   const [length, last] = [Number(info.totalSamples), Number(info.lastTimestamp)];
   const rules = stringsOf(listOf(info.rules).flat());
   const notes: Value['notes'] = [
-    ['Retention', info.retentionTime ? duration(Number(info.retentionTime)) : 'for ever'],
+    ['Retention', info.retentionTime ? `${info.retentionTime} ms` : 'for ever'],
     ['Duplicates', `${info.duplicatePolicy}`],
     ...pairsOf(stringsOf(listOf(info.labels).flat())).map(
       ([name, value]) => [`Label ${name}`, value] as const,
     ),
     ...pairsOf(pairsOf(rules)).map(
-      ([[to, ms], [how]]) => [`Rule to ${to}`, `${how} of ${duration(Number(ms))}`] as const,
+      ([[to, ms], [how]]) => [`Rule to ${to}`, `${how} of ${ms} ms`] as const,
     ),
     ...(info.sourceKey === null ? [] : [['Source', `${info.sourceKey}`] as const]),
   ];

@@ -187,6 +187,7 @@ function chunkCommands(prefix: 'BF' | 'CF', category: string, type: string): Ske
     command(`${prefix}.LOADCHUNK`, 4, 'writes', (call, host) => {
       wholeAt(call, 2, BAD_ITERATOR, 1, 1);
       host.restore(call, 1, type, call.bytes(3));
+      if (prefix === 'CF') call.effects.usedNewerSyntax('verbatim');
       changed(call, `${prefix.toLowerCase()}.loadchunk`);
       call.reply.ok();
     }),

@@ -225,6 +225,7 @@ export class Series extends BlockValue {
     if (time === last) this.write(this.blockCount - 1, Float64Array)[Header.lastValue] = value;
     else if (!(time < last)) this.append(time, value);
     else if (time >= this.horizon) this.splice(this.chunkAt(time), time, time, value);
+    this.dropExpiredChunks();
   }
 
   /** Appends at most `MAX_CHUNK_SAMPLES`, which are later than all others. */
@@ -292,7 +293,6 @@ export class Series extends BlockValue {
       this.isCompressed,
     );
     this.extendHeader(header, 1, coder, { time, value });
-    this.dropExpiredChunks();
   }
 
   /** Grows a chunk for one more sample. If it is full, it gives up its unused room instead, and returns false. */

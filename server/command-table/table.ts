@@ -278,7 +278,8 @@ export class CommandTable {
       else {
         const entry = new CommandEntry(command);
         this.register(entry);
-        for (const [name, one] of this.byName) if (one === old) this.byName.set(name, entry);
+        const names = this.byName.get(old.fullName) === old ? [old.fullName] : this.byName.keys();
+        for (const name of names) if (this.byName.get(name) === old) this.byName.set(name, entry);
       }
       return old?.command ?? [];
     });

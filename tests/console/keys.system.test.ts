@@ -178,11 +178,10 @@ t.test('a time series is drawn, above its newest samples', WITH_BROWSER, async (
     Math.round(20 * Math.sin(i / 200)),
   ];
   await call('TS.MADD', ...Array.from({ length: 2000 }, sample).flat());
-  await goTo(page, '#keys?key=heat');
+  await goTo(page, '#keys/0/heat');
   await page.locator('.chart canvas').waitFor();
-  if (process.env.SHOT) await page.screenshot({ path: process.env.SHOT });
   t.match(
     await textIn(page, 'main'),
-    /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX of 1.*1700001999000 ?2023-11-14/,
+    /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX of 3600000 ms.*1700001999000 ?2023-11-14/,
   );
 });

@@ -30,7 +30,7 @@ async function startFilled(t, config = {}, clock = undefined) {
     await started.call('BF.RESERVE', `b${i}`, 0.001, 300_000);
   }
   await started.run('TS.CREATE s0; TS.CREATE s1; TS.CREATERULE s0 s1 AGGREGATION twa 7');
-  await started.call('TS.MADD', ...Array.from({ length: 20_000 }, (_, i) => ['s0', i, i]).flat());
+  for (let i = 0; i < 20_000; i++) started.raw('TS.ADD', 's0', i, i);
   await started.run(
     'CF.RESERVE cf0 500000; CMS.INITBYDIM cms0 40000 2; TOPK.RESERVE topk0 3 40000 2 0.9',
   );

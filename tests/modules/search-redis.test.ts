@@ -238,7 +238,9 @@ for (const [form, config, save] of [
     );
     t.strictSame(await first.run('FT.SEARCH shop @color:{red} NOCONTENT'), [1, 'b']);
     const definitions = ({ engine }) =>
-      engine.modules.loaded.at(-1).state.registry.all.map((one) => one.schema);
+      engine.modules.loaded
+        .find(({ module }) => module.name === 'search')
+        .state.registry.all.map((one) => one.schema);
     const expected = definitions(first.server);
     await first.server.close();
     const server = await createServer({

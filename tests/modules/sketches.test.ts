@@ -1,5 +1,6 @@
 /** Cuckoo filters, count-min sketches, Top-K and t-digests. Their bounds hold with a chance, so the seeds are fixed. */
 import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { sketches } from '../../modules/sketches/module.js';
@@ -8,6 +9,7 @@ import { dumpPayload } from '../helpers/dump-payload.js';
 import { runSize } from '../helpers/long-run.js';
 import { seriesRequest, sketchRequest } from '../helpers/module-requests.js';
 import { ExactClient, startWithSeries } from '../helpers/modules.js';
+import { folder } from '../helpers/replicas.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 
 const times = (count, make = (i) => i) => Array.from({ length: count }, (_, i) => make(i));
@@ -240,4 +242,23 @@ t.test('a damaged payload is refused, or gives a value that works and can be sav
     }
   }
   t.strictSame([...outcomes].sort(), ['ERR Bad data format', 'OK']);
+});
+
+t.test('the series and sketches of 0.3.0 open, and their items hash as they did', async (t) => {
+  const dir = folder(t);
+  cpSync(new URL('../../../tests/fixtures/releases/0.3.0', import.meta.url), dir, {
+    recursive: true,
+  });
+  const { run } = await startWithSeries(t, { config: { dir }, replays: false });
+  for (const [lines, reply] of Object.entries({
+    'TS.MRANGE - + FILTER room=hall':
+      's,,1,-3,2,2.5,3,0.000125,4,0.3333333333333333,5,NaN,11,1,12,2',
+    'TS.ADD s 20 0; TS.GET d': '10,1.5',
+    'CF.MEXISTS f 1 2 3 4 5 6 7 8 9 10': '1,1,1,1,1,1,1,1,1,0',
+    'CMS.QUERY c a b': '3,4',
+    'TOPK.ADD k b; TOPK.LIST k WITHCOUNT': 'a,5,b,3',
+    'TDIGEST.BYRANK t 0 2 4': '1,2,9',
+  })) {
+    t.equal(`${await run(lines)}`, reply);
+  }
 });

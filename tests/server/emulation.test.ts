@@ -10,7 +10,7 @@ t.test('emulate redis reports Redis 8, and loads the three modules', async (t) =
   t.strictSame((await call('HELLO')).slice(0, 4), ['server', 'redis', 'version', '8.8.0']);
   t.equal(await call('EVAL', 'return redis.REDIS_VERSION', 0), '8.8.0');
   const names = (await call('MODULE', 'LIST')).map((module) => module[1]);
-  t.strictSame(names, ['bf', 'ReJSON', 'search']);
+  t.strictSame(names, ['bf', 'ReJSON', 'search', 'timeseries']);
   await t.rejects(call('CONFIG', 'SET', 'emulate', 'valkey'), /immutable/);
 });
 

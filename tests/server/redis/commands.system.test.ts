@@ -128,8 +128,8 @@ t.test('what is left out gets an error that says so', async (t) => {
   for (const line of [
     'ARSET k 0 a',
     'VSIM k ELE a',
-    'CF.ADD k a',
-    'TS.ADD k * 1',
+    'CF.COMPACT k',
+    'TS.READ k 0',
     'HOTKEYS START',
     'XCFGSET k',
     'XADD k IDMPAUTO p * f v',
