@@ -115,11 +115,11 @@ export const BLOOM_COMMANDS = [
   }),
 
   bloomCommand('BF.EXISTS', READS, [3, 3], (call, host) => {
-    replyExists(call, host, readValue(call, 1, BLOOM_TYPE), 2);
+    replyExists(call, host, DIALECTS[host.emulate].filterToAsk(call), 2);
   }),
 
   bloomCommand('BF.MEXISTS', READS, [3, Infinity], (call, host) => {
-    const filter = readValue(call, 1, BLOOM_TYPE);
+    const filter = DIALECTS[host.emulate].filterToAsk(call);
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) replyExists(call, host, filter, i);
   }),

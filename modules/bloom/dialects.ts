@@ -1,7 +1,15 @@
 /** What differs between valkey-bloom and RedisBloom: replies, texts, and the options of BF.RESERVE. */
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { type Call, type Emulated, type ReplyWriter, refusal } from '../module.js';
+import {
+  type Call,
+  type Emulated,
+  type ReplyWriter,
+  readKey,
+  readValue,
+  refusal,
+} from '../module.js';
 import type { BloomFilter } from './filter.js';
+import { BLOOM_TYPE } from './format.js';
 import { replyInfo, replyRedisInfo } from './info.js';
 import {
   type BloomSettings,
@@ -12,6 +20,8 @@ import {
 import { INVALID_INFO_FIELD, UNKNOWN_ARGUMENT } from './refusals.js';
 
 export interface BloomDialect {
+  /** The filter of BF.EXISTS. To Redis, a value of another type has no items. */
+  filterToAsk(call: Call): BloomFilter | null;
   /** Whether an item is new, or is there. */
   replyFlag(reply: ReplyWriter, isSet: boolean): void;
   replyInfo(call: Call, filter: BloomFilter, limitBytes: number): void;
@@ -21,6 +31,7 @@ export interface BloomDialect {
 
 export const DIALECTS: Readonly<Record<Emulated, BloomDialect>> = {
   valkey: {
+    filterToAsk: (call) => readValue(call, 1, BLOOM_TYPE),
     replyFlag: (reply, isSet) => reply.integer(isSet ? 1 : 0),
     replyInfo,
     readReserveOptions: (call, settings) =>
@@ -28,6 +39,7 @@ export const DIALECTS: Readonly<Record<Emulated, BloomDialect>> = {
     texts: new Map(),
   },
   redis: {
+    filterToAsk: (call) => readKey(call, call.bytes(1), BLOOM_TYPE),
     replyFlag: (reply, isSet) => reply.boolean(isSet),
     replyInfo: replyRedisInfo,
     readReserveOptions: readRedisReserveOptions,

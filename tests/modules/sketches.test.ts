@@ -148,6 +148,7 @@ t.test('small sketches give exact replies', async (t) => {
     ['TOPK.INFO k', '%4 +k :2 +width :50 +depth :3 +decay ,0.5'],
     ['TOPK.RESERVE one 1 1 1 1; TOPK.INCRBY one a 3 b 5; TOPK.LIST one WITHCOUNT', '*2 b :3'],
     ['CF.EXISTS k a', '#f'],
+    ['BF.EXISTS f a', '#f'],
     ['TDIGEST.CREATE d; TDIGEST.RANK d 1', '*1 :-2'],
     ['TDIGEST.ADD d 8 2 2 4; TDIGEST.RANK d 1 2 3 4 8 9', '*6 :-1 :1 :2 :2 :3 :4'],
     ['TDIGEST.REVRANK d 1 2 8 9', '*4 :4 :3 :0 :-1'],
