@@ -29,7 +29,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
   t: '\t',
 };
 /** One UTF-16 unit, or a surrogate pair. */
-const UNICODE_ESCAPE = /^(?:\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4})/i;
+const UNICODE_ESCAPE =
+  /^(?:\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u[\da-fA-F]{4})/;
 const LITERAL = /^(?:null|true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const MAX_LITERAL_BYTES = 1024;
 const FIRST_BYTES = 256;

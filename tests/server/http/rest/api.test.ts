@@ -167,6 +167,7 @@ t.test('a body that is no command, too deep or too large is refused whole', asyn
     '[]',
     '["GET"',
     '["GET", nul]',
+    '["GET", "\\U0041"]',
     '["GET", {}]',
     '["PING"] x',
     '["\\x"]',
