@@ -69,7 +69,7 @@ export abstract class BlockValue extends Collection {
     return this.read(block, as);
   }
 
-  /** As `read(block, Float64Array)[i]`, without making an array. */
+  /** As `read(block, Float64Array)[i]`, without making an array. `i` is not checked. */
   numberIn(block: number, i: number): number {
     return this.double(this.refOf(block), Block.bytes + 8 * i);
   }
@@ -182,6 +182,7 @@ export abstract class BlockValue extends Collection {
 
   private allocate(length: number): Ref {
     const { arena, head } = this;
+    if (length >>> 0 !== length) throw new RangeError(`a block cannot have ${length} bytes`);
     const ref = arena.allocate(Block.bytes + length);
     const start = startOf(ref) + Block.bytes;
     (arena.bytes[ref >>> 16] as Uint8Array).fill(0, start, start + length);

@@ -39,7 +39,7 @@ function power(base: number, exponent: number): number {
   return result;
 }
 
-export class TopK extends BlockValue {
+class TopK extends BlockValue {
   constructor(keyspace: Keyspace) {
     super(keyspace, 5);
   }

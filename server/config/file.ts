@@ -99,7 +99,7 @@ const UNBALANCED = 'Unbalanced quotes in configuration line';
 const NEEDS_REDIS = 'this line is for Redis, and needs "emulate redis"';
 const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
-/** The modules that `loadmodule bundle` loads, each as the words of its own line. */
+/** The modules that the directive `bundle` loads, each as the words of its own line. */
 const BUNDLE = [['json'], ['bloom'], ['search']];
 
 /** Parameters of older versions, each with one value: accepted and ignored. */

@@ -165,3 +165,28 @@ t.test(
     await t.rejects(startServer(t, { modules: [moduleWith({ attach })] }), SyntaxError);
   },
 );
+
+t.test('beside the built-in types, there is room for 18 more', async (t) => {
+  const types = Array.from({ length: 19 }, (_, i) =>
+    encodedType({ name: `my-type${10 + i}`, encode: String, decode: String }),
+  );
+  const set = command(
+    { name: 'MINE', arity: 2, flags: ['write'], keys: [key(1, ['OW', 'update'])] },
+    (call) => {
+      types[17].set(call, 1, 'value');
+      call.changed(1, EventClass.module, 'mine');
+    },
+  );
+  const start = (count) => {
+    const mine = { name: 'mine', version: 1, types: types.slice(0, count), commands: [set] };
+    return startServer(t, { modules: ['json', 'bloom', 'timeseries', 'sketches', mine] });
+  };
+  const { call } = await start(18);
+  await call('MINE', 'k');
+  await call('EXPIRE', 'k', 100);
+  t.strictSame(
+    [await call('TYPE', 'k'), await call('OBJECT', 'ENCODING', 'k')],
+    ['my-type27', 'raw'],
+  );
+  await t.rejects(start(19), /room for only 25 types/);
+});

@@ -246,6 +246,30 @@ t.test('a regular series of whole numbers is small, and retention frees memory',
   t.ok((await run('MEMORY USAGE recent')) < 4000);
 });
 
+t.test('expired samples stay gone when a late one splits their chunk', async (t) => {
+  const samples = Array.from({ length: 512 }, (_, i) => ['s', 2 * i, 1]);
+  const { call, run } = await startWithSeries(t);
+  await run('TS.CREATE s RETENTION 4');
+  await call('TS.MADD', ...samples.flat());
+  t.equal((await run('TS.ADD s 1021 1; TS.INFO s'))[1], 4);
+  t.equal((await run('TS.ALTER s RETENTION 0; TS.RANGE s - +')).length, 4);
+});
+
+t.test('series are found and whole after defragmentation has moved them', async (t) => {
+  const config = {
+    activedefrag: 'yes',
+    'active-defrag-ignore-bytes': 1,
+    'active-defrag-threshold-lower': 0,
+  };
+  const { clock, raw, run } = await startWithSeries(t, { config });
+  for (let i = 0; i < 3000; i++) raw('TS.ADD', i, i, i, 'LABELS', 'a', 'b');
+  for (let i = 0; i < 3000; i++) if (i % 10 > 0) raw('DEL', i);
+  const before = await run('TS.MGET FILTER a=b');
+  await clock.advance(3000);
+  t.match(await run('INFO stats'), /active_defrag_key_hits:[1-9]/);
+  t.strictSame(await run('TS.MGET FILTER a=b'), before);
+});
+
 t.test('a test loads and dumps series, with their options and rules', async (t) => {
   const options = {
     retentionMs: 99,
