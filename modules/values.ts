@@ -99,7 +99,7 @@ export function writeKey<T extends Collection>(
 
 /**
  * Visits the values of a type with `isListed` in the client's database. The visitor must not look up or change keys, nor
- * keep its arguments.
+ * keep its arguments. The bytes that `key` returns are valid until that key changes or the command ends.
  */
 export function forEachValue<T extends Collection>(
   { db, keyspace }: Call,
