@@ -1,6 +1,6 @@
 /** XCLAIM and XAUTOCLAIM: assign pending entries to another consumer. */
 
-import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import { type Count, countOf, oneMore } from '../../protocol/bytes/int64.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
@@ -20,7 +20,6 @@ import type { Consumer } from './consumers.js';
 import { isNewConsumer, propagateIfIdle, requireConsumer } from './deliver.js';
 import type { ConsumerGroup } from './group.js';
 import { propagateClaim, propagateGroupId } from './propagation.js';
-import { StreamReports } from './released.js';
 import {
   readId,
   readStart,
@@ -312,11 +311,7 @@ function claimEntry(call: Call, claim: Claim, place: RecordPlace, id: StreamId):
   group.assign(place, id, consumer);
   group.setDeliveredAtMs(place, claim.deliveredAtMs);
   if (deliveries !== null) group.setDeliveries(place, deliveries);
-  else if (!claim.justIds)
-    group.setDeliveries(
-      place,
-      call.keyspace.singleton(StreamReports).oneMore(group.deliveries(place)),
-    );
+  else if (!claim.justIds) group.setDeliveries(place, oneMore(group.deliveries(place)));
   consumer.activeAtMs = nowMs;
   call.changedMetadata(1, null);
   propagateClaim(call, call.bytes(1), group, place, id);

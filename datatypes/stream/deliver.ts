@@ -1,5 +1,6 @@
 /** Delivers entries to a consumer of a group: new ones, and again those that are pending. */
 
+import { oneMore } from '../../protocol/bytes/int64.js';
 import type { Call } from '../command/call.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { RecordPlace } from '../store/records/record-list.js';
@@ -7,7 +8,6 @@ import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
 import { noteDelivered } from './lag.js';
 import { propagateClaim, propagateConsumer, propagateGroupId } from './propagation.js';
-import { StreamReports } from './released.js';
 import { replyEntry, replyId, scratchOf } from './shared.js';
 import type { Stream } from './value.js';
 
@@ -142,10 +142,7 @@ export function replyHistory(
       replyEntry(call, stream.node);
       group.pending.seek(id, pendingPlace);
       group.setDeliveredAtMs(pendingPlace, call.clock.now());
-      group.setDeliveries(
-        pendingPlace,
-        call.keyspace.singleton(StreamReports).oneMore(group.deliveries(pendingPlace)),
-      );
+      group.setDeliveries(pendingPlace, oneMore(group.deliveries(pendingPlace)));
       delivered++;
     } else {
       reply.array(2);

@@ -5,7 +5,7 @@
  * the stream and, while no entry was deleted in the middle, at the beginning. Elsewhere it is unknown.
  */
 
-import { type Count, minus, plus } from '../../protocol/bytes/int64.js';
+import { type Count, minus, oneMore, plus } from '../../protocol/bytes/int64.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
 import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import type { Stream } from './value.js';
@@ -59,7 +59,7 @@ export function noteDelivered(stream: Stream, group: ConsumerGroup, id: StreamId
   // Adding one is right only if the group skipped no entries that were trimmed or deleted.
   const follows = lastId.compare(stream.firstId) >= 0 && !hasGapsAfter(stream, lastId);
   if (entriesRead !== UNKNOWN_READ && follows) {
-    group.entriesRead = plus(group.entriesRead, 1);
+    group.entriesRead = oneMore(group.entriesRead);
   } else if (stream.entriesAdded !== 0) group.entriesRead = addedUpTo(stream, id);
   group.lastId = id;
 }

@@ -141,7 +141,7 @@ export const xsetid = command(
       if (id.compare(stream.edgeId(true, new StreamId())) < 0) throw XSETID_BELOW_TOP;
       if (added !== null && added < stream.length) throw XSETID_FEWER_THAN_LENGTH;
     }
-    stream.lastId = id;
+    stream.setLastId(id);
     if (added !== null) stream.entriesAdded = added;
     if (maxDeleted !== null && !maxDeleted.isZero) stream.maxDeletedId = maxDeleted;
     call.changedMetadata(1, 'xsetid');

@@ -3,8 +3,6 @@
  * stored as those of a consumer with a reserved name, last delivered at time 0, from which any claim takes them at once.
  */
 import { equalBytes, latin1 } from '../../protocol/bytes/bytes.js';
-import { type Count, plus } from '../../protocol/bytes/int64.js';
-import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
@@ -23,11 +21,6 @@ export class StreamReports {
   showsReleased = false;
   /** Fields of XINFO STREAM that have the same value for all streams. */
   constants: readonly (readonly [name: string, value: number])[] = [];
-
-  /** The delivery count after another delivery. XNACK FATAL sets the greatest, which must not wrap around. */
-  oneMore(deliveries: Count): Count {
-    return this.showsReleased && deliveries === INT64_MAX ? deliveries : plus(deliveries, 1);
-  }
 
   hides({ name }: Consumer): boolean {
     return this.showsReleased && equalBytes(name, 0, name.length, RELEASED, 0, RELEASED.length);

@@ -14,6 +14,7 @@
  *   word 17  groups: a `NameIndex`
  */
 import { type Count, incrementInt64, readInt64, writeInt64 } from '../../protocol/bytes/int64.js';
+import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { Collection, type CollectionMemory, filled } from '../store/collection.js';
 import { readIdWords, StreamId, writeIdWords } from '../store/encodings/stream-id.js';
@@ -124,6 +125,22 @@ export class Stream extends Collection {
     writeIdWords(this.words, this.at + LAST_ID, id);
   }
 
+  /**
+   * Sets the last ID, which must not be below a live entry. Deleted entries above it are removed, so that the stored
+   * IDs still increase after the next `append`.
+   */
+  setLastId(id: StreamId): void {
+    const { node, nodes, place } = this;
+    while (this.openNode(nodes.toLast(place)) && node.last() && node.id.compare(id) > 0) {
+      if (node.count === 0) this.dropNode(place);
+      else {
+        node.removeLast();
+        nodes.setWord(place, 0, node.listpack.block);
+      }
+    }
+    this.lastId = id;
+  }
+
   /** The ID of the first entry; 0-0 when there is none. */
   get firstId(): StreamId {
     return readIdWords(this.words, this.at + FIRST_ID, this.first);
@@ -182,7 +199,7 @@ export class Stream extends Collection {
     if (this.length === 0) this.firstId = id;
     this.lastId = id;
     incrementInt64(this.words, this.at + LENGTH);
-    incrementInt64(this.words, this.at + ENTRIES_ADDED);
+    if (this.entriesAdded !== INT64_MAX) incrementInt64(this.words, this.at + ENTRIES_ADDED);
   }
 
   /** Opens the node at `place`, if there is one. Returns whether there is. */

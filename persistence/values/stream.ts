@@ -11,7 +11,7 @@
  * Redis adds to each group (27) the pending entries without a consumer: count, then IDs; and at the end (26) what its
  * idempotent XADD remembers.
  *
- * Other IDs are two RDB lengths. Streams whose parts do not fit together are refused.
+ * Other IDs are two RDB lengths. A stream whose parts are inconsistent is rejected.
  */
 
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
@@ -36,6 +36,7 @@ import type { Digest } from './digest.js';
 import type { ValueFormat, ValueReader, ValueRewriter, ValueWriter } from './format.js';
 import { type FrozenValue, isCollectionFrom } from './frozen-value.js';
 import { Deliveries, type StoredDelivery } from './stream-deliveries.js';
+import { isInOrder, sortEntries } from './stream-order.js';
 import { streamRequests } from './stream-requests.js';
 
 /** The type bytes of streams, oldest first. The last one is written. */
@@ -164,7 +165,7 @@ function writeRawId(writer: RdbWriter, id: StreamId): void {
 export function streamReader(type: number): ValueReader {
   return (keyspace, reader, metadata) => {
     const stream = keyspace.collections.viewer(Type.stream, Stream).create();
-    const isValid = readStream(reader, stream, type, keyspace.clock.now());
+    const isValid = readStream(keyspace, reader, stream, type);
     if (isValid && type >= RDB_REDIS_STREAM_4 && skipProducers(reader) > 0)
       keyspace.observer.idempotenceLost();
     if (!isValid || reader.failed) {
@@ -178,24 +179,29 @@ export function streamReader(type: number): ValueReader {
 }
 
 /** Reads a value into `stream`. Returns false when it is invalid; the stream then holds a part of it. */
-function readStream(reader: RdbReader, stream: Stream, type: number, nowMs: number): boolean {
+function readStream(keyspace: Keyspace, reader: RdbReader, stream: Stream, type: number): boolean {
   const counted = readNodes(reader, stream);
-  if (counted < 0 || !idsIncrease(stream)) return false;
+  if (counted < 0) return false;
+  const wasInOrder = isInOrder(stream);
+  if (!wasInOrder && !sortEntries(keyspace, stream)) return false;
   stream.length = reader.length();
   if (reader.failed) return false;
   if (stream.length !== counted) return refused(reader, Corruption.streamLength);
-  stream.lastId = readId(reader);
+  const lastId = readId(reader);
+  const topId = stream.edgeId(true, new StreamId());
+  // XADD would repeat an ID if the last ID were below an entry.
+  stream.setLastId(lastId.compare(topId) < 0 ? topId : lastId);
   if (type >= RDB_STREAM_2) {
     stream.firstId = readId(reader);
     stream.maxDeletedId = readId(reader);
     stream.entriesAdded = countOf(BigInt.asIntN(64, reader.length64()));
   } else {
-    stream.updateFirstId();
     stream.entriesAdded = stream.length;
   }
+  if (type < RDB_STREAM_2 || !wasInOrder) stream.updateFirstId();
   const groups = reader.length();
   for (let i = 0; i < groups && !reader.failed; i++) {
-    if (!readGroup(reader, stream, type, nowMs)) return false;
+    if (!readGroup(reader, stream, type, keyspace.clock.now())) return false;
   }
   return !reader.failed;
 }
@@ -212,7 +218,7 @@ function skipProducers(reader: RdbReader): number {
   return reader.failed ? 0 : producers;
 }
 
-/** Reads the nodes. Returns the number of their entries, -1 when they are invalid. */
+/** Reads the nodes. Returns the number of their live entries, -1 when they are invalid. */
 function readNodes(reader: RdbReader, { node, nodes }: Stream): number {
   const { listpack: pack } = node;
   const place = new RecordPlace();
@@ -223,35 +229,15 @@ function readNodes(reader: RdbReader, { node, nodes }: Stream): number {
     const body = reader.listpack();
     if (key === null || body === null || key.length !== ID_BYTES) return -1;
     const id = new StreamId().readBytes(key, 0);
-    if (checkListpack(body, 0, body.length) <= 0 || nodes.seek(id, place)) return -1;
+    if (checkListpack(body, 0, body.length) <= 0) return -1;
     pack.load(body, 0, body.length);
     nodes.insert(id, place);
     nodes.setWord(place, 0, pack.block);
     const live = checkStreamNode(pack);
-    // Nodes without entries are never written.
-    if (live <= 0) return -1;
+    if (live < 0) return -1;
     entries += live;
   }
   return entries;
-}
-
-/** Whether the IDs of all entries increase, deleted ones included, and none is below its node's ID. */
-function idsIncrease(stream: Stream): boolean {
-  const { node, nodes } = stream;
-  const place = new RecordPlace();
-  const previous = new StreamId();
-  let isFirst = true;
-  for (let more = nodes.toFirst(place); more; more = nodes.next(place)) {
-    nodes.readId(place, node.base);
-    node.open(nodes.word(place, 0));
-    for (let found = node.first(); found; found = node.next()) {
-      if (node.id.compare(node.base) < 0) return false;
-      if (!isFirst && node.id.compare(previous) <= 0) return false;
-      previous.copy(node.id);
-      isFirst = false;
-    }
-  }
-  return true;
 }
 
 function refused(reader: RdbReader, reason: string): false {
@@ -353,14 +339,14 @@ function addPending(
 
 const AOF_WRITER: ValueRewriter = {
   write(keyspace, ref, key, out) {
-    const parts = streamRequests(out, key, keyspace.peek(ref, Stream), keyspace.heap);
+    const parts = streamRequests(out, key, keyspace.peek(ref, Stream));
     while (!parts.next().done);
   },
   freeze(keyspace, ref) {
     if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_SIZE)) return null;
     const copy = keyspace.peek(ref, Stream).duplicate();
     return {
-      parts: (key, out) => streamRequests(out, key, copy, keyspace.heap),
+      parts: (key, out) => streamRequests(out, key, copy),
       release: () => copy.free(),
     };
   },

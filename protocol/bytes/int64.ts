@@ -1,5 +1,7 @@
 /** Counts that are int64 in Valkey: numbers while those are exact, otherwise bigints. */
 
+import { INT64_MAX } from './numbers.js';
+
 export type Count = number | bigint;
 
 const TWO_32 = 2 ** 32;
@@ -13,6 +15,11 @@ export function plus(count: Count, addend: number): Count {
     if (Number.isSafeInteger(sum)) return sum;
   }
   return countOf(BigInt.asIntN(64, BigInt(count) + BigInt(addend)));
+}
+
+/** Adds 1, but stays at the largest int64: a counter that has wrapped around cannot be set by a command. */
+export function oneMore(count: Count): Count {
+  return count === INT64_MAX ? count : plus(count, 1);
 }
 
 export function minus(count: Count, subtrahend: Count): Count {

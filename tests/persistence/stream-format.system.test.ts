@@ -114,6 +114,48 @@ t.test('a stream whose IDs do not increase is refused', async (t) => {
   t.equal(await refusalOf(call('RESTORE', 'back', '0', payloadOf(3, 2))), refused);
 });
 
+t.test(
+  'deleted entries excuse disorder, but no duplicate and no node without entries',
+  async (t) => {
+    const { call } = await startServer(t);
+    const key = [16, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0];
+    /** One node with the IDs 1-N. A negative number stands for a deleted entry. */
+    const restore = (sequences: number[], lastSequence = 9) => {
+      const live = sequences.filter((one) => one > 0).length;
+      const head = [live, 1, sequences.length - live, 1, 1, 1, 0x81, 0x66, 2, 0, 1];
+      const entry = (one: number) => [
+        one > 0 ? 2 : 3,
+        1,
+        0,
+        1,
+        Math.abs(one),
+        1,
+        0x81,
+        0x76,
+        2,
+        4,
+        1,
+      ];
+      const pack = [5 + 5 * sequences.length, 0, ...head, ...sequences.flatMap(entry), 0xff];
+      const size = 4 + pack.length;
+      const counters = [live, 1, lastSequence, 0, 0, 0, 0, sequences.length, 0];
+      const body = Uint8Array.from([1, ...key, size, size, 0, 0, 0, ...pack, ...counters]);
+      return call('RESTORE', 's', '0', dumpPayload(21, body), 'REPLACE');
+    };
+    await restore([4, -5, 2]);
+    t.equal(`${await call('XRANGE', 's', '-', '+')}`, '1-2,f,v,1-4,f,v');
+    await restore([2, -5], 1);
+    t.equal(
+      await call('XADD', 's', '1-*', 'f', 'w'),
+      '1-3',
+      'the last ID is raised to the last entry',
+    );
+    t.equal(`${await call('XRANGE', 's', '-', '1-4')}`, '1-2,f,v,1-3,f,w');
+    t.equal(await refusalOf(restore([2, -5, 2])), 'ERR Bad data format');
+    t.equal(await refusalOf(restore([])), 'ERR Bad data format');
+  },
+);
+
 t.test('delivery times of 64 bits are exact', async (t) => {
   const { call, clock, server } = await startServer(t, { config: { rdbcompression: 'no' } });
   await call('XADD', 's', '1-0', 'f', 'v');

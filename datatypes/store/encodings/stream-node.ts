@@ -8,6 +8,7 @@
  *           the number of these elements, to walk backwards
  *
  * The master fields are those of the first entry, whose ID is also the node's. A deleted entry stays, and is flagged.
+ * A node can consist of deleted entries alone: XTRIM with MINID keeps a node whose last ID is not below the threshold.
  * `StreamNode` is a view: `open` points it at a node, and `first`, `next` and the like at one of its entries. A change
  * may move the contents to a new block, so the caller must then store `listpack.block` again.
  */
@@ -78,6 +79,11 @@ export class StreamNode {
 
   get isDeleted(): boolean {
     return (this.flags & EntryFlag.deleted) !== 0;
+  }
+
+  /** The position of the current entry, for `enter`. */
+  get position(): number {
+    return this.at;
   }
 
   /** Points the view at a node. The caller must have set `base` to its ID. */
@@ -165,6 +171,12 @@ export class StreamNode {
     this.listpack.replaceInteger(this.at, this.flags);
   }
 
+  /** Removes the current entry, which must be the last one and deleted. There is no current entry afterwards. */
+  removeLast(): void {
+    this.listpack.remove(this.at, Number.POSITIVE_INFINITY);
+    this.addCounts(0, -1);
+  }
+
   /** Adds to the numbers of live and deleted entries. There is no current entry afterwards. */
   addCounts(entries: number, deleted: number): void {
     const { listpack } = this;
@@ -215,7 +227,8 @@ export class StreamNode {
     return this.enter(at);
   }
 
-  private enter(p: number): boolean {
+  /** Moves to the entry at position `p`. False when that is 0. */
+  enter(p: number): boolean {
     this.at = p;
     if (p === 0) return false;
     const { listpack, id, base } = this;
@@ -302,8 +315,8 @@ export class StreamNode {
 }
 
 /**
- * Validates a node from a DUMP payload or a file, whose listpack is valid: its entries must be complete, and its counts
- * right.
+ * Validates a node from a DUMP payload or a file, whose listpack is valid: it must have at least one entry, live or
+ * deleted, its entries must be complete, and its counts correct.
  *
  * @returns The number of live entries, or -1 if it is not a valid node.
  */
@@ -326,7 +339,7 @@ export function checkStreamNode(listpack: Listpack): number {
     p = endOfEntry(listpack, p, flags, masterCount);
     if (p === 0) return -1;
   }
-  return live === count && dead === deleted ? count : -1;
+  return live === count && dead === deleted && live + dead > 0 ? count : -1;
 }
 
 /** Returns the position of the last element of the entry at `p`, or 0 if it is not complete. */

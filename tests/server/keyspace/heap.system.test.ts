@@ -325,3 +325,28 @@ t.test("the objects of a test are not the server's", async (t) => {
     t.equal(stdout, 'served\n', `${share} of the heap`);
   }
 });
+
+t.test(
+  'many pending IDs of trimmed entries are rewritten as requests on a small heap',
+  async (t) => {
+    const settings = ['--enable-debug-command', 'yes', '--aof-use-rdb-preamble', 'no'];
+    const { ask } = await startSmall(t, ...settings);
+    const fill = `for i = 1, 50000 do
+    server.call('XADD', 's', 'MAXLEN', '~', 1000, '*', 'f', 'v')
+    if i % 500 == 0 then server.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 's', '>') end
+  end`;
+    await ask('XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM');
+    for (let i = 0; i < 5; i++) await ask('EVAL', fill, '0');
+    const state = async () => [await ask('XPENDING', 's', 'g'), await ask('DEBUG', 'DIGEST')];
+    const before = await state();
+    await ask('CONFIG', 'SET', 'appendonly', 'yes');
+    await untilReply(
+      () => ask('INFO', 'persistence'),
+      /aof_rewrite_in_progress:0.*aof_rewrites:[1-9]/s,
+    );
+    t.match(await ask('INFO', 'persistence'), 'aof_last_bgrewrite_status:ok');
+    t.match(await ask('DEBUG', 'LOADAOF'), 'OK');
+    t.match(before[0], '250000');
+    t.strictSame(await state(), before);
+  },
+);
