@@ -6,6 +6,7 @@
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { LargeSortedSet } from '../../datatypes/sorted-set/large.js';
 import { PackedSortedSet } from '../../datatypes/sorted-set/packed.js';
+import type { SortedSet } from '../../datatypes/sorted-set/sorted-set.js';
 import {
   copyToLarge,
   type EncodedValue,
@@ -17,10 +18,12 @@ import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
-import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { copied, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { formatScientific, formatShortest } from '../../protocol/bytes/doubles.js';
 import { Corruption } from '../rdb/corruption.js';
+import { finishDump } from '../rdb/dump-payload.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
 import type {
@@ -155,12 +158,27 @@ function memberReader(readScore: ScoreReader): ValueReader {
     const count = reader.length();
     if (reader.failed || count === 0) return reader.empty();
     const set = newLargeSet(keyspace, (empty) => empty.reserve(reader.plausible(count)));
-    if (addMembers(set, count, reader, readScore)) {
-      return entryOf(keyspace, encodeSortedSet(keyspace, set), metadata);
+    if (!addMembers(set, count, reader, readScore)) {
+      set.free();
+      return NONE;
     }
-    set.free();
-    return NONE;
+    const large = { encoding: Encoding.skiplist, value: set.head };
+    const mayPack = negativeZeroMember(set) === null;
+    return entryOf(keyspace, mayPack ? encodeSortedSet(keyspace, set) : large, metadata);
   };
+}
+
+/** A member whose score is -0, or null. A listpack would store that score as 0, so such a set must stay large. */
+function negativeZeroMember(set: SortedSet): Uint8Array | null {
+  const isLarge = set instanceof LargeSortedSet;
+  const from = isLarge ? set.countBelow(0, false) : 0;
+  const to = isLarge ? set.countBelow(0, true) : set.size;
+  let member: Uint8Array | null = null;
+  const isFirstMatch = (score: number) => member === null && Object.is(score, -0);
+  set.walkWanted(from, to - from, isFirstMatch, (bytes, start, end) => {
+    member = copied(bytes, start, end);
+  });
+  return member;
 }
 
 /** Reads `count` members into an empty set. Returns false when a score is not a number or a member occurs twice. */
@@ -188,17 +206,35 @@ function addMembers(
 const AOF_WRITER: ValueRewriter = {
   write(keyspace, ref, key, out) {
     const set = openSortedSet(keyspace, ref);
+    createWithNegativeZero(key, out, negativeZeroMember(set));
     set.walk(0, set.size, false, memberWriter(key, out, set.size));
   },
   freeze(keyspace, ref) {
     if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
     const set = keyspace.collection(ref, LargeSortedSet);
+    const negativeZero = negativeZeroMember(set);
     return frozenTableRequests(set.freeze(), (key, out, size) => {
+      createWithNegativeZero(key, out, negativeZero);
       const write = memberWriter(key, out, size);
       return (element) => set.show(element, write);
     });
   },
 };
+
+/** ZADD would create a listpack. RESTORE of one member with the score -0 creates a large set, which ZADD then fills. */
+function createWithNegativeZero(
+  key: Uint8Array,
+  out: AofRequests,
+  member: Uint8Array | null,
+): void {
+  if (member === null) return;
+  const payload = new RdbWriter(null);
+  payload.byte(RDB_ZSET_2);
+  payload.length(1);
+  payload.string(member);
+  payload.double(-0);
+  out.request('RESTORE', key, '0', finishDump(payload));
+}
 
 function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
   const batch = new Batch(out, 'ZADD', key, size, 2);

@@ -60,6 +60,25 @@ for (const release of ['66b705e0', '24a5ab9a']) {
   });
 }
 
+t.test('Streams that 82b526f5 wrote and could not load, and a score of -0', async (t) => {
+  for (const appendonly of [false, true]) {
+    const config = { appendonly, dir: copyOf(t, '82b526f5/streams') };
+    const { call, server } = await startServer(t, { config });
+    const range = async (...words) => `${await call('XRANGE', ...words)}`;
+    // A node without live entries: alone, and before another node.
+    t.equal(await range('emptied', '-', '+'), '');
+    t.equal(await call('XADD', 'emptied', '2-*', 'c', 'd'), '2-1');
+    t.equal(await range('queue', '-', '+'), appendonly ? '3-0,job,3,4-0,job,4' : '3-0,job,3');
+    t.strictSame(await call('XPENDING', 'queue', 'g'), [3, '1-0', '3-0', [['c', '3']]]);
+    // After XSETID: two nodes with the same ID, and an entry that follows a deleted one with a higher ID.
+    t.equal(await range('repeated', '-', '+'), '1-0,new,1,2-0,new,2');
+    t.equal(await range('lowered', '-', '4'), '1-0,old,1,3-0,new,3');
+    t.equal(await call('XDEL', 'lowered', '3-0'), 1);
+    t.equal(await call('ZSCORE', 'zero', 'a'), '-0');
+    await server.close();
+  }
+});
+
 t.test('The ACL file and sentinel.conf of 24a5ab9a', async (t) => {
   const dir = copyOf(t, '24a5ab9a');
   const { server } = await startServer(t, { config: { aclfile: join(dir, 'users.acl') } });
