@@ -55,9 +55,9 @@ const dump = command(
   },
 );
 
-/** The value of an entry as bytes for RESTORE. */
-export function dumpValue(keyspace: Keyspace, ref: Ref): Uint8Array {
-  const { rdb: writer, rdbVersion } = formatOf(keyspace, ref);
+/** The value of an entry as bytes for RESTORE. @param version - The RDB version, unless the type needs a newer one. */
+export function dumpValue(keyspace: Keyspace, ref: Ref, version = RDB_VERSION): Uint8Array {
+  const { rdb: writer, rdbVersion = version } = formatOf(keyspace, ref);
   const out = new RdbWriter(compressorOf(keyspace));
   out.byte(writer.typeOf(keyspace, ref));
   writer.write(keyspace, ref, out);

@@ -155,6 +155,11 @@ export class HashValue {
     view.block = NONE;
   }
 
+  /** Whether the field that `find` has not found is stored, but has expired. */
+  get foundExpired(): boolean {
+    return !this.found && this.table !== null && this.at !== NONE;
+  }
+
   /** The expire time of the field that `find` found. */
   get foundExpireTime(): FieldExpireTime {
     return this.table === null ? NEVER : this.table.expireTimeOf(this.at);

@@ -139,7 +139,11 @@ function setAll(call: Call, request: ExpiryRequest): void {
   if (!effects.propagates) return;
   if (atMs === KEEP_TTL && expired.length > 0) {
     // With KEEPTTL, a replica that still has the expired field would keep its old expire time.
-    effects.propagateBefore(call.db, expired.wordsAfter(['HDEL', call.bytes(1)], call));
+    // HDEL of all fields would also delete the key, and with it the key's TTL.
+    const head = call.keyspace.entries.hasExpiry(hash.ref)
+      ? ['HPERSIST', call.bytes(1), 'FIELDS', String(expired.length)]
+      : ['HDEL', call.bytes(1)];
+    effects.propagateBefore(call.db, expired.wordsAfter(head, call));
   }
   if ((given & (CONDITIONS | EXPIRY_OPTIONS)) !== 0) propagateSet(call, request);
 }

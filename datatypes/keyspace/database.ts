@@ -288,6 +288,7 @@ export class Database {
   private unlessExpired(hash: number, ref: Ref): Ref {
     if (ref === NONE || !this.isExpired(ref)) return ref;
     if (this.keyspace.onExpiry === OnExpiry.remove) this.expire(hash, ref);
+    else this.keyspace.observer.skippedExpired();
     return NONE;
   }
 

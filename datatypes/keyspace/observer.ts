@@ -22,6 +22,8 @@ export interface KeyspaceObserver {
   emptied(database: Database, ref: Ref): void;
   /** A read found no key `bytes[start, end)`. */
   missed(database: Database, bytes: Uint8Array, start: number, end: number): void;
+  /** A read has ignored a key or a field that has expired, but is not deleted yet. */
+  skippedExpired(): void;
   /** FLUSHALL has emptied all databases. */
   flushedAll(): void;
   /** A large value was freed by the command that removed it, which took `ms`. */
@@ -44,6 +46,7 @@ export const NO_OBSERVER: KeyspaceObserver = {
   fieldsExpired() {},
   emptied() {},
   missed() {},
+  skippedExpired() {},
   flushedAll() {},
   freed() {},
   expiryCycleRan() {},

@@ -93,7 +93,10 @@ export function viewField(
   view: ValueView,
 ): boolean {
   const hash = keyspace.singleton(HashValue).open(keyspace, ref);
-  if (!hash.find(field, 0, field.length)) return false;
+  if (!hash.find(field, 0, field.length)) {
+    if (hash.foundExpired) keyspace.observer.skippedExpired();
+    return false;
+  }
   view.bytes = hash.value.bytes;
   view.start = hash.value.start;
   view.end = hash.value.end;

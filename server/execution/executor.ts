@@ -44,6 +44,7 @@ import type { Accounting } from './accounting.js';
 import type { Gate } from './gate.js';
 import type { HotKeys } from './hot-keys.js';
 import type { Interceptor } from './interceptor.js';
+import { propagateResults } from './results.js';
 import { type CallStart, type CommandRunner, SuspendedCommands } from './suspended.js';
 import { SHORT_REQUEST_BYTES, Timing } from './timing.js';
 import type { UnitTime } from './unit-time.js';
@@ -223,6 +224,7 @@ export class Executor implements CommandRunner {
       this.running = entry;
       try {
         entry.run(call);
+        if (effects.hasSkippedExpired) propagateResults(call, entry, dirtyBefore);
       } catch (error) {
         this.failed(call, entry, error, replyStart, dirtyBefore);
       }
@@ -470,6 +472,7 @@ export class Executor implements CommandRunner {
     this.running = entry;
     try {
       entry.run(call);
+      if (this.effects.hasSkippedExpired) propagateResults(call, entry, dirtyBefore);
       if (entry.isTracked && tracking.clientCount > 0) {
         tracking.remember(call.client.origin, call, entry);
       }

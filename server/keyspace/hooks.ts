@@ -92,6 +92,10 @@ export class KeyspaceHooks implements KeyspaceObserver {
     effects.notify(database, EventClass.keyMiss, 'keymiss', bytes.subarray(start, end));
   }
 
+  skippedExpired(): void {
+    this.context.effects.hasSkippedExpired = true;
+  }
+
   flushedAll(): void {
     this.parts.rdbSave.flushedAll();
   }
