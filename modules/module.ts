@@ -178,8 +178,10 @@ export interface ModuleState {
   /** SWAPDB has exchanged the keys of two databases. */
   swapped?(one: Database, other: Database): NoPromise;
   readonly aux?: AuxiliaryData;
-  /** Background work of at most `budgetMs`, `hz` times a second. Returns false to be called again sooner. */
+  /** Background work of at most `budgetMs`, `hz` times a second, except during a load. Returns false to be called again sooner. */
   slice?(budgetMs: number): boolean;
+  /** A file or a full sync has been loaded. @internal */
+  loaded?(): void;
   /** Gauges for /metrics. @internal */
   metrics?(): readonly ModuleMetric[];
   /** Makes the module known to other nodes, and answers them. @internal */

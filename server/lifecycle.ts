@@ -180,6 +180,10 @@ export class ServerLifecycle implements Lifecycle {
     this.server.slotMigrations?.dropImports();
   }
 
+  loadEnded(): void {
+    this.server.modules.reportLoaded();
+  }
+
   positionLoaded(position: NonNullable<FileMetadata['replication']>): void {
     this.server.primaryLink.resume(position);
   }

@@ -75,6 +75,11 @@ export class SearchState implements ModuleState {
     this.registry.swap(one, other);
   }
 
+  /** The duration of a load does not count as idle time of a TEMPORARY index. */
+  loaded(): void {
+    for (const index of this.registry.all) index.touch();
+  }
+
   slice(budgetMs: number): boolean {
     this.cursors.sweep();
     const { clock } = this.host.keyspace;

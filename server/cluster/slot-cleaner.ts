@@ -63,8 +63,8 @@ export class SlotCleaner {
   }
 
   private slice(): void {
-    const { clock, isReplica, keyspace } = this.context;
-    if (this.isPaused()) {
+    const { clock, dataset, isReplica, keyspace } = this.context;
+    if (this.isPaused() || dataset.isLoading) {
       keyspace.schedule(PAUSE_CHECK_MS, () => this.slice());
       return;
     }

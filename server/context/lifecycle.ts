@@ -53,6 +53,8 @@ export interface Lifecycle {
   beforeDatasetReplaced(): void;
   /** The header of an RDB file was accepted, and its keys are about to replace the dataset. */
   beforeRdbLoaded(): void;
+  /** A load has ended, successfully or not. */
+  loadEnded(): void;
   /** The file loaded at the start has recorded this replication ID and offset. */
   positionLoaded(position: NonNullable<FileMetadata['replication']>): void;
   /** A primary's RDB file names the slots that are migrating or importing. */

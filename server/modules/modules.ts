@@ -281,10 +281,18 @@ export class Modules implements ModuleTraffic {
     for (const name of parameterNames(module, emulation.name)) config.removeModuleParameter(name);
   }
 
-  /** A module that has more to do is called again after a millisecond, in which clients are served. */
+  /** A load has ended. */
+  reportLoaded(): void {
+    for (const { state } of this.loaded) state.loaded?.();
+  }
+
+  /**
+   * A module that has more to do is called again after a millisecond, in which clients are served. None is called
+   * during a load, whose result must not depend on how long it takes.
+   */
   private runSlices(): void {
-    const { background, busy } = this.context;
-    if (this.isSliceDue || busy !== null) return;
+    const { background, busy, dataset } = this.context;
+    if (this.isSliceDue || busy !== null || dataset.isLoading) return;
     const unfinished = this.loaded.filter(({ state }) => state.slice?.(SLICE_MS) === false);
     if (unfinished.length === 0) return;
     this.isSliceDue = true;

@@ -77,6 +77,8 @@ export class Loading {
   loadedBytes = 0;
   /** Memory that the server which wrote the file was using, in bytes. */
   rdbUsedMemory = 0;
+  /** When the file was written, in seconds since 1970; 0 if it does not say. */
+  rdbCreatedAtSeconds = 0;
   /** The auxiliary fields `repl-stream-db`, `repl-id` and `repl-offset`: 0 and an empty ID if the file has none. */
   position = { database: 0, id: '', offset: 0 };
   /** Whether the last load has come far enough to delete the old data. */
@@ -219,6 +221,7 @@ export class Loading {
     this.position = { database: 0, id: '', offset: 0 };
     this.loadedBytes = 0;
     this.rdbUsedMemory = 0;
+    this.rdbCreatedAtSeconds = 0;
     if (mode === 'blocking') this.parts.expiryPolicy.hold('loading', true);
     return this.generation;
   }
@@ -229,6 +232,7 @@ export class Loading {
     this.startedBy = null;
     this.context.dataset.endLoad();
     this.parts.expiryPolicy.hold('loading', false);
+    this.context.lifecycle.loadEnded();
   }
 
   /** Puts these function libraries in place of all others. Returns an error message, or null. */
@@ -339,6 +343,7 @@ export class Loading {
     else if (name === 'valkey-ver') log.notice(`Loading RDB produced by Valkey version ${value}`);
     else if (name === 'redis-ver') log.notice(`Loading RDB produced by Redis version ${value}`);
     else if (name === 'ctime') {
+      this.rdbCreatedAtSeconds = Number(value);
       const age = Math.floor(clock.now() / 1000) - Number(value);
       log.notice(`RDB age ${Math.max(0, age)} seconds`);
     } else if (name === 'used-mem') {

@@ -245,7 +245,8 @@ export class SlotMigrations {
   /** FLUSHALL or FLUSHDB fails all jobs: the flush is not forwarded to the other node. */
   private flushed(): void {
     for (const one of this.exports.values()) one.fail('Data was flushed');
-    if (this.context.isReplica) return;
+    // The primary, or the rest of the file, says how an import ends.
+    if (this.context.isReplica || this.context.dataset.isLoading) return;
     for (const one of this.imports.values()) one.fail('Data was flushed');
   }
 

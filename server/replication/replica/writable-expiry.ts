@@ -59,8 +59,8 @@ export class WritableReplicaExpiry implements KeyListener {
   }
 
   private expire(): void {
-    const { isReplica, keyspace } = this.context;
-    if (this.keys.size === 0 || !keyspace.activeExpiry.enabled) return;
+    const { dataset, isReplica, keyspace } = this.context;
+    if (this.keys.size === 0 || !keyspace.activeExpiry.enabled || dataset.isLoading) return;
     for (const item of [...this.keys]) {
       const { database, hash, key } = item;
       // A primary expires all keys, these too.
