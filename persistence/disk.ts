@@ -306,6 +306,17 @@ export function readFully(
   return done;
 }
 
+/** The first `count` bytes of a file as a byte string; fewer if the file is shorter. */
+export function readHead(path: string, count: number): string {
+  const descriptor = fs.openSync(path, 'r');
+  try {
+    const bytes = Buffer.alloc(count);
+    return bytes.toString('latin1', 0, readFully(descriptor, bytes, 0, count, 0));
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
 /** As `fs.readFileSync`, which fails on EINTR. Also reads pipes, and files that do not know their size. */
 export function readWholeFile(path: string): Buffer {
   const descriptor = fs.openSync(path, 'r');

@@ -55,6 +55,15 @@ export class RdbFile {
 
   /** Gives the loader up to `maxBytes` more of the RDB. @throws {RdbFailure} */
   feed(loader: RdbLoader, maxBytes = Infinity): void {
+    try {
+      this.feedOnce(loader, maxBytes);
+    } catch (error) {
+      if (error instanceof RdbFailure) error.offset = loader.partOffset;
+      throw error;
+    }
+  }
+
+  private feedOnce(loader: RdbLoader, maxBytes: number): void {
     const room = loader.room();
     const into = room.subarray(0, Math.min(room.length, maxBytes));
     // The size of the file says nothing of that of its contents.

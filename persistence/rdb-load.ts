@@ -35,6 +35,8 @@ export class RdbFailure extends Error {
   readonly isIncompatible: boolean;
   /** Whether the file ends too early. */
   readonly isTruncated: boolean;
+  /** Where the key or other part begins that cannot be loaded. In a compressed file, an offset in its contents. */
+  offset = 0;
 
   constructor(message: string, { isIncompatible = false, isTruncated = false } = {}) {
     super(message);
@@ -157,6 +159,11 @@ export class RdbLoader {
     return this.version !== 0;
   }
 
+  /** The offset in the file of the part that is read next. */
+  get partOffset(): number {
+    return this.offset + this.from;
+  }
+
   /** Bytes received after the end of the RDB contents. */
   get rest(): Uint8Array {
     return this.window.subarray(this.from, this.to);
@@ -201,8 +208,7 @@ export class RdbLoader {
   }
 
   private damaged(reason: string, isTruncated = false): RdbFailure {
-    const offset = this.offset + this.from;
-    const message = `Internal error in RDB reading offset ${offset} -> ${reason}`;
+    const message = `Internal error in RDB reading offset ${this.partOffset} -> ${reason}`;
     return new RdbFailure(message, { isTruncated });
   }
 

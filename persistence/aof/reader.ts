@@ -5,13 +5,13 @@
  * file), or at invalid bytes. Zeros at the end are left by a file system when a power cut loses a write. No request
  * ends with a zero, so they are treated as if the file ended before them.
  *
- * Lines that begin with # are annotations and are skipped.
+ * Lines that begin with # are annotations and are skipped, but a timestamp among them can end the reading.
  */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Request } from '../../protocol/request.js';
 import { readFully } from '../disk.js';
 
-export const AofRead = { request: 0, end: 1, truncated: 2, invalid: 3 } as const;
+export const AofRead = { request: 0, end: 1, truncated: 2, invalid: 3, laterTimestamp: 4 } as const;
 export type AofRead = (typeof AofRead)[keyof typeof AofRead];
 
 const CHUNK_BYTES = 512 * 1024;
@@ -36,6 +36,10 @@ export class AofReader {
   /** Size of the file without zeros at its end, in bytes. */
   readonly fileBytes: number;
 
+  /** Whether a timestamp annotation has been read. */
+  hasTimestamps = false;
+
+  private readonly untilSeconds: number;
   private readonly descriptor: number;
   private readonly endsInZeros: boolean;
   private buffer = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -49,9 +53,11 @@ export class AofReader {
 
   /**
    * @param offset - Offset of the first request.
+   * @param untilSeconds - Reading ends before the first timestamp annotation that is later.
    * @throws {Error} When the file cannot be read.
    */
-  constructor(path: string, offset = 0) {
+  constructor(path: string, offset = 0, untilSeconds = Number.POSITIVE_INFINITY) {
+    this.untilSeconds = untilSeconds;
     this.descriptor = openSync(path, 'r');
     const { size } = fstatSync(this.descriptor);
     this.fileBytes = this.withoutZeros(offset, size);
@@ -117,8 +123,12 @@ export class AofReader {
     while (at < end && buffer[at] === HASH) {
       const after = buffer.subarray(at, end).indexOf(LF);
       if (after === -1) return this.annotationGoesOn(at);
+      const text = buffer.toString('latin1', at, at + after + 1);
+      const seconds = /^#TS:(\d+)/.exec(text)?.[1];
+      this.hasTimestamps ||= seconds !== undefined;
+      if (Number(seconds) > this.untilSeconds) return AofRead.laterTimestamp;
       this.annotation.offset = this.origin + at;
-      this.annotation.text = buffer.toString('latin1', at, at + after + 1);
+      this.annotation.text = text;
       at += after + 1;
       this.at = at;
     }

@@ -17,7 +17,8 @@ import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
-import { AofLoader, type AofLoaderParts, type SlicedWork } from './aof-load.js';
+import { AofLoader } from './aof-load.js';
+import type { AofReplayParts, SlicedWork } from './aof-replay.js';
 import { AofRewrite, type AofRewriteParts, type BaseFormat } from './aof-rewrite.js';
 import { LoadFailure } from './loading.js';
 
@@ -26,7 +27,7 @@ export type AppendOnlyState = 'off' | 'waiting' | 'on';
 
 const REFUSED = 'Unable to turn on AOF. Check server logs.';
 
-export interface AofParts extends AofLoaderParts, AofRewriteParts {
+export interface AofParts extends AofReplayParts, AofRewriteParts {
   readonly replication: { readonly offset: number };
   readonly replies: Replies;
 }

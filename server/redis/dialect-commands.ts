@@ -42,6 +42,12 @@ export function leftOutError(request: Request): Refusal | null {
   return leftOutCommand(wordOf(request, 0), wordOf(request, 1));
 }
 
+/** A command has rejected a request. */
+export interface FailedAttempt {
+  readonly entry: CommandEntry;
+  readonly refusal: Refusal;
+}
+
 export class DialectCommands {
   private readonly context: ServerContext;
   private readonly commands: CommandTable;
@@ -70,12 +76,18 @@ export class DialectCommands {
    * A command has refused a request, and so changed nothing. One from a primary or an AOF is run as the command of the
    * other mode.
    *
+   * @param attempts - Gets the error of the other mode's command, if that fails too.
    * @returns The error to reply with; null if the request has been run.
    */
-  refused(call: ClientCall, entry: CommandEntry, refusal: Refusal): Refusal | null {
+  refused(
+    call: ClientCall,
+    entry: CommandEntry,
+    refusal: Refusal,
+    attempts?: FailedAttempt[],
+  ): Refusal | null {
     const words = DIFFERENT.get(entry.fullName);
     if (words === undefined || refusal.code !== 'ERR') return this.reworded(refusal);
-    if (call.mustObey) return this.obey(call, entry, refusal);
+    if (call.mustObey) return this.obey(call, entry, refusal, attempts);
     if (this.redis !== null) return this.reworded(refusal);
     for (let i = 1; i < call.argc; i++) {
       if (!words.some((word) => call.is(i, word))) continue;
@@ -102,15 +114,21 @@ export class DialectCommands {
     return null;
   }
 
-  private obey(call: ClientCall, entry: CommandEntry, refusal: Refusal): Refusal | null {
+  private obey(
+    call: ClientCall,
+    entry: CommandEntry,
+    refusal: Refusal,
+    attempts?: FailedAttempt[],
+  ): Refusal | null {
     const other = this.commands.resolveReplicationOnly(call.request);
     if (other === undefined || other === entry || !other.arityFits(call.argc)) return refusal;
     try {
       other.run(call);
       return null;
     } catch (error) {
-      if (error instanceof Refusal) return refusal;
-      throw error;
+      if (!(error instanceof Refusal)) throw error;
+      attempts?.push({ entry: other, refusal: error });
+      return refusal;
     }
   }
 }

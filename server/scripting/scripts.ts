@@ -398,6 +398,7 @@ export class Scripts implements ScriptHost {
           reply,
           thrown,
           this.context.emulation.profile.namesScripts ? run.name : undefined,
+          run.loadingReply !== null,
         ),
       );
       return true;
@@ -487,9 +488,15 @@ export class Scripts implements ScriptHost {
 }
 
 /** Writes the error reply of a script. Returns 1 if the error is already counted, otherwise 0. */
-function writeFailure(reply: ReplyWriter, error: LuaError, script?: string): number {
+function writeFailure(
+  reply: ReplyWriter,
+  error: LuaError,
+  script: string | undefined,
+  isLoading: boolean,
+): number {
   const { refusal, isCounted } = scriptFailure(error, script);
-  if (isCounted) reply.raw(refusal.bytes);
+  // The loader of an AOF must see every error, in order to log it.
+  if (isCounted && !isLoading) reply.raw(refusal.bytes);
   else reply.error(refusal);
   return isCounted ? 1 : 0;
 }

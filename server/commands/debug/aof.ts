@@ -2,7 +2,7 @@
 import { AOF_RELOAD_FAILED, LOADING } from '../../../protocol/refusals/persistence.js';
 import type { ReplyWriter } from '../../../protocol/reply.js';
 import type { Client } from '../../clients/state/client.js';
-import type { SlicedWork } from '../../persistence/aof-load.js';
+import type { SlicedWork } from '../../persistence/aof-replay.js';
 import { LoadFailure } from '../../persistence/loading.js';
 import type { Server, ServerCall } from '../../server.js';
 

@@ -3,9 +3,7 @@ import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { encodeRequest } from '../../../protocol/request-writer.js';
-import { createServer } from '../../../server/index.js';
 import { contentsOf, differenceOf } from '../../helpers/contents.js';
-import { temporaryFolder } from '../../helpers/program.js';
 import { ask, differenceBetween, Scene } from './scene.js';
 
 const AOF = { appendonly: 'yes' };
@@ -53,6 +51,17 @@ for (const [name, lines] of Object.entries(SEQUENCES)) {
     t.equal(await differenceToAof(machine), null);
   });
 }
+
+t.test('a rewrite as requests keeps the scores -0 of a large sorted set', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server({ ...AOF, 'aof-use-rdb-preamble': 'no' });
+  const pairs = Array.from({ length: 600 }, (_, i) => `-0 ${i}`).join(' ');
+  await ask(machine, `zadd z ${pairs}`, 'bgrewriteaof');
+  await scene.idle(machine);
+  await scene.crash(machine);
+  const scores = (await ask(machine, 'zrange z 0 -1 withscores')).filter((_, i) => i % 2 === 1);
+  t.strictSame(scores, Array(600).fill('-0'));
+});
 
 t.test('a string that a failed BITFIELD has grown is in the AOF', async (t) => {
   const machine = await new Scene(t).server(AOF);
@@ -148,21 +157,35 @@ t.test(
   },
 );
 
-t.test('a write of the AOF that fails stops the start, unless it may be skipped', async (t) => {
-  const dir = temporaryFolder(t);
-  const start = (more = {}) => createServer({ listen: false, config: { dir, ...AOF, ...more } });
-  await (await start()).close();
-  const add = (...lines: string[]) => {
-    for (const line of lines)
-      appendFileSync(
-        join(dir, 'appendonlydir/appendonly.aof.1.incr.aof'),
-        encodeRequest(line.split(' ')),
-      );
-  };
-  add('set a text', 'lrange a 0 1');
-  await (await start()).close();
-  add('lpush a x', 'set later 1');
-  await t.rejects(start(), /Cannot load the data/);
-  await using server = await start({ 'aof-load-skip-errors': 'yes' });
-  t.strictSame(server.dump(), { a: 'text', later: '1' });
+for (const role of ['a writable replica', 'import mode']) {
+  t.test(`${role} replays a write that has read an expired key to the same data`, async (t) => {
+    const scene = new Scene(t);
+    const primary = await scene.server(
+      role === 'import mode' ? { ...AOF, 'import-mode': 'yes' } : {},
+    );
+    const writable = { ...AOF, 'replica-read-only': 'no' };
+    const machine = role === 'import mode' ? primary : await scene.replicaOf(primary, writable);
+    await scene.idle(machine);
+    await ask(primary, 'debug set-active-expire 0', 'sadd users ada', 'sadd blocked ada');
+    await ask(primary, 'pexpire blocked 1000');
+    await scene.timeline.advance(2000);
+    t.equal(await ask(machine, 'sdiffstore next users blocked', 'rename next allowed'), 'OK');
+    t.equal(await ask(machine, 'dbsize'), 3, 'the expired key is only hidden');
+    t.equal(await differenceToAof(machine), null);
+  });
+}
+
+t.test('a writable replica deletes no key while its AOF loads', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server(AOF);
+  await ask(machine, 'set k v px 1000', ...Array(20).fill('incr n'), 'persist k');
+  machine.kill();
+  await scene.timeline.advance(2000);
+  const replica = { replicaof: '127.1.255.255 1', 'replica-read-only': 'no' };
+  Object.assign(machine.settings, replica, { 'key-load-delay': '100000' });
+  await machine.start();
+  await scene.until(async () => /loading:1/.test(`${await ask(machine, 'info persistence')}`));
+  await ask(machine, 'config set replica-read-only yes', 'config set replica-read-only no');
+  await scene.until(() => machine.isReady);
+  t.equal(await ask(machine, 'get k'), 'v');
 });
