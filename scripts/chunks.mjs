@@ -22,6 +22,7 @@ const LATE_CHUNKS = {
   search: ['modules/search/module.ts'],
   timeseries: ['modules/timeseries/module.ts'],
   sketches: ['modules/sketches/module.ts'],
+  check: ['server/program/check/check.ts'],
   http: ['server/http/http-port.ts'],
   cluster: [
     'server/cluster/cluster.ts',

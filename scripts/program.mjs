@@ -50,6 +50,11 @@ export async function bundleProgram() {
     plugins: [loadFromChunks],
   });
   writeFileSync(`${FOLDER}/package.json`, '{ "type": "commonjs" }\n');
+  // npm's shims on Windows run a file by its own name, so each further name of the program needs a file.
+  for (const name of ['valkey-check-aof', 'valkey-check-rdb']) {
+    const text = "#!/usr/bin/env node\nrequire('./main.js');\n";
+    writeFileSync(`${FOLDER}/${name}.js`, text, { mode: 0o755 });
+  }
   const inputs = Object.keys(start.metafile.inputs);
   inputs.push(...(await bundleConsole(build, `${FOLDER}/console.html`)));
   inputs.push(...program.sources, ...STAND_IN_SOURCES);

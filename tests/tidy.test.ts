@@ -127,6 +127,8 @@ const FLOORS = [
   'server/commands/debug',
   'server/commands/sentinel',
   'server/commands',
+  'server/program/module-api.ts',
+  'server/program/check',
   'server/program',
   'server/program/shards',
   'server/program/compiled.ts',

@@ -36,6 +36,7 @@ import { LoadFailure } from '../persistence/loading.js';
 import { Server } from '../server.js';
 import { startInBackground, takeBackgroundMark } from './background.js';
 import { banner } from './banner.js';
+import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
 import { openHttpPort } from './http.js';
@@ -50,18 +51,24 @@ import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
 import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
 import { loadUsers } from './startup-users.js';
+import { checkedFormat } from './switches.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 
 /**
- * `serving`: the server runs in this process. `ended`: after an error, or it has gone to the background. `shards`: the
+ * `serving`: the server runs in this process. `ended`: after an error or a check, or it has gone to the background. `shards`: the
  * configuration asks for a whole cluster, and nothing was started.
  */
 export type Outcome = 'serving' | 'ended' | 'shards';
 
 /** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
 export async function run(given: readonly string[]): Promise<Outcome> {
+  const format = checkedFormat(PROGRAM_PATH, given);
+  if (format !== undefined) {
+    process.exitCode = await check(format, given);
+    return 'ended';
+  }
   const args = given.map(byteString);
   const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
   const directory = process.cwd();

@@ -10,6 +10,13 @@ export function isSwitch(args: readonly string[]): boolean {
   );
 }
 
+/** Which kind of file the program is to check, by its first argument or by a name such as `valkey-check-aof`. */
+export function checkedFormat(program: string, args: readonly string[]): 'rdb' | 'aof' | undefined {
+  const match =
+    /^--check-(rdb|aof)$/.exec(args[0] ?? '') ?? /-check-(rdb|aof)(\.\w+)?$/.exec(program);
+  return match?.[1] as 'rdb' | 'aof' | undefined;
+}
+
 /** Whether the arguments alone ask for a whole cluster, so that no server need be loaded to find that out. */
 export function hasShards(args: readonly string[]): boolean {
   return args.includes('--shards') && !args.includes('--shard-node');

@@ -29,6 +29,13 @@ A cluster on this machine (also as lines of the file):
   --replicas count   replicas of each primary, at the next ports
   --join host:port   adds the nodes to the cluster of that node, without slots
 
+Check and repair files (see docs/persistence.md):
+  --check-rdb file                                  checks an RDB file
+  --check-aof manifest                              checks an append-only file
+  --check-aof --fix manifest                        cuts it before the first damage
+  --check-aof --truncate-to-timestamp seconds manifest
+                                                    cuts it after that Unix time
+
 Examples:
   valkey-ts                                        port 6379, everything by default
   valkey-ts /etc/valkey/6379.conf                  settings from a file

@@ -1,0 +1,173 @@
+/** Checks files by loading them into a server that has no ports and writes no files. */
+import { statSync } from 'node:fs';
+import { SystemClock } from '../../../datatypes/clock.js';
+import { RdbFailure } from '../../../persistence/rdb-load.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
+import { isRefusal } from '../../../protocol/refusals/refusal.js';
+import { type CommandEntry, CommandTable } from '../../command-table/table.js';
+import { COMMANDS } from '../../commands/index.js';
+import { Config } from '../../config/config.js';
+import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
+import { VERSION } from '../../context/version.js';
+import { BUILT_IN_MODULES } from '../../modules/names.js';
+import { loadModules } from '../../modules/startup.js';
+import {
+  AofReplay,
+  ReplayFailure,
+  type ReplayOptions,
+  type SlicedWork,
+} from '../../persistence/aof-replay.js';
+import { Server } from '../../server.js';
+import { provideModuleApi } from '../module-api.js';
+
+/** A file does not say how many databases its server had. A configuration can set another number. */
+const DATABASES = '1024';
+/** These settings follow the given ones: the check must only read, and must show all that it finds. */
+const FIXED_SETTINGS = [
+  ['--appendonly', 'no'],
+  ['--cluster-enabled', 'no'],
+  ['--hide-user-data-from-log', 'no'],
+  ['--logfile', ''],
+  ['--maxmemory', '0'],
+  ['--replicaof', 'no', 'one'],
+  ['--save', ''],
+].flat();
+const MAX_WARNINGS = 20;
+
+/** Ends the check with exit code 1. The message is printed. */
+export class CheckFailure extends Error {}
+
+export function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+/** Converts a byte string from the server or a manifest to text. */
+export function decoded(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
+/** @throws {CheckFailure} When the file cannot be read. */
+export function sizeOf(path: string): number {
+  try {
+    return statSync(path).size;
+  } catch (error) {
+    throw new CheckFailure(`Cannot open file ${path}: ${systemErrorText(error)}`);
+  }
+}
+
+export class Checker {
+  readonly server: Server;
+
+  private constructor(server: Server) {
+    this.server = server;
+  }
+
+  /** @param settings - A configuration file and parameters, as for a server. @throws {CheckFailure} */
+  static async start(settings: readonly string[]): Promise<Checker> {
+    const config = new Config();
+    config.override('databases', DATABASES);
+    const modules = readSettings(config, [...settings.map(byteString), ...FIXED_SETTINGS]);
+    let warnings = 0;
+    const warning = (line: string) => {
+      if (++warnings <= MAX_WARNINGS) print(decoded(line));
+      else if (warnings === MAX_WARNINGS + 1) print('Further warnings are not shown.');
+    };
+    const server = new Server({
+      config,
+      clock: new SystemClock(),
+      log: { debug() {}, verbose() {}, notice() {}, warning },
+      commands: new CommandTable(COMMANDS),
+      seed: undefined,
+    });
+    server.modules.beforeImport = provideModuleApi;
+    // With modules in the configuration, the check has exactly the modules of that server.
+    const builtIn = BUILT_IN_MODULES.map((name) => [name]);
+    if (await loadModules(server, modules.length > 0 ? modules : builtIn)) {
+      return new Checker(server);
+    }
+    await server.close();
+    throw new CheckFailure('Cannot load the modules, aborting...');
+  }
+
+  /** Begins the load of files that have `totalBytes` together. */
+  begin(totalBytes: number, options: ReplayOptions = {}): AofReplay {
+    const { context, loading } = this.server;
+    loading.begin(totalBytes);
+    loading.blocksEventLoop = true;
+    return new AofReplay(context, this.server, { ...options, skips: actsBeyondData });
+  }
+
+  /** @throws {CheckFailure} */
+  checkRdb(path: string): void {
+    const size = sizeOf(path);
+    print(`[offset 0] Checking RDB file ${path}`);
+    const end = this.load(path, this.begin(size).loadRdb(path));
+    print(`[offset ${end}] \\o/ RDB looks OK! \\o/`);
+    if (end < size) print(`[info] ${size - end} bytes after the end of the RDB are ignored`);
+    this.printContents();
+  }
+
+  /** Runs a part of a load to its end. @throws {CheckFailure} With the file, the offset and the cause. */
+  load<T>(path: string, work: SlicedWork<T>): T {
+    try {
+      for (;;) {
+        const step = work.next();
+        if (step.done) return step.value;
+      }
+    } catch (error) {
+      throw new CheckFailure(describeFailure(path, error));
+    }
+  }
+
+  printContents(): void {
+    const { databases, size, typeNames } = this.server.context.keyspace;
+    const types = typeNames.flatMap((name, type) => {
+      const count = databases.reduce((sum, { keysOfType }) => sum + (keysOfType[type] ?? 0), 0);
+      return count > 0 ? `${count} ${name}` : [];
+    });
+    print(`[info] ${size} keys read${size > 0 ? `: ${types.join(', ')}` : ''}`);
+  }
+
+  close(): Promise<void> {
+    return this.server.close();
+  }
+}
+
+/** Returns the words after each `loadmodule`. @throws {CheckFailure} */
+function readSettings(config: Config, args: readonly string[]): readonly (readonly string[])[] {
+  const readStdin = (): string => {
+    throw new CheckFailure('A check cannot read its configuration from standard input');
+  };
+  try {
+    return loadConfiguration(config, args, { version: VERSION, readStdin }).directives.loadmodule;
+  } catch (error) {
+    if (!(error instanceof FatalConfigError || error instanceof UnreadableConfigFile)) throw error;
+    throw new CheckFailure(decoded(error.message).trim());
+  }
+}
+
+/** A file can contain any command, such as SHUTDOWN or MIGRATE. A check runs only those that build the data. */
+function actsBeyondData({ fullName, isWrite, runsScript }: CommandEntry): boolean {
+  if (/^(migrate$|cluster\|)/.test(fullName)) return true;
+  return !isWrite && !runsScript && fullName !== 'select' && fullName !== 'script|load';
+}
+
+function describeFailure(path: string, error: unknown): string {
+  if (error instanceof RdbFailure) {
+    const [cause = '', ...details] = decoded(error.message).split('\n');
+    return [
+      '--- RDB ERROR DETECTED ---',
+      `[offset ${error.offset}] ${cause.replace(/^Internal error in RDB reading offset \d+ -> /, '')}`,
+      ...details.filter((line) => line.startsWith('[additional info]')),
+      `${path} is not valid. RDB data cannot be repaired: restore it from a backup or a replica.`,
+    ].join('\n');
+  }
+  if (error instanceof ReplayFailure) {
+    return [
+      `[offset ${error.offset}] ${decoded(error.message)}`,
+      `${path} is not valid for this server. It is well-formed, so --fix does not cut it.`,
+    ].join('\n');
+  }
+  return `Cannot load ${path}: ${isRefusal(error) ? error.message : systemErrorText(error)}`;
+}
