@@ -46,6 +46,7 @@ import {
   errorRateOf,
   filterSize,
   MAX_BIT_BYTES,
+  MAX_CAPACITY,
   MAX_FILTERS,
   nextCapacity,
   objectSize,
@@ -237,7 +238,7 @@ function scaleOut(call: Call, filter: BloomFilter, limitBytes: number): Refusal 
   const errorRate = errorRateOf(filter, filterCount);
   if (errorRate === 0) return RATE_DEGRADES;
   const capacity = nextCapacity(filter, filter.capacityOf(filterCount - 1));
-  if (capacity === null) return OVER_MEMORY_LIMIT;
+  if (capacity === null || filter.capacity + capacity > MAX_CAPACITY) return OVER_MEMORY_LIMIT;
   const bitBytes = bitBytesFor(capacity, errorRate);
   if (bitBytes > MAX_BIT_BYTES || filter.reportedSize + filterSize(bitBytes) > limitBytes) {
     return OVER_MEMORY_LIMIT;

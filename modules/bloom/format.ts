@@ -11,7 +11,7 @@ import { filled } from '../../datatypes/store/collection.js';
 import type { Keyspace, ValueType } from '../module.js';
 import { BloomFilter, type BloomProperties, isValidBitmap, type SavedFilter } from './filter.js';
 import { DECODING_FAILED, UNSUPPORTED_VERSION } from './refusals.js';
-import { MAX_FILTERS } from './sizing.js';
+import { MAX_CAPACITY, MAX_FILTERS } from './sizing.js';
 
 const VERSION = 1;
 const MAX_EXPANSION = 0xffff_ffff;
@@ -152,7 +152,7 @@ function isValid(properties: BloomProperties, filters: readonly SavedFilter[]): 
   if (!isRate(errorRate) || !isRate(tightening) || expansion > MAX_EXPANSION) return false;
   if (filters.length === 0 || filters.length > MAX_FILTERS) return false;
   const total = filters.reduce((sum, { capacity }) => sum + BigInt(capacity), 0n);
-  if (total !== BigInt.asIntN(64, total)) return false;
+  if (total > MAX_CAPACITY) return false;
   return filters.every(({ bitmap, capacity, items }, i) => {
     const fewest = i < filters.length - 1 ? capacity : 0;
     return capacity > 0 && items >= fewest && items <= capacity && isValidBitmap(bitmap);

@@ -19,8 +19,9 @@ const OBJECT_BYTES = 48;
 const SLOT_BYTES = 8;
 const FILTER_BYTES = 208;
 const MIN_NORMAL_DOUBLE = 2 ** -1022;
-const INT64_MAX = 2n ** 63n - 1n;
 
+/** The maximum capacity of all filters of a key together. */
+export const MAX_CAPACITY = 2n ** 63n - 1n;
 /** The most bytes of bits in one filter, whatever the limit: it is one block of the arena, and one string in RDB. */
 export const MAX_BIT_BYTES = 2 ** 30;
 /** More than fit within the default memory limit. */
@@ -64,7 +65,7 @@ export function errorRateOf({ errorRate, tightening }: Scaling, index: number): 
 /** The capacity of the filter after one of `capacity`; null beyond 64 bits. */
 export function nextCapacity({ expansion }: Scaling, capacity: Count): bigint | null {
   const next = BigInt(capacity) * BigInt(expansion);
-  return next > INT64_MAX ? null : next;
+  return next > MAX_CAPACITY ? null : next;
 }
 
 /** The capacity that a key can reach, and what keeps it from more. Stops as soon as `wanted` is reached. */
@@ -72,7 +73,7 @@ export function scaledCapacity(
   scaling: Scaling,
   firstCapacity: Count,
   limitBytes: number,
-  wanted = INT64_MAX,
+  wanted = MAX_CAPACITY,
 ): { readonly capacity: bigint; readonly obstacle: 'errorRate' | 'memory' | null } {
   let [total, filtersSize, slots] = [0n, 0, 4];
   let capacity: bigint | null = BigInt(firstCapacity);

@@ -13,11 +13,13 @@ import { workspaceOf } from './workspace.js';
 
 const VERSION = 3;
 
-/**
- * The most that `json.max-path-limit` can allow: our functions recurse. A stored document may be a level deeper, as the
- * limit does not count the array that a value is appended to.
- */
+/** The most that `json.max-path-limit` can allow: our functions recurse. */
 export const MAX_DEPTH = 1000;
+/**
+ * The limit for files, a primary and an AOF. Clients can build a document one level deeper than `MAX_DEPTH`, because
+ * their limit does not count the array that a value is appended to. Earlier releases let a primary add one more level.
+ */
+export const MAX_STORED_DEPTH = MAX_DEPTH + 2;
 
 export const JSON_TYPE: ValueType<JsonDocument> = {
   name: 'ReJSON-RL',
@@ -36,7 +38,7 @@ export const JSON_TYPE: ValueType<JsonDocument> = {
     const text = reader.string();
     const workspace = workspaceOf(keyspace);
     try {
-      const root = workspace.reader.read(text, 0, text.length, MAX_DEPTH + 1);
+      const root = workspace.reader.read(text, 0, text.length, MAX_STORED_DEPTH);
       const document = new JsonDocument(keyspace).fill(root);
       workspace.transaction.commit();
       return document;

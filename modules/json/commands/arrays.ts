@@ -58,10 +58,12 @@ function insert(
   const root = session.existing(call);
   const path = session.path(call, 2);
   const { depth, places } = session.selectWanted(root, path, ARRAYS);
+  // As in valkey-json, a client's limit does not count the array itself. The limit for stored documents does.
+  const valueDepth = call.mustObey ? depth + 1 : depth;
   const values: Node[] = [];
   for (let i = first; i < call.argc; i++) {
     call.heap.reserve(HeapBytes.object);
-    values.push(session.value(call, i, depth));
+    values.push(session.value(call, i, valueDepth));
   }
   session.checkRoom(call, root, values, places.filter(isArray).length);
   const lengths = resultsOf(places, ARRAYS, (array) => {

@@ -17,7 +17,7 @@ import {
 import { typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
 import { JsonEffects, MAX_SINGLE_EFFECTS, ROOT_IN_PLACE } from '../effects.js';
-import { JSON_TYPE, MAX_DEPTH } from '../format.js';
+import { JSON_TYPE, MAX_DEPTH, MAX_STORED_DEPTH } from '../format.js';
 import type { PathFacts, PathMatches, Purpose, WalkOptions } from '../path/matches.js';
 import type { Place } from '../path/place.js';
 import type { Blocks } from '../tree/blocks.js';
@@ -183,7 +183,7 @@ export class JsonSession implements ModuleState {
   value(call: Call, i: number, depth = 0): Node {
     const { reader } = this.workspace;
     const limit = call.mustObey
-      ? MAX_DEPTH + 1
+      ? MAX_STORED_DEPTH
       : Math.min(this.settings['max-path-limit'], MAX_DEPTH);
     const node = reader.read(call.buffer, call.start(i), call.end(i), limit);
     if (depth + reader.depth > limit) throw TOO_DEEP;

@@ -44,7 +44,8 @@ export function integerNode(value: Count): Node {
 }
 
 export function doubleNode(value: number): Node {
-  return scalarNode(latin1(formatSeventeen(value)));
+  // The text `-0` would be loaded as the integer 0.
+  return scalarNode(latin1(Object.is(value, -0) ? '-0.0' : formatSeventeen(value)));
 }
 
 /** The shortest digits of a double, as JSON.RESP gives them: 1.5, 2.0, 1e21, 1.5e-7. */

@@ -345,6 +345,8 @@ export function readVector(outer: ArgumentReader, limits: SearchSettings) {
     else throw unexpected(word);
   }
   if (Number.isNaN(numbers.dimensions)) throw failure('Missing dimensions parameter.');
+  // valkey-search before 1.2 accepts a block size of 0.
+  if (limits === WIDEST_LIMITS) numbers.blockSize ||= VECTOR_DEFAULTS.blockSize;
   checkVectorNumbers(numbers, limits);
   if (!hasType) throw failure('Missing vector TYPE parameter.');
   if (metric === undefined) throw failure('Missing DISTANCE_METRIC parameter.');
@@ -359,7 +361,8 @@ function checkVectorNumbers(
   const dimensionsRule = `The dimensions value must be a positive integer greater than 0 and less than or equal to ${maxDimensions}.`;
   checkRange(numbers.dimensions, 1, maxDimensions, dimensionsRule);
   const mRule = `M must be a positive integer greater than 2 and cannot exceed ${maxM}.`;
-  checkRange(numbers.m, 2, maxM, mRule);
+  // valkey-search 1.0 accepts an M of 1.
+  checkRange(numbers.m, limits === WIDEST_LIMITS ? 1 : 2, maxM, mRule);
   checkPositive('EF_CONSTRUCTION', numbers.efConstruction, limits['max-vector-ef-construction']);
   checkPositive('EF_RUNTIME', numbers.efRuntime, limits['max-vector-ef-runtime']);
   checkPositive('INITIAL_CAP', numbers.initialCapacity, MAX_UINT32);
