@@ -6,6 +6,7 @@ import { ManualClock } from '../../datatypes/clock.js';
 import { Destination, type PropagationSink } from '../../persistence/propagation.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { ProcessTransport } from '../../server/clients/process-transport.js';
+import type { Client } from '../../server/clients/state/client.js';
 import { CommandTable } from '../../server/command-table/table.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { Server } from '../../server/server.js';
@@ -17,7 +18,7 @@ const MAX_BYTES = 32 * 1024 * 1024;
 /** By design, these change data without propagating it, or propagate what did not happen. */
 const UNPROPAGATED = /^(populate|reload|loadaof|replicate)$/i;
 
-class Recorder implements PropagationSink {
+export class Recorder implements PropagationSink {
   readonly destination = Destination.replicas;
   readonly chunks: Uint8Array[] = [];
   bytes = 0;
@@ -31,6 +32,12 @@ class Recorder implements PropagationSink {
       this.database = database;
     }
     this.chunks.push(Buffer.from(bytes.subarray(start, end)));
+  }
+
+  clear(): void {
+    this.chunks.length = 0;
+    this.bytes = 0;
+    this.database = -1;
   }
 }
 
@@ -80,33 +87,49 @@ export function recordPropagation(server: Server): () => Promise<string | null> 
 }
 
 async function replay(original: Server, chunks: readonly Uint8Array[]): Promise<string | null> {
-  const { clock, config: settings } = original.context;
-  const config = new settings.constructor();
-  config.restore(settings.settings());
-  const own = { appendonly: 'no', save: '', maxmemory: '0', replicaof: '127.1.255.255 1' };
-  for (const [name, value] of Object.entries(own)) config.override(name, value);
-  // What is propagated must not depend on the mode.
-  const changesMode = original instanceof Server && settings.values.emulate === 'redis';
-  if (changesMode) config.override('emulate', 'valkey');
-  const warnings: string[] = [];
-  // The copy is of the source or of the bundle, as the original is.
-  const copy = new original.constructor({
-    config,
-    clock: new ManualClock(clock.now() + YEAR_MS),
-    log: { debug() {}, verbose() {}, notice() {}, warning: (line) => warnings.push(line) },
-    seed: 1,
-    commands: changesMode ? new CommandTable(COMMANDS) : original.commands.copy(),
-  });
-  copy.modules.copyFrom(original.modules);
-  copy.lifecycle.start();
-  const client = copy.clients.connect(new Primary());
-  Object.assign(client, { isPrimary: true, mustObey: true });
-  Object.assign(client.login, { user: null, isAuthenticated: true });
-  Object.assign(client.limits, { authenticated: true, isStream: true, maxBulkBytes: 2 ** 32 });
-  for (const chunk of chunks) {
-    copy.turns.receive(client, chunk, chunk.length);
-  }
-  const difference = warnings[0] ?? differenceOf(contentsOf(original), contentsOf(copy));
-  await copy.close();
+  const replayer = new Replayer(original);
+  const difference =
+    replayer.run(chunks) ?? differenceOf(contentsOf(original), contentsOf(replayer.server));
+  await replayer.server.close();
   return difference;
+}
+
+/** A replica with the settings and modules of a server, a year later. */
+export class Replayer {
+  readonly server: Server;
+  private readonly primary: Client;
+  private readonly warnings: string[] = [];
+
+  constructor(original: Server) {
+    const { clock, config: settings } = original.context;
+    const config = new settings.constructor();
+    config.restore(settings.settings());
+    const own = { appendonly: 'no', save: '', maxmemory: '0', replicaof: '127.1.255.255 1' };
+    for (const [name, value] of Object.entries(own)) config.override(name, value);
+    // What is propagated must not depend on the mode.
+    const changesMode = original instanceof Server && settings.values.emulate === 'redis';
+    if (changesMode) config.override('emulate', 'valkey');
+    // The copy is of the source or of the bundle, as the original is.
+    const copy = new original.constructor({
+      config,
+      clock: new ManualClock(clock.now() + YEAR_MS),
+      log: { debug() {}, verbose() {}, notice() {}, warning: (line) => this.warnings.push(line) },
+      seed: 1,
+      commands: changesMode ? new CommandTable(COMMANDS) : original.commands.copy(),
+    });
+    copy.modules.copyFrom(original.modules);
+    copy.lifecycle.start();
+    const client = copy.clients.connect(new Primary());
+    Object.assign(client, { isPrimary: true, mustObey: true });
+    Object.assign(client.login, { user: null, isAuthenticated: true });
+    Object.assign(client.limits, { authenticated: true, isStream: true, maxBulkBytes: 2 ** 32 });
+    this.server = copy;
+    this.primary = client;
+  }
+
+  /** Applies requests from the primary. Returns the first warning that was logged, if any. */
+  run(chunks: readonly Uint8Array[]): string | undefined {
+    for (const chunk of chunks) this.server.turns.receive(this.primary, chunk, chunk.length);
+    return this.warnings.splice(0)[0];
+  }
 }

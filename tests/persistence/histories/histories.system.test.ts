@@ -1,0 +1,7 @@
+/** Every state that a short history reaches survives DUMP and RESTORE, an RDB file, an AOF rewrite and propagation. */
+import t from 'tap';
+import { CORE_DOMAINS } from './core-domains.js';
+import { testDomains } from './enumeration.js';
+import { MODULE_DOMAINS } from './module-domains.js';
+
+testDomains(t, [...CORE_DOMAINS, ...MODULE_DOMAINS], 1);
