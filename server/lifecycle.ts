@@ -18,9 +18,6 @@ export interface ServerProcess {
   roleChanged(): void;
 }
 
-/** Clients keep a twentieth of the time, however full a replica's buffer is. */
-const MAX_URGENCY = 40;
-
 export class ServerLifecycle implements Lifecycle {
   private readonly server: Server;
   private readonly process: ServerProcess | undefined;
@@ -87,21 +84,23 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   beforeSleep(): void {
-    const { clientEviction, replication, replies, tracking, turns } = this.server;
+    const { clientEviction, context, replication, replies, slotMigrations, tracking, turns } =
+      this.server;
     if (!this.beforeReply()) return;
     tracking.sendBroadcasts();
     replication.feedAll();
-    turns.roundRobin.urgency = this.urgency();
+    turns.roundRobin.urgency = Math.max(
+      context.dataset.roundUrgency,
+      replication.streamUrgency,
+      slotMigrations?.streamUrgency ?? 0,
+    );
     replies.writeSockets();
     clientEviction.check();
   }
 
-  urgency(): number {
-    const { context, replication, slotMigrations } = this.server;
-    const fullness = Math.max(replication.fullness, slotMigrations?.fullness ?? -1);
-    if (fullness < 0) return context.keyspace.snapshot === null ? 0 : 1;
-    // The second half of the buffer is for the time in which the replica loads the snapshot.
-    return Math.min(MAX_URGENCY, Math.max(0, 1 - 2 * fullness) ** -3);
+  snapshotFullness(): number {
+    const { replication, slotMigrations } = this.server;
+    return Math.max(replication.snapshotFullness, slotMigrations?.snapshotFullness ?? 0);
   }
 
   /** Replies that are ready do not wait for the timer's work. */

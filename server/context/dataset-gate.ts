@@ -22,6 +22,7 @@ import { type RunEvents, SnapshotRun } from '../../persistence/snapshot-run.js';
 import type { Stats } from '../metrics/stats.js';
 import type { ServerEffects } from './effects.js';
 import type { Lifecycle } from './lifecycle.js';
+import { Filling, Pace } from './urgency.js';
 
 export type Phase = 'starting' | 'loading' | 'serving' | 'stopping';
 
@@ -56,6 +57,10 @@ export class DatasetGate {
   /** The job that was admitted last. */
   private job: SnapshotJob | null = null;
   private pendingRoleChange: (() => void) | null = null;
+  /** Counts the slices of all snapshots. None runs while a receiver's connection is full. */
+  private slices = 0;
+  private readonly pace = new Pace();
+  private readonly filling = new Filling();
 
   constructor(context: DatasetContext) {
     this.context = context;
@@ -114,7 +119,7 @@ export class DatasetGate {
 
   /** Begins the snapshot of the admitted job, or the final save. It is written in slices. */
   snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
-    const { clock, effects, keyspace, lifecycle, stats } = this.context;
+    const { clock, effects, keyspace, stats } = this.context;
     const isWhole = this.isStarted && this.load === null && !effects.isMidTransaction;
     this.require(isWhole && !this.isDropped, 'take a snapshot');
     return new SnapshotRun({
@@ -124,8 +129,24 @@ export class DatasetGate {
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
       commandsRun: () => stats.commandsProcessed,
       servedMs: () => stats.turnsUsec / 1000,
-      urgency: () => Math.max(1, lifecycle.urgency()),
+      urgency: () => {
+        this.slices++;
+        return this.snapshotUrgency;
+      },
     });
+  }
+
+  /** By how much the slices of the running snapshot are lengthened; at least 1. */
+  get snapshotUrgency(): number {
+    const { clock, lifecycle } = this.context;
+    return this.filling.urgency(lifecycle.snapshotFullness(), clock.elapsedMs());
+  }
+
+  /** The same for `RoundRobin`. It falls while the snapshot waits for a stalled receiver, and is 0 without a snapshot. */
+  get roundUrgency(): number {
+    const { keyspace, stats } = this.context;
+    if (keyspace.snapshot === null) return 0;
+    return this.pace.limit(this.snapshotUrgency, this.slices, stats.turnsUsec);
   }
 
   /** Writes a whole snapshot before it returns. */

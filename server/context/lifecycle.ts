@@ -24,11 +24,8 @@ export interface Lifecycle {
   beforeReply(): boolean;
   /** Sends the output of an iteration of the event loop. */
   beforeSleep(): void;
-  /**
-   * How much a snapshot, or a stream that lags, needs the event loop: 0 without any, otherwise 1, and more as the buffer of
-   * a replica or a slot migration nears its limit.
-   */
-  urgency(): number;
+  /** The greatest share of its output limit that a receiver of the running snapshot has used up; 0 without any. */
+  snapshotFullness(): number;
   /** A timer's work is due. */
   beforeBackgroundWork(): void;
   afterBackgroundWork(): void;

@@ -16,14 +16,13 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
+import { ROUND_USEC } from '../context/urgency.js';
 import type { Timing } from '../execution/timing.js';
 
 /** A turn is over after this many bytes of requests, when it also ran that many requests or took that long. */
 const TURN_BYTES = 16 * 1024;
 const TURN_REQUESTS = 400;
 const TURN_MS = 1;
-/** With an `urgency` of 1, the time for turns between two looks at the disk and the replicas. */
-const ROUND_USEC = 2000;
 /** How much of the primary's stream is buffered while the primary is held. */
 const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
@@ -33,7 +32,7 @@ export interface RoundRobinParts {
 }
 
 export class RoundRobin {
-  /** See `Lifecycle.urgency`. */
+  /** The greatest urgency of the snapshot and the streams: see server/context/urgency.ts. */
   urgency = -0;
 
   private readonly context: ServerContext;

@@ -134,17 +134,31 @@ export class Replication implements ReplicasHost {
     return this.feeds.get(replica)?.behindBytes ?? 0;
   }
 
-  /** The greatest `Feed.fullness`; -1 while all replicas keep up. */
-  get fullness(): number {
-    let most = -1;
-    if (this.buffer === null) return most;
+  /** The greatest `Feed.fullness` of the replicas that wait for the running snapshot; 0 without any. */
+  get snapshotFullness(): number {
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
-    for (const feeds of [this.feeds.values(), this.psyncWaits.feeds]) {
-      for (const feed of feeds) {
-        most = Math.max(most, feed.fullness(clientOutputBufferLimit.replica, replBacklogSize));
-      }
+    let most = 0;
+    for (const feed of this.allFeeds) {
+      if (this.fullSync.transferTo(feed.client) === undefined) continue;
+      most = Math.max(most, feed.fullness(clientOutputBufferLimit.replica, replBacklogSize));
     }
     return most;
+  }
+
+  /** The greatest `Feed.urgency`. */
+  get streamUrgency(): number {
+    let most = 0;
+    if (this.buffer === null) return most;
+    const { clientOutputBufferLimit, replBacklogSize } = this.settings;
+    for (const feed of this.allFeeds) {
+      const queued = this.fullSync.transferTo(feed.client)?.unsentBytes ?? 0;
+      most = Math.max(most, feed.urgency(clientOutputBufferLimit.replica, replBacklogSize, queued));
+    }
+    return most;
+  }
+
+  private get allFeeds(): readonly Feed[] {
+    return [...this.feeds.values(), ...this.psyncWaits.feeds];
   }
 
   /** Memory of the stream that only slow replicas need, in bytes. */
@@ -607,7 +621,7 @@ export class Replication implements ReplicasHost {
     if (this.buffer === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
     const dateMs = this.context.clock.now();
-    for (const feed of [...this.feeds.values(), ...this.psyncWaits.feeds]) {
+    for (const feed of this.allFeeds) {
       if (!feed.exceedsLimit(clientOutputBufferLimit.replica, replBacklogSize, dateMs)) continue;
       this.psyncWaits.end(feed.client.id);
       this.parts.replies.limits.close(feed.client);

@@ -22,6 +22,7 @@ import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import type { ServerContext } from '../../context/context.js';
 import type { SnapshotJob } from '../../context/dataset-gate.js';
+import { Pace, urgencyAt } from '../../context/urgency.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { ServerCluster } from '../cluster.js';
 import { ChangeFeed } from './change-feed.js';
@@ -64,6 +65,7 @@ export class SlotExport implements SnapshotJob {
 
   private readonly context: ServerContext;
   private readonly parts: ExportParts;
+  private readonly pace = new Pace();
   private socket: net.Socket | null = null;
   private link: ExportLink | null = null;
   private client: Client | null = null;
@@ -73,6 +75,8 @@ export class SlotExport implements SnapshotJob {
   private pausedUntilMs = 0;
   /** Ticks in a row in which less was left to send than was sent since the tick before. */
   private nearTicks = 0;
+  /** `ExportLink.sentBytes` at the last of those checks. */
+  private sentBefore = 0;
   /** Whether the PONG of `awaitNewOwner` was broadcast. */
   private hasProbed = false;
 
@@ -114,6 +118,19 @@ export class SlotExport implements SnapshotJob {
   /** The bytes that the target has not been sent. */
   get unsentBytes(): number {
     return this.link?.unsentBytes ?? 0;
+  }
+
+  /** The share of the output limit of replicas that the target has used up. */
+  get fullness(): number {
+    const { hardBytes } = this.context.config.values.clientOutputBufferLimit.replica;
+    return hardBytes === 0 ? 0 : this.unsentBytes / hardBytes;
+  }
+
+  /** The urgency of the changes that follow the snapshot. */
+  get streamUrgency(): number {
+    const { context, link } = this;
+    if (link === null) return 0;
+    return this.pace.limit(urgencyAt(this.fullness), link.sentBytes, context.stats.turnsUsec);
   }
 
   /** Memory of the connection to the target, in bytes. */
@@ -270,7 +287,8 @@ export class SlotExport implements SnapshotJob {
     if (link === null || parts.debug.preventsPause || effects.isMidTransaction) return;
     const limit = config.values.slotMigrationMaxFailoverReplBytes;
     const left = link.unsentBytes;
-    this.nearTicks = left <= link.takeSentBytes() ? this.nearTicks + 1 : 0;
+    this.nearTicks = left <= link.sentBytes - this.sentBefore ? this.nearTicks + 1 : 0;
+    this.sentBefore = link.sentBytes;
     if (limit >= 0 && left > limit && this.nearTicks < NEAR_TICKS) return;
     log.notice(
       `Pausing writes (remaining_repl_size is ${left}) to allow slot migration ${job} to finalize failover.`,

@@ -25,6 +25,8 @@ export interface ExportLinkParts {
 export class ExportLink implements SnapshotSink {
   /** Whether changes have to wait: the snapshot is not yet written. */
   isHeldBack = false;
+  /** Bytes of changes that were handed to the network. */
+  sentBytes = 0;
 
   private readonly socket: net.Socket;
   private readonly stats: ExportLinkParts['stats'];
@@ -34,7 +36,6 @@ export class ExportLink implements SnapshotSink {
   private changes: Uint8Array[] = [];
   private changeBytes = 0;
   private isSendingSoon = false;
-  private sentBytes = 0;
 
   constructor({ socket, stats, received, closed }: ExportLinkParts) {
     this.socket = socket;
@@ -53,13 +54,6 @@ export class ExportLink implements SnapshotSink {
   /** How much the other node has not been sent, in bytes. */
   get unsentBytes(): number {
     return this.changeBytes + this.socket.writableLength;
-  }
-
-  /** How much was sent since this was last asked, in bytes. */
-  takeSentBytes(): number {
-    const { sentBytes } = this;
-    this.sentBytes = 0;
-    return sentBytes;
   }
 
   get isFull(): boolean {

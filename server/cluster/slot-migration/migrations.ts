@@ -118,13 +118,16 @@ export class SlotMigrations {
     return [...this.exports.values()].find(({ snapshot }) => snapshot !== null)?.snapshot ?? null;
   }
 
-  /** The greatest share of the output limit of replicas that an export has used up; -1 without an export. */
-  get fullness(): number {
-    let most = -1;
-    const { hardBytes } = this.context.config.values.clientOutputBufferLimit.replica;
-    for (const { unsentBytes } of this.exports.values()) {
-      most = Math.max(most, hardBytes === 0 ? 0 : unsentBytes / hardBytes);
-    }
+  /** The `SlotExport.fullness` of the export whose snapshot is running; 0 without one. */
+  get snapshotFullness(): number {
+    for (const one of this.exports.values()) if (one.inProgress) return one.fullness;
+    return 0;
+  }
+
+  /** The greatest `SlotExport.streamUrgency`. */
+  get streamUrgency(): number {
+    let most = 0;
+    for (const { streamUrgency } of this.exports.values()) most = Math.max(most, streamUrgency);
     return most;
   }
 

@@ -5,6 +5,7 @@ import type { Cursor, Piece, ReplicationBuffer } from '../../../replication/repl
 import { exceedsOutputLimit } from '../../clients/output-limits.js';
 import type { Client } from '../../clients/state/client.js';
 import type { OutputBufferLimit } from '../../config/parameters/composite.js';
+import { Pace, urgencyAt } from '../../context/urgency.js';
 import type { Stats } from '../../metrics/stats.js';
 
 /**
@@ -21,6 +22,7 @@ export class Feed {
   private readonly buffer: ReplicationBuffer;
   private readonly stats: Stats;
   private readonly cursor: Cursor;
+  private readonly pace = new Pace();
   /** Whether the network has not yet taken the last piece. */
   private isWaiting = false;
   /** Whether the replica is ready for the stream. Until then, the buffer only keeps it. */
@@ -50,12 +52,22 @@ export class Feed {
     return exceedsOutputLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
   }
 
-  /** The share of its output limit that the replica has used up; -1 if it keeps up with the stream. */
+  /** The share of its output limit that the replica has used up. */
   fullness({ hardBytes, softBytes }: OutputBufferLimit, backlogBytes: number): number {
-    const { behindBytes } = this;
-    if (this.isReady && behindBytes < LAG_BYTES) return -1;
     const limitBytes = hardBytes || softBytes;
-    return limitBytes === 0 ? 0 : behindBytes / Math.max(limitBytes, backlogBytes);
+    return limitBytes === 0 ? 0 : this.behindBytes / Math.max(limitBytes, backlogBytes);
+  }
+
+  /**
+   * The urgency of what the replica is sent, the stream or an RDB; 0 if it keeps up with the stream.
+   *
+   * @param queuedBytes - Bytes of a snapshot that its socket has not taken yet.
+   */
+  urgency(limit: OutputBufferLimit, backlogBytes: number, queuedBytes: number): number {
+    if (this.isReady && this.behindBytes < LAG_BYTES) return 0;
+    const urgency = urgencyAt(this.fullness(limit, backlogBytes));
+    const takenBytes = this.client.stats.netOutputBytes - queuedBytes;
+    return this.pace.limit(urgency, takenBytes, this.stats.turnsUsec);
   }
 
   /** Writes until the replica has caught up or the socket is full. */

@@ -115,6 +115,11 @@ export class FullSyncSender {
     return this.target === 'socket';
   }
 
+  /** The transfer of the running snapshot to this replica. A diskless one lasts until its socket has taken everything. */
+  transferTo(replica: Client): RdbTransfer | undefined {
+    return this.transfers.find(({ client }) => client === replica);
+  }
+
   /** One more replica gets the RDB file that is being written. */
   join(transfer: RdbTransfer): void {
     this.transfers.push(transfer);
