@@ -11,6 +11,8 @@
  *    what they are about to allocate. What clients cannot retain is theirs, and clients are disconnected to make more
  *    room. The load at the start is never refused.
  *
+ * Caches give way before any of these rules rejects a request or disconnects a client: see `HeapCache`.
+ *
  * Small amounts pass unmeasured: however full the heap is, one must be able to save, and to delete what fills it.
  */
 import v8 from 'node:v8';
@@ -90,7 +92,21 @@ export function heapBytes(): number {
 
 export type HasRoom = (bytes: number) => boolean;
 
-/** Whether work may allocate `bytes` more. If need be, garbage is collected to find out. */
+/** Objects that may be dropped at any time, even while a command uses them. */
+export interface HeapCache {
+  /** Drops some of them, because the heap is short of `bytes`. Returns false if it has nothing left that would help. */
+  shrink(bytes: number): boolean;
+}
+
+/** The heap belongs to the process, so the caches of all its servers give way. They are not kept alive for that. */
+const caches = new Set<WeakRef<HeapCache>>();
+
+export function registerCache(cache: HeapCache): void {
+  for (const one of caches) if (one.deref() === undefined) caches.delete(one);
+  caches.add(new WeakRef(cache));
+}
+
+/** Whether work may allocate `bytes` more. If need be, garbage is collected and caches are dropped to find out. */
 export function heapHasRoom(bytes: number): boolean {
   return isUsedAtMost(OLD_BYTES * WORK_SHARE - bytes, SLACK);
 }
@@ -101,8 +117,13 @@ function isUsedAtMost(limit: number, slack: number): boolean {
   // Most garbage is young, and much quicker to collect.
   collectGarbage('minor');
   if (heapBytes() <= limit) return true;
-  collectGarbage();
-  return heapBytes() * (1 + slack) <= limit;
+  for (;;) {
+    collectGarbage();
+    const missingBytes = heapBytes() - limit / (1 + slack);
+    if (missingBytes <= 0) return true;
+    const shrunk = [...caches].filter((one) => one.deref()?.shrink(missingBytes));
+    if (shrunk.length === 0) return false;
+  }
 }
 
 type Collector = (options?: { readonly type: 'minor' }) => void;
@@ -134,6 +155,8 @@ function findCollector(): Collector {
 export interface HeapOwner {
   /** Estimates what the server retains now. */
   retainedBytes(): number;
+  /** `HeapCache.shrink` for the caches that `retainedBytes` counts. */
+  shrinkCaches(bytes: number): boolean;
   /** Whether the running work loads data, or applies what a primary has sent. */
   mustObey(): boolean;
   /** Whether the server has yet to serve any data. A refusal would then save nothing. */
@@ -144,6 +167,7 @@ export interface HeapOwner {
 
 const NO_OWNER: HeapOwner = {
   retainedBytes: () => 0,
+  shrinkCaches: () => false,
   mustObey: () => false,
   isStarting: () => false,
   evictClients() {},
@@ -218,7 +242,9 @@ export class Heap {
   private hasRoomToRetain(bytes: number): boolean {
     const total = this.owner.retainedBytes() + bytes;
     if (total <= SMALL_RETAINED_BYTES) return true;
-    if (total > MAX_RETAINED_BYTES) return false;
+    if (total > MAX_RETAINED_BYTES) {
+      return this.owner.shrinkCaches(total - MAX_RETAINED_BYTES) && this.hasRoomToRetain(bytes);
+    }
     const startMs = this.clock.elapsedMs();
     if (startMs < this.refused.untilMs && total >= this.refused.bytes) return false;
     if (heapHasRoom(bytes)) return true;

@@ -320,6 +320,8 @@ export class Server {
     await this.stop();
     for (const client of [...this.clients.values()]) this.clients.closeNow(client);
     this.modules.close();
+    // The heap guard's weak reference may keep the cache until the next task, and its scripts refer to this server.
+    this.scripts.cache.clear();
     await this.ioThreads?.stop();
     this.threadTime.close();
     // Node releases closed sockets at the end of a round.

@@ -333,7 +333,7 @@ t.test('no module keeps state: there is no `let` outside a function', async (t) 
 t.test('only these modules have an object that lives as long as the process', async (t) => {
   // Constants are written in capitals. Each of these files says why it must be so.
   const living = linesWith(/^(export )?const [a-z]\w* = new /, SOURCES);
-  t.strictSame(living.map((place) => place.split(':')[0]).sort(), [
+  t.strictSame([...new Set(living.map((place) => place.split(':')[0]))].sort(), [
     'datatypes/heap.ts',
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',

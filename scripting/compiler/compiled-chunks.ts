@@ -10,7 +10,7 @@
  */
 
 import { LRUCache } from 'lru-cache';
-import { type HasRoom, OLD_BYTES } from '../../datatypes/heap.js';
+import { type HasRoom, type HeapCache, OLD_BYTES, registerCache } from '../../datatypes/heap.js';
 import type { Code } from '../machine/code.js';
 import { bytesOf } from './code-size.js';
 import { Compiler } from './compiler.js';
@@ -18,7 +18,7 @@ import { Compiler } from './compiler.js';
 /** Maximum memory, in bytes. */
 const MAX_BYTES = Math.min(16 * 1024 * 1024, Math.floor(OLD_BYTES / 16));
 
-export class CompiledChunks {
+export class CompiledChunks implements HeapCache {
   private readonly codes: LRUCache<string, Code>;
   private loaded: Compiler | null = null;
 
@@ -50,6 +50,13 @@ export class CompiledChunks {
     this.codes.set(key, code);
     return code;
   }
+
+  shrink(): boolean {
+    const hadCodes = this.codes.size > 0;
+    this.codes.clear();
+    return this.loaded?.dropCaches() || hadCodes;
+  }
 }
 
 export const compiledChunks = new CompiledChunks(MAX_BYTES);
+registerCache(compiledChunks);

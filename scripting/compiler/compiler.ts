@@ -35,7 +35,7 @@ export class Compiler {
   private readonly names: readonly string[];
 
   private vocabulary = new TokenTable();
-  private readonly known = new KnownFunctions();
+  private known = new KnownFunctions();
 
   /** Loads the parser: about 7 ms. */
   constructor() {
@@ -67,6 +67,14 @@ export class Compiler {
     const tokens = new Tokenizer(source, chunk, new TokenTable(), new Rules(), hasRoom);
     const main = this.parse(new TokenList(tokens), chunk);
     return this.checked(decode(main, chunk, this.names));
+  }
+
+  /** Forgets the tokens and functions of earlier chunks. Returns whether there were any. */
+  dropCaches(): boolean {
+    const hadTokens = this.vocabulary.size > 0;
+    this.vocabulary = new TokenTable();
+    this.known = new KnownFunctions();
+    return hadTokens;
   }
 
   /**

@@ -1,5 +1,5 @@
 /** The server's side of the heap guard: what it retains, whose work is running, and who has to go. See datatypes/heap.ts. */
-import type { HeapOwner } from '../../datatypes/heap.js';
+import type { HeapCache, HeapOwner } from '../../datatypes/heap.js';
 import type { Clients } from '../clients/clients.js';
 import type { ClientEviction } from '../clients/eviction.js';
 import type { Client } from '../clients/state/client.js';
@@ -20,7 +20,7 @@ export interface HeapOwnerParts {
   readonly gate: { readonly exempt: Client | null };
   readonly loading: { readonly startedBy: Client | null };
   readonly scripts: {
-    readonly cache: { readonly memoryBytes: number };
+    readonly cache: HeapCache & { readonly heapBytes: number };
     readonly functions: { readonly memoryBytes: number };
   };
 }
@@ -32,8 +32,9 @@ export function heapOwnerOf({ arena, dataset }: ServerContext, parts: HeapOwnerP
       const peers = cluster?.state.nodes.size ?? sentinel?.sentinel.state.primaries.size ?? 0;
       let bytes = arena.outsideBytes + acl.users.heapBytes + peers * PEER_BYTES;
       for (const client of clients.values()) bytes += heapBytesOf(client);
-      return bytes + scripts.cache.memoryBytes + scripts.functions.memoryBytes;
+      return bytes + scripts.cache.heapBytes + scripts.functions.memoryBytes;
     },
+    shrinkCaches: (bytes) => parts.scripts.cache.shrink(bytes),
     mustObey() {
       const { clients, gate, loading } = parts;
       const client = clients.executing ?? clients.serving;

@@ -3,9 +3,13 @@
  *
  * Scripts from SCRIPT LOAD stay until SCRIPT FLUSH. Of those from EVAL only the 500 most recently used are kept,
  * because programs that generate a new script for each call would otherwise fill the memory.
+ *
+ * Compiled code can take 35 times as much as its source. So a script from EVAL may lose its code, and is then compiled
+ * again at its next call. Clients notice only when the source has to go too, which is the heap guard's last resort.
  */
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
+import { type HeapCache, OLD_BYTES } from '../../datatypes/heap.js';
 import { ByteViews, equalWords, viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { bytesOf } from '../../scripting/compiler/code-size.js';
@@ -14,6 +18,8 @@ import type { Closure } from '../../scripting/machine/values.js';
 /** Number of hexadecimal digits of a SHA-1. */
 export const SHA_LENGTH = 40;
 const MAX_FROM_EVAL = 500;
+/** The limit for the compiled code of scripts from EVAL. The newest script keeps its code even if that is larger. */
+const MAX_EVAL_CODE_BYTES = Math.min(64 * 1024 * 1024, OLD_BYTES / 8);
 /** Measured memory of a cached script, apart from source and compiled code. */
 const SCRIPT_BYTES = 550;
 /** How many bodies of recent EVALs are kept as bytes, a power of two; and the length of the longest. */
@@ -25,12 +31,15 @@ export interface Script {
   /** The digits of `sha` as bytes, for fast comparison with arguments. */
   readonly digits: DataView;
   readonly body: string;
-  readonly closure: Closure;
-  readonly memoryBytes: number;
+  /** Null when the compiled code was dropped. A running script has its own reference to it. */
+  closure: Closure | null;
+  /** Memory of the script without its compiled code, and of that code. */
+  readonly sourceBytes: number;
+  readonly codeBytes: number;
   /** See `ScriptSource.flags`. */
   readonly flags: number | null;
   /** Whether it was loaded by SCRIPT LOAD, and so is never evicted. */
-  isPinned: boolean;
+  readonly isPinned: boolean;
 }
 
 interface RecentScript {
@@ -51,8 +60,9 @@ export function makeScript(
 ): Script {
   const sha = sha1Of(body);
   const digits = new DataView(latin1(sha).buffer);
-  const memoryBytes = SCRIPT_BYTES + body.length + bytesOf(closure.code);
-  return { sha, digits, body, closure, memoryBytes, flags, isPinned };
+  const sourceBytes = SCRIPT_BYTES + body.length;
+  const codeBytes = bytesOf(closure.code);
+  return { sha, digits, body, closure, sourceBytes, codeBytes, flags, isPinned };
 }
 
 /** Computes a 32-bit key from the first eight digits. Two scripts rarely have the same. */
@@ -67,14 +77,17 @@ function isShaOf({ digits }: Script, view: DataView, at: number): boolean {
   return difference === 0;
 }
 
-export class ScriptCache {
+export class ScriptCache implements HeapCache {
   /** Scripts evicted since the last CONFIG RESETSTAT. */
   evicted = 0;
 
   private readonly loaded = new Map<string, Script>();
   private readonly fromEval = new LRUCache<string, Script>({
     max: MAX_FROM_EVAL,
-    dispose: (script, _sha, reason) => this.disposed(script, reason),
+    dispose: (script, _sha, reason) => {
+      if (reason === 'evict') this.evicted++;
+      this.forget(script);
+    },
   });
   /** All scripts by source code, so that EVAL need not compute a SHA-1. */
   private readonly byBody = new Map<string, Script>();
@@ -83,14 +96,25 @@ export class ScriptCache {
   /** Scripts found by EVAL, by the length of their body: to compare it is quicker than to make and hash a string. */
   private readonly recent: (RecentScript | null)[] = new Array(RECENT_SLOTS).fill(null);
   private readonly views = new ByteViews();
-  private bytes = 0;
+  private sourceBytes = 0;
+  private loadedCodeBytes = 0;
+  private evalCodeBytes = 0;
 
   get size(): number {
     return this.byBody.size;
   }
 
+  /** What counts for `maxmemory`. Code that may be dropped has its own limit, and must not displace keys. */
   get memoryBytes(): number {
-    return this.bytes;
+    return this.sourceBytes + this.loadedCodeBytes;
+  }
+
+  get codeBytes(): number {
+    return this.loadedCodeBytes + this.evalCodeBytes;
+  }
+
+  get heapBytes(): number {
+    return this.sourceBytes + this.codeBytes;
   }
 
   /** @param sha - 40 digits in lower case. */
@@ -145,38 +169,62 @@ export class ScriptCache {
     return script;
   }
 
+  /** Adds a compiled script, in place of any from EVAL with the same body. */
   add(script: Script): void {
+    this.fromEval.delete(script.sha);
     this.byBody.set(script.body, script);
-    this.bytes += script.memoryBytes;
-    if (script.isPinned) this.loaded.set(script.sha, script);
-    else this.fromEval.set(script.sha, script);
+    this.sourceBytes += script.sourceBytes;
+    if (script.isPinned) {
+      this.loaded.set(script.sha, script);
+      this.loadedCodeBytes += script.codeBytes;
+      return;
+    }
+    this.limitEvalCode(MAX_EVAL_CODE_BYTES - script.codeBytes);
+    this.fromEval.set(script.sha, script);
+    this.evalCodeBytes += script.codeBytes;
   }
 
-  /** SCRIPT LOAD of a script that is already cached: it must no longer be evicted. */
-  pin(script: Script): void {
-    if (script.isPinned) return;
-    script.isPinned = true;
-    this.loaded.set(script.sha, script);
-    this.fromEval.delete(script.sha);
+  /** Drops the code of all scripts from EVAL. Without any, evicts the oldest of them, if they can make up for `bytes`. */
+  shrink(bytes: number): boolean {
+    if (this.evalCodeBytes > 0) {
+      this.limitEvalCode(0);
+      return true;
+    }
+    const evictable = [...this.fromEval.values()].reduce((sum, one) => sum + one.sourceBytes, 0);
+    if (evictable < bytes) return false;
+    // Each call may cost a garbage collection, so it frees at least a quarter.
+    const goal = this.sourceBytes - Math.max(bytes, evictable / 4);
+    while (this.sourceBytes > goal) this.fromEval.pop();
+    return true;
   }
 
   clear(): void {
+    this.fromEval.clear();
     this.loaded.clear();
     this.byBody.clear();
     this.byPrefix.clear();
     this.recent.fill(null);
-    this.fromEval.clear();
-    this.bytes = 0;
+    this.sourceBytes = 0;
+    this.loadedCodeBytes = 0;
   }
 
-  private disposed(script: Script, reason: string): void {
-    if (reason !== 'evict') return;
-    this.evicted++;
+  /** Drops the code of the least recently used scripts, until the others have at most `bytes` of it. */
+  private limitEvalCode(bytes: number): void {
+    for (const script of this.fromEval.rvalues() as Iterable<Script>) {
+      if (this.evalCodeBytes <= bytes) return;
+      if (script.closure !== null) this.evalCodeBytes -= script.codeBytes;
+      script.closure = null;
+    }
+  }
+
+  /** A script has left `fromEval`. */
+  private forget(script: Script): void {
     this.byBody.delete(script.body);
     const prefix = prefixOf(script.digits, 0);
     if (this.byPrefix.get(prefix) === script) this.byPrefix.delete(prefix);
     const slot = script.body.length & (RECENT_SLOTS - 1);
     if (this.recent[slot]?.script === script) this.recent[slot] = null;
-    this.bytes -= script.memoryBytes;
+    this.sourceBytes -= script.sourceBytes;
+    if (script.closure !== null) this.evalCodeBytes -= script.codeBytes;
   }
 }

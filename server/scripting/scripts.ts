@@ -7,6 +7,7 @@
  */
 
 import { nextIteration } from '../../datatypes/event-loop.js';
+import { registerCache } from '../../datatypes/heap.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
@@ -125,6 +126,7 @@ export class Scripts implements ScriptHost {
       () => new FunctionState(this.stateParts()),
       context.keyspace.heap,
     );
+    registerCache(this.cache);
     context.config.onChange(INSECURE_SETTING, () => this.flushScripts());
   }
 
@@ -153,21 +155,23 @@ export class Scripts implements ScriptHost {
 
   /** Estimated memory of the Lua state for EVAL, in bytes; 0 before it is created. */
   get evalStateBytes(): number {
-    return this.evalState === null ? 0 : LUA_STATE_BYTES + this.cache.memoryBytes;
+    return this.evalState === null ? 0 : LUA_STATE_BYTES + this.cache.codeBytes;
   }
 
   /** Returns the cached script for `body`, compiling it if necessary. @param isPinned - True for SCRIPT LOAD. */
   findOrCompile(body: string, isPinned: boolean, isRest: boolean): Script {
     const cached = this.cache.findByBody(body);
-    if (cached !== undefined) {
-      if (isPinned) this.cache.pin(cached);
+    if (cached?.closure) {
+      if (isPinned && !cached.isPinned) this.cache.add({ ...cached, isPinned });
       return cached;
     }
-    const { code, flags } = readScript(body, isRest);
+    // A cached script was accepted before, perhaps from the REST API.
+    const { code, flags } = readScript(body, isRest || cached !== undefined);
     const closure = this.compiled(() => this.evalEngine.compile(code, 'user_script'));
     const script = makeScript(body, closure, flags, isPinned);
+    const { heap } = this.context.keyspace;
     // EVAL runs its script even if there is no room to cache it.
-    if (this.context.keyspace.heap.mayRetain(script.memoryBytes)) this.cache.add(script);
+    if (heap.mayRetain(script.sourceBytes + script.codeBytes)) this.cache.add(script);
     else if (isPinned) throw HEAP_FULL;
     return script;
   }
@@ -199,7 +203,8 @@ export class Scripts implements ScriptHost {
 
   /** Runs a script for EVAL, and writes the reply. */
   runScript(call: ClientCall, script: Script, keyCount: number, isReadOnly: boolean): void {
-    const { sha: name, closure: callee, flags } = script;
+    const { sha: name, body, closure, flags } = script;
+    const callee = closure ?? (this.findOrCompile(body, false, call.isRest).closure as Closure);
     const runnable = { kind: 'eval', name, callee, args: [], flags } as const;
     this.runEval(call, runnable, keyCount, isReadOnly);
   }

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { sha1Of } from '../../../server/scripting/script-cache.js';
 import { send } from '../../fuzz/large.js';
 import { largeValues } from '../../fuzz/large-requests.js';
 import { closing } from '../../helpers/closing.js';
@@ -64,6 +65,11 @@ function* times(count: number, make: (i: number) => string[]) {
   for (let i = 0; i < count; i++) yield make(i);
 }
 
+const numbers = (count: number, make = (i: number) => [i]) =>
+  Array.from({ length: count }, (_, i) => make(i))
+    .flat()
+    .map(String);
+
 t.test('a long transaction runs, reaches a replica, and loads from the AOF', async (t) => {
   const files = ['--dir', temporaryFolder(t), '--appendonly', 'yes'];
   const primary = await startSmall(t, ...files, '--repl-diskless-sync-delay', '0');
@@ -114,6 +120,53 @@ t.test('what is remembered has a limit, beyond which data and EVAL still work', 
   t.equal(await ask('EVAL', 'return server.call("set", "k", "v")', 0), 'OK');
   await ask('SCRIPT', 'FLUSH');
   t.match(await ask('SCRIPT', 'LOAD', 'return 1'), /^[0-9a-f]{40}$/);
+});
+
+/** Requests for scripts with much compiled code, or with much source. Each returns its number. */
+const CACHED_SCRIPTS = {
+  code: (i: number) => ['eval', `${'tostring(1)'.repeat(1000)} return ${i}`, '0'],
+  source: (i: number) => ['eval', `return ${i} --${'x'.repeat(100_000)}`, '0'],
+};
+
+for (const [kind, script] of Object.entries(CACHED_SCRIPTS)) {
+  t.test(`the ${kind} of scripts from EVAL gives way to what must stay`, async (t) => {
+    const { ask, port } = await startSmall(t);
+    const loaded = await ask('SCRIPT', 'LOAD', 'return "stays"');
+    await send(port, [times(kind === 'code' ? 40 : 200, script)]);
+    t.equal(await ask('WATCH', ...numbers(20_000)), 'OK');
+    t.equal(await ask('ACL', 'SETUSER', 'app', 'off'), 'OK');
+    t.equal(await ask('EVALSHA', loaded, 0), 'stays');
+    t.equal(/evicted_scripts:0\r/.test(await ask('INFO', 'stats')), kind === 'code');
+  });
+
+  t.test(`the ${kind} of scripts from EVAL gives way to a running script`, async (t) => {
+    const { ask, port } = await startSmall(t);
+    await send(port, [times(kind === 'code' ? 40 : 200, script)]);
+    const fill = 'local t = {} for i = 1, 70000 do t[i] = {} end return #t';
+    t.equal(await ask('EVAL', fill, 0), '70000');
+  });
+}
+
+t.test('a request that can never fit evicts no script', async (t) => {
+  const { ask } = await startSmall(t);
+  await ask('EVAL', 'return 7', 0);
+  t.matchStrict(await ask('WATCH', ...numbers(40_000)), FULL);
+  t.matchStrict(await ask('EVAL', 'local t = {} for i = 1, 1e9 do t[i] = {} end', 0), /memory/);
+  t.equal(await ask('EVALSHA', sha1Of('return 7'), 0), '7');
+});
+
+t.test('the code of scripts from EVAL has its own limit, and displaces no key', async (t) => {
+  const { ask, port } = await startSmall(t, '--maxmemory', '4mb');
+  await send(port, [times(40, CACHED_SCRIPTS.code)]);
+  t.equal(await ask('SET', 'k', 'v'), 'OK');
+  const [, codeBytes] = /used_memory_vm_eval:(\d+)/.exec(await ask('INFO', 'memory')) ?? [];
+  t.ok(Number(codeBytes) < 7_000_000);
+  const [first, second] = [0, 1].map((i) => CACHED_SCRIPTS.code(i)[1] as string);
+  t.equal(await ask('EVALSHA', sha1Of(first), 0), '0');
+  t.equal(await ask('EVALSHA', await ask('SCRIPT', 'LOAD', second), 0), '1');
+  t.match(await ask('INFO', 'memory'), /number_of_cached_scripts:40\r/);
+  await ask('SCRIPT', 'FLUSH');
+  t.match(await ask('INFO', 'memory'), /used_memory_scripts:0\r/);
 });
 
 t.test('many pending entries and expired fields load again', async (t) => {
@@ -168,10 +221,6 @@ t.test('the tracking table keeps to its share, and forgets clients that have gon
   t.equal(await ask('PING'), 'PONG');
 });
 
-const numbers = (count: number, make = (i: number) => [i]) =>
-  Array.from({ length: count }, (_, i) => make(i))
-    .flat()
-    .map(String);
 const WIDE = 400_000;
 
 /** Requests that are propagated in another form, and the counts of what they leave. */
