@@ -70,9 +70,13 @@ export class CommandRights {
       this.setAll(allows);
       return;
     }
+    const wasDenied = this.rules.get(name) === false;
     this.change(name, allows);
     this.record(name, allows);
-    if (this.commands.lacked?.has(name)) this.commands.lacked.warnOf(rule);
+    if (!this.commands.lacked?.has(name)) return;
+    // The replaced rule may have denied a whole command. It is not saved, so its effect must not outlive it.
+    if (wasDenied) this.recompute();
+    this.commands.lacked.warnOf(rule);
   }
 
   /** An earlier rule for the same command has no effect any more, nor do those for its subcommands. */

@@ -80,6 +80,81 @@ for (const conf of ['', 'aclfile DIR/users.acl\n']) {
   });
 }
 
+/** Commands whose first argument Redis treats as a subcommand, and others that rules may narrow. */
+const FAMILIES = {
+  'ft.cursor': ['read', 'del', 'gc'],
+  'ft.config': ['get', 'set'],
+  'json.debug': ['memory', 'help'],
+  cluster: ['migration', 'info'],
+  config: ['get', 'set'],
+  select: ['0', '1'],
+};
+const CATEGORIES = 'all read write slow admin dangerous search json bloom cuckoo timeseries array';
+const PROBES = [
+  ...Object.entries(FAMILIES).flatMap(([name, words]) => words.map((word) => [name, word])),
+  ...['get', 'json.get', 'bf.card', 'cf.info', 'ts.get', 'ft.info'].map((name) => [name, 'k']),
+].flatMap((words) => [words, [...words, '1'], [...words, '1', '1']]);
+
+/** A few rules about one command, so that they often replace each other. */
+function randomCommandRules(random: Random): string[] {
+  const [command, words] = oneOf(random, Object.entries(FAMILIES));
+  const narrow = words.map((word) => `${command}|${word}`);
+  const names = () => [command, ...narrow, ...narrow, `@${oneOf(random, CATEGORIES.split(' '))}`];
+  const rule = () => oneOf(random, ['+', '-']) + oneOf(random, names());
+  return [
+    '~*',
+    oneOf(random, ['+@all', '-@all']),
+    ...Array.from({ length: 2 + random.int(4) }, rule),
+  ];
+}
+
+const MODES = {
+  valkey: 'bundle\nloadmodule timeseries\nloadmodule sketches\n',
+  redis: 'emulate redis\n',
+};
+
+for (const [mode, modules] of Object.entries(MODES)) {
+  for (const conf of ['', 'aclfile DIR/users.acl\n']) {
+    t.test(
+      `permissions come back from ${conf ? 'the ACL file' : 'valkey.conf'}: ${mode}`,
+      async (t) => {
+        const random = seeded(t);
+        const { restart } = await setUp(t, { 'valkey.conf': modules + conf, 'users.acl': '' });
+        let call = await restart();
+        const names = Array.from({ length: runSize(150, 600) }, (_, i) => `u${i}`);
+        for (const [i, name] of names.entries()) {
+          const rules = randomCommandRules(random);
+          await call('ACL', 'SETROLE', name);
+          await call('ACL', 'SETUSER', name, `role=${name}`);
+          if (i % 3 === 0) await call('ACL', 'SETUSER', name, `(${rules.join(' ')})`);
+          else
+            for (const rule of rules)
+              await call('ACL', i % 3 === 1 ? 'SETUSER' : 'SETROLE', name, rule);
+        }
+        const permissions = async () => {
+          const allowed: string[] = [];
+          for (const name of names) {
+            const replies = await Promise.all(
+              PROBES.map((words) => call('ACL', 'DRYRUN', name, ...words)),
+            );
+            allowed.push(`${name}: ${PROBES.filter((_, i) => replies[i] === 'OK').join(' ')}`);
+          }
+          return allowed;
+        };
+        const before = await permissions();
+        t.ok(new Set(before.map((line) => line.split(':')[1])).size > 10);
+        t.equal(await (conf ? call('ACL', 'SAVE') : call('CONFIG', 'REWRITE')), 'OK');
+        if (conf) {
+          t.equal(await call('ACL', 'LOAD'), 'OK');
+          t.strictSame(await permissions(), before);
+        }
+        call = await restart();
+        t.strictSame(await permissions(), before);
+      },
+    );
+  }
+}
+
 t.test('no rule outlives the category of its module', async (t) => {
   const { restart } = await setUp(t, { 'valkey.conf': 'loadmodule DIR/greeter.mjs\n' });
   const call = await restart();
