@@ -29,6 +29,9 @@ const indexOf = (words: readonly string[], value: string) => words.indexOf(value
 const oneOf = (words: readonly [string, ...string[]]) =>
   text(words[0], `one of ${words.join(', ')}`, (value) => indexOf(words, value) >= 0);
 
+/** The range is Redis'. No two timestamps are more than `MAX_TIME` apart, so that stands in for longer durations. */
+const DURATION = { type: 'integer', default: 0, min: 0, max: 2n ** 63n - 1n } as const;
+
 export const PARAMETERS: NonNullable<Module<SeriesSettings>['parameters']> = {
   'chunk-size-bytes': text('4096', 'a multiple of 8 from 48 to 1048576', (value) =>
     isChunkSize(Number(value)),
@@ -40,19 +43,19 @@ export const PARAMETERS: NonNullable<Module<SeriesSettings>['parameters']> = {
   ),
   'duplicate-policy': oneOf(POLICIES),
   encoding: oneOf(ENCODINGS),
-  'ignore-max-time-diff': { type: 'integer', default: 0, min: 0, max: MAX_TIME },
+  'ignore-max-time-diff': DURATION,
   'ignore-max-val-diff': text('0', 'a number from 0 on', (value) => isDistance(Number(value))),
-  'retention-policy': { type: 'integer', default: 0, min: 0, max: MAX_TIME },
+  'retention-policy': DURATION,
   'max-empty-buckets': { type: 'integer', default: 1_000_000, min: 0, max: 100_000_000 },
 };
 
 export function defaultOptions({ settings }: Host): SeriesOptions {
   return {
-    retention: settings['retention-policy'],
+    retention: Math.min(settings['retention-policy'], MAX_TIME),
     chunkSize: Number(settings['chunk-size-bytes']),
     encoding: indexOf(ENCODINGS, settings.encoding),
     policy: indexOf(POLICIES, settings['duplicate-policy']),
-    ignoredTime: settings['ignore-max-time-diff'],
+    ignoredTime: Math.min(settings['ignore-max-time-diff'], MAX_TIME),
     ignoredValue: Number(settings['ignore-max-val-diff']) + 0,
     labels: new Map(),
   };

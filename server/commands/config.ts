@@ -11,6 +11,7 @@ import { block, text } from '../../protocol/spec.js';
 import { isLocal } from '../clients/is-local.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import { warnOfUnusedSettings } from '../config/startup-checks.js';
+import { argumentsToRewrite } from '../modules/arguments.js';
 import type { ServerCall } from '../server.js';
 import { configInfo } from './config-info.js';
 
@@ -113,8 +114,8 @@ const configRewrite = command(
     try {
       const { file, users } = call.server.acl;
       const lines = file.isSet ? [] : users.lines;
-      const modules = call.server.modules.loaded.flatMap(({ args, path }) =>
-        path === null ? [] : [[path, ...args]],
+      const modules = call.server.modules.loaded.flatMap((one) =>
+        one.path === null ? [] : [[one.path, ...argumentsToRewrite(one, config)]],
       );
       rewriteConfigFile(config.file, config, { acl: lines, modules });
     } catch (error) {

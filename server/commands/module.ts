@@ -9,7 +9,9 @@ import {
 } from '../../protocol/refusals/server.js';
 import { block, text } from '../../protocol/spec.js';
 import type { DeferredReply } from '../clients/state/blocked-request.js';
+import { MODULE_ALIASES } from '../config/redis-settings.js';
 import { LUA_MODULE } from '../info/parts.js';
+import { applyArguments, checkArguments } from '../modules/arguments.js';
 import { builtInAt, type GivenSettings, reasonOf, unusedSetting } from '../modules/modules.js';
 import type { AnyModule } from '../modules/names.js';
 import type { ServerCall } from '../server.js';
@@ -93,7 +95,10 @@ function loadModule(call: ServerCall, argsAt: number, settings: GivenSettings = 
     const unused = unusedSetting(settings, [module], context.emulation.name);
     if (unused !== undefined) return failed(`it has no parameter ${unused}`);
     try {
-      modules.load({ module, path, args }, settings);
+      const source = { module, path, args };
+      checkArguments(source);
+      modules.load(source, settings);
+      applyArguments(context, source, settings);
       return (reply) => reply.ok();
     } catch (error) {
       return failed(error);
@@ -118,7 +123,8 @@ function loadWithSettings(call: ServerCall): void {
   let i = 3;
   for (; i + 2 < call.argc && call.is(i, 'config'); i += 3) {
     call.heap.reserve(HeapBytes.object + call.length(i + 1));
-    settings.set(call.word(i + 1), [call.text(i + 2)]);
+    const name = call.word(i + 1);
+    settings.set(MODULE_ALIASES.get(name) ?? name, [call.text(i + 2)]);
   }
   if (i === call.argc) return loadModule(call, i, settings);
   if (call.is(i, 'args')) return loadModule(call, i + 1, settings);

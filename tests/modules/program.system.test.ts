@@ -146,6 +146,7 @@ t.test('a module that cannot be loaded stops the start', async (t) => {
   const cases: [string[], RegExp][] = [
     [['--loadmodule', '/usr/lib/valkey/libvalkey_ldap.so'], /loads no C libraries/],
     [['--loadmodule', fileWith(t, 'empty.mjs', 'export {}')], /no default export/],
+    [['--loadmodule', 'redisbloom.so', 'ERROR_RATE', '2'], /invalid value for ERROR_RATE/],
     [['--json.max-path-limit', '5'], /Unused Module Configuration: json.max-path-limit/],
   ];
   for (const [args, reason] of cases) {
@@ -157,4 +158,98 @@ t.test('a module that cannot be loaded stops the start', async (t) => {
     t.equal(code, 1);
     t.matchStrict(stdout, reason);
   }
+});
+
+/** The values of parameters, with blanks between them. */
+async function valuesOf(ask: (...words: string[]) => Promise<string>, names: readonly string[]) {
+  const values: string[] = [];
+  for (const name of names) values.push((await ask('CONFIG', 'GET', name)).split('\r\n')[4] ?? '');
+  return values.join(' ');
+}
+
+const ARGUMENTS = [
+  ['redistimeseries.so', 'RETENTION_POLICY', 'timeseries.retention-policy', '60000'],
+  ['redistimeseries.so', 'duplicate_policy', 'timeseries.duplicate-policy', 'LAST'],
+  ['redistimeseries.so', 'COMPACTION_POLICY', 'timeseries.compaction-policy', 'max:1m:1h;'],
+  ['redistimeseries.so', 'CHUNK_SIZE_BYTES', 'timeseries.chunk-size-bytes', '2048'],
+  ['redistimeseries.so', 'CHUNK_TYPE', 'timeseries.encoding', 'UNCOMPRESSED'],
+  [
+    'redistimeseries.so',
+    'IGNORE_MAX_TIME_DIFF',
+    'timeseries.ignore-max-time-diff',
+    `${2n ** 63n - 1n}`,
+  ],
+  ['redistimeseries.so', 'IGNORE_MAX_VAL_DIFF', 'timeseries.ignore-max-val-diff', '0.5'],
+  ['redisbloom.so', 'ERROR_RATE', 'bf.bloom-fp-rate', '0.004'],
+  ['redisbloom.so', 'INITIAL_SIZE', 'bf.bloom-capacity', '400'],
+  ['redisbloom.so', 'CF_MAX_EXPANSIONS', 'sketches.cf-max-expansions', '16'],
+  ['redisbloom.so', 'bloom-use-random-seed', 'bf.bloom-use-random-seed', 'no'],
+  ['redisearch.so', '--max-indexes', 'search.max-indexes', '20'],
+  ['rejson.so', 'json.max-path-limit', 'json.max-path-limit', '9'],
+] as const;
+const LOADS = [...new Set(ARGUMENTS.map(([path]) => path))].map((path) => [
+  path,
+  ...ARGUMENTS.flatMap(([own, name, , value]) => (own === path ? [name, value] : [])),
+]);
+const PARAMETERS = ARGUMENTS.map(([, , parameter]) => parameter);
+const VALUES = ARGUMENTS.map(([, , , value]) => value).join(' ');
+
+for (const way of ['file', 'command line', 'LOAD', 'LOADEX']) {
+  t.test(`arguments set parameters, and survive CONFIG REWRITE: ${way}`, async (t) => {
+    const isAtStart = !way.startsWith('LOAD');
+    const lines = way === 'file' ? LOADS.map((words) => `loadmodule ${words.join(' ')}`) : [];
+    lines.push(isAtStart ? 'emulate redis' : 'loadmodule sketches', 'enable-module-command yes');
+    const file = fileWith(t, 'valkey.conf', lines.join('\n'));
+    const args = way === 'command line' ? LOADS.flatMap((words) => ['--loadmodule', ...words]) : [];
+    // On the command line, a word with two dashes begins another option.
+    const { ask } = await start(t, file, ...args.map((word) => word.replace('--max', 'max')));
+    for (const [path = '', ...words] of isAtStart ? [] : LOADS) {
+      const head = way === 'LOAD' ? [path] : [path, 'ARGS'];
+      t.equal(await ask('MODULE', way, ...head, ...words), '+OK\r\n');
+    }
+    t.equal(await valuesOf(ask, PARAMETERS), VALUES);
+    await ask('TS.ADD', 'heat', '1', '1');
+    t.equal(await ask('TS.ADD', 'heat', '1', '2'), ':1\r\n');
+    // A default gets no line of its own, so the argument must not come back.
+    await ask('CONFIG', 'SET', 'timeseries.retention-policy', '0');
+    t.equal(await ask('CONFIG', 'REWRITE'), '+OK\r\n');
+    const next = await start(t, file);
+    t.equal(await valuesOf(next.ask, PARAMETERS), VALUES.replace('60000', '0'));
+  });
+}
+
+t.test('an argument without effect gets a warning, and stays in the file', async (t) => {
+  const lines = [
+    'loadmodule redistimeseries.so NUM_THREADS 3 OSS_GLOBAL_PASSWORD secret RETENTION_POLICY 5',
+    'loadmodule redisbloom.so CF_MAX_EXPANSIONS 16',
+    'loadmodule libsearch.so --reader-threads 8 --use-coordinator --skip-rdb-load --max-indexes=3',
+    'timeseries.retention-policy 7',
+  ];
+  const file = fileWith(t, 'valkey.conf', lines.join('\n'));
+  const { ask, program } = await start(t, file);
+  const log = program.stdout();
+  t.match(log, 'redistimeseries.so have no effect: NUM_THREADS OSS_GLOBAL_PASSWORD\n');
+  t.match(log, 'redisbloom.so have no effect: CF_MAX_EXPANSIONS\n');
+  t.match(log, 'libsearch.so have no effect: --reader-threads --use-coordinator --skip-rdb-load\n');
+  t.match(log, /RETENTION_POLICY .* is overridden by the parameter timeseries.retention-policy/);
+  t.equal(await valuesOf(ask, ['timeseries.retention-policy', 'search.max-indexes']), '7 3');
+  await ask('CONFIG', 'REWRITE');
+  t.match(readFileSync(file, 'utf8'), `NUM_THREADS 3 OSS_GLOBAL_PASSWORD secret\n${lines[1]}\n`);
+});
+
+t.test('a module with an unknown or invalid argument is not loaded', async (t) => {
+  const { ask, program } = await start(t, '--enable-module-command', 'yes');
+  for (const [line, reason] of Object.entries({
+    'redistimeseries.so RETENTON_POLICY 5': 'unknown argument RETENTON_POLICY',
+    'redistimeseries.so ERROR_RATE 0.1': 'unknown argument ERROR_RATE',
+    'redistimeseries.so DUPLICATE_POLICY': 'the argument DUPLICATE_POLICY needs a value',
+    'redisbloom.so CF_MAX_EXPANSIONS 0': 'invalid value for CF_MAX_EXPANSIONS',
+    [`rejson.so${' x'.repeat(1001)}`]: 'too many arguments',
+  })) {
+    t.match(await ask('MODULE', 'LOAD', ...line.split(' ')), /^-ERR/);
+    await program.says(reason);
+  }
+  t.notMatch(await ask('MODULE', 'LIST'), /redis/);
+  const byRedisName = ['redistimeseries.so', 'CONFIG', 'ts-retention-policy', '5'];
+  t.equal(await ask('MODULE', 'LOADEX', ...byRedisName), '+OK\r\n');
 });

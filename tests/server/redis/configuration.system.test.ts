@@ -48,7 +48,7 @@ t.test('the lines of Redis start the program, also after CONFIG REWRITE', async 
     for (const [i, warning] of isRewritten ? [] : Object.values(LINES).entries()) {
       t.matchStrict(log.find((line) => line.includes(`line ${i + 1}:`)) ?? '', warning);
     }
-    t.match(program.stdout(), /arguments of the module .*redisearch.so have no effect/);
+    t.match(program.stdout(), /redisearch.so have no effect: MINPREFIX 1/);
     t.match(program.stdout(), /ACL rule -@array .* no effect/);
     const client = new Redis({ port, host: '127.0.0.1', protocol: 2 });
     t.teardown(() => client.disconnect());
