@@ -19,8 +19,6 @@ const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 /** Arguments of Redis' modules that take a value, and mean nothing here. */
 const WITHOUT_EFFECT = /^((ts-)?num-threads|oss-global-password|max-sample-per-chunk)$/;
-/** The originals of these modules have many more options, with any number of values: unknown words get only a warning. */
-const LENIENT = ['json', 'search'];
 /** Far more words than any module has options for. */
 const MAX_WORDS = 1000;
 
@@ -32,7 +30,7 @@ interface ModuleArgument {
   readonly setting: { readonly parameter: ModuleParameterName; readonly value: string } | null;
 }
 
-/** Call it before the module is loaded. @throws {RangeError} When an argument is unknown or invalid. */
+/** Call it before the module is loaded. @throws {RangeError} When an argument has an invalid value. */
 export function checkArguments(source: ModuleSource): void {
   readArguments(source);
 }
@@ -54,10 +52,9 @@ function readArgument(module: AnyModule, word: string, next: string | undefined)
   const [, name = word, joined] = /^(--[\w-]+)=(.*)$/.exec(word) ?? [];
   const plain = name.toLowerCase().replace(/^--/, '').replaceAll('_', '-');
   const known = parameterNamed(module, OTHER_NAMES.get(plain) ?? plain);
-  if (known === undefined && !WITHOUT_EFFECT.test(plain)) {
-    if (LENIENT.includes(module.name)) return { name, words: [word], setting: null };
-    throw new RangeError(`unknown argument ${name}`);
-  }
+  // The original modules have more options, with any number of values, so an unknown word gets only a warning.
+  if (known === undefined && !WITHOUT_EFFECT.test(plain))
+    return { name, words: [word], setting: null };
   const isFlag = known?.declared.type === 'boolean' && !/^(yes|no)$/i.test(next ?? '');
   const value = joined ?? (isFlag ? 'yes' : next);
   if (value === undefined) throw new RangeError(`the argument ${name} needs a value`);

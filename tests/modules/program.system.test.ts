@@ -237,19 +237,24 @@ t.test('an argument without effect gets a warning, and stays in the file', async
   t.match(readFileSync(file, 'utf8'), `NUM_THREADS 3 OSS_GLOBAL_PASSWORD secret\n${lines[1]}\n`);
 });
 
-t.test('a module with an unknown or invalid argument is not loaded', async (t) => {
-  const { ask, program } = await start(t, '--enable-module-command', 'yes');
-  for (const [line, reason] of Object.entries({
-    'redistimeseries.so RETENTON_POLICY 5': 'unknown argument RETENTON_POLICY',
-    'redistimeseries.so ERROR_RATE 0.1': 'unknown argument ERROR_RATE',
-    'redistimeseries.so DUPLICATE_POLICY': 'the argument DUPLICATE_POLICY needs a value',
-    'redisbloom.so CF_MAX_EXPANSIONS 0': 'invalid value for CF_MAX_EXPANSIONS',
-    [`rejson.so${' x'.repeat(1001)}`]: 'too many arguments',
-  })) {
-    t.match(await ask('MODULE', 'LOAD', ...line.split(' ')), /^-ERR/);
-    await program.says(reason);
-  }
-  t.notMatch(await ask('MODULE', 'LIST'), /redis/);
-  const byRedisName = ['redistimeseries.so', 'CONFIG', 'ts-retention-policy', '5'];
-  t.equal(await ask('MODULE', 'LOADEX', ...byRedisName), '+OK\r\n');
-});
+t.test(
+  'an invalid argument keeps a module from loading, and an unknown one gets a warning',
+  async (t) => {
+    const { ask, program } = await start(t, '--enable-module-command', 'yes');
+    for (const [line, reason] of Object.entries({
+      'redistimeseries.so DUPLICATE_POLICY': 'the argument DUPLICATE_POLICY needs a value',
+      'redisbloom.so CF_MAX_EXPANSIONS 0': 'invalid value for CF_MAX_EXPANSIONS',
+      [`rejson.so${' x'.repeat(1001)}`]: 'too many arguments',
+    })) {
+      t.match(await ask('MODULE', 'LOAD', ...line.split(' ')), /^-ERR/);
+      await program.says(reason);
+    }
+    t.notMatch(await ask('MODULE', 'LIST'), /redis/);
+    const byRedisName = ['redistimeseries.so', 'CONFIG', 'ts-retention-policy', '5'];
+    t.equal(
+      await ask('MODULE', 'LOADEX', ...byRedisName, 'ARGS', 'RETENTON_POLICY', '5'),
+      '+OK\r\n',
+    );
+    await program.says('have no effect: RETENTON_POLICY');
+  },
+);
