@@ -292,6 +292,8 @@ function readOptions(call: Call, creates: boolean): GroupOptions {
     else if (call.is(i, 'entriesread') && i + 1 < call.argc) {
       countAt = ++i;
       entriesRead = countOf(call.bigint(i));
+      // Valkey and releases up to 0.3.0 write a counter that has wrapped around.
+      if (entriesRead < 0 && call.mustObey) entriesRead = UNKNOWN_READ;
       if (entriesRead < 0 && entriesRead !== UNKNOWN_READ) throw ENTRIES_READ_NEGATIVE;
     } else throw wrongSubcommandArity(call.text(1), 'XGROUP');
   }

@@ -1,6 +1,7 @@
 /** Plain commands on entries and IDs: XLEN, XRANGE, XREVRANGE, XSETID. */
 
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
+import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   ENTRIES_ADDED_NEGATIVE,
@@ -157,6 +158,8 @@ function readCounters(call: Call): { added: Count | null; maxDeleted: StreamId |
     if (i + 1 === call.argc) throw SYNTAX_ERROR;
     if (call.is(i, 'entriesadded')) {
       added = countOf(call.bigint(i + 1));
+      // Valkey and releases up to 0.3.0 write a counter that has wrapped around.
+      if (added < 0 && call.mustObey) added = INT64_MAX;
       if (added < 0) throw ENTRIES_ADDED_NEGATIVE;
     } else if (call.is(i, 'maxdeletedid')) {
       maxDeleted = readId(call, i + 1, new StreamId());

@@ -152,6 +152,18 @@ t.test('a write that this server cannot run stops it, unless it may be skipped',
   }
 });
 
+t.test('the counters of a stream that have wrapped around in the writer load', async (t) => {
+  const wrapped = '-9223372036854775808';
+  const lines = [
+    'XADD s 1 f v',
+    `XSETID s 5 ENTRIESADDED ${wrapped}`,
+    `XGROUP CREATE s g 1 ENTRIESREAD ${wrapped}`,
+  ];
+  const { log, read } = await start(t, { '1.incr.aof': requests(...lines) });
+  t.equal(log, '');
+  t.match(`${read('XINFO STREAM s')}`, /id,5-0,.*entries-added,9223372036854775807,.*groups,1/);
+});
+
 t.test('an RDB base that is empty, zeroed or cut short never starts an empty server', async (t) => {
   for (const base of [Buffer.alloc(0), Buffer.alloc(4096), Buffer.from('VALK')]) {
     const files = { '1.base.rdb': base, '1.incr.aof': requests('SET a 1') };
