@@ -114,6 +114,8 @@ export class Checker {
       for (;;) {
         const step = work.next();
         if (step.done) return step.value;
+        // The event loop does not run during a check, so nothing is freed in the background.
+        this.server.context.keyspace.lazyFree.drain();
       }
     } catch (error) {
       throw new CheckFailure(describeFailure(path, error));
