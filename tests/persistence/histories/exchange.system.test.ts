@@ -89,6 +89,9 @@ async function exchange(t, peer: RunningReference, domain: Domain, takesOurPaylo
     const found = readHere(restorer, [['RESTORE', key, '0', payload, 'REPLACE'], ...reads]);
     const expected = ['OK', ...(await ask(peer, reads))];
     if (comparable(found) === comparable(expected)) return;
+    // After XSETID the peer can overwrite one of its nodes. Its stream has then lost entries, and is rightly rejected.
+    const hasLostEntries = type === 'stream' && expected[1].length < expected[2];
+    if (hasLostEntries && found[0] instanceof ReplyError) return;
     failures.push(`from the peer after ${history.join('; ')}: ${comparable(found)}`);
   };
 
