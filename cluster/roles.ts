@@ -155,6 +155,8 @@ function leaveShard(
   log(`is no longer primary of shard ${node.shardId}; ${loss}`);
   if (primary !== null) log(`is now part of shard ${primary.shardId}`);
   slots.assignAll(node, null);
+  // Its new shard never had the slots that were imported from it, so a claim from there is not a stale one.
+  for (const [slot, source] of slots.imported) if (source === node) slots.imported.delete(slot);
 }
 
 /** The new primary of a shard gets the slots of the old one, and those on their way to it or from it. */

@@ -10,6 +10,7 @@ import {
 } from '../../cluster/administration.js';
 import { markFailed } from '../../cluster/failure-detection.js';
 import { openSlotsText, readOpenSlots } from '../../cluster/format/open-slots.js';
+import { broadcastPong } from '../../cluster/gossip.js';
 import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
 import { type RoutedRequest, routeOf } from '../../cluster/routing.js';
@@ -199,6 +200,29 @@ t.test('a slot has an owner after a move that the nodes could not talk about', a
   for (const { state } of world.nodes) t.equal(state.slots.ownerOf(0)?.ip, target.ip);
   t.equal(target.deletedSlots, 0, 'it has kept the keys');
   t.strictSame(world.disagreements, []);
+});
+
+t.test('an imported slot can move on to the shard that its source has joined', async (t) => {
+  const world = new World(8, { primaries: 3, replicas: 0 });
+  world.time.advance(3000);
+  world.takesEpochsAlone = true;
+  const [source, holder, target] = world.nodes;
+  const [slot] = holder.state.slots.slotsOf(holder.state.myself);
+  // The holder has imported the slot, and has not heard from the source since.
+  holder.state.slots.imported.set(slot, known(holder, source));
+  world.cut(holder, target, true);
+  change(target, (state) => {
+    state.slots.assignAll(known(target, source), state.myself);
+    state.slots.assign(slot, state.myself);
+    state.bumpEpoch();
+    broadcastPong(state);
+  });
+  world.time.advance(100);
+  t.equal(known(holder, source).primary?.ip, target.ip);
+  world.bus.heal();
+  world.time.advance(5000);
+  for (const { state } of world.nodes) t.equal(state.slots.ownerOf(slot)?.ip, target.ip);
+  t.equal(target.deletedSlots, 0, 'it has kept the keys');
 });
 
 t.test('a report that a node does not answer is taken back by later gossip', async (t) => {
