@@ -70,7 +70,7 @@ export function replyText(reply: unknown): string {
 }
 
 /** The replies to the reads of a domain. */
-export function readAll(server: Server, { reads = [] }: Domain): string[] {
+function readAll(server: Server, { reads = [] }: Domain): string[] {
   return reads.map((line) => {
     try {
       return `${line}: ${replyText(peek(server, 0, ...wordsOf(line)))}`;
