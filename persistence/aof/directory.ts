@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { latin1 } from '../../protocol/bytes/bytes.js';
+import { fromByteString, latin1 } from '../../protocol/bytes/bytes.js';
 import {
   type Disk,
   readWholeFile,
@@ -39,7 +39,7 @@ export class AofDirectory {
   constructor(disk: Disk, names: AofNames) {
     this.disk = disk;
     this.names = names;
-    this.path = join(names.directory, toPath(names.folder));
+    this.path = join(names.directory, fromByteString(names.folder));
   }
 
   get manifestName(): string {
@@ -62,7 +62,7 @@ export class AofDirectory {
 
   /** Path of a file in the directory. */
   pathOf(name: string): string {
-    return join(this.path, toPath(name));
+    return join(this.path, fromByteString(name));
   }
 
   /** Creates the directory if it does not exist. */
@@ -93,7 +93,7 @@ export class AofDirectory {
    * none.
    */
   get oldFile(): string | null {
-    const path = join(this.names.directory, toPath(this.names.prefix));
+    const path = join(this.names.directory, fromByteString(this.names.prefix));
     try {
       return statSync(path).isFile() ? path : null;
     } catch {
@@ -216,11 +216,6 @@ async function attemptAsync(step: string, work: () => Promise<void>): Promise<vo
   } catch (cause) {
     throw new StepError(step, { cause });
   }
-}
-
-/** Converts a byte string to a path in UTF-8. */
-function toPath(name: string): string {
-  return Buffer.from(name, 'latin1').toString('utf8');
 }
 
 function isFolder(path: string): boolean {

@@ -34,7 +34,7 @@ export class AofReader {
   /** The last request read. Valid until the next one is read. */
   readonly request = new Request();
   /** Size of the file without zeros at its end, in bytes. */
-  readonly fileBytes: number;
+  private readonly fileBytes: number;
 
   /** Whether a timestamp annotation has been read. */
   hasTimestamps = false;

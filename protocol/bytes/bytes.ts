@@ -80,6 +80,11 @@ export function byteString(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
+/** The inverse of `byteString`: decodes a string with one character per byte as UTF-8. */
+export function fromByteString(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
 /** Up to this length, building a string here is faster than a native call. */
 export const SHORT_TEXT_BYTES = 16;
 

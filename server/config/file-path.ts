@@ -1,6 +1,7 @@
 /** Turns file names in settings, which are byte strings, into paths for `node:fs`. */
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
+import { fromByteString } from '../../protocol/bytes/bytes.js';
 import type { ConfigValues } from './parameters/table.js';
 
 /**
@@ -15,8 +16,4 @@ export function filePath({ dir }: Pick<ConfigValues, 'dir'>, name: string): stri
 /** A name for a file that will replace another. It is unique even among servers of the same process. */
 export function newTemporaryName(kind: string, ending: string): string {
   return `temp-${kind}${process.pid}.${randomBytes(4).toString('hex')}.${ending}`;
-}
-
-function fromByteString(bytes: string): string {
-  return Buffer.from(bytes, 'latin1').toString('utf8');
 }

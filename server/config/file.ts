@@ -9,7 +9,7 @@ import { closeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { cleanText, contentLines, readTextFile, suspicionIn } from '../../persistence/text-file.js';
-import { byteString } from '../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { type Directive, readingOrder } from '../../replication/sentinel/configuration.js';
 import { openLogFile } from '../log/output.js';
@@ -133,7 +133,7 @@ export function loadConfiguration(
 ): LoadedConfiguration {
   const commandLine = readCommandLine(args);
   const { file, stdin, lines } = commandLine;
-  if (file !== undefined) config.file = resolve(config.path('dir'), nameOf(file));
+  if (file !== undefined) config.file = resolve(config.path('dir'), fromByteString(file));
   const files = file === undefined ? [] : readFiles(file, config.path('dir'));
   const input = stdin ? cleanText(Buffer.from(sources.readStdin(), 'latin1')) : '';
   const loader = new Loader(config, sources);
@@ -155,7 +155,7 @@ function findConflict({ values }: Config): string | undefined {
   }
   if (values.logfile === '') return undefined;
   try {
-    closeSync(openLogFile(resolve(nameOf(values.dir), nameOf(values.logfile))));
+    closeSync(openLogFile(resolve(fromByteString(values.dir), fromByteString(values.logfile))));
     return undefined;
   } catch (error) {
     // A named pipe without a reader: the log keeps its lines in memory until there is one.
@@ -169,14 +169,9 @@ export function fatalText(version: string, reason: string): string {
   return `\n*** FATAL CONFIG FILE ERROR (Version ${version}) ***\n${reason}\n`;
 }
 
-/** Decodes a file name from a byte string. */
-function nameOf(bytes: string): string {
-  return Buffer.from(bytes, 'latin1').toString();
-}
-
 /** Reads all files that match a name or glob pattern. Relative names start at `folder`. */
 function readFiles(pattern: string, folder: string): Source[] {
-  const name = nameOf(pattern);
+  const name = fromByteString(pattern);
   const names = /[*?[]/.test(pattern) ? expandGlob(resolve(folder, name)) : [name];
   return names.map((one) => {
     const path = resolve(folder, one);
@@ -326,7 +321,7 @@ class Loader {
   }
 
   private warn(line: Line, cause: string | undefined): void {
-    if (cause !== undefined) this.warnings.push(`${nameOf(placeOf(line))}: ${cause}.`);
+    if (cause !== undefined) this.warnings.push(`${fromByteString(placeOf(line))}: ${cause}.`);
   }
 
   private loadLine(line: Line): string | undefined {

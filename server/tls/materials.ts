@@ -6,6 +6,7 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { filePath } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import {
@@ -127,12 +128,12 @@ function readKeyPair(
   keyFile: string,
   password: string,
 ): KeyPair {
-  const certComplaint = `Failed to load certificate: ${textOf(certFile)}`;
+  const certComplaint = `Failed to load certificate: ${fromByteString(certFile)}`;
   const cert = read(values, certFile, certComplaint);
   tryOptions({ cert }, certComplaint);
-  const keyComplaint = `Failed to load private key: ${textOf(keyFile)}`;
+  const keyComplaint = `Failed to load private key: ${fromByteString(keyFile)}`;
   const key = read(values, keyFile, keyComplaint);
-  const pair = { cert, key, ...(password === '' ? {} : { passphrase: textOf(password) }) };
+  const pair = { cert, key, ...(password === '' ? {} : { passphrase: fromByteString(password) }) };
   tryOptions(pair, keyComplaint);
   // OpenSSL accepts the key of another certificate if it is of another type, and can then serve nobody.
   if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(pair))) {
@@ -210,7 +211,7 @@ function readKeyExchange(values: ConfigValues): string | undefined {
   const { tlsDhParamsFile } = values;
   // Bun has none, nor such a key exchange.
   if (tlsDhParamsFile === '') return 'bun' in process.versions ? undefined : 'auto';
-  const file = textOf(tlsDhParamsFile);
+  const file = fromByteString(tlsDhParamsFile);
   const text = read(values, tlsDhParamsFile, `Failed to load ${file}`, systemErrorText);
   // Node ignores what it cannot read, and then offers no such key exchange.
   if (!/-----BEGIN (?:X9\.42 )?DH PARAMETERS-----\s*MI[^-]+-----END/.test(text)) {
@@ -246,9 +247,4 @@ function tryOptions(
     const reason = reasonOf(error);
     throw new TlsRefused(reason === '' ? complaint : `${complaint}: ${reason}`);
   }
-}
-
-/** A setting for Node and for the log. */
-function textOf(setting: string): string {
-  return Buffer.from(setting, 'latin1').toString();
 }

@@ -3,7 +3,7 @@
 import { accessSync, constants, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import {
   InvalidSetting,
   LONG_MAX,
@@ -360,17 +360,12 @@ export function directory(): Parameter<string> {
       const [path = ''] = words;
       if (words.length !== 1) throw new InvalidSetting('wrong number of arguments');
       if (path === '') throw new InvalidSetting("dir can't be empty");
-      const value = enterable(resolve(toPath(current?.text ?? ''), toPath(path)));
+      const value = enterable(resolve(fromByteString(current?.text ?? ''), fromByteString(path)));
       return { value, text: value };
     },
     lines: ({ text }) => [quoted(text)],
     alwaysWritten: true,
   };
-}
-
-/** Decodes a path from a byte string. */
-function toPath(bytes: string): string {
-  return Buffer.from(bytes, 'latin1').toString('utf8');
 }
 
 /** The real path of a folder, as a byte string. @throws {InvalidSetting} When this process may not enter the folder. */

@@ -6,9 +6,9 @@ import { AofRead } from '../../../persistence/aof/reader.js';
 import { readHead, readWholeFile } from '../../../persistence/disk.js';
 import { FileLock } from '../../../persistence/file-lock.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { type AofReplay, type FileEnd, hasRdbPart } from '../../persistence/aof-replay.js';
-import { type Checker, CheckFailure, decoded, print, sizeOf } from './checker.js';
+import { type Checker, CheckFailure, print, sizeOf } from './checker.js';
 import { confirm, countLines, cutFiles } from './cut.js';
 
 export type Repair =
@@ -50,12 +50,14 @@ function readManifest(path: string): CheckedFile[] {
   try {
     const { base, files } = AofManifest.parse(readWholeFile(path).toString('latin1'));
     return files.map((file) => ({
-      path: join(dirname(path), decoded(file.name)),
+      path: join(dirname(path), fromByteString(file.name)),
       role: file === base ? 'BASE AOF' : 'INCR AOF',
     }));
   } catch (error) {
     if (!(error instanceof ManifestError)) throw error;
-    throw new CheckFailure(`${decoded(error.entries.join('')).trim()}\n${path} is not valid.`);
+    throw new CheckFailure(
+      `${fromByteString(error.entries.join('')).trim()}\n${path} is not valid.`,
+    );
   }
 }
 

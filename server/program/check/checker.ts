@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { RdbFailure } from '../../../persistence/rdb-load.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { isRefusal } from '../../../protocol/refusals/refusal.js';
 import { type CommandEntry, CommandTable } from '../../command-table/table.js';
 import { COMMANDS } from '../../commands/index.js';
@@ -42,11 +42,6 @@ export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Converts a byte string from the server or a manifest to text. */
-export function decoded(bytes: string): string {
-  return Buffer.from(bytes, 'latin1').toString();
-}
-
 /** @throws {CheckFailure} When the file cannot be read. */
 export function sizeOf(path: string): number {
   try {
@@ -70,7 +65,7 @@ export class Checker {
     const modules = readSettings(config, [...settings.map(byteString), ...FIXED_SETTINGS]);
     let warnings = 0;
     const warning = (line: string) => {
-      if (++warnings <= MAX_WARNINGS) print(decoded(line));
+      if (++warnings <= MAX_WARNINGS) print(fromByteString(line));
       else if (warnings === MAX_WARNINGS + 1) print('Further warnings are not shown.');
     };
     const server = new Server({
@@ -145,7 +140,7 @@ function readSettings(config: Config, args: readonly string[]): readonly (readon
     return loadConfiguration(config, args, { version: VERSION, readStdin }).directives.loadmodule;
   } catch (error) {
     if (!(error instanceof FatalConfigError || error instanceof UnreadableConfigFile)) throw error;
-    throw new CheckFailure(decoded(error.message).trim());
+    throw new CheckFailure(fromByteString(error.message).trim());
   }
 }
 
@@ -157,7 +152,7 @@ function actsBeyondData({ fullName, isWrite, runsScript }: CommandEntry): boolea
 
 function describeFailure(path: string, error: unknown): string {
   if (error instanceof RdbFailure) {
-    const [cause = '', ...details] = decoded(error.message).split('\n');
+    const [cause = '', ...details] = fromByteString(error.message).split('\n');
     return [
       '--- RDB ERROR DETECTED ---',
       `[offset ${error.offset}] ${cause.replace(/^Internal error in RDB reading offset \d+ -> /, '')}`,
@@ -167,7 +162,7 @@ function describeFailure(path: string, error: unknown): string {
   }
   if (error instanceof ReplayFailure) {
     return [
-      `[offset ${error.offset}] ${decoded(error.message)}`,
+      `[offset ${error.offset}] ${fromByteString(error.message)}`,
       `${path} is not valid for this server. It is well-formed, so --fix does not cut it.`,
     ].join('\n');
   }
