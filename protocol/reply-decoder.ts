@@ -30,8 +30,6 @@ export type ReplyValue =
 export interface DecoderOptions {
   /** Return bulk strings as bytes instead of UTF-8 text. */
   readonly buffers?: boolean;
-  /** Throw a RangeError for integers beyond 2^53 instead of returning bigints. */
-  readonly numbersOnly?: boolean;
 }
 
 /** A push message of RESP3: it answers no request. */
@@ -84,11 +82,9 @@ export class Decoder {
   /** Whether `bytes` is the decoder's own copy rather than the caller's memory. */
   private ownsBytes = true;
   private readonly buffers: boolean;
-  private readonly numbersOnly: boolean;
 
   constructor(options: DecoderOptions = {}) {
     this.buffers = options.buffers ?? false;
-    this.numbersOnly = options.numbersOnly ?? false;
   }
 
   add(bytes: Uint8Array, start = 0, end = bytes.length): void {
@@ -217,9 +213,7 @@ export class Decoder {
     if (end - start <= EXACT_DIGITS) return this.count();
     const text = this.line();
     const value = Number(text);
-    if (Number.isSafeInteger(value)) return value;
-    if (this.numbersOnly) throw new RangeError(`Cannot decode ${text}: no number holds it exactly`);
-    return BigInt(text);
+    return Number.isSafeInteger(value) ? value : BigInt(text);
   }
 
   /** Reads a line of at most 15 digits. */

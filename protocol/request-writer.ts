@@ -12,9 +12,6 @@ const FIRST_BYTES = 1024;
 export class RequestWriter {
   private readonly request = new Request();
   private readonly written = new GrowingBytes(FIRST_BYTES);
-  /** The command name at the start of `written`, which ends at `nameEnd`. */
-  private name = '';
-  private nameEnd = 0;
 
   /**
    * Makes a request of these arguments; text is encoded as UTF-8. It is valid until the next call.
@@ -23,30 +20,8 @@ export class RequestWriter {
    */
   write(args: Iterable<RequestArgument> & { readonly length: number }): Request {
     this.request.clear();
-    this.name = '';
     this.written.empty();
     if (args.length === 0) throw failure('send a command', 'its name', A_TEXT, undefined);
-    return this.add(args);
-  }
-
-  /** As `write`, with the command's name apart: a repeated name is not encoded again. */
-  writeCommand(name: string, args: readonly RequestArgument[]): Request {
-    this.request.clear();
-    if (name === this.name) {
-      this.written.cut(this.nameEnd);
-      this.request.push(0, this.nameEnd);
-    } else this.begin(name);
-    return this.add(args);
-  }
-
-  private begin(name: string): void {
-    this.written.empty();
-    this.text(name);
-    this.name = name;
-    this.nameEnd = this.written.used;
-  }
-
-  private add(args: Iterable<RequestArgument>): Request {
     for (const arg of args) {
       if (typeof arg === 'string') this.text(arg);
       else if (typeof arg === 'number') this.text(String(arg));

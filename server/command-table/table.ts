@@ -107,8 +107,6 @@ export class CommandEntry implements Demands {
   readonly takesFastPath: boolean;
   /** Whether client-side caching remembers the keys that it reads. */
   readonly isTracked: boolean;
-  /** Whether it always sends exactly one reply before the next command runs. */
-  readonly repliesImmediately: boolean;
   /** Whether a client with subscriptions may call it in RESP2. */
   readonly runsWhileSubscribed: boolean;
   /** Whether it is about the server itself, not about data. */
@@ -159,9 +157,7 @@ export class CommandEntry implements Demands {
     this.runsWhileSubscribed = command.runsWhileSubscribed === true;
     this.hasBoundedTime = command.hasBoundedTime === true;
     this.guard = command.guard ?? null;
-    const isSingle = !spec.flags.includes('blocking') && !command.subcommands;
     this.takesFastPath = command.takesFastPath === true;
-    this.repliesImmediately = isSingle && !this.isNoScript && !this.runsScript;
     this.isAboutServer = SERVER_GROUPS.includes(spec.group);
     this.command = command;
     this.run = command.run;

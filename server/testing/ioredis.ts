@@ -7,10 +7,8 @@
  */
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
-import type { NamedCommand } from '../in-process/connection/engine-connection.js';
 import { Cluster } from './ioredis-cluster.js';
 import { type InProcessOptions, withConnector } from './ioredis-connector.js';
-import { canRunDirectly, runDirectly } from './ioredis-shortcut.js';
 
 export * from 'ioredis';
 export { Cluster } from './ioredis-cluster.js';
@@ -18,14 +16,10 @@ export type { InProcessOptions } from './ioredis-connector.js';
 export { setServer, unsetServer } from './server-in-use.js';
 
 /**
- * The class of ioredis, connected without a socket. Pipelines, transactions, scripts, subscriptions and reconnecting
- * are those of ioredis. Simple commands run directly: see ioredis-shortcut.ts.
+ * The ioredis class, connected without a socket. Every command runs through ioredis' own methods, so pipelines,
+ * transactions, subscriptions, reconnecting, spies and tracing work as they do on a socket.
  */
 export class Redis extends IORedis {
-  private readonly canRunDirectly: boolean;
-  /** Direct commands since the event loop was last made to run: see `MAX_RUNS`. */
-  private runs = 0;
-
   constructor(port: number | string, host: string, options: InProcessOptions);
   constructor(port: number | string, options: InProcessOptions);
   constructor(port: number | string, host: string);
@@ -34,7 +28,6 @@ export class Redis extends IORedis {
   constructor();
   constructor(...args: readonly unknown[]) {
     super(...(withConnector(args) as [number]));
-    this.canRunDirectly = canRunDirectly(this.options);
   }
 
   /** The same as `new Redis(...)`. */
@@ -43,14 +36,6 @@ export class Redis extends IORedis {
   }
 
   static {
-    // ioredis also creates the methods for its commands from a list of names.
-    for (const [index, name] of IORedis.prototype.getBuiltinCommands().entries()) {
-      const command = { name, index };
-      const original = IORedis.prototype[name as 'get'] as (...args: unknown[]) => unknown;
-      setMethod(Redis.prototype, name, function (this: Redis, ...args) {
-        return this.runDirectly(command, args) ?? original.apply(this, args);
-      });
-    }
     setMethod(Redis.prototype, 'duplicate', function (this: Redis, changed?: RedisOptions) {
       return new Redis({ ...this.options, ...changed });
     });
@@ -58,23 +43,7 @@ export class Redis extends IORedis {
     // In vitest's vm pools, the enumerable properties of this class are the exports of the module.
     Object.defineProperty(Redis, 'Cluster', { value: Cluster, enumerable: true });
   }
-
-  /** @returns The promise of the reply; undefined, without running the command, if it must be sent as usual. */
-  private runDirectly(
-    command: NamedCommand,
-    args: readonly unknown[],
-  ): Promise<unknown> | undefined {
-    // A loop that awaits only direct commands would never let the event loop run.
-    if (!this.canRunDirectly || ++this.runs > MAX_RUNS) {
-      this.runs = 0;
-      return undefined;
-    }
-    return runDirectly(this, command, args);
-  }
 }
-
-/** After so many direct commands, one is sent as usual, which lets the event loop run. */
-const MAX_RUNS = 4096;
 
 export default Redis;
 

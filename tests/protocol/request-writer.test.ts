@@ -27,12 +27,12 @@ t.test('RequestWriter writes requests with any names and arguments, in any order
     fc.integer(),
     fc.string().map((text) => Buffer.from(text)),
   );
-  const request = fc.tuple(name, fc.array(argument, { maxLength: 20 }), fc.boolean());
+  const request = fc.tuple(name, fc.array(argument, { maxLength: 20 }));
   fc.assert(
     fc.property(fc.array(request), (requests) => {
       const writer = new RequestWriter();
-      for (const [name, args, named] of requests) {
-        const written = named ? writer.writeCommand(name, args) : writer.write([name, ...args]);
+      for (const [name, args] of requests) {
+        const written = writer.write([name, ...args]);
         t.strictSame(argumentsOf(written), [name, ...args.map(String)]);
       }
     }),
@@ -42,8 +42,8 @@ t.test('RequestWriter writes requests with any names and arguments, in any order
 t.test('RequestWriter frees the memory of a large request', async (t) => {
   const writer = new RequestWriter();
   const large = 'x'.repeat(4 << 20);
-  t.strictSame(argumentsOf(writer.writeCommand('set', ['k', large])), ['set', 'k', large]);
-  const next = writer.writeCommand('set', ['k', 'v']);
+  t.strictSame(argumentsOf(writer.write(['set', 'k', large])), ['set', 'k', large]);
+  const next = writer.write(['set', 'k', 'v']);
   t.strictSame(argumentsOf(next), ['set', 'k', 'v']);
   t.ok(next.bytes.length < large.length);
 });

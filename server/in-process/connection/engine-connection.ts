@@ -4,12 +4,8 @@
  */
 import { runSoon } from '../../../datatypes/clock.js';
 import { MAX_CLIENTS } from '../../../protocol/refusals/clients.js';
-import { Decoder, type ReplyValue } from '../../../protocol/reply-decoder.js';
-import { type RequestArgument, RequestWriter } from '../../../protocol/request-writer.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
 import type { Client } from '../../clients/state/client.js';
-import { ReplyMode } from '../../clients/state/options.js';
-import type { CommandEntry } from '../../command-table/table.js';
 import type { Server } from '../../server.js';
 
 export interface ReplyConsumer {
@@ -17,12 +13,6 @@ export interface ReplyConsumer {
   replied(): void;
   /** Called when the server closed the connection at once; unread replies are lost. */
   destroy(): void;
-}
-
-/** A command of a client library. Each name has its own index, from 0 on, so that looking up its entry is fast. */
-export interface NamedCommand {
-  readonly name: string;
-  readonly index: number;
 }
 
 /**
@@ -44,15 +34,6 @@ export class EngineConnection extends ProcessTransport {
   private readonly client: Client | null = null;
   private replies: Buffer[] = [];
   private repliesBytes = 0;
-
-  /** The commands that `findRunnable` has looked up, by `NamedCommand.index`. */
-  private readonly entries: (CommandEntry | undefined)[] = [];
-  /** Created by the first `run`. */
-  private writer: RequestWriter | null = null;
-  private decoder = new Decoder(NUMBERS_ONLY);
-  /** Whether the next reply is for `run`. */
-  private isRunning = false;
-  private reply: ReplyValue | undefined;
 
   /** @param isSecure - Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
   constructor(server: Server, reader: ReplyConsumer, isSecure = false) {
@@ -99,37 +80,13 @@ export class EngineConnection extends ProcessTransport {
     this.hasEnded = true;
   }
 
-  /**
-   * Returns a command's entry if `run` can run it now, otherwise undefined. The command must have exactly one reply.
-   * The client must have no unread replies, must not be blocked or paused, and must not receive push messages.
-   */
-  findRunnable({ name, index }: NamedCommand): CommandEntry | undefined {
-    const { client, server } = this;
-    if (client === null || this.repliesBytes > 0) return undefined;
-    if (!server.turns.isReadyFor(client) || !receivesOnlyReplies(client)) return undefined;
-    this.entries[index] ??= server.commands.get(name);
-    const entry = this.entries[index];
-    return entry?.repliesImmediately ? entry : undefined;
+  /** Whether a request would run immediately, and without calling any listener of a test. */
+  get isReady(): boolean {
+    return this.client !== null && this.server.turns.isReadyFor(this.client);
   }
 
-  /**
-   * Runs a command synchronously.
-   *
-   * @returns The reply, with the types of RESP2. Undefined when the reader gets the reply instead: for errors, for
-   *   numbers beyond 2^53, and for replies that come later.
-   */
-  run(entry: CommandEntry, name: string, args: readonly RequestArgument[]): ReplyValue | undefined {
-    const client = this.client as Client;
-    this.writer ??= new RequestWriter();
-    const request = this.writer.writeCommand(name, args);
-    const { resp } = client;
-    client.resp = 2;
-    this.reply = undefined;
-    this.isRunning = true;
-    this.server.turns.run(client, request, entry);
-    this.isRunning = false;
-    client.resp = resp;
-    return this.reply;
+  get isBlocked(): boolean {
+    return this.client?.blocked === true;
   }
 
   override get unsentBytes(): number {
@@ -137,26 +94,11 @@ export class EngineConnection extends ProcessTransport {
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-    if (this.isRunning && this.decodeReply(bytes, start, end)) return true;
     if (this.hasEnded) return true;
     this.replies.push(Buffer.from(bytes.subarray(start, end)));
     this.repliesBytes += end - start;
     this.reader.replied();
     return true;
-  }
-
-  /** Decodes the reply for `run`. Returns false for a reply that the reader must decode itself. */
-  private decodeReply(bytes: Uint8Array, start: number, end: number): boolean {
-    this.isRunning = false;
-    if (bytes[start] === ERROR_MARK) return false;
-    try {
-      this.decoder.add(bytes, start, end);
-      this.reply = this.decoder.next() as ReplyValue;
-      return true;
-    } catch {
-      this.decoder = new Decoder(NUMBERS_ONLY);
-      return false;
-    }
   }
 
   end(): void {
@@ -172,16 +114,4 @@ export class EngineConnection extends ProcessTransport {
   override resumeRequests(): void {
     if (this.client !== null) this.server.turns.resume(this.client);
   }
-}
-
-/** Integers beyond 2^53 are left to the client library, because each library rounds them differently. */
-const NUMBERS_ONLY = { numbersOnly: true };
-/** The first byte of an error reply: `-`. */
-const ERROR_MARK = 0x2d;
-
-/** Whether this client gets one reply for each command, and no other messages. */
-function receivesOnlyReplies(client: Client): boolean {
-  if (!client.login.isAuthenticated || client.options.replyMode !== ReplyMode.on) return false;
-  if (client.transaction?.isOpen) return false;
-  return client.subscriptions === null && client.tracking === null && !client.isMonitor;
 }

@@ -5,7 +5,7 @@
  * it. Asynchronous events here take one turn of the real event loop, like those of a socket.
  */
 import { EventEmitter } from 'node:events';
-import { nextIteration, queueMicrotask } from '../../../datatypes/event-loop.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
 import { EngineConnection, noEffect, type ReplyConsumer } from './engine-connection.js';
@@ -24,11 +24,14 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   destroyed = false;
   /** Whether `write` may be called. */
   writable = true;
-  /** Null until the socket is connected. */
-  connection: EngineConnection | null = null;
-  /** Whether written requests will be sent in the next turn of the event loop. */
-  isSending = false;
 
+  /** Null until the socket is connected. */
+  private connection: EngineConnection | null = null;
+  /** Whether written requests will be sent in the next turn of the event loop. */
+  private isSending = false;
+  private isDelivering = false;
+  /** Whether the last request has blocked. */
+  private isBlocked = false;
   /** Requests that were written but not sent yet. */
   private requests: (string | Uint8Array)[] = [];
   private isServerFound = false;
@@ -65,7 +68,8 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   write(request: string | Uint8Array): boolean {
     if (!this.writable) return false;
     this.requests.push(request);
-    this.sendSoon();
+    if (!this.isSending && this.connection?.isReady) this.send(this.connection);
+    else this.sendSoon();
     return true;
   }
 
@@ -104,9 +108,17 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
     return this;
   }
 
-  /** Listeners may write requests, so they must not run in the middle of the engine's work. */
+  /**
+   * Delivers replies in a callback of their own, after two iterations of the event loop. As on a socket, they then
+   * follow the promises, ticks and immediates that the client scheduled along with the request. A blocked client waits
+   * for one iteration only, because Valkey answers it before the client that woke it.
+   */
   replied(): void {
-    queueMicrotask(() => this.deliver());
+    if (this.isDelivering) return;
+    this.isDelivering = true;
+    const deliver = () => this.deliver();
+    nextIteration(this.isBlocked ? deliver : () => nextIteration(deliver));
+    this.isBlocked = false;
   }
 
   /** Emits `timeout` when nothing was written or read for `timeoutMs`; 0 turns it off. Connecting does not count. */
@@ -131,12 +143,15 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
     this.requests = [];
     this.idle.touch();
     if (requests.length > 0) connection.receive(bytesOf(requests));
-    if (!this.writable) connection.disconnect();
-    this.deliver();
+    this.isBlocked = connection.isBlocked;
+    if (this.writable) return;
+    connection.disconnect();
+    this.replied();
   }
 
   private deliver(): void {
     const { connection } = this;
+    this.isDelivering = false;
     if (connection === null || this.destroyed || this.paused) return;
     const replies = connection.read();
     if (replies !== null) {

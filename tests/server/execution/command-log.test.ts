@@ -91,8 +91,10 @@ t.test('only commands that never block or run others take the fast path', async 
   const { server } = await startServer(t);
   const fast = server.engine.commands.allWithSubcommands.filter((entry) => entry.takesFastPath);
   t.ok(fast.some(({ fullName }) => fullName === 'get'));
+  const repliesImmediately = ({ command, isNoScript, runsScript }) =>
+    !command.spec.flags.includes('blocking') && !command.subcommands && !isNoScript && !runsScript;
   const unfit = fast.filter(
-    (entry) => !entry.touchesKeys || !entry.repliesImmediately || entry.isNoMulti || entry.guard,
+    (entry) => !entry.touchesKeys || !repliesImmediately(entry) || entry.isNoMulti || entry.guard,
   );
   t.strictSame(
     unfit.map(({ fullName }) => fullName),

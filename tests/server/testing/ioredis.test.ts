@@ -1,9 +1,11 @@
 /** ioredis with a server in this process. */
+import { once } from 'node:events';
+import { mock } from 'node:test';
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
 import { Redis, setServer, unsetServer } from 'valkey-ts/ioredis';
-import { startServer } from '../../helpers/library.js';
+import { kept, startServer } from '../../helpers/library.js';
 
 t.test('Redis connects to the server in its options', async (t) => {
   const { server, call } = await startServer(t);
@@ -190,15 +192,14 @@ async function outcome(promise: Promise<unknown>): Promise<unknown> {
 
 for (const protocol of [2, 3] as const) {
   t.test(
-    `commands that are awaited one by one have the same replies as in a pipeline, RESP${protocol}`,
+    `commands that are awaited one by one have the same replies as over a socket, RESP${protocol}`,
     async (t) => {
-      const [one, all] = [await startServer(t), await startServer(t)];
+      const [one, all] = [await startServer(t), await startServer(t, { listen: true })];
       const awaited = new Redis({ server: one.server, protocol });
-      const sent = new Redis({ server: all.server, protocol });
+      const sent = new IORedis({ port: all.port, protocol });
       for (const [name, ...args] of COMMANDS) {
         const call = (redis: Redis) => send(redis, name, ...args);
-        // After a PING without a reply, a command cannot run directly.
-        const [, expected] = await Promise.all([sent.call('PING'), outcome(call(sent))]);
+        const expected = await outcome(call(sent));
         t.strictSame(await outcome(call(awaited)), expected, `${name} ${args.join(' ')}`);
       }
       for (const redis of [awaited, sent]) redis.disconnect();
@@ -206,7 +207,7 @@ for (const protocol of [2, 3] as const) {
   );
 }
 
-t.test('direct commands and sent ones keep their order', async (t) => {
+t.test('commands that are not awaited keep their order', async (t) => {
   const { server } = await startServer(t);
   const redis = new Redis({ server });
   await redis.ping();
@@ -393,6 +394,48 @@ t.test('a replacement of sendCommand gets all commands', async (t) => {
   await near.get('k');
   t.strictSame(names, ['set', 'get']);
 });
+
+t.test('a spy on the prototype sees the same calls as with ioredis on a socket', async (t) => {
+  const [near, far] = await nearAndFar(t);
+  const callsOf = async (redis) => {
+    const spy = mock.method(IORedis.prototype, 'sendCommand');
+    await redis.set('k', 'v');
+    await redis.multi().get('k').exec();
+    spy.mock.restore();
+    return spy.mock.calls.map((call) => call.arguments[0].name);
+  };
+  t.strictSame(await callsOf(near), ['set', 'multi', 'get', 'exec']);
+  t.strictSame(await callsOf(far), ['set', 'multi', 'get', 'exec']);
+});
+
+// The expected orders are those of ioredis with Valkey 9.1.2 over TCP.
+for (const recordCommands of [false, true]) {
+  t.test(`replies, messages and ticks keep their order; recorded: ${recordCommands}`, async (t) => {
+    const { server } = await startServer(t, { recordCommands });
+    const [one, other] = [kept(t, new Redis({ server })), kept(t, new Redis({ server }))];
+    await Promise.all([one.ping(), other.ping()]);
+    const seen = [];
+    const note = (name) => () => seen.push(name);
+
+    const reply = one.get('k').then(note('reply'));
+    setImmediate(note('immediate'));
+    process.nextTick(note('tick'));
+    await reply;
+    t.strictSame(seen.splice(0), ['tick', 'immediate', 'reply']);
+
+    const popped = other.blpop('queue', 0).then(note('popped'));
+    while (server.engine.blockedClients.count === 0) await new Promise(setImmediate);
+    await Promise.all([one.lpush('queue', 'job').then(note('pushed')), popped]);
+    t.strictSame(seen.splice(0), ['popped', 'pushed']);
+
+    await other.subscribe('news');
+    const received = once(other.on('message', note('message')), 'message');
+    await one.publish('news', 'hello').then(note('published'));
+    process.nextTick(note('tick'));
+    await received;
+    t.strictSame(seen, ['published', 'tick', 'message']);
+  });
+}
 
 /** Creates a client of the original ioredis, without connecting, for its options. */
 class Unconnected extends IORedis {
