@@ -295,7 +295,12 @@ export class ManualClock implements Clock {
 
   /** Sets the date to the one at which the clock started. */
   reset(): void {
-    this.offsetMs = this.startMs - this.passedMs;
+    this.resetTo(this.startMs);
+  }
+
+  /** Sets the date, in ms since 1970, without running timers. @internal */
+  resetTo(dateMs: number): void {
+    this.offsetMs = dateMs - this.passedMs;
   }
 
   private afterOthers(move: () => Promise<void>): Promise<void> {

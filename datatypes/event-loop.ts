@@ -4,6 +4,7 @@
  */
 import timers from 'node:timers';
 import { scheduler } from 'node:timers/promises';
+import { isTestDouble } from './test-doubles.js';
 
 const { setImmediate, clearImmediate } = timers;
 
@@ -19,9 +20,10 @@ export const afterNextEvent: (task: () => void) => void = isReal(setImmediate)
 
 /** Only the real `setImmediate` returns an Immediate. */
 function isReal(setImmediate: typeof timers.setImmediate): boolean {
+  if (isTestDouble(setImmediate)) return false;
   const immediate = setImmediate(() => {});
   clearImmediate(immediate);
-  return immediate.constructor.name === 'Immediate';
+  return immediate?.constructor.name === 'Immediate';
 }
 
 /** As `nextIteration`, for when `setImmediate` is a fake. Slower, but no test runner replaces `scheduler.yield`. */

@@ -1,7 +1,7 @@
 /**
  * Timers in real time, even if a test runner installed fakes before this module was loaded.
  *
- * jest and vitest replace the global functions only, `node:test` also those of the module `node:timers`.
+ * jest and vitest replace the global functions only, `node:test` and sinon also those of the module `node:timers`.
  */
 
 import { Socket } from 'node:net';
@@ -10,13 +10,16 @@ import timers from 'node:timers';
 import { MessageChannel } from 'node:worker_threads';
 import { BUN_FAKES } from './bun-fakes.js';
 import { nextIteration } from './event-loop.js';
+import { isTestDouble } from './test-doubles.js';
 
 const { setTimeout, clearTimeout } = timers;
-/** Fakes have another `name`. */
-const IS_REAL = setTimeout.name === 'setTimeout';
+/** The fakes of `node:test` have another `name`. */
+const IS_REAL = setTimeout.name === 'setTimeout' && ![setTimeout, clearTimeout].some(isTestDouble);
+/** A spy hides the method of the prototype. */
+const { now = performance.now } = Object.getPrototypeOf(performance) as Partial<typeof performance>;
 
 /** The real `performance.now`. */
-export const elapsedNow = BUN_FAKES?.elapsedMs.bind(BUN_FAKES) ?? performance.now.bind(performance);
+export const elapsedNow = BUN_FAKES?.elapsedMs.bind(BUN_FAKES) ?? now.bind(performance);
 /** A timer that is later than this was held up by work on this thread. */
 const LATE_MS = 5;
 

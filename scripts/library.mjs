@@ -24,16 +24,17 @@ export const ENTRIES = {
   jest: 'server/testing/jest',
   mocha: 'server/testing/mocha',
   'node-test': 'server/testing/node-test',
+  register: 'server/testing/loading/register',
   vitest: 'server/testing/vitest',
 };
 /** The clients that have a drop-in, each with its oldest version. iovalkey is a fork of ioredis: the code is the same. */
 const DROP_INS = { ioredis: 5, iovalkey: 0 };
 /**
  * The sources that run in the realm of each test file (server/testing/loading/library.ts): those that make the values,
- * errors and promises which tests see, and those that look for fake timers.
+ * errors and promises which tests see, and those that look for fake timers. The address guard outlives test files.
  */
 const IN_REALM =
-  /^(server\/(index|in-process\/.*|testing\/.*)|datatypes\/(clock|timers-clock|quiet)|protocol\/(checks|own-error|reply-decoder|request-writer))\.ts$/;
+  /^(?!.*\/address-guard\.ts$)(server\/(index|in-process\/.*|testing\/.*)|datatypes\/(clock|timers-clock|quiet)|protocol\/(checks|own-error|reply-decoder|request-writer))\.ts$/;
 /** The sources that an entry point holds itself. */
 const NEEDS_A_PEER = /^server\/testing\/ioredis/;
 /** The sources whose classes users meet. */
@@ -44,6 +45,13 @@ const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.
  * missing, so this runs before anything else.
  */
 const REFUSE_BUNDLING = "require('./unbundled.cjs');\n";
+/** jest hands a test's mocks of Node's modules to every file that it loads. */
+const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !process.versions.bun) {
+  const usual = require;
+  require = Object.assign((name) => (name.startsWith('node:') ? jest.requireActual(name) : usual(name)), usual);
+}\n`;
+/** For the files that all test files of a thread share. */
+const COPY_BUILT_INS = "require = require('./built-ins.cjs').withoutTestDoubles(require);\n";
 const UNBUNDLED = `'use strict';
 if (typeof __filename !== 'string' || !__filename.endsWith('unbundled.cjs')) {
   throw new Error(
@@ -63,7 +71,11 @@ export async function bundleLibrary() {
   rmSync(FOLDER, { recursive: true, force: true });
   const common = { outdir: FOLDER, entryNames: '[name]', metafile: true };
   const commonJs = { ...COMMON_JS, ...common, outExtension: { '.js': '.cjs' } };
-  const shared = new Set([INDEX, 'server/in-process/connection/test-file']);
+  const shared = new Set([
+    INDEX,
+    'server/in-process/connection/test-file',
+    'server/testing/preset',
+  ]);
   const plugins = [importFromCore(shared), keepClassNames];
   const entries = await Promise.all([
     build({
@@ -72,7 +84,7 @@ export async function bundleLibrary() {
         ...['bun', 'ioredis', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
         { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
       ],
-      banner: { js: `'use strict';\n${REFUSE_BUNDLING}` },
+      banner: { js: `'use strict';\n${REFUSE_BUNDLING}${BYPASS_MOCKS}` },
       external: ['bun:test'],
       plugins,
     }),
@@ -103,23 +115,35 @@ export async function bundleLibrary() {
       plugins: [await standIns(build), keepClassNames],
     },
   );
-  const loaders = await build({
-    ...commonJs,
-    entryPoints: ['drop-in', 'engine', 'library'].map(
-      (name) => `server/testing/loading/${name}.ts`,
-    ),
-    banner: { js: `'use strict';\n${REFUSE_BUNDLING}${COMMON_JS.banner.js}` },
-    define: core.define,
-    external: ['./engine.cjs', '@jest/globals'],
-  });
+  const loaders = await bundleLoaders(build, commonJs, core.define);
   writeLicenses(FOLDER, [...core.sources, ...STAND_IN_SOURCES]);
   write('unbundled.cjs', UNBUNDLED);
   writeModules(core.files, modules);
   wrapDropIns();
   writeReexports();
-  const inputs = [...entries, loaders].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const inputs = [...entries, ...loaders].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
   writeStamp(FOLDER, [...inputs, ...core.sources, ...STAND_IN_SOURCES, ...tools]);
+}
+
+/** The small files that run before the library is loaded. The preset needs the address guard without the engine. */
+function bundleLoaders(build, options, define) {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const loader = (name) => `server/testing/loading/${name}.ts`;
+  const bundle = (entryPoints, first = '') =>
+    build({
+      ...options,
+      entryPoints,
+      banner: {
+        js: `'use strict';\n${REFUSE_BUNDLING}${BYPASS_MOCKS}${first}${COMMON_JS.banner.js}`,
+      },
+      define: { ...define, LIBRARY_NAME: JSON.stringify(`valkey-ts ${version}`) },
+      external: ['./*.cjs', '@jest/globals'],
+    });
+  return Promise.all([
+    bundle(['built-ins', 'drop-in', 'library', 'register'].map(loader)),
+    bundle([loader('engine'), 'server/in-process/connection/address-guard.ts'], COPY_BUILT_INS),
+  ]);
 }
 
 /** Leaves imports of an entry point to the core, and adds them to `shared`. */
@@ -158,11 +182,6 @@ const keepClassNames = {
 
 /** Writes a small file for each of the modules that entry points import. */
 function writeModules(files, modules) {
-  // Test runners load a package again for the code under test (`jest.resetModules`, packages that vitest inlines):
-  // all copies of one version find the library that the first one loaded. Each test file of jest has a `globalThis` of
-  // its own.
-  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
-  const found = `globalThis[Symbol.for('valkey-ts ${version}')] ??= require('./library.cjs').library`;
   // Not through library.cjs, which would keep the compiled code of this process, where no server runs.
   const require = createRequire(import.meta.url);
   const run = (chunk, others) => require(`../${FOLDER}/${files[chunk]}`)(require, others, FOLDER);
@@ -175,7 +194,7 @@ function writeModules(files, modules) {
     );
     write(
       `${fileOf(source)}.cjs`,
-      `'use strict';\nconst all = (${found})['${source}.ts'];\n${names.join('')}`,
+      `'use strict';\nconst all = require('./library.cjs').library()['${source}.ts'];\n${names.join('')}`,
     );
   }
 }

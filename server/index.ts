@@ -17,6 +17,7 @@ import { COMMANDS } from './commands/index.js';
 import { sentinelCommands } from './commands/sentinel/table.js';
 import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
+import { guardAddresses } from './in-process/connection/claimed-addresses.js';
 import { givenValue } from './in-process/engine.js';
 import { LocalNetwork } from './in-process/network/local-network.js';
 import {
@@ -40,6 +41,7 @@ export { ReplyError, type ReplyValue } from '../protocol/reply-decoder.js';
 export type { StartedCluster } from './in-process/cluster/start.js';
 export { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 export type { CommandHistory, SentCommand } from './in-process/command-history.js';
+export { releaseAddresses } from './in-process/connection/claimed-addresses.js';
 export type { ConnectErrorCode } from './in-process/connection/connect-error.js';
 export type { EngineStream } from './in-process/connection/engine-stream.js';
 export type {
@@ -141,6 +143,7 @@ export function startServer(options?: ServerOptions): StartedServer;
 /** @param commands - The commands that it has. @internal */
 export function startServer(options: ServerOptions, commands: readonly Command[]): StartedServer;
 export function startServer(options: ServerOptions = {}, commands = COMMANDS): StartedServer {
+  guardAddresses(options);
   checkOptions('start server', options, SERVER_OPTIONS);
   const { replicaOf } = options;
   const clock = clockOf(options.clock ?? replicaOf?.clock ?? 'system');
@@ -183,6 +186,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Valke
 
 /** Like `createCluster`, but returns the cluster before it is ready. */
 export function startCluster(options: ClusterOptions = {}): StartedCluster {
+  guardAddresses(options);
   checkOptions('start a cluster', options, CLUSTER_OPTIONS);
   return startNodes(options, clockOf(options.clock ?? 'system'), COMMANDS);
 }
@@ -198,6 +202,7 @@ export function startCluster(options: ClusterOptions = {}): StartedCluster {
 export async function createSentinel<C extends Clock = Clock>(
   options: SentinelOptions<C>,
 ): Promise<ValkeySentinel<C>> {
+  guardAddresses(options);
   checkOptions('start a Sentinel', options, SENTINEL_OPTIONS, ['primaries']);
   const [first, ...others] = Object.values(options.primaries);
   const invalid = (reason: string) => new RangeError(`Cannot start a Sentinel: ${reason}`);

@@ -43,6 +43,8 @@ export class Database {
   readonly keyspace: Keyspace;
   /** Whether a client or a file ever selected it. MEMORY STATS lists only such databases. */
   wasUsed: boolean;
+  /** By key, the lowest timestamp of the stream IDs that XADD generates. Only the reset of a test server sets any. */
+  streamIdFloors: Map<string, number> | null = null;
 
   private readonly entries: Entries;
   /** The result of `stringAt`. */

@@ -144,7 +144,7 @@ function noTrimmingUnlessDigit(call: Call, i: number): TrimOptions {
  */
 function chooseId(call: Call, last: StreamId | undefined, id: StreamId, isAuto: boolean): void {
   if (isAuto) {
-    id.toMs(call.clock.now());
+    id.toMs(Math.max(call.clock.now(), call.db.streamIdFloors?.get(call.text(1)) ?? 0));
     if (last !== undefined && id.compare(last) <= 0) id.copy(last).increment();
     return;
   }

@@ -1,7 +1,7 @@
 /** Authentication: which clients are logged in, and as whom. */
 
 import { WRONG_PASSWORD } from '../../protocol/refusals/clients.js';
-import type { User } from '../acl/user.js';
+import { DEFAULT_USER, type User } from '../acl/user.js';
 import type { Users } from '../acl/users.js';
 import type { Config } from '../config/config.js';
 import type { Clients } from './clients.js';
@@ -41,10 +41,14 @@ export class Authentication {
    */
   authenticate(client: Client, name: string, password: string, command: Uint8Array): void {
     const { acl, denials } = this.parts;
-    const user = acl.users.get(name);
-    // A token must not lead to more rights without a password, as it would with a default user that needs none.
-    if (user?.accepts(password) && !(client.isRest && user.needsNoPassword)) {
+    const known = acl.users.get(name);
+    const ofUrl = client.transport?.userOfUrl?.(name);
+    // A user that needs no password must not give a token more permissions, nor hide a wrong password in a test.
+    const isTooLax = known?.needsNoPassword && (client.isRest || ofUrl !== undefined);
+    const user = known ?? ofUrl;
+    if (user && (ofUrl?.accepts(password) || (known?.accepts(password) && !isTooLax))) {
       this.logIn(client, user);
+      client.transport?.loggedIn?.(name, password);
       return;
     }
     denials.note(client, { reason: 'auth', object: command, username: name });
@@ -85,21 +89,23 @@ export class Authentication {
     // The server's own clients have no user.
     if (client.id === INTERNAL_CLIENT_ID) return;
     login.user = this.parts.acl.users.default;
-    login.isAuthenticated = this.admitsAll;
+    login.isAuthenticated = this.admits(client);
     limits.authenticated = login.isAuthenticated;
   }
 
   /** Authenticated clients stay so. Whether the others need AUTH depends on the default user. */
   defaultUserChanged(): void {
-    for (const { limits, login } of this.parts.clients.values()) {
-      limits.authenticated = login.isAuthenticated || this.admitsAll;
+    for (const client of this.parts.clients.values()) {
+      client.limits.authenticated = client.login.isAuthenticated || this.admits(client);
     }
   }
 
-  /** Whether clients may run commands without AUTH. */
-  private get admitsAll(): boolean {
+  /** Whether a client may run commands without AUTH. */
+  private admits({ transport }: Client): boolean {
     const { isOn, needsNoPassword } = this.parts.acl.users.default;
-    return isOn && needsNoPassword;
+    return (
+      isOn && needsNoPassword && transport?.userOfUrl?.(DEFAULT_USER)?.needsNoPassword !== false
+    );
   }
 
   /** `requirepass` is the only password of the default user. */

@@ -102,7 +102,9 @@ const auth = command(
   (call: ServerCall) => {
     const { server, client } = call;
     if (call.argc > 3) throw SYNTAX_ERROR;
-    if (call.argc === 2 && server.authentication.needsNoPassword) throw NO_PASSWORD_SET;
+    const hasPassword =
+      !server.authentication.needsNoPassword || client.transport?.userOfUrl?.(DEFAULT_USER);
+    if (call.argc === 2 && !hasPassword) throw NO_PASSWORD_SET;
     const user = call.argc === 3 ? call.text(1) : DEFAULT_USER;
     server.authentication.authenticate(client, user, call.text(call.argc - 1), call.bytes(0));
     call.reply.ok();

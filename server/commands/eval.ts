@@ -121,7 +121,10 @@ function evalshaCommand(variant: Variant): Command {
     if (call.length(1) !== SHA_LENGTH) throw NO_SCRIPT;
     if (call.client.debugMode !== null) throw EVAL_FOR_DEBUGGING;
     const keyCount = readKeyCount(call, NOT_AN_INTEGER);
-    const script = call.server.scripts.cache.findIn(call.buffer, call.start(1));
+    const { scripts } = call.server;
+    const script =
+      scripts.cache.findIn(call.buffer, call.start(1)) ??
+      scripts.recompile(call.client, call.word(1));
     if (script === undefined) throw NO_SCRIPT;
     call.server.scripts.runScript(call, script, keyCount, variant.isReadOnly);
   });

@@ -5,11 +5,22 @@
 import fs from 'node:fs';
 import { dirname, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isTestDouble } from '../../datatypes/test-doubles.js';
 import { MissingFile } from '../../protocol/misuse.js';
 import { codeOf } from '../../protocol/thrown.js';
 
-/** A test may replace this function later. */
-const { readFileSync } = fs;
+/** A test may replace this function later, or have replaced it already. */
+const readFileSync = isTestDouble(fs.readFileSync) ? readByDescriptor : fs.readFileSync;
+
+function readByDescriptor(path: string): Buffer {
+  const descriptor = fs.openSync(path, 'r');
+  try {
+    const bytes = Buffer.alloc(fs.fstatSync(descriptor).size);
+    return bytes.subarray(0, fs.readSync(descriptor, bytes));
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
 
 /** @param name - Relative to the running bundle; to dist/bundle where the sources are compiled one by one. */
 export function ownPath(name: string): string {

@@ -16,6 +16,7 @@ import type { KeyWait } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { KeyTable } from '../../datatypes/keyspace/key-table.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
+import { Type } from '../../datatypes/store/entry.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import { UNBLOCKED } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -111,6 +112,13 @@ export class BlockedClients implements DatabaseListener {
     });
     for (let i = wait.firstKeyAt; i < wait.endKeysAt; i++) this.enqueue(blocked, call, i);
     if (blocked.unblockOnNoKey) this.unblockOnNoKey++;
+    else if (wait.type === Type.stream) call.client.followedStreams = blocked.queues;
+  }
+
+  /** Ends the wait without a reply. The request runs again when its client resumes. */
+  postpone(blocked: BlockedRequest): void {
+    this.release(blocked);
+    blocked.client.postponed = blocked;
   }
 
   /** Blocks the client of `call` until there are enough acknowledgements. */

@@ -2,14 +2,8 @@
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ListeningAddress } from '../network/listener.js';
 import { type Address, addressKey, DEFAULT_PORT } from './connection/address.js';
-import {
-  claimAddress,
-  claimedServer,
-  type LocalServer,
-  noteListening,
-  releaseAddresses,
-  releaseClaims,
-} from './connection/claimed-addresses.js';
+import { claimAddress, claims } from './connection/claimed-addresses.js';
+import type { LocalServer } from './connection/route.js';
 
 export interface PortOptions {
   readonly listen?: boolean | undefined;
@@ -24,9 +18,10 @@ export class Ports {
   private readonly server: LocalServer;
   /** With the ports that the system has chosen. */
   bound: readonly ListeningAddress[] = [];
-  /** By `addressKey`. */
+  /** By `addressKey`. They outlast `close`, for a restart. */
   private readonly claimed = new Map<string, Address>();
-  private hasClaims = true;
+  /** The functions that end the claims; null while the server is closed. */
+  private releases: (() => void)[] | null = [];
 
   constructor(server: LocalServer) {
     this.server = server;
@@ -82,9 +77,8 @@ export class Ports {
   /** After a restart: listens where the engine before it did. */
   async reopen(): Promise<void> {
     await this.open(this.bound);
-    if (this.hasClaims) return;
-    this.hasClaims = true;
-    for (const address of this.claimed.values()) claimAddress(this.server, address);
+    if (this.releases !== null) return;
+    this.releases = [...this.claimed.values()].map((address) => claimAddress(this.server, address));
   }
 
   private configureTls(addresses: readonly ListeningAddress[]): void {
@@ -99,27 +93,41 @@ export class Ports {
       return { host, isSecure, port: typeof address === 'object' && address ? address.port : port };
     });
     for (const address of this.bound) {
-      if (address.host === LOOPBACK_ADDRESS) noteListening(this.server, address);
+      if (address.host === LOOPBACK_ADDRESS) claims.listening.set(addressKey(address), this.server);
     }
   }
 
   claim(addresses: readonly Address[]): void {
     for (const address of addresses) {
-      const isNew =
-        !this.claimed.has(addressKey(address)) || claimedServer(address) !== this.server;
-      this.claimed.set(addressKey(address), address);
-      if (this.hasClaims && isNew) claimAddress(this.server, address);
+      const key = addressKey(address);
+      const isNew = !this.claimed.has(key) || claims.find(address)?.owner !== this.server;
+      this.claimed.set(key, address);
+      if (isNew) this.releases?.push(claimAddress(this.server, address));
     }
   }
 
-  leaveClaims(): void {
+  /** Ends the claims for good. @returns Their addresses. */
+  leaveClaims(): Address[] {
+    const left = [...this.claimed.values()];
+    this.endClaims();
     this.claimed.clear();
-    releaseClaims(this.server);
+    return left;
   }
 
   /** The server closes. */
   release(): void {
-    this.hasClaims = false;
-    releaseAddresses(this.server);
+    this.endClaims();
+    this.releases = null;
+    for (const [key, server] of claims.listening) {
+      if (server !== this.server) continue;
+      claims.listening.delete(key);
+      claims.vacated.add(key);
+    }
+  }
+
+  private endClaims(): void {
+    if (this.releases === null) return;
+    for (const release of this.releases.splice(0)) release();
+    for (const key of this.claimed.keys()) claims.vacated.add(key);
   }
 }

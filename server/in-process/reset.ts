@@ -1,24 +1,20 @@
 /** Resets a server to its initial state, for the next test: faster than starting a new one. */
 
-import type { Clock } from '../../datatypes/clock.js';
 import { ManualClock } from '../../datatypes/clock.js';
 import { type Requirements, TRUE_OR_FALSE } from '../../protocol/checks.js';
-import type { Role } from '../acl/role.js';
-import type { User } from '../acl/user.js';
-import type { Client } from '../clients/state/client.js';
-import type { Settings } from '../config/config.js';
 import type { Server } from '../server.js';
+import type { Checkpoint, Configuration } from './checkpoint.js';
 import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
 import type { PlainData } from './plain-values.js';
+import type { Survivors } from './survivors.js';
 
-/** @internal */
+/** The state that a reset leads to: that of the server's options, unless there is a checkpoint. @internal */
 export interface InitialState {
   readonly seed: number | undefined;
   readonly data: PlainData;
-  readonly settings: Settings;
-  readonly users: readonly User[];
-  readonly roles: readonly Role[];
+  readonly configuration: Configuration;
+  readonly checkpoint?: Checkpoint | undefined;
 }
 
 export interface ResetOptions {
@@ -51,41 +47,38 @@ export function flush(client: InternalClient): void {
 /** @internal */
 export function reset(
   server: Server,
-  internalClient: InternalClient,
+  { internalClient, survivors }: { internalClient: InternalClient; survivors: Survivors },
   initial: InitialState,
   options: ResetOptions = {},
 ): void {
+  const { checkpoint } = initial;
+  const { roles, settings, users } = checkpoint?.configuration ?? initial.configuration;
+  const { clock, config, isReplica, keyspace, random } = server.context;
   server.pause.end('client');
-  for (const client of [...server.clients.values()]) {
-    if (options.closeClients) server.clients.closeNow(client);
-    else resetClient(server, internalClient, client);
+  if (options.closeClients) {
+    for (const client of [...server.clients.values()]) server.clients.closeNow(client);
   }
-  // A replica of a cluster keeps its role: its primary sends it the flush.
-  const { isReplica } = server.context;
-  server.context.config.restore(initial.settings);
-  server.accounts.replaceAll({
-    roles: initial.roles,
-    users: initial.users.map((user) => user.copy()),
-  });
+  const resume = survivors.interrupt();
+  const memories = survivors.recall();
+  config.restore(settings);
+  server.accounts.replaceAll({ roles, users: users.map((user) => user.copy()) });
   for (const { state } of server.modules.loaded) state.peer?.reset();
+  // A replica of a cluster keeps its role: its primary sends it the flush.
   if (!isReplica) internalClient.unchecked(() => flush(internalClient));
   for (const [name, ...request] of CLEARING_COMMANDS) {
     if (internalClient.hasCommand(name)) internalClient.run(...request);
   }
-  server.context.keyspace.lazyFree.drain();
-  resetTime(server.context.clock);
-  if (initial.seed !== undefined) server.context.random.reseed(initial.seed);
-  load(internalClient, initial.data);
+  keyspace.lazyFree.drain();
+  if (clock instanceof ManualClock) {
+    if (checkpoint === undefined) clock.reset();
+    else clock.resetTo(checkpoint.dateMs);
+  }
+  if (initial.seed !== undefined) random.reseed(initial.seed);
+  if (checkpoint === undefined) load(internalClient, initial.data);
+  else checkpoint.addTo(server, internalClient);
+  survivors.honor(memories);
+  resume();
   server.resetStats();
   server.hotKeys.reset();
   server.context.effects.dirty = 0;
-}
-
-function resetClient(server: Server, internalClient: InternalClient, client: Client): void {
-  server.watchedKeys.endTransaction(client);
-  if (client.waiting !== null) internalClient.run('CLIENT', 'UNBLOCK', client.id);
-}
-
-function resetTime(clock: Clock): void {
-  if (clock instanceof ManualClock) clock.reset();
 }

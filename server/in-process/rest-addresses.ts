@@ -2,7 +2,8 @@
 import { connect, type Socket } from 'node:net';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { type Address, addressKey } from './connection/address.js';
-import { claimAddress, type LocalServer } from './connection/claimed-addresses.js';
+import { claimAddress, claims } from './connection/claimed-addresses.js';
+import type { LocalServer } from './connection/route.js';
 
 export class RestAddresses {
   private readonly server: LocalServer;
@@ -27,10 +28,18 @@ export class RestAddresses {
     }
   }
 
-  /** New sockets use the network again. */
-  leave(): void {
+  /** Ends the claims for good. @returns Their addresses. */
+  leave(): Address[] {
+    const left = [...this.addresses.values()];
     this.addresses.clear();
     for (const release of this.releases?.splice(0) ?? []) release();
+    return left;
+  }
+
+  /** Ends the connections if another server has taken an address over: `fetch` would go on using them. */
+  dropIfDisplaced(): void {
+    const isLost = (address: Address) => claims.find(address)?.owner !== this.server;
+    if ([...this.addresses.values()].some(isLost)) this.drop();
   }
 
   open(): void {
@@ -43,6 +52,10 @@ export class RestAddresses {
   close(): void {
     for (const release of this.releases ?? []) release();
     this.releases = null;
+    this.drop();
+  }
+
+  private drop(): void {
     for (const socket of this.sockets) socket.destroy();
   }
 

@@ -52,7 +52,13 @@ export class Snapshot {
   /** Replaces all data of a server. Keys that have expired since the snapshot are not restored. @internal */
   restoreTo(client: InternalClient): void {
     if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
-    if (this.functions !== null) client.run('FUNCTION', 'RESTORE', this.functions, 'FLUSH');
+    if (this.functions !== null) client.run('FUNCTION', 'FLUSH', 'SYNC');
+    this.addTo(client, 0);
+  }
+
+  /** Adds the data to that of a server. @param laterMs - How much later the keys are to expire. @internal */
+  addTo(client: InternalClient, laterMs: number): void {
+    if (this.functions !== null) client.run('FUNCTION', 'RESTORE', this.functions, 'REPLACE');
     let selected = 0;
     for (const { database, words } of this.auxiliaryRequests) {
       client.select(database);
@@ -62,7 +68,7 @@ export class Snapshot {
     for (const { db, key, payload, expireAtMs } of this.keys) {
       if (db !== selected) client.select(db);
       selected = db;
-      client.run('RESTORE', key, expireAtMs, payload, 'REPLACE', 'ABSTTL');
+      client.run('RESTORE', key, expireAtMs && expireAtMs + laterMs, payload, 'REPLACE', 'ABSTTL');
     }
     if (selected !== 0) client.select(0);
   }

@@ -22,6 +22,7 @@ import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ParameterName } from '../config/parameters/table.js';
 import { SocketTransport } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
+import { Checkpoint, configurationOf } from './checkpoint.js';
 import { CommandHistory } from './command-history.js';
 import {
   type Address,
@@ -30,7 +31,7 @@ import {
   isHttpUrl,
   readAddress,
 } from './connection/address.js';
-import { claimAddress } from './connection/claimed-addresses.js';
+import { claims, leaveAddress } from './connection/claimed-addresses.js';
 import { connectError } from './connection/connect-error.js';
 import { EngineStream } from './connection/engine-stream.js';
 import { testFile } from './connection/test-file.js';
@@ -51,6 +52,7 @@ import { followFromStart, inSync, resync } from './replica.js';
 import { type Reported, type ReportOptions, writeReport } from './report/report.js';
 import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } from './reset.js';
 import { Snapshot } from './snapshot.js';
+import { Survivors } from './survivors.js';
 import { TestConnection } from './test-connection.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
 import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
@@ -91,6 +93,7 @@ interface Run {
   readonly engine: Server;
   readonly initial: Omit<InitialState, 'data'>;
   readonly testConnection: TestConnection;
+  readonly survivors: Survivors;
   /** Created when it is first used. */
   internal: InternalClient | null;
   closing?: Promise<void>;
@@ -142,19 +145,23 @@ export class ValkeyServer<C extends Clock = Clock> {
     const engine = withOwnErrors(() => makeEngine(setup, { log, member, seed, exit }));
     this.outliveFile();
     this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
-    const users = engine.acl.users.all.map((user) => user.copy());
-    const initial = {
-      seed,
-      users,
-      roles: engine.acl.users.allRoles,
-      settings: engine.context.config.settings(),
+    return {
+      engine,
+      initial: { seed, configuration: configurationOf(engine) },
+      testConnection: new TestConnection(engine),
+      survivors: new Survivors(engine, () => this.internalClient),
+      internal: null,
     };
-    return { engine, initial, testConnection: new TestConnection(engine), internal: null };
   }
 
   /** The engine, for tools and tests that need its internals. A restart replaces it. @internal */
   get engine(): Server {
     return this.run.engine;
+  }
+
+  /** @internal */
+  get survivors(): Survivors {
+    return this.run.survivors;
   }
 
   /** @internal */
@@ -260,8 +267,8 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /**
    * Redirects sockets that this process opens to these addresses: they reach this server, without the network. Other
-   * sockets are not affected. Closing the server ends the redirection. If several servers use the same address, sockets
-   * reach the latest one.
+   * sockets are not affected. If several servers use the same address, sockets reach the latest one. Once all of them
+   * have closed, connections to the address are refused, until `leaveAddresses` or `releaseAddresses`.
    *
    * @param addresses - Each is a `host`, `host:port` or URL. The default port is 6379. At a URL with `http` or `https`
    *   there is the REST API, which needs the option `rest`.
@@ -282,10 +289,13 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.web.restAddresses.add(web);
   }
 
-  /** Ends `listenAt`: new sockets to its addresses use the network again. Open connections stay. */
+  /**
+   * Ends `listenAt`, also after `close`: new sockets to its addresses use the network again, unless another server has
+   * them too. Open connections stay open.
+   */
   leaveAddresses(): void {
-    this.ports.leaveClaims();
-    this.web.restAddresses.leave();
+    const left = [...this.ports.leaveClaims(), ...this.web.restAddresses.leave()];
+    for (const address of left) leaveAddress(address);
   }
 
   /** The error of a new connection to this server under an address; null when connections are accepted. */
@@ -382,21 +392,27 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   reset(options: ResetOptions = {}): void {
     checkOptions('reset the server', options, RESET_OPTIONS);
+    this.resetTo(undefined, options);
+  }
+
+  /** As `reset`, but to a checkpoint if there is one. @internal */
+  resetTo(checkpoint: Checkpoint | undefined, options: ResetOptions = {}): void {
     const { data = {}, replicaOf } = this.setup;
     this.network.heal();
     if (this.engine.context.isReplica) this.engine.primaryLink.promote();
-    this.resetState(options, data);
+    this.resetState(options, { checkpoint, data });
     if (replicaOf !== undefined) followFromStart(this, replicaOf);
   }
 
   /** Resets all but the server's role. @internal */
-  resetState(options: ResetOptions, data: PlainData = {}): void {
-    const { engine, initial, testConnection } = this.run;
+  resetState(options: ResetOptions, state: Partial<InitialState> = {}): void {
+    const { engine, initial, survivors, testConnection } = this.run;
+    const { internalClient } = this;
     const restoreReplication = this.saveSettings(['replicaof', ...LOGIN]);
     this.installed?.faults.clear();
     testConnection.reset();
-    reset(engine, this.internalClient, { ...initial, data }, options);
-    if (engine.cluster !== null) restoreReplication();
+    reset(engine, { internalClient, survivors }, { ...initial, data: {}, ...state }, options);
+    if (engine.cluster !== null || state.checkpoint !== undefined) restoreReplication();
     this.installed?.history?.clear();
     this.installed?.recorder?.clear();
   }
@@ -496,6 +512,23 @@ export class ValkeyServer<C extends Clock = Clock> {
     const { engine, internalClient } = this;
     const databases = engine.context.keyspace.databases.length;
     return internalClient.unchecked(() => Snapshot.take(internalClient, databases));
+  }
+
+  /** @internal */
+  checkpoint(): Checkpoint {
+    return new Checkpoint(this.engine, this.internalClient);
+  }
+
+  /** Adds the data and scripts of another server, and the settings that its clients have changed. @internal */
+  absorb(other: ValkeyServer): void {
+    const checkpoint = other.checkpoint();
+    const initial = other.run.initial.configuration.settings;
+    const changed = [...checkpoint.configuration.settings].filter(
+      ([name, setting]) => initial.get(name) !== setting,
+    );
+    const { config } = this.engine.context;
+    config.restore(new Map([...config.settings(), ...changed]));
+    checkpoint.addTo(this.engine, this.internalClient);
   }
 
   /** Replaces all data and functions by those of a snapshot, which may be from another server. */
@@ -613,7 +646,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   private get interception(): Interception {
     if (this.installed === null) {
       this.installed = new Interception(this.engine, this.network, (address) =>
-        claimAddress(this, address),
+        claims.add({ address, owner: this, destination: () => ({ server: this }) }),
       );
     }
     return this.installed;

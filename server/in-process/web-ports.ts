@@ -5,7 +5,7 @@ import { loopIterations } from '../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { HttpPort } from '../http/http-port.js';
 import { bindAddress } from '../network/open-ports.js';
-import type { LocalServer } from './connection/claimed-addresses.js';
+import type { LocalServer } from './connection/route.js';
 import { RestAddresses } from './rest-addresses.js';
 import type { TestConsole } from './test-console.js';
 

@@ -22,9 +22,12 @@ export class Chunks {
   private readonly scripts = new Map<string, CompiledScript>();
   private readonly readAhead = new Map<string, Buffer>();
   private readonly onLoad: (script: CompiledScript) => void;
+  private readonly require: NodeJS.Require | undefined;
 
-  constructor(onLoad: (script: CompiledScript) => void = () => {}) {
+  /** @param require - Gives the chunks Node's modules. */
+  constructor(onLoad: (script: CompiledScript) => void = () => {}, require?: NodeJS.Require) {
     this.onLoad = onLoad;
+    this.require = require;
   }
 
   pathOf(chunk: string): string {
@@ -43,7 +46,7 @@ export class Chunks {
   private load(chunk: string): ChunkExports {
     const path = this.pathOf(chunk);
     const run = this.scriptOf(chunk).runInThisContext() as Chunk;
-    const exports = run(createRequire(path), this.exportsOf, path);
+    const exports = run(this.require ?? createRequire(path), this.exportsOf, path);
     this.loaded.set(chunk, exports);
     return exports;
   }

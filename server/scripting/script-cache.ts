@@ -104,6 +104,10 @@ export class ScriptCache implements HeapCache {
     return this.byBody.size;
   }
 
+  get all(): Script[] {
+    return [...this.byBody.values()];
+  }
+
   /** What counts for `maxmemory`. Code that may be dropped has its own limit, and must not displace keys. */
   get memoryBytes(): number {
     return this.sourceBytes + this.loadedCodeBytes;

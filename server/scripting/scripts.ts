@@ -96,6 +96,8 @@ export interface ScriptsParts extends ScriptLimitsParts {
 
 export class Scripts implements ScriptHost {
   readonly cache = new ScriptCache();
+  /** Returns the body of a script that the reset of a test server has flushed, if this client may rely on it. */
+  findFlushed: ((client: Client, sha: string) => string | undefined) | null = null;
   readonly args = new ScriptArgumentReader();
   readonly functions: Functions;
 
@@ -176,7 +178,14 @@ export class Scripts implements ScriptHost {
     return script;
   }
 
+  /** For EVALSHA of a script that is not cached: see `findFlushed`. */
+  recompile(client: Client, sha: string): Script | undefined {
+    const body = this.findFlushed?.(client, sha);
+    return body === undefined ? undefined : this.findOrCompile(body, false, client.isRest);
+  }
+
   flushScripts(): undefined {
+    this.findFlushed = null;
     this.cache.clear();
     this.evalState = null;
     this.countSettingRead();

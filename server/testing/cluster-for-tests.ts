@@ -1,22 +1,34 @@
 /** One cluster for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
+import type { Checkpoint } from '../in-process/checkpoint.js';
 import {
   type Clock,
   type ClusterOptions,
   type StartedCluster,
   startCluster,
   type ValkeyCluster,
+  type ValkeyServer,
 } from '../index.js';
-import { linger, unref } from './linger.js';
-import { setServer, unsetServer } from './server-in-use.js';
+import { unref } from './linger.js';
+import { serversInUse } from './server-in-use.js';
+import { type ResetOption, Suite } from './suite.js';
+
+/** The options of `useCluster`. */
+export interface UseClusterOptions extends ClusterOptions, ResetOption {}
 
 /** Gives tests access to their cluster. */
 export class ClusterForTests<C extends Clock = Clock> {
+  /** @internal */
+  readonly suite: Suite = new Suite(this);
+  /** @internal */
+  readonly isCluster = true;
+  /** @internal */
+  readonly isStopped = false;
   private readonly options: ClusterOptions;
   private started: StartedCluster | null = null;
 
   /** @internal */
-  constructor(options: ClusterOptions) {
-    this.options = { recordCommands: true, ...options };
+  constructor(options: UseClusterOptions) {
+    this.options = this.suite.configure(options);
   }
 
   /** The cluster. Its `url` can be used while the file is loaded; it serves keys from the first hook on. */
@@ -24,19 +36,9 @@ export class ClusterForTests<C extends Clock = Clock> {
     return this.create().cluster as unknown as ValkeyCluster<C>;
   }
 
-  /** Resolves when the cluster is ready, and the clients of this process connect to it. @internal */
-  async begin(): Promise<void> {
-    const { cluster, ready } = this.create();
-    const [first] = cluster.nodes;
-    if (first !== undefined) await setServer(first);
-    await ready;
-    unref(cluster.nodes);
-  }
-
   /** @internal */
-  async prepareTest(): Promise<void> {
-    await this.cluster.reset();
-    await this.begin();
+  get servers(): readonly ValkeyServer[] {
+    return this.started?.cluster.nodes ?? [];
   }
 
   /** What the report of a failed test is about; null if there is no cluster. @internal */
@@ -45,24 +47,48 @@ export class ClusterForTests<C extends Clock = Clock> {
   }
 
   /** @internal */
-  leave(): void {
-    if (this.started !== null) linger(this.cluster.nodes, Boolean(this.options.port));
-  }
-
-  /** @internal */
-  async close(): Promise<void> {
-    for (const node of this.started?.cluster.nodes ?? []) unsetServer(node);
-    await this.started?.cluster.close();
-  }
-
-  /** Creates the cluster, unless it exists. @internal */
   create(): StartedCluster {
     if (this.started !== null) return this.started;
     const started = startCluster(this.options);
     this.started = started;
-    // `begin` reports the error.
-    started.ready.catch(() => {});
-    unref(started.cluster.nodes);
+    unref(this.servers);
+    // The first hook reports the error.
+    started.ready.then(
+      () => unref(this.servers),
+      () => {},
+    );
+    serversInUse.arrange();
     return started;
+  }
+
+  /** @internal */
+  async reopen(): Promise<void> {
+    const closed = this.servers.filter((node) => node.isClosed);
+    for (const node of closed) await node.restart();
+    if (closed.length > 0) this.reopened();
+  }
+
+  /** @internal */
+  checkpoints(): Checkpoint[] {
+    return this.cluster.checkpoints();
+  }
+
+  /** @internal */
+  async resetTo(checkpoints: readonly Checkpoint[] | null): Promise<void> {
+    await (checkpoints === null ? this.cluster.reset() : this.cluster.resetTo(checkpoints));
+    this.reopened();
+  }
+
+  /** A node that starts again opens new ports, and claims its addresses again. */
+  private reopened(): void {
+    unref(this.servers);
+    serversInUse.arrange();
+  }
+
+  /** @internal */
+  async discard(): Promise<void> {
+    const { started } = this;
+    this.started = null;
+    await started?.cluster.close();
   }
 }

@@ -58,7 +58,12 @@ export interface VitestTask {
   readonly suite?: VitestTask;
   /** Whether it is expected to fail. */
   readonly fails?: boolean;
-  readonly result?: { readonly state: string; readonly errors?: readonly unknown[] };
+  readonly result?: {
+    readonly state: string;
+    readonly errors?: readonly unknown[];
+    /** Set when the test and its hooks have ended. */
+    readonly duration?: number;
+  };
 }
 
 /** Reports a test of vitest, if it has failed. @internal */

@@ -12,10 +12,8 @@ import {
 } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
 import { DEFAULT_PORT } from '../in-process/connection/address.js';
-import { isClaimedHost } from '../in-process/connection/claimed-addresses.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
-import { engineOf } from './ioredis-connector.js';
-import { chosenNode, ownServerAt } from './server-in-use.js';
+import { isOwnHost, routeToNode } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
 
@@ -34,7 +32,7 @@ export type Cluster = IORedisCluster;
 
 /** Names that only this process knows stay as they are. */
 const lookUp: DNSLookupFunction = (host, done) => {
-  if (isClaimedHost(host) || chosenNode() !== undefined) nextTick(() => done(null, host));
+  if (isOwnHost(host)) nextTick(() => done(null, host));
   else dns.lookup(host, done);
 };
 
@@ -61,9 +59,9 @@ class NodeConnector extends AbstractConnector {
 
   private open(): Stream {
     const { family, host = 'localhost', port = DEFAULT_PORT, tls: secure } = this.options;
-    const server = ownServerAt({ host, port }) ?? chosenNode();
-    if (server !== undefined) {
-      return new EngineSocket(engineOf(server, { host, port })) as unknown as Stream;
+    const found = routeToNode({ host, port });
+    if (found !== undefined) {
+      return new EngineSocket({ host, port }, found.route, found.ready) as unknown as Stream;
     }
     const address = { host, port, ...(family !== undefined && { family }) };
     return secure ? tls.connect({ ...address, ...secure }) : net.connect(address);

@@ -4,12 +4,11 @@ import { AbstractConnector, type RedisOptions, SentinelConnector } from 'ioredis
 import { nextTick } from '../../datatypes/event-loop.js';
 import { isPlainObject } from '../../protocol/checks.js';
 import { type Address, DEFAULT_PORT } from '../in-process/connection/address.js';
-import type { LocalServer } from '../in-process/connection/claimed-addresses.js';
+import { refusalOf } from '../in-process/connection/address-guard.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import type { PlainData } from '../in-process/plain-values.js';
 import type { ValkeyServer } from '../index.js';
-import type { Server } from '../server.js';
-import { isOwnAddress, serverAt } from './server-in-use.js';
+import { isOwnAddress, type PendingRoute, routeTo } from './server-in-use.js';
 
 /** The options of ioredis, and two for tests. */
 export interface InProcessOptions extends RedisOptions {
@@ -115,16 +114,17 @@ class EngineConnector extends AbstractConnector {
     return new Promise((resolve, reject) => {
       nextTick(() => {
         if (!this.connecting) return reject(new Error('Connection is closed.'));
-        this.stream = new EngineSocket(
-          engineOf(this.findServer(), this.address),
-        ) as unknown as Stream;
+        const { ready, route } = this.findRoute();
+        this.stream = new EngineSocket(this.address, route, ready) as unknown as Stream;
         resolve(this.stream);
       });
     });
   }
 
-  private async findServer(): Promise<LocalServer> {
-    return this.given ?? serverAt(this.sentinels.find(isOwnAddress) ?? this.address);
+  private findRoute(): PendingRoute {
+    const { given: server } = this;
+    if (server !== undefined) return { route: () => ({ server }), ready: Promise.resolve() };
+    return routeTo(this.sentinels.find(isOwnAddress) ?? this.address);
   }
 
   private get address(): Address {
@@ -133,7 +133,10 @@ class EngineConnector extends AbstractConnector {
   }
 
   private async load(data: PlainData): Promise<void> {
-    const server = await this.findServer();
+    const { ready, route } = this.findRoute();
+    await ready;
+    const server = route()?.server;
+    if (server === undefined) throw refusalOf(this.address);
     const { db = 0, keyPrefix } = this.options;
     server.load(keyPrefix ? withPrefix(data, keyPrefix) : data, { db });
   }
@@ -143,17 +146,6 @@ class EngineConnector extends AbstractConnector {
 function withPrefix(data: PlainData, prefix: string): PlainData {
   if (!isPlainObject(data)) return data;
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [prefix + key, value]));
-}
-
-/** @throws {Error} When the server refuses new connections. @internal */
-export async function engineOf(
-  found: LocalServer | Promise<LocalServer>,
-  address: Address,
-): Promise<Server> {
-  const server = await found;
-  const refusal = server.refusalAt(address);
-  if (refusal !== null) throw refusal;
-  return server.engine;
 }
 
 const DISCONNECT_TIMEOUT_MS = 2000;

@@ -5,12 +5,10 @@
  * used them for 250 ms, and they do not keep the process alive. Connections stay open even then, because most client
  * libraries emit an error when they lose one, and after the tests nothing handles errors.
  *
- * The REST API stays until another server opens one. Its clients connect anew at any time, and without its addresses
- * a hook that cleans up would reach the real database.
+ * Their addresses stay too, until another suite begins. So does the REST API, until another server opens one.
  */
 
 import { SystemClock } from '../../datatypes/clock.js';
-import { forgetVacated, releaseAddresses } from '../in-process/connection/claimed-addresses.js';
 import { testFile } from '../in-process/connection/test-file.js';
 import type { ValkeyServer } from '../index.js';
 
@@ -27,24 +25,19 @@ export function unref(servers: readonly ValkeyServer[]): void {
 /** Stops the servers as soon as no client uses them. @param hasFixedPorts - Whether the options name the ports. */
 export function linger(servers: readonly ValkeyServer[], hasFixedPorts: boolean): void {
   unref(servers);
-  // The next test file may need the same port, or the real hosts at these addresses.
+  // The next test file may need the same port.
   for (const server of servers) {
     const { listener } = server.engine;
-    server.ports.leaveClaims();
     server.web.leave();
     if (hasFixedPorts) for (const one of [...listener.tcpSockets]) listener.unbind(one);
   }
-  forgetVacated();
   let uses = usesOf(servers);
   const stopIfUnused = () => {
     const usesBefore = uses;
     uses = usesOf(servers);
     if (uses !== usesBefore || servers.some(hasSockets)) return;
     timer.cancel();
-    for (const server of servers) {
-      releaseAddresses(server);
-      void server.engine.stop();
-    }
+    for (const server of servers) void server.engine.stop();
   };
   const timer = new SystemClock({ keepsAlive: false }).every(() => UNUSED_MS, stopIfUnused);
   testFile.atEnd(() => timer.cancel());

@@ -1,4 +1,5 @@
 /** One server for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
+import type { Checkpoint } from '../in-process/checkpoint.js';
 import {
   type Clock,
   type ServerOptions,
@@ -6,17 +7,26 @@ import {
   startServer,
   type ValkeyServer,
 } from '../index.js';
-import { linger, unref } from './linger.js';
-import { setServer, unsetServer } from './server-in-use.js';
+import { unref } from './linger.js';
+import { serversInUse, setServer, unsetServer } from './server-in-use.js';
+import { type ResetOption, Suite } from './suite.js';
+
+/** The options of `useServer`. */
+export interface UseServerOptions extends ServerOptions, ResetOption {}
 
 /** Gives tests access to their server. */
 export class ServerForTests<C extends Clock = Clock> {
+  /** @internal */
+  readonly suite: Suite = new Suite(this);
+  /** @internal */
+  readonly isCluster = false;
+  /** @internal */
+  isStopped = false;
   private options: ServerOptions;
   private started: StartedServer | null = null;
-  private isStopped = false;
 
-  constructor(options: ServerOptions) {
-    this.options = { recordCommands: true, ...options };
+  constructor(options: UseServerOptions) {
+    this.options = this.suite.configure(options);
   }
 
   /**
@@ -34,12 +44,12 @@ export class ServerForTests<C extends Clock = Clock> {
    * clients of this process connect to it.
    */
   start(): StartedServer & Promise<StartedServer>;
-  /** Replaces the server by a new one with these options. */
-  start(options: ServerOptions): Promise<void>;
-  start(options?: ServerOptions): Promise<unknown> {
+  /** Replaces the server by a new one with these options. Without `reset`, that option stays as it was. */
+  start(options: UseServerOptions): Promise<void>;
+  start(options?: UseServerOptions): Promise<unknown> {
     if (options !== undefined) {
       return this.stop().then(() => {
-        this.options = { recordCommands: true, ...options };
+        this.options = this.suite.configure(options);
         return this.begin();
       });
     }
@@ -50,10 +60,9 @@ export class ServerForTests<C extends Clock = Clock> {
     return Object.assign(begun, started);
   }
 
-  /** Closes the server. `start`, or the next test, creates a new one. */
+  /** Closes the server. `start`, or the next test, creates a new one. Until then its addresses refuse connections. */
   async stop(): Promise<void> {
-    const closed = this.close();
-    this.started = null;
+    const closed = this.discard();
     this.isStopped = true;
     await closed;
   }
@@ -62,26 +71,12 @@ export class ServerForTests<C extends Clock = Clock> {
   async begin(): Promise<void> {
     const { server, ready } = this.create();
     await ready;
-    unref([server]);
     await setServer(server);
-  }
-
-  /** Resets the server, and starts it again if a test has closed it. @internal */
-  async prepareTest(): Promise<void> {
-    if (this.started?.server.isClosed) await this.started.server.restart({ keepData: false });
-    // A nested suite may have set its own server.
-    await this.begin();
-    this.server.reset();
-  }
-
-  /** What the report of a failed test is about; null if there is no server. @internal */
-  get subject(): ValkeyServer | null {
-    return this.started?.server ?? null;
   }
 
   /** Call it after the tests: stops the server as soon as no client uses it. */
   leave(): void {
-    if (this.started !== null) linger([this.started.server], Boolean(this.options.port));
+    this.suite.leave();
   }
 
   async close(): Promise<void> {
@@ -91,15 +86,56 @@ export class ServerForTests<C extends Clock = Clock> {
     await server.close();
   }
 
-  /** Creates the server, unless it exists. @internal */
+  /** @internal */
+  get servers(): readonly ValkeyServer[] {
+    return this.started === null ? [] : [this.started.server];
+  }
+
+  /** What the report of a failed test is about; null if there is no server. @internal */
+  get subject(): ValkeyServer | null {
+    return this.started?.server ?? null;
+  }
+
+  /** @internal */
   create(): StartedServer {
     if (this.started !== null) return this.started;
     const started = startServer(this.options);
     this.started = started;
     this.isStopped = false;
-    // `begin` reports the error.
-    started.ready.catch(() => {});
     unref([started.server]);
+    // The first hook reports the error.
+    started.ready.then(
+      () => unref([started.server]),
+      () => {},
+    );
+    serversInUse.arrange();
     return started;
+  }
+
+  /** @internal */
+  async reopen(keepData = true): Promise<void> {
+    if (!this.server.isClosed) return;
+    await this.server.restart({ keepData });
+    unref(this.servers);
+    serversInUse.arrange();
+  }
+
+  /** @internal */
+  checkpoints(): Checkpoint[] {
+    return [this.server.checkpoint()];
+  }
+
+  /** @internal */
+  async resetTo(checkpoints: readonly Checkpoint[] | null): Promise<void> {
+    await this.reopen(false);
+    this.server.resetTo(checkpoints?.[0]);
+    unref(this.servers);
+  }
+
+  /** @internal */
+  async discard(): Promise<void> {
+    const closed = this.close();
+    this.started = null;
+    await closed;
   }
 }

@@ -1,85 +1,233 @@
 /**
- * Chooses the server for ioredis clients without the option `server`: the server that has their address, or the one of
- * `useServer` or `setServer`, or else a server that is created for the address. An address whose server has closed
- * refuses connections.
+ * Chooses the server for clients that name none: those of the drop-in for ioredis, and those of `valkey-ts/register`.
+ * It also decides which suite owns an address that several have: see "Who owns an address" in docs/architecture.md.
  *
  * This state is global, because code under test creates its clients without knowing of a server. All entry points of
  * the package share it: see `scripts/library.mjs`.
  */
+import { SystemClock } from '../../datatypes/clock.js';
 import { type Address, addressKey } from '../in-process/connection/address.js';
-import {
-  claimedServer,
-  forgetVacated,
-  isVacated,
-  type LocalServer,
-} from '../in-process/connection/claimed-addresses.js';
-import { connectError } from '../in-process/connection/connect-error.js';
-import { createServer, type ValkeyServer } from '../index.js';
+import { addressGuard } from '../in-process/connection/address-guard.js';
+import { claims } from '../in-process/connection/claimed-addresses.js';
+import type { ClientRoute, LocalServer, RouteTarget } from '../in-process/connection/route.js';
+import { startServer, type ValkeyServer } from '../index.js';
+import { BUILT_IN_MODULES } from '../modules/names.js';
 
-/** A promise of the server that a test helper will choose. */
-class Expected {
-  resolve: (server: ValkeyServer) => void = () => {};
-  readonly server = new Promise<ValkeyServer>((resolve) => {
-    this.resolve = resolve;
-  });
+/** `ending`: its tests are over, and its own hooks may still run. @internal */
+export type Stage = 'declared' | 'running' | 'ending' | 'ended';
+
+/** A call of `useServer` or `useCluster`. @internal */
+export interface SuiteInUse {
+  readonly stage: Stage;
+  readonly isCluster: boolean;
+  /** Whether other test files may run between its declaration and its first hook. */
+  readonly isDeclaredEarly: boolean;
+  /** Empty before they are created, and after `tests.stop()`. */
+  readonly servers: readonly ValkeyServer[];
+  /** Creates the servers, unless they exist or were stopped. Resolves when they are ready. */
+  wake(): Promise<void> | null;
 }
 
-class ServersInUse {
-  chosen: ValkeyServer | null = null;
-  /** Not null when a test helper will choose a server: until then, clients wait for it. */
-  private expected: Expected | null = null;
-  /** Servers that were created for an address, by `addressKey`. */
-  private readonly created = new Map<string, Promise<ValkeyServer>>();
-
-  /** Makes clients wait until a server is chosen. */
-  expect(): void {
-    if (this.chosen === null) this.expected ??= new Expected();
-  }
-
-  /**
-   * Makes all clients use `server`. Servers that were created for an address are closed, so their clients reconnect.
-   */
-  async choose(server: ValkeyServer): Promise<void> {
-    this.chosen = server;
-    forgetVacated();
-    this.expected?.resolve(server);
-    const created = await Promise.all(this.created.values());
-    this.created.clear();
-    for (const other of created) await other.close();
-  }
-
-  /** Undoes `choose(server)`, unless another server was chosen since. */
-  drop(server: ValkeyServer): void {
-    if (this.chosen !== server) return;
-    this.chosen = null;
-    if (this.expected !== null) this.expected = new Expected();
-  }
-
-  at(address: Address): Promise<LocalServer> {
-    const own = ownServerAt(address);
-    if (own !== undefined) return own;
-    if (this.chosen !== null) return Promise.resolve(this.chosen);
-    if (this.expected !== null) return this.expected.server;
-    const key = addressKey(address);
-    let server = this.created.get(key);
-    if (server === undefined) {
-      server = createServer({ listen: false, clock: 'timers' });
-      this.created.set(key, server);
-    }
-    return server;
-  }
+/** A route, and a promise that resolves when it can be asked. @internal */
+export interface PendingRoute {
+  readonly route: ClientRoute;
+  readonly ready: Promise<unknown>;
 }
 
-const serversInUse = new ServersInUse();
-
-/** Makes clients wait until `setServer` is called. */
-export function expectServer(): void {
-  serversInUse.expect();
-}
+const PRECEDENCE: Readonly<Record<Stage, number>> = {
+  declared: 0,
+  ended: 1,
+  running: 2,
+  ending: 2,
+};
 
 /**
- * Makes ioredis clients connect to `server`, unless another server has their address, until `unsetServer`. Clients that are connected to
- * a server that was created for their address lose that connection and reconnect to `server`.
+ * How long clients wait for `useServer` once its module is imported. A client that is awaited at the top level of a
+ * module holds that call up, so it then gets a provisional server.
+ */
+const MAX_WAIT_MS = 1000;
+/** The keys of the implicit servers that stand for several addresses. */
+const PRESET = 'preset';
+const PROVISIONAL = 'provisional';
+
+class ServersInUse {
+  /** The server of `setServer`. */
+  chosen: ValkeyServer | null = null;
+  /** Whether a helper for a test runner was imported, which has not been called yet. */
+  isExpecting = false;
+  /** The last one owns the default server, and any address that it shares with others. */
+  suites: SuiteInUse[] = [];
+  /** Servers that were created because no other was there, by `addressKey`. */
+  private readonly implicit = new Map<string, ValkeyServer>();
+  private waiting: { readonly ended: Promise<void>; end(): void } | null = null;
+
+  /** Makes all clients use `server`. Implicit servers are closed, so their clients reconnect. */
+  async choose(server: ValkeyServer): Promise<void> {
+    this.chosen = server;
+    claims.vacated.clear();
+    this.waiting?.end();
+    await this.closeImplicit();
+  }
+
+  /** Of suites that have not begun, the first one has precedence. */
+  declare(suite: SuiteInUse): void {
+    this.suites.unshift(suite);
+    this.isExpecting = false;
+    this.arrange();
+  }
+
+  /** Call it when a suite has begun or ended. It then has precedence over the others of its stage. */
+  promote(suite: SuiteInUse): void {
+    this.suites = [...this.suites.filter((one) => one !== suite), suite];
+    this.suites.sort((a, b) => PRECEDENCE[a.stage] - PRECEDENCE[b.stage]);
+    this.arrange();
+  }
+
+  remove(suite: SuiteInUse): void {
+    this.suites = this.suites.filter((one) => one !== suite);
+  }
+
+  /** Puts the claims of the suites in the order of the suites. */
+  arrange(): void {
+    for (const suite of this.suites) {
+      claims.raise([suite]);
+      claims.raise(suite.servers);
+    }
+    this.waiting?.end();
+  }
+
+  /** Moves the open connections of the suites' servers to the server that their address leads to now. */
+  handOver(): void {
+    const all = () => [...this.suites.flatMap(({ servers }) => servers), ...this.implicit.values()];
+    const isOpen = (server: ValkeyServer) => server.engine.cluster === null && !server.isClosed;
+    const survivorsOf = (target: LocalServer) =>
+      all().find((one) => one === target && isOpen(one))?.survivors;
+    for (const server of all().filter(isOpen)) {
+      server.survivors.handOver(survivorsOf);
+      server.web.restAddresses.dropIfDisplaced();
+    }
+  }
+
+  /** Gives the data and the clients of the implicit servers to a suite, if that has replaced them. */
+  async adoptImplicit(suite: SuiteInUse): Promise<void> {
+    if (this.implicit.size === 0 || this.ownerOf(PRESET) !== suite) return;
+    await suite.wake();
+    const [heir] = suite.isCluster ? [] : suite.servers;
+    for (const server of this.implicit.values()) if (!server.isClosed) heir?.absorb(server);
+    this.handOver();
+    await this.closeImplicit();
+  }
+
+  private async closeImplicit(): Promise<void> {
+    const servers = [...this.implicit.values()];
+    this.implicit.clear();
+    await Promise.all(servers.map((server) => server.close()));
+  }
+
+  /** The route to the server that has an address, or had it in this test; undefined for other addresses. */
+  ownRouteTo(address: Address): ClientRoute | undefined {
+    // A suite that is not running must not take the clients of one that is.
+    const isRunning = ({ stage }: SuiteInUse) => stage === 'running' || stage === 'ending';
+    const idle = this.suites.some(isRunning) ? this.suites.filter((one) => !isRunning(one)) : [];
+    const ignored = idle.flatMap((suite) => [suite, ...suite.servers]);
+    const claim = claims.find(address, ignored);
+    if (claim !== undefined) return claim.destination;
+    const key = addressKey(address);
+    const server = claims.listening.get(key);
+    if (server !== undefined) return () => ({ server });
+    const isDown = claims.vacated.has(key) && !addressGuard.presetLoginsAt(address);
+    return isDown ? () => undefined : undefined;
+  }
+
+  /** Where clients go whose address no server has. */
+  defaultAt(address: Address): RouteTarget | undefined {
+    const logins = addressGuard.presetLoginsAt(address);
+    const server = this.defaultServer(keyOf(address));
+    const isProvisional = server === this.implicit.get(PROVISIONAL);
+    return server && { server, logins: isProvisional ? 'any' : logins };
+  }
+
+  /** Undefined while the server of the suite is stopped. */
+  defaultServer(key = PRESET): ValkeyServer | undefined {
+    const owner = this.ownerOf(key);
+    if (this.chosen !== null) return this.chosen;
+    if (owner === undefined) return this.implicit.get(PROVISIONAL) ?? this.implicitServer(key);
+    void owner.wake();
+    return owner.servers[0];
+  }
+
+  /** Tests that rely on the preset alone must not get the server of a suite that is over, or of another file. */
+  private ownerOf(key: string): SuiteInUse | undefined {
+    const suite = this.suites.at(-1);
+    const isAway =
+      suite?.stage === 'ended' || (suite?.stage === 'declared' && suite.isDeclaredEarly);
+    return key === PRESET && isAway ? undefined : suite;
+  }
+
+  isImplicit(server: ValkeyServer): boolean {
+    return [...this.implicit.values()].includes(server);
+  }
+
+  private implicitServer(key: string): ValkeyServer {
+    // The options of `useServer` are not known yet, so a provisional server has every module.
+    const modules = key === PROVISIONAL ? BUILT_IN_MODULES : [];
+    const server =
+      this.implicit.get(key) ?? startServer({ listen: false, clock: 'timers', modules }).server;
+    this.implicit.set(key, server);
+    return server;
+  }
+
+  /** Resolves when the default server is ready, or when it is no use to wait for it any longer. */
+  async whenReady(address: Address): Promise<void> {
+    if (this.chosen !== null || this.ownRouteTo(address) !== undefined) return;
+    const wake = () => this.ownerOf(keyOf(address))?.wake();
+    const isExpected = () =>
+      this.isExpecting &&
+      this.implicit.size === 0 &&
+      this.chosen === null &&
+      keyOf(address) !== PRESET;
+    if (isExpected() || wake() === null) await this.wait();
+    if (isExpected()) this.implicitServer(PROVISIONAL);
+    await wake();
+  }
+
+  private wait(): Promise<void> {
+    if (this.waiting !== null) return this.waiting.ended;
+    let end = () => {};
+    const ended = new Promise<void>((resolve) => {
+      const timer = new SystemClock().after(MAX_WAIT_MS, () => end());
+      end = () => {
+        timer.cancel();
+        this.waiting = null;
+        resolve();
+      };
+    });
+    this.waiting = { ended, end };
+    return ended;
+  }
+
+  /** A running node of the cluster of `useCluster` or `setServer`, once `ready` has resolved; undefined without one. */
+  defaultNode(): { ready: Promise<unknown>; find(): ValkeyServer | undefined } | undefined {
+    const { chosen } = this;
+    const suite = this.suites.findLast(({ isCluster }) => isCluster);
+    const nodes = () => (chosen?.engine.cluster ? chosen.neighbours : suite?.servers);
+    if (nodes() === undefined) return undefined;
+    const ready = (async () => suite?.wake())();
+    return { ready, find: () => nodes()?.find((node) => !node.isClosed) };
+  }
+}
+
+/** The key of the implicit server for an address. */
+function keyOf(address: Address): string {
+  return addressGuard.presetLoginsAt(address) === undefined ? addressKey(address) : PRESET;
+}
+
+/** @internal */
+export const serversInUse = new ServersInUse();
+
+/**
+ * Makes ioredis clients connect to `server`, unless another server has their address, until `unsetServer`. Clients that
+ * are connected to a server that was created for their address lose that connection and reconnect to `server`.
  */
 export function setServer(server: ValkeyServer): Promise<void> {
   return serversInUse.choose(server);
@@ -87,29 +235,38 @@ export function setServer(server: ValkeyServer): Promise<void> {
 
 /** Undoes `setServer(server)`, unless another server was set since. */
 export function unsetServer(server: ValkeyServer): void {
-  serversInUse.drop(server);
+  if (serversInUse.chosen === server) serversInUse.chosen = null;
 }
 
-/** The server that has an address; a refusal if one had it; undefined for other addresses. @internal */
-export function ownServerAt(address: Address): Promise<LocalServer> | undefined {
-  const server = claimedServer(address);
-  if (server !== undefined) return Promise.resolve(server);
-  return isVacated(address) ? Promise.reject(connectError('ECONNREFUSED', address)) : undefined;
-}
-
-/** Whether a server has an address, or had it. @internal */
+/** Whether a server has an address, or had it in this test. @internal */
 export function isOwnAddress(address: Address): boolean {
-  return claimedServer(address) !== undefined || isVacated(address);
+  return serversInUse.ownRouteTo(address) !== undefined;
 }
 
-/** A running node of the cluster of `useCluster`; undefined without one. @internal */
-export function chosenNode(): LocalServer | undefined {
-  const { chosen } = serversInUse;
-  if (chosen === null || chosen.engine.cluster === null) return undefined;
-  return chosen.neighbours.find((node) => !node.isClosed) ?? chosen;
+/** The route of a `Redis` of the drop-in, which never leads to the network. @internal */
+export function routeTo(address: Address): PendingRoute {
+  const route = () =>
+    (serversInUse.ownRouteTo(address) ?? (() => serversInUse.defaultAt(address)))();
+  // The route reports a server that has failed to start.
+  return { route, ready: serversInUse.whenReady(address).catch(() => {}) };
 }
 
-/** The server for a client that connects to this address. @internal */
-export function serverAt(address: Address): Promise<LocalServer> {
-  return serversInUse.at(address);
+/** The route of a `Cluster` of the drop-in to one of its nodes; undefined if it is to use the network. @internal */
+export function routeToNode(address: Address): PendingRoute | undefined {
+  const own = () => serversInUse.ownRouteTo(address)?.();
+  if (isOwnAddress(address)) return { route: own, ready: Promise.resolve() };
+  const node = serversInUse.defaultNode();
+  if (node === undefined) return undefined;
+  // The client also opens real sockets, for subscriptions and after the cluster has gone.
+  addressGuard.protect(address);
+  const route = () => {
+    const server = node.find();
+    return server && { server };
+  };
+  return { route, ready: node.ready.catch(() => {}) };
+}
+
+/** Whether a `Cluster` of the drop-in reaches this host without DNS. @internal */
+export function isOwnHost(host: string): boolean {
+  return addressGuard.hasHost(host) || serversInUse.defaultNode() !== undefined;
 }

@@ -1,7 +1,7 @@
 /** `require('valkey-ts/vitest')`. vitest itself cannot be required, so this takes the hooks of `globals: true`. */
 import { failureInVitest, type VitestTask } from './failure-reports.js';
-import { globalHooks } from './global-hooks.js';
 import { helpersFor, type OnFailure } from './helpers.js';
+import { addVitestHooks, globalHooks } from './hooks.js';
 
 const onFailure: OnFailure = (report, unknown) => {
   const { afterEach } = globalThis as {
@@ -11,7 +11,9 @@ const onFailure: OnFailure = (report, unknown) => {
   afterEach(({ task }) => failureInVitest(task, report));
 };
 
+const ADVICE = ": import valkey-ts/vitest instead of requiring it, or set vitest's `globals: true`";
+
 export const { useCluster, useServer } = helpersFor(
-  globalHooks(": import valkey-ts/vitest instead of requiring it, or set vitest's `globals: true`"),
+  (suite) => addVitestHooks(suite, globalHooks(ADVICE)),
   onFailure,
 );

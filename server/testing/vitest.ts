@@ -2,20 +2,17 @@
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import { failureInVitest } from './failure-reports.js';
 import { helpersFor, type OnFailure, type UseCluster, type UseServer } from './helpers.js';
+import { addVitestHooks } from './hooks.js';
 
-export type { ClusterForTests } from './cluster-for-tests.js';
+export type { ClusterForTests, UseClusterOptions } from './cluster-for-tests.js';
 export type { UseCluster, UseServer } from './helpers.js';
-export type { ServerForTests } from './server-for-tests.js';
+export type { ServerForTests, UseServerOptions } from './server-for-tests.js';
 
 const onFailure: OnFailure = (report) =>
   void afterEach(({ task }) => failureInVitest(task, report));
 
 const helpers = helpersFor(
-  {
-    beforeAll: (hook) => void beforeAll(hook),
-    beforeEach: (hook) => void beforeEach(hook),
-    afterAll: (hook) => void afterAll(hook),
-  },
+  (suite) => addVitestHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }),
   onFailure,
 );
 

@@ -1,4 +1,5 @@
 /** The examples in docs/, and projects that install the package. */
+import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -34,6 +35,7 @@ const CONSUMER_IN_TYPESCRIPT = `
   import { Redis } from 'valkey-ts/ioredis';
   import { Redis as Valkey } from 'valkey-ts/iovalkey';
   import { useCluster, useServer } from 'valkey-ts/jest';
+  import { getServer } from 'valkey-ts/register';
   export async function main(): Promise<ReplyValue> {
     await using server = await createServer({ clock: 'manual', data: { k: expiring('v', 10) } });
     await server.clock.advance(5);
@@ -42,7 +44,8 @@ const CONSUMER_IN_TYPESCRIPT = `
     redis.disconnect();
     return server.call('ECHO', text ?? '');
   }
-  export const tests = useServer;
+  export const tests = () => useServer({ reset: 'snapshot' });
+  export const data = () => getServer().dump();
   export const fork: import('iovalkey').Redis = new Valkey({ data: { k: 'v' } });
   export const advance = () => useCluster({ clock: 'manual' }).cluster.clock.advance(1);
 `;
@@ -94,8 +97,18 @@ t.test('clients of ioredis work despite fake timers', async (t) => {
 
 t.test('useServer stops and starts, and useCluster resets', async (t) => {
   const path = projectBeside(t, join(CONSUMERS, 'node-test-lifetime'));
-  t.match(run(path, process.execPath, '--test'), /^# pass 5\n# fail 0$/m);
+  t.match(run(path, process.execPath, '--test'), /^# pass 9\n# fail 0$/m);
 });
+
+t.test(
+  'no hook of node:test reaches a real server, and the preset serves every client',
+  async (t) => {
+    for (const name of ['lifecycle', 'register']) {
+      const path = projectBeside(t, join(CONSUMERS, name));
+      t.match(run(path, process.execPath, 'run.js', 'node'), /^# pass [1-9]\d+\n# fail 0$/m, name);
+    }
+  },
+);
 
 t.test('a failed test of node:test leaves a report', async (t) => {
   leavesReports(t, projectBeside(t, FAILING), process.execPath, '--test', 'node.mjs');
@@ -146,6 +159,10 @@ t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, a
       );
     });
   }
+  await t.test('lifecycle', async () => {
+    cpSync(join(CONSUMERS, 'lifecycle'), join(path, 'lifecycle'), { recursive: true });
+    run(join(path, 'lifecycle'), 'node', 'run.js', 'jest');
+  });
 });
 
 t.test('the package works with the latest runners and clients', { skip }, async (t) => {
@@ -198,4 +215,9 @@ t.test('the package works with the latest runners and clients', { skip }, async 
       run(join(path, project), 'npm', 'test', '--silent');
     });
   }
+
+  const noBun = spawnSync('bun', ['--version']).status !== 0 && 'there is no Bun';
+  await t.test('the lifecycle and the preset work with Bun', { skip: noBun }, async () => {
+    for (const name of ['lifecycle', 'register']) run(join(path, name), 'node', 'run.js', 'bun');
+  });
 });

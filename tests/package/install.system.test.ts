@@ -95,6 +95,31 @@ t.test('npm install from git', { skip: skip || noGit }, async (t) => {
   t.matchStrict(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
 });
 
+t.test(
+  'pnpm from git, with the setting that its error gives',
+  { skip: skip || noGit },
+  async (t) => {
+    const [project, tools] = [emptyProject(t), emptyProject(t)];
+    run(tools, 'npm', 'install', 'pnpm@10');
+    const pnpm = join(tools, 'node_modules/.bin/pnpm');
+    const args = ['add', '--save-dev', `git+file://${freshClone(t)}`, 'ioredis'];
+    const { stdout } = spawnSync(pnpm, args, { cwd: project, env: USER_ENV, encoding: 'utf8' });
+    const [setting] = /^onlyBuiltDependencies:\n.*valkey-ts@.*/m.exec(stdout) ?? [stdout];
+    writeFileSync(join(project, 'pnpm-workspace.yaml'), setting);
+    run(project, pnpm, ...args);
+    checkLibrary(t, project, process.execPath);
+  },
+);
+
+const noBun = spawnSync('bun', ['--version']).status !== 0 && 'there is no Bun';
+t.test('Bun from git, once the package is trusted', { skip: skip || noGit || noBun }, async (t) => {
+  const project = emptyProject(t);
+  run(project, 'bun', 'add', '--dev', `git+file://${freshClone(t)}`, 'ioredis');
+  t.equal(existsSync(join(project, 'node_modules/valkey-ts/dist')), false);
+  run(project, 'bun', 'pm', 'trust', 'valkey-ts');
+  checkLibrary(t, project, process.execPath);
+});
+
 t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
   const [tarball, tools] = [pack(t), emptyProject(t)];
   run(tools, 'npm', 'install', 'pnpm@10', '@yarnpkg/cli-dist@4');

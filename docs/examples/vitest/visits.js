@@ -1,8 +1,8 @@
 import Redis from 'ioredis';
 
-const redis = new Redis('redis://cache.example:6379');
+const redis = new Redis(process.env.REDIS_URL);
 
-/** Counts a visit; answers how many there were in this minute. */
+/** Counts a visit; returns how many there were in this minute. */
 export async function visit(page) {
   const [[, count]] = await redis
     .multi()

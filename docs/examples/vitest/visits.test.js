@@ -2,9 +2,7 @@ import { useServer } from 'valkey-ts/vitest';
 import { expect, test, vi } from 'vitest';
 import { visit } from './visits.js';
 
-vi.mock('ioredis', () => import('valkey-ts/ioredis'));
-
-const tests = useServer({ clock: 'manual', listen: false });
+const tests = useServer({ clock: 'manual' });
 
 test('visits are counted for a minute', async () => {
   expect(await visit('home')).toBe(1);
@@ -13,7 +11,7 @@ test('visits are counted for a minute', async () => {
   expect(await visit('home')).toBe(1);
 });
 
-test('it works beside fake timers', async () => {
+test('it works with fake timers', async () => {
   vi.useFakeTimers();
   expect(await visit('home')).toBe(1);
   vi.useRealTimers();

@@ -1,5 +1,6 @@
 /** The state of one client. What belongs together in it has a class and a file of its own. */
 import type { Database } from '../../../datatypes/keyspace/database.js';
+import type { TableKey } from '../../../datatypes/keyspace/key-table.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { BlockHolder } from '../../../protocol/reply-buffer.js';
 import type { RespVersion } from '../../../protocol/reply-values.js';
@@ -77,8 +78,10 @@ export class Client {
   blocked = false;
   /** The blocked request, if the client waits for keys or acknowledgements. */
   waiting: BlockedRequest | null = null;
-  /** A blocked request that became ready during CLIENT PAUSE, and runs when the pause ends. */
+  /** A blocked request that runs again when the client resumes, for example after CLIENT PAUSE. */
   postponed: BlockedRequest | null = null;
+  /** The keys of the last XREAD that blocked. */
+  followedStreams: readonly TableKey[] | null = null;
   /** Whether a request waits for the end of CLIENT PAUSE. */
   paused = false;
 

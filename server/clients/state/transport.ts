@@ -2,6 +2,7 @@
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { ReplySink } from '../../../protocol/reply-buffer.js';
 import type { Request } from '../../../protocol/request.js';
+import type { User } from '../../acl/user.js';
 import type { CommandEntry } from '../../command-table/table.js';
 
 export interface Transport extends ReplySink {
@@ -23,6 +24,10 @@ export interface Transport extends ReplySink {
   refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
   /** Only a request of the REST API has this: whether its token has stopped being valid. */
   readonly isWithdrawn?: boolean;
+  /** Only a test's connection has this: a user that the connection's URL names, whether or not the server has it. */
+  userOfUrl?(name: string): User | undefined;
+  /** Only a test's connection has this: the client has logged in with a password. */
+  loggedIn?(name: string, password: string): void;
   /** Whether it is encrypted. */
   readonly isSecure: boolean;
   /** The peer's address without its port; empty for a Unix socket. */

@@ -12,6 +12,7 @@ import {
 } from '../../../protocol/checks.js';
 import type { ReplyValue } from '../../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../../protocol/request-writer.js';
+import type { Checkpoint } from '../checkpoint.js';
 import { checkData } from '../load.js';
 import type { LocalNetwork } from '../network/local-network.js';
 import type { PlainData, PlainValue } from '../plain-values.js';
@@ -83,6 +84,10 @@ export class ValkeyCluster<C extends Clock = Clock> {
 
   private async loadInitialData(): Promise<void> {
     this.load(this.setup.data);
+    await this.replicasInSync();
+  }
+
+  private async replicasInSync(): Promise<void> {
     await Promise.all(this.nodes.slice(this.setup.shards).map((replica) => replica.inSync()));
   }
 
@@ -151,6 +156,27 @@ export class ValkeyCluster<C extends Clock = Clock> {
     await Promise.all(this.members.map((node) => node.stopEngine()));
     await Promise.all(this.members.map((node) => node.startAnew()));
     await this.begin();
+  }
+
+  /** One checkpoint for each node. @internal */
+  checkpoints(): Checkpoint[] {
+    const hasChanged = (node: ValkeyServer) => node.isClosed || viewOf(node) !== this.initialView;
+    if (this.nodes.some(hasChanged)) {
+      throw new Error(
+        "Cannot use reset: 'snapshot': a hook has changed the cluster's roles or slots, or closed a node. Use reset: false",
+      );
+    }
+    return this.nodes.map((node) => node.checkpoint());
+  }
+
+  /** As `reset`, but to the result of `checkpoints`. @internal */
+  async resetTo(checkpoints: readonly Checkpoint[]): Promise<void> {
+    if (!this.isAsAtStart) await this.reset();
+    this.router.reset();
+    this.network.heal();
+    for (const [i, node] of this.members.entries())
+      node.resetState({}, { checkpoint: checkpoints[i] });
+    await this.replicasInSync();
   }
 
   private get isAsAtStart(): boolean {

@@ -1,6 +1,8 @@
 /** Addresses that clients connect to: a host and a port. */
+import { isIP, isIPv6 } from 'node:net';
 import { URL } from 'node:url';
 
+/** For a Unix socket, `host` is its path and `port` is 0. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -12,15 +14,18 @@ const HTTP_PORTS: ReadonlyMap<string, number> = new Map([
   ['http:', 80],
   ['https:', 443],
 ]);
-/** Names of this machine, which all mean the same address. */
-const OWN_HOSTS: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
+/** These all lead to a server that listens on this machine's loopback interface. */
+const OWN_HOSTS: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1', '0.0.0.0', '::']);
+const UNIX_SOCKET = /^(?:(?:redis\+|valkey\+)?unix:(?:\/\/(?:[^/]*@)?)?)?(\/[^?]*)/;
 
 /**
- * Reads `host`, `host:port` or a URL. The default port is 6379, or that of HTTP or HTTPS.
+ * Reads `host`, `host:port`, a URL or the path of a Unix socket. The default port is 6379, or that of HTTP or HTTPS.
  *
  * @throws {TypeError} When the text is invalid.
  */
 export function readAddress(text: string): Address {
+  const path = typeof text === 'string' ? UNIX_SOCKET.exec(text)?.[1] : undefined;
+  if (path !== undefined) return { host: path, port: 0 };
   const { hostname, port, protocol } = urlOf(text);
   const usual = HTTP_PORTS.get(protocol) ?? DEFAULT_PORT;
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || usual) };
@@ -45,6 +50,24 @@ function urlOf(text: string): URL {
 
 /** A key for comparing addresses: `localhost:6379` for `127.0.0.1:6379` too. */
 export function addressKey({ host, port }: Address): string {
-  const name = host.toLowerCase();
-  return `${OWN_HOSTS.has(name) ? 'localhost' : name}:${port}`;
+  return port === 0 ? host : `${hostKey(host)}:${port}`;
+}
+
+/** One spelling for each host. */
+export function hostKey(host: string): string {
+  const name = isIPv6(host) ? shortIpv6(host) : host.toLowerCase().replace(/\.$/, '');
+  return OWN_HOSTS.has(name) ? 'localhost' : name;
+}
+
+/** Whether only DNS can tell where the host is. */
+export function isHostName(host: string): boolean {
+  return isIP(host) === 0 && hostKey(host) !== 'localhost';
+}
+
+/** The canonical form; for a mapped IPv4 address, that address. */
+function shortIpv6(host: string): string {
+  const short = new URL(`redis://[${host.replace(/%.*/, '')}]`).hostname.slice(1, -1);
+  const mapped = /^::ffff:(\w+):(\w+)$/.exec(short)?.slice(1);
+  const words = mapped?.map((word) => Number.parseInt(word, 16));
+  return words?.flatMap((word) => [word >> 8, word & 0xff]).join('.') ?? short;
 }

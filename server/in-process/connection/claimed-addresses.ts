@@ -1,194 +1,134 @@
 /**
- * Redirects sockets to servers of this process: a server claims an address such as `cache.example:6379`, and sockets
- * that this process opens to it reach the server without the network. Other sockets are not affected.
- *
- * Node connects every socket through `net.Socket.prototype.connect`, also those of `net.connect` and `tls.connect`.
- * This method is replaced while any address is claimed. So is `dns.promises.lookup`, because node-redis resolves the
- * host name before it opens a socket.
+ * Which server of this realm has which address. A server claims an address such as `cache.example:6379`, and sockets
+ * that this process opens to it reach the server without the network. What happens to an address that no server has any
+ * more is up to address-guard.ts.
  */
-import dns from 'node:dns';
-import { isIP, Socket } from 'node:net';
-import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
-import { type Address, addressKey } from './address.js';
-import { type LinkTarget, linkSocket } from './socket-link.js';
+import type { Socket } from 'node:net';
+import { type Address, addressKey, hostKey, readAddress } from './address.js';
+import { type AddressRouter, addressGuard, type ConnectListener } from './address-guard.js';
+import type { LocalServer, RouteTarget } from './route.js';
+import { linkSocket } from './socket-link.js';
 
-/** A server of this process, as clients see it that find it by its address. */
-export interface LocalServer extends LinkTarget {
-  /** Sets keys to plain values: see plain-values.ts. */
-  load(data: Readonly<Record<string, unknown>>, options?: { readonly db?: number }): void;
+export interface Claim {
+  readonly address: Address;
+  /** A server; or the suite that has reserved the address for its server. */
+  readonly owner: object;
+  /** Where connections go; undefined if they are refused. */
+  destination(): RouteTarget | undefined;
+  /** Whether it only holds the place for the claim of a server that is not created yet, or is closed. */
+  readonly isReservation?: boolean;
 }
 
-interface Claim {
-  readonly host: string;
-  /** The address, as `addressKey` returns it. */
-  readonly key: string;
-  readonly server: LocalServer;
-  /** Only a claim for the REST API has this. It lasts until its own function ends it. */
-  readonly open: (() => Socket) | undefined;
-}
-
-type Method = (this: unknown, ...args: unknown[]) => unknown;
-
-/**
- * Replaces one of Node's methods.
- *
- * @param handle - Returns the result of a call; undefined to call the original method.
- * @returns A function that restores the original. If other code has replaced the method since, ours stays, but passes
- *   all calls on.
- */
-function replaceMethod(
-  owner: object,
-  name: string,
-  handle: (self: unknown, args: unknown[]) => unknown,
-): () => void {
-  const methods = owner as Record<string, Method>;
-  const original = methods[name] as Method;
-  const replacement = function (this: unknown, ...args: unknown[]): unknown {
-    return handle(this, args) ?? Reflect.apply(original, this, args);
-  };
-  methods[name] = replacement;
-  return () => {
-    if (methods[name] === replacement) methods[name] = original;
-  };
-}
-
-/** The claimed addresses of all servers. */
-class Claims {
-  private readonly claims = new Set<Claim>();
-  /** Servers that listen on a port, by `addressKey`. Sockets reach them by the network. */
+class Claims implements AddressRouter {
+  /** Of several claims of an address, the last one counts. */
+  private claims: Claim[] = [];
+  /** Owners whose tests have ended. A server that this process starts at one of their addresses takes precedence. */
+  readonly finished = new WeakSet<object>();
+  /** Servers that listen on a port, by `addressKey`. Sockets reach them through the network. */
   readonly listening = new Map<string, LocalServer>();
-  /** Addresses whose server has closed or left them, by `addressKey`. */
+  /** Addresses whose server has closed or left them since the current test began, by `addressKey`. */
   readonly vacated = new Set<string>();
-  /** Functions that restore Node's methods. */
-  private restorers: readonly (() => void)[] = [];
 
-  add(claim: Claim): void {
-    this.claims.add(claim);
-    if (this.claims.size > 1) return;
-    this.restorers = [
-      replaceMethod(Socket.prototype, 'connect', (socket, args) =>
-        this.connect(socket as Socket, args),
-      ),
-      replaceMethod(dns.promises, 'lookup', (_, [host, options]) => this.lookUp(host, options)),
-    ];
+  /** @returns A function that ends the claim. The address stays guarded. */
+  add(claim: Claim): () => void {
+    this.claims.push(claim);
+    addressGuard.addRouter(this);
+    return () => this.delete((one) => one === claim);
   }
 
-  delete(claim: Claim): void {
-    if (!this.claims.delete(claim) || this.claims.size > 0) return;
-    for (const restore of this.restorers) restore();
+  delete(isEnded: (claim: Claim) => boolean): void {
+    this.claims = this.claims.filter((claim) => !isEnded(claim));
+    if (this.claims.length === 0) addressGuard.deleteRouter(this);
   }
 
-  deleteClaims(server: LocalServer): void {
-    for (const claim of this.claims) {
-      if (claim.server !== server || claim.open !== undefined) continue;
-      this.delete(claim);
-      this.vacated.add(claim.key);
-    }
+  /** Gives the claims of these owners precedence over all others. They keep their order among themselves. */
+  raise(owners: readonly object[]): void {
+    const rank = ({ owner }: Claim) => Number(owners.includes(owner));
+    this.claims.sort((a, b) => rank(a) - rank(b));
   }
 
-  deletePorts(server: LocalServer): void {
-    for (const [key, one] of this.listening) {
-      if (one !== server) continue;
-      this.listening.delete(key);
-      this.vacated.add(key);
-    }
+  /** The claim that counts for an address. @param ignored - Owners whose claims do not count. */
+  find(address: Address, ignored: readonly object[] = []): Claim | undefined {
+    const isValid = ({ owner }: Claim) =>
+      !ignored.includes(owner) &&
+      !(this.finished.has(owner) && addressGuard.isListeningAt(address));
+    return this.allAt(address).findLast(isValid);
   }
 
-  /** The latest claim of an address. */
-  find(address: Address): Claim | undefined {
+  allAt(address: Address): Claim[] {
     const key = addressKey(address);
-    return [...this.claims].findLast((claim) => claim.key === key);
+    return this.claims.filter((claim) => addressKey(claim.address) === key);
   }
 
-  private connect(socket: Socket, args: readonly unknown[]): Socket | undefined {
-    const { address, listener } = readArguments(args);
-    const claim = address && this.find(address);
-    if (address === undefined || claim === undefined) return undefined;
-    return linkSocket(socket, { address, listener, open: claim.open, server: claim.server });
+  link(socket: Socket, address: Address, listener: ConnectListener): Socket | undefined {
+    if (this.find(address) === undefined) return undefined;
+    return linkSocket(socket, {
+      address,
+      listener,
+      route: () => this.find(address)?.destination(),
+    });
   }
 
-  private lookUp(host: unknown, options: unknown): Promise<unknown> | undefined {
-    if (typeof host !== 'string' || isIP(host) !== 0 || !this.isClaimedHost(host)) return undefined;
-    const found = { address: LOOPBACK_ADDRESS, family: 4 };
-    return Promise.resolve((options as dns.LookupOptions | undefined)?.all ? [found] : found);
-  }
-
-  isClaimedHost(host: string): boolean {
-    return [...this.claims].some((claim) => claim.host === host.toLowerCase());
+  hasHost(key: string): boolean {
+    return this.claims.some(({ address }) => hostKey(address.host) === key);
   }
 }
 
-/** One object for the whole process, because the methods of Node that it replaces are global too. */
-const claims = new Claims();
+/** One object for the realm, because code under test connects without knowing of a server. */
+export const claims = new Claims();
 
 /**
- * Redirects sockets to an address to a server.
+ * Redirects sockets to an address to a server, and guards the address.
  *
  * @param open - Connects to its REST API, if the sockets are to reach that.
- * @returns A function that ends the redirection.
+ * @returns A function that ends the redirection. The address stays guarded.
  */
 export function claimAddress(
   server: LocalServer,
   address: Address,
   open?: () => Socket,
 ): () => void {
-  const claim: Claim = { host: address.host.toLowerCase(), key: addressKey(address), server, open };
-  claims.add(claim);
-  return () => claims.delete(claim);
+  addressGuard.protect(address);
+  return claims.add({ address, owner: server, destination: () => ({ server, open }) });
 }
 
-/** Lets `claimedServer` find a server that listens at an address. Sockets are not redirected. */
-export function noteListening(server: LocalServer, address: Address): void {
-  claims.listening.set(addressKey(address), server);
+/**
+ * Guards the valid addresses in the option `addresses`, before anything else is checked. A hook that cleans up after a
+ * failed startup then cannot reach the real host. The server reports invalid addresses when it starts.
+ */
+export function guardAddresses(options: unknown): Address[] {
+  const given = (options as { addresses?: unknown } | null | undefined)?.addresses ?? [];
+  return [given].flat().flatMap((text) => {
+    try {
+      const address = readAddress(text as string);
+      addressGuard.protect(address);
+      return [address];
+    } catch {
+      return [];
+    }
+  });
 }
 
-/** As `releaseClaims`, and forgets where it listens. */
-export function releaseAddresses(server: LocalServer): void {
-  claims.deleteClaims(server);
-  claims.deletePorts(server);
+/** An explicit release: the address leads to the network again, unless another server still claims it. */
+export function leaveAddress(address: Address): void {
+  const others = claims.allAt(address);
+  if (others.every((claim) => claim.isReservation)) release(address);
 }
 
-/** Ends the redirections to a server, other than to its REST API. */
-export function releaseClaims(server: LocalServer): void {
-  claims.deleteClaims(server);
+/**
+ * Lets new connections to these addresses use the network again, whichever server or test file has claimed them. Open
+ * connections stay open.
+ *
+ * @param addresses - Each is a `host`, `host:port` or URL, as in the option `addresses`.
+ * @throws {TypeError} When an address is invalid. Nothing changes then.
+ */
+export function releaseAddresses(...addresses: readonly [string, ...string[]]): void {
+  const [first, ...others] = addresses;
+  for (const address of [first, ...others].map(readAddress)) release(address);
 }
 
-/** Whether a server had this address. Clients must then find it down, and not reach another in its place. */
-export function isVacated(address: Address): boolean {
-  return claims.vacated.has(addressKey(address));
-}
-
-/** A new test begins, for which the servers of earlier ones do not matter. */
-export function forgetVacated(): void {
-  claims.vacated.clear();
-}
-
-/** The server that claimed an address, or is known to listen there; undefined when there is none. */
-export function claimedServer(address: Address): LocalServer | undefined {
-  return claims.find(address)?.server ?? claims.listening.get(addressKey(address));
-}
-
-/** Whether a server has, or had, an address with this host name. */
-export function isClaimedHost(host: string): boolean {
-  const prefix = `${host.toLowerCase()}:`;
-  return claims.isClaimedHost(host) || [...claims.vacated].some((key) => key.startsWith(prefix));
-}
-
-interface ConnectArguments {
-  /** Undefined for a Unix socket. */
-  readonly address: Address | undefined;
-  readonly listener: (() => void) | undefined;
-}
-
-/** Reads the arguments of `connect`: `(options, listener?)` or `(port, host?, listener?)`. */
-function readArguments(args: readonly unknown[]): ConnectArguments {
-  // `net.connect` passes all of its arguments as one array.
-  const given: readonly unknown[] = Array.isArray(args[0]) ? args[0] : args;
-  const [first, second] = given;
-  const options =
-    typeof first === 'object' && first !== null ? first : { port: first, host: second };
-  const { host, port, path } = options as { host?: unknown; port?: unknown; path?: unknown };
-  const listener = given.find((arg) => typeof arg === 'function') as (() => void) | undefined;
-  const address = { host: typeof host === 'string' ? host : 'localhost', port: Number(port) };
-  return { address: path ? undefined : address, listener };
+function release(address: Address): void {
+  const all = claims.allAt(address);
+  claims.delete((claim) => all.includes(claim));
+  addressGuard.release(address);
 }

@@ -3,10 +3,24 @@
  * Replies that they have not read yet count towards `client-output-buffer-limit`.
  */
 import { runSoon } from '../../../datatypes/clock.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
 import { MAX_CLIENTS } from '../../../protocol/refusals/clients.js';
+import type { Request } from '../../../protocol/request.js';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import type { User } from '../../acl/user.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
 import type { Client } from '../../clients/state/client.js';
 import type { Server } from '../../server.js';
+import type { UrlLogin } from './address-guard.js';
+import type { ClientRoute, RouteTarget } from './route.js';
+import { sessionOf } from './session.js';
+
+export interface ConnectionOptions extends Pick<RouteTarget, 'logins'> {
+  /** Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
+  readonly isSecure?: boolean;
+  /** How the client has found the server, if it did by an address. */
+  readonly route?: ClientRoute;
+}
 
 export interface ReplyConsumer {
   /** Called when there are replies to read, or when the connection has ended. The engine is still at work then. */
@@ -28,27 +42,89 @@ export class EngineConnection extends ProcessTransport {
   hasEnded = false;
   override readonly isSecure: boolean;
 
-  private readonly server: Server;
+  private server: Server;
   private readonly reader: ReplyConsumer;
+  private readonly route: ClientRoute | undefined;
+  private logins: RouteTarget['logins'];
+  /** The client's last login with a password, as byte strings. */
+  private login: UrlLogin | null = null;
   /** Null when the connection was refused because of `maxclients`. */
-  private readonly client: Client | null = null;
+  private client: Client | null = null;
   private replies: Buffer[] = [];
   private repliesBytes = 0;
+  /** While the connection moves: the first byte of each reply, which the client must not get. */
+  private hiddenReplies: number[] | null = null;
 
-  /** @param isSecure - Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
-  constructor(server: Server, reader: ReplyConsumer, isSecure = false) {
+  constructor(server: Server, reader: ReplyConsumer, options: ConnectionOptions = {}) {
     super();
-    this.isSecure = isSecure;
+    this.isSecure = options.isSecure ?? false;
+    this.route = options.route;
+    this.logins = options.logins;
     this.server = server;
     this.reader = reader;
-    if (server.clients.size < server.context.config.values.maxclients) {
-      this.client = server.clients.connect(this);
+    this.open();
+  }
+
+  private open(): void {
+    const { clients, context } = this.server;
+    if (clients.size < context.config.values.maxclients) {
+      this.client = clients.connect(this);
       if (this.client.closed) this.end();
       return;
     }
-    server.context.stats.rejectedConnections++;
+    context.stats.rejectedConnections++;
     this.send(MAX_CLIENTS.bytes);
     this.end();
+  }
+
+  /** Where the client's address leads now, if that is another server. */
+  get newDestination(): RouteTarget | undefined {
+    const destination = this.route?.();
+    return destination?.server.engine === this.server ? undefined : destination;
+  }
+
+  /**
+   * Continues the connection at another server, without the client noticing: see session.ts. If that is not possible,
+   * the connection is closed, and the client has to reconnect.
+   */
+  moveTo({ logins, server }: RouteTarget): void {
+    const before = this.client as Client;
+    const { blocked, waiting } = before;
+    const session = blocked && waiting?.awaits !== 'keys' ? null : sessionOf(before, this.login);
+    this.server.clients.forget(before);
+    if (session === null) return this.end();
+    this.server = server.engine;
+    this.logins = logins;
+    this.open();
+    const client = this.client as Client;
+    Object.assign(client.identity, before.identity);
+    Object.assign(client.options, before.options);
+    const hidden: number[] = [];
+    this.hiddenReplies = hidden;
+    for (const words of session) this.receive(encodeRequest(words));
+    this.hiddenReplies = null;
+    if (hidden.length < session.length || hidden.includes(ERROR_MARK)) {
+      this.server.clients.forget(client);
+      this.end();
+    } else if (waiting !== null) this.receive(encodeRequest(wordsOf(waiting.originalRequest)));
+  }
+
+  userOfUrl(name: string): User | undefined {
+    const { logins = [] } = this;
+    const rules =
+      logins === 'any'
+        ? ['nopass']
+        : logins
+            .filter(({ user }) => byteString(user) === name)
+            .map(({ password }) => (password === '' ? 'nopass' : `>${byteString(password)}`));
+    if (rules.length === 0) return undefined;
+    const user = this.server.acl.users.make(name);
+    user.change(['on', '+@all', '~*', '&*', ...rules]);
+    return user;
+  }
+
+  loggedIn(user: string, password: string): void {
+    this.login = { user, password };
   }
 
   /**
@@ -94,7 +170,7 @@ export class EngineConnection extends ProcessTransport {
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-    if (this.hasEnded) return true;
+    if (this.hasEnded || this.hiddenReplies?.push(bytes[start] as number)) return true;
     this.replies.push(Buffer.from(bytes.subarray(start, end)));
     this.repliesBytes += end - start;
     this.reader.replied();
@@ -114,4 +190,11 @@ export class EngineConnection extends ProcessTransport {
   override resumeRequests(): void {
     if (this.client !== null) this.server.turns.resume(this.client);
   }
+}
+
+/** The first byte of an error reply: `-`. */
+const ERROR_MARK = 0x2d;
+
+function wordsOf(request: Request): Uint8Array[] {
+  return Array.from({ length: request.argc }, (_, i) => request.argument(i));
 }

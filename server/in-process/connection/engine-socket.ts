@@ -7,9 +7,10 @@
 import { EventEmitter } from 'node:events';
 import { nextIteration } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
-import type { Server } from '../../server.js';
+import type { Address } from './address.js';
 import { EngineConnection, noEffect, type ReplyConsumer } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
+import { type ClientRoute, follow } from './route.js';
 import { testFile } from './test-file.js';
 
 export class EngineSocket extends EventEmitter implements ReplyConsumer {
@@ -42,22 +43,24 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   /**
    * After the end of its test file the socket stays connecting: a client that was refused would try again for ever.
    *
-   * @param target - The server to connect to; rejects with the error of a refused connection.
+   * @param ready - Resolves when the route can be asked.
    */
-  constructor(target: Promise<Server>) {
+  constructor(address: Address, route: ClientRoute, ready: Promise<unknown>) {
     super();
-    target.then(
-      (server) => {
-        this.isServerFound = true;
-        nextIteration(() => this.connect(server));
-      },
-      (error: Error) => testFile.hasEnded || this.destroy(error),
-    );
+    void ready.then(() => {
+      this.isServerFound = true;
+      nextIteration(() => this.connect(address, route));
+    });
   }
 
-  private connect(server: Server): void {
+  private connect(address: Address, route: ClientRoute): void {
     if (this.destroyed || testFile.hasEnded) return;
-    this.connection = new EngineConnection(server, this);
+    try {
+      const { logins, server } = follow(route, address);
+      this.connection = new EngineConnection(server.engine, this, { logins, route });
+    } catch (error) {
+      return void this.destroy(error as Error);
+    }
     this.connecting = false;
     this.emit('connect');
     // Clients with the option `tls` wait for this event.
@@ -78,7 +81,7 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
     if (!this.writable) return this;
     this.writable = false;
     this.sendSoon();
-    // The promise of the server may never resolve, e.g. when a test helper was to choose one.
+    // A client that disconnects does not wait for a test helper to choose its server.
     if (this.connecting) nextIteration(() => this.isServerFound || this.destroy());
     return this;
   }

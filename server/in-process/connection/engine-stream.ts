@@ -9,7 +9,7 @@ import { Duplex } from 'node:stream';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { Server } from '../../server.js';
-import { EngineConnection, noEffect } from './engine-connection.js';
+import { type ConnectionOptions, EngineConnection, noEffect } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
 
 type Callback = (error?: Error | null) => void;
@@ -34,10 +34,10 @@ export class EngineStream extends Duplex {
   private readonly idle = new IdleTimer(() => this.emit('timeout'));
 
   /** @param refused - The error of a refused connection, with which the stream is destroyed. @internal */
-  constructor(server: Server, refused: Error | null = null, isSecure = false) {
+  constructor(server: Server, refused: Error | null = null, options: ConnectionOptions = {}) {
     super({ allowHalfOpen: false, decodeStrings: true });
     if (refused !== null) this.destroy(refused);
-    else this.connection = new EngineConnection(server, this, isSecure);
+    else this.connection = new EngineConnection(server, this, options);
   }
 
   /** Size of the unread replies. */

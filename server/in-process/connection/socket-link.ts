@@ -8,27 +8,18 @@
 import { isIPv6, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { nextIteration } from '../../../datatypes/event-loop.js';
-import type { Server } from '../../server.js';
 import type { Address } from './address.js';
 import { ipOf } from './connect-error.js';
 import { EngineStream } from './engine-stream.js';
+import { type ClientRoute, follow } from './route.js';
 import { testFile } from './test-file.js';
 
-/** A server that sockets can be linked to. */
-export interface LinkTarget {
-  readonly engine: Server;
-  /** The error of a connection to this address; null when it is accepted. */
-  refusalAt(address: Address): Error | null;
-}
-
 export interface LinkOptions {
-  readonly server: LinkTarget;
   /** The address that the socket's owner connects to. */
   readonly address: Address;
+  readonly route: ClientRoute;
   /** Called when the socket is connected. */
   readonly listener: (() => void) | undefined;
-  /** Opens the connection that the socket stands for. Default: one to the engine. */
-  readonly open: (() => Socket) | undefined;
 }
 
 type Stream = Duplex & { ref(): unknown; unref(): unknown };
@@ -68,15 +59,20 @@ class SocketLink {
     this.replaceMethods();
   }
 
-  connect({ address, open, server }: LinkOptions): void {
+  connect({ address, route }: LinkOptions): void {
     const { socket } = this;
     if (socket.destroyed) return;
-    // After a refusal or a timeout the client would connect again, and the address leads to the network by now.
+    // After a refusal or a timeout the client would connect again and again, with nothing left to handle its errors.
     if (testFile.hasEnded) return void socket.setTimeout(0);
-    const refusal = server.refusalAt(address);
-    const isSecure = this.isSecure && server.engine.listener.portFor(true) !== 0;
-    if (refusal !== null) socket.destroy(refusal);
-    else this.join(open?.() ?? new EngineStream(server.engine, null, isSecure), address);
+    let stream: Stream;
+    try {
+      const { logins, open, server } = follow(route, address);
+      const isSecure = this.isSecure && server.engine.listener.portFor(true) !== 0;
+      stream = open?.() ?? new EngineStream(server.engine, null, { isSecure, logins, route });
+    } catch (error) {
+      return void socket.destroy(error as Error);
+    }
+    this.join(stream, address);
   }
 
   private join(stream: Stream, address: Address): void {

@@ -22,14 +22,15 @@ interface VitestWorker {
 
 /** vitest mostly takes longer to begin the next file. */
 const POLL_MS = 10;
+/** jest allows no `require` between tests, when the first connection may be opened. */
+const JEST = findJest();
 
 /** @param begin - Is called if the end can be told, and returns what to call then. */
 export function watchFileEnd(begin: () => () => void): void {
   const worker = Reflect.get(globalThis, '__vitest_worker__') as VitestWorker | undefined;
   if (worker?.ctx?.files?.length === 1) return pollVitest(worker, begin());
-  const jest = findJest();
   // jest has this since 29.5.
-  if (jest?.isEnvironmentTornDown !== undefined) awaitTeardown(jest, begin());
+  if (JEST?.isEnvironmentTornDown !== undefined) awaitTeardown(JEST, begin());
 }
 
 function pollVitest(worker: VitestWorker, end: () => void): void {

@@ -4,23 +4,24 @@
  * jest, and vitest's vm pools, give each test file a realm, with a `require` that runs all code anew. There, only the
  * chunk `realm` runs, which makes all that a test gets to see. The engine runs once, in the main realm of the worker.
  */
-import { type Context, isContext, runInThisContext } from 'node:vm';
+import { type Context, isContext } from 'node:vm';
 import type { Chunk, ChunkExports } from '../../program/chunks.js';
 
 import { watchFileEnd } from './file-end.js';
+import { IS_MAIN_REALM, requireOnce } from './main-realm.js';
+
+/** The package's name and version. The bundler sets it. */
+declare const LIBRARY_NAME: string;
 
 type TestFileModule = typeof import('../../in-process/connection/test-file.js');
 type Engine = typeof import('./engine.js');
 
 function load(): ChunkExports {
-  const main = runInThisContext('globalThis') as typeof globalThis;
-  if (main === globalThis) return (require('./engine.cjs') as Engine).chunks.exportsOf('realm');
-  // Before Node 20.16 and 22.3 only the runner's `require` can be had, and so each file has an engine of its own.
-  const requireOnce = main.process.getBuiltinModule?.('node:module').createRequire(__filename);
-  const { chunks } = (requireOnce ?? require)('./engine.cjs') as Engine;
+  const { chunks, requireForChunks } = requireOnce('./engine.cjs') as Engine;
+  if (IS_MAIN_REALM) return chunks.exportsOf('realm');
   const [path, context] = [chunks.pathOf('realm'), ownContext()];
   const run = (context ? chunks.scriptOf('realm').runInContext(context) : require(path)) as Chunk;
-  const realm = run(require, chunks.exportsOf, path);
+  const realm = run(requireForChunks, chunks.exportsOf, path);
   const { testFile } = realm['server/in-process/connection/test-file.ts'] as TestFileModule;
   watchFileEnd(() => testFile.begin());
   return realm;
@@ -39,5 +40,13 @@ function ownContext(): Context | undefined {
   return context;
 }
 
-/** The exports of the sources that entry points import, by their paths. */
-export const library: ChunkExports = load();
+/**
+ * The exports of the sources that entry points import, by their paths. Test runners load a package again for the code
+ * under test (`jest.resetModules`, packages that vitest inlines), so all copies of one version share the first result.
+ */
+export function library(): ChunkExports {
+  const globals = globalThis as Record<symbol, ChunkExports | undefined>;
+  const key = Symbol.for(LIBRARY_NAME);
+  globals[key] ??= load();
+  return globals[key];
+}

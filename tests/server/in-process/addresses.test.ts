@@ -1,5 +1,4 @@
 /** Redirects sockets that client libraries open themselves to a server of this process. */
-import dns from 'node:dns';
 import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -14,8 +13,6 @@ import { startServer } from '../../helpers/library.js';
 
 const ADDRESS = 'cache.example:6379';
 const HOST = 'cache.example';
-const { connect: usualConnect } = Socket.prototype;
-const { lookup: usualLookup } = dns.promises;
 
 t.test('ioredis reaches the server, with and without TLS', async (t) => {
   const { call } = await startServer(t, { addresses: [ADDRESS, 'rediss://secure.example:7000'] });
@@ -49,28 +46,21 @@ t.test('BullMQ reaches the server from the options of a connection', async (t) =
   for (const one of [worker, events, queue]) await one.close();
 });
 
-t.test('other addresses use the network, and so do all once the server is closed', async (t) => {
+t.test('other addresses use the network', async (t) => {
   const other = await createServer();
   t.teardown(() => other.close());
-  const { server } = await startServer(t, {
-    addresses: [ADDRESS, `localhost:${other.port + 1}`],
-  });
+  await startServer(t, { addresses: [ADDRESS, `localhost:${other.port + 1}`] });
   const socket = connect(other.port, '127.0.0.1');
   socket.write('CLIENT SETNAME by-port\r\n');
   await once(socket, 'data');
   t.match(await other.call('CLIENT', 'LIST'), /name=by-port/);
   socket.destroy();
-  t.not(Socket.prototype.connect, usualConnect);
-  await server.close();
-  t.equal(Socket.prototype.connect, usualConnect);
-  t.equal(dns.promises.lookup, usualLookup);
 });
 
 t.test('listenAt refuses invalid addresses', async (t) => {
   await t.rejects(createServer({ listen: false, addresses: [ADDRESS, ''] }), {
     message: 'Cannot read address: it must be host:port or a URL: value given is ""',
   });
-  t.equal(Socket.prototype.connect, usualConnect);
   const { server } = await startServer(t);
   for (const wrong of ['a b', ':6379', 'cache.example:port', 7 as unknown as string]) {
     t.throws(() => server.listenAt(wrong), TypeError, `${wrong}`);
@@ -91,23 +81,6 @@ t.test('of two servers at one address the later one is reached, until it closes'
   await second.server.close();
   t.match(await ask(), /first/);
   t.equal(await first.call('GET', 'name'), 'first');
-});
-
-t.test('a replacement of net.Socket.prototype.connect by other code keeps working', async (t) => {
-  const { server } = await startServer(t, { addresses: [ADDRESS] });
-  const { connect: ours } = Socket.prototype;
-  const theirs = function (this: Socket, ...args: unknown[]): Socket {
-    return Reflect.apply(ours, this, args) as Socket;
-  } as typeof ours;
-  Socket.prototype.connect = theirs;
-  await server.close();
-  t.equal(Socket.prototype.connect, theirs);
-  const other = await startServer(t, { addresses: [ADDRESS], listen: true });
-  t.match(await text(connect(6379, HOST).end('PING\r\n')), /PONG/);
-  t.match(await text(connect(other.port, '127.0.0.1').end('PING\r\n')), /PONG/);
-  await other.server.close();
-  t.equal(Socket.prototype.connect, theirs);
-  Socket.prototype.connect = usualConnect;
 });
 
 /** What the owner of a socket does. The events must be the same as those of a socket over the network. */

@@ -24,5 +24,5 @@ t.test('Clients that are connecting when their file ends are told nothing', asyn
   endFile();
   await loopIterations(20);
   t.strictSame(events, []);
-  t.equal(socket.timeout, 0, 'a timeout would make the client connect again, by the network');
+  t.equal(socket.timeout, 0, 'a timeout would make the client connect again');
 });

@@ -1,0 +1,258 @@
+/**
+ * Keeps the sockets of this process away from the real hosts at addresses that a test has claimed. The guard outlives
+ * servers and test files: see "Who owns an address" in docs/architecture.md.
+ *
+ * Node connects every socket through `net.Socket.prototype.connect`, including those of `net.connect`, `tls.connect`
+ * and `fetch`. The guard replaces that method while it has anything to do. It also replaces `dns.promises.lookup`,
+ * because node-redis resolves the host name before it opens a socket.
+ *
+ * This file must not import the engine: `valkey-ts/register` loads it for every test file.
+ */
+import dns from 'node:dns';
+import { isIP, type LookupFunction, Socket } from 'node:net';
+import { runInThisContext } from 'node:vm';
+import { nextIteration } from '../../../datatypes/event-loop.js';
+import { type Address, addressKey, hostKey, isHostName } from './address.js';
+import { connectError } from './connect-error.js';
+import { OwnSockets } from './own-sockets.js';
+import { ReplacedMethod } from './replaced-method.js';
+
+export type ConnectListener = (() => void) | undefined;
+
+/** The servers of one realm. jest gives each test file a realm of its own. */
+export interface AddressRouter {
+  /** Connects the socket to one of the servers. Returns undefined if none of them has the address. */
+  link(socket: Socket, address: Address, listener: ConnectListener): Socket | undefined;
+  hasHost(host: string): boolean;
+}
+
+/** `valkey-ts/register`, which serves its addresses when no other server does. */
+export interface Preset {
+  /** Guards the addresses that have appeared in the environment since the last call. */
+  update(): void;
+  /** The logins in the URLs with this address; undefined if the preset does not serve it. */
+  loginsAt(address: Address): readonly UrlLogin[] | undefined;
+  link(socket: Socket, address: Address, listener: ConnectListener): Socket;
+}
+
+export interface UrlLogin {
+  readonly user: string;
+  readonly password: string;
+}
+
+interface ConnectOptions {
+  readonly host?: unknown;
+  readonly port?: unknown;
+  readonly path?: unknown;
+  readonly lookup?: LookupFunction;
+}
+
+/** Makes Node ask a `lookup` function, which it skips for IP addresses. The name never resolves. */
+const PLACEHOLDER_HOST = 'valkey-ts.invalid';
+/** `dns.promises.lookup` gives claimed names an IP address in this reserved block, which leads to no real host. */
+const STAND_IN_PREFIX = '240.0.';
+
+class AddressGuard {
+  private preset: Preset | null = null;
+  /** By `addressKey`. */
+  private readonly guarded = new Map<string, Address>();
+  /** Other addresses that DNS has shown to be the same as a guarded one, by `addressKey`. */
+  private readonly aliases = new Map<string, Address>();
+  /** The IP addresses of guarded names, once they were needed. */
+  private readonly resolved = new Map<string, Promise<readonly string[]>>();
+  /** The names that have a stand-in IP address, in the order of those addresses. */
+  private readonly standIns: string[] = [];
+  private readonly routers = new Set<AddressRouter>();
+  private readonly sockets = new OwnSockets();
+  private readonly methods = [
+    new ReplacedMethod(Socket.prototype, 'connect', (socket, args, original) =>
+      this.connect(socket as Socket, args, original),
+    ),
+    new ReplacedMethod(dns.promises, 'lookup', (_, [host, options]) => this.lookUp(host, options)),
+    this.sockets.listen,
+  ];
+
+  /** From now on, a connection to the address reaches a server of this process or is refused. */
+  protect(address: Address): void {
+    this.guarded.set(addressKey(address), address);
+    this.updateMethods();
+  }
+
+  /** Lets connections to the address use the network again. */
+  release(address: Address): void {
+    this.preset?.update();
+    this.guarded.delete(addressKey(address));
+    this.aliases.clear();
+    this.updateMethods();
+  }
+
+  addRouter(router: AddressRouter): void {
+    this.routers.add(router);
+    this.updateMethods();
+  }
+
+  deleteRouter(router: AddressRouter): void {
+    this.routers.delete(router);
+    this.updateMethods();
+  }
+
+  /** Replaces the preset of an earlier test file. @returns A function that removes this one. */
+  setPreset(preset: Preset): () => void {
+    this.preset = preset;
+    this.updateMethods();
+    return () => {
+      if (this.preset === preset) this.preset = null;
+    };
+  }
+
+  /** As `Preset.loginsAt`; undefined without a preset. */
+  presetLoginsAt(address: Address): readonly UrlLogin[] | undefined {
+    this.preset?.update();
+    return this.guarded.has(addressKey(address)) ? this.preset?.loginsAt(address) : undefined;
+  }
+
+  /** Whether a server of this process, ours or not, accepts TCP connections at the address. */
+  isListeningAt(address: Address): boolean {
+    return this.sockets.listeningHostAt(address) !== undefined;
+  }
+
+  /** Destroys the sockets that were opened to the real host at an address before it was claimed. */
+  disconnect(address: Address, onFound: () => void): void {
+    if (!this.isListeningAt(address)) this.sockets.destroyTo(address, onFound);
+  }
+
+  hasHost(host: string): boolean {
+    const key = hostKey(host);
+    const isGuarded = [...this.guarded.values()].some((one) => hostKey(one.host) === key);
+    return isGuarded || [...this.routers].some((router) => router.hasHost(key));
+  }
+
+  private updateMethods(): void {
+    const isNeeded = this.guarded.size + this.routers.size > 0 || this.preset !== null;
+    for (const method of this.methods) {
+      if (isNeeded) method.install();
+      else method.restore();
+    }
+  }
+
+  /** @returns Undefined if the call is none of the guard's business. */
+  private connect(socket: Socket, args: readonly unknown[], original: Socket['connect']): unknown {
+    const { address: given, listener, options } = readArguments(args);
+    const dial = (changes: ConnectOptions) =>
+      Reflect.apply(original, socket, [{ ...options, ...changes }, listener]);
+    this.preset?.update();
+    const address = this.aliases.get(addressKey(given)) ?? this.withoutStandIn(given);
+    for (const router of [...this.routers].reverse()) {
+      if (router.link(socket, address, listener)) return socket;
+    }
+    if (this.guarded.has(addressKey(address))) {
+      // Only the listener's own IP address is safe: `localhost` may also resolve to that of a real server.
+      const ownHost = this.sockets.listeningHostAt(address);
+      if (ownHost !== undefined) return dial({ host: ownHost });
+      if (this.preset?.loginsAt(address)) return this.preset.link(socket, address, listener);
+      const lookup: LookupFunction = (_host, _options, done) =>
+        nextIteration(() => done(refusalOf(address), []));
+      return dial({ host: PLACEHOLDER_HOST, port: address.port, path: undefined, lookup });
+    }
+    const suspects = this.possibleAliasesOf(address);
+    if (suspects.length === 0 || this.isListeningAt(address)) {
+      return address === given ? undefined : dial({ host: address.host });
+    }
+    const host = isIP(address.host) ? PLACEHOLDER_HOST : address.host;
+    return dial({ host, lookup: this.checkedLookup(address, suspects, options.lookup) });
+  }
+
+  /**
+   * The guarded addresses that DNS may map to this one, or the reverse. ioredis' `Cluster` resolves names itself, and
+   * connects to IP addresses. Two names are never compared, as unrelated hosts can share a proxy's IP address.
+   */
+  private possibleAliasesOf({ host, port }: Address): Address[] {
+    if (port === 0) return [];
+    return [...this.guarded.values()].filter(
+      (one) => one.port === port && isHostName(one.host) !== isHostName(host),
+    );
+  }
+
+  /** A lookup that fails if `address` is the same as one of the suspects. Later connections then reach its server. */
+  private checkedLookup(
+    address: Address,
+    suspects: readonly Address[],
+    usual: LookupFunction = dns.lookup as LookupFunction,
+  ): LookupFunction {
+    const findSame = async (ips: readonly string[]) => {
+      const known = await Promise.all(suspects.map(({ host }) => this.ipsOf(host)));
+      return suspects.find((_, i) => ips.some((ip) => known[i]?.includes(hostKey(ip))));
+    };
+    return (_host, options, done) =>
+      usual(address.host, options, (error, found, family) => {
+        if (error) return done(error, found, family);
+        const ips = typeof found === 'string' ? [found] : found.map((one) => one.address);
+        void findSame(ips).then((same) => {
+          if (same !== undefined) this.aliases.set(addressKey(address), same);
+          done(same === undefined ? null : refusalOf(address), found, family);
+        });
+      });
+  }
+
+  /** The IP addresses of a guarded host, each as `hostKey` returns it. None if the name does not resolve. */
+  private ipsOf(host: string): Promise<readonly string[]> {
+    if (!isHostName(host)) return Promise.resolve([hostKey(host)]);
+    const ips =
+      this.resolved.get(host) ??
+      new Promise<readonly string[]>((resolve) =>
+        dns.lookup(host, { all: true }, (error, found) =>
+          resolve(error ? [] : found.map(({ address }) => hostKey(address))),
+        ),
+      );
+    this.resolved.set(host, ips);
+    return ips;
+  }
+
+  private lookUp(host: unknown, options: unknown): Promise<unknown> | undefined {
+    this.preset?.update();
+    if (typeof host !== 'string' || !isHostName(host) || !this.hasHost(host)) return undefined;
+    if (!this.standIns.includes(host)) this.standIns.push(host);
+    const index = this.standIns.indexOf(host);
+    const found = { address: `${STAND_IN_PREFIX}${index >> 8}.${index & 0xff}`, family: 4 };
+    return Promise.resolve((options as dns.LookupOptions | undefined)?.all ? [found] : found);
+  }
+
+  private withoutStandIn(address: Address): Address {
+    if (!address.host.startsWith(STAND_IN_PREFIX)) return address;
+    const [, , high = 0, low = 0] = address.host.split('.').map(Number);
+    const host = this.standIns[high * 256 + low];
+    return host === undefined ? address : { host, port: address.port };
+  }
+}
+
+/** The error of a connection to a guarded address that no server has. Its `cause` explains why. */
+export function refusalOf(address: Address): Error {
+  const value = `a test has claimed ${addressKey(address)} for valkey-ts, and no test server runs there now. To reach the real host, call releaseAddresses()`;
+  const cause = { value, configurable: true, writable: true };
+  return Object.defineProperty(connectError('ECONNREFUSED', address), 'cause', cause);
+}
+
+/** Reads the arguments of `connect`: `(options, listener?)`, `(path, listener?)` or `(port, host?, listener?)`. */
+function readArguments(args: readonly unknown[]) {
+  // `net.connect` passes all of its arguments as one array.
+  const given: readonly unknown[] = Array.isArray(args[0]) ? args[0] : args;
+  const options = optionsOf(given[0], given[1]);
+  const { host, path, port } = options;
+  const address: Address = path
+    ? { host: String(path), port: 0 }
+    : { host: typeof host === 'string' && host !== '' ? host : 'localhost', port: Number(port) };
+  const listener = given.find((arg) => typeof arg === 'function') as ConnectListener;
+  return { address, listener, options };
+}
+
+function optionsOf(first: unknown, second: unknown): ConnectOptions {
+  if (typeof first === 'object' && first !== null) return first;
+  if (typeof first === 'string' && Number.isNaN(Number(first))) return { path: first };
+  return typeof second === 'string' ? { port: first, host: second } : { port: first };
+}
+
+/** One guard for the thread, because Node's methods are global too. The engine and the preset each have this code. */
+const GUARD = Symbol.for('valkey-ts address guard 1');
+const globals = runInThisContext('globalThis') as { [GUARD]?: AddressGuard };
+globals[GUARD] ??= new AddressGuard();
+export const addressGuard: AddressGuard = globals[GUARD];

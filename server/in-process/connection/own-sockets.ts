@@ -1,0 +1,55 @@
+/** Finds the listening servers and the open sockets of this process, including those of other code. */
+import { Server, Socket } from 'node:net';
+import { type Address, addressKey, hostKey } from './address.js';
+import { ReplacedMethod } from './replaced-method.js';
+
+export class OwnSockets {
+  /** Servers that began to listen while `listen` was replaced. Node does not list those that are unreferenced. */
+  private readonly servers = new Set<Server>();
+  readonly listen = new ReplacedMethod(Server.prototype, 'listen', (self) => {
+    const server = self as Server;
+    server.prependOnceListener('listening', () => this.servers.add(server));
+    server.once('close', () => this.servers.delete(server));
+  });
+
+  /** The IP address through which a server of this process is reached at a loopback address; undefined without one. */
+  listeningHostAt({ host, port }: Address): string | undefined {
+    for (const server of [...this.servers, ...activeHandles(Server)]) {
+      const bound = server.address();
+      if (typeof bound !== 'object' || bound?.port !== port) continue;
+      if (hostKey(bound.address) === hostKey(host))
+        return WILDCARDS.get(bound.address) ?? bound.address;
+    }
+    return undefined;
+  }
+
+  /** Destroys the sockets that are connected to an address over the network, or when they are. */
+  destroyTo(address: Address, onFound: () => void): void {
+    for (const socket of activeHandles(Socket)) {
+      const check = () => {
+        // `_host` is the name that the socket was given.
+        const { _host: name, remoteAddress, remotePort: port = -1 } = socket as NamedSocket;
+        const isIt = (host?: string | null) =>
+          host && addressKey({ host, port }) === addressKey(address);
+        if (!isIt(name) && !isIt(remoteAddress)) return;
+        socket.destroy();
+        onFound();
+      };
+      if (socket.connecting) socket.prependOnceListener('connect', check);
+      else check();
+    }
+  }
+}
+
+type NamedSocket = Socket & { readonly _host?: string | null };
+
+const WILDCARDS: ReadonlyMap<string, string> = new Map([
+  ['0.0.0.0', '127.0.0.1'],
+  ['::', '127.0.0.1'],
+]);
+
+/** The objects of a class that keep the process alive. The function is undocumented, and other runtimes lack it. */
+function activeHandles<T>(Class: new () => T): T[] {
+  const handles = (process as { _getActiveHandles?(): unknown[] })._getActiveHandles?.() ?? [];
+  return handles.filter((handle): handle is T => handle instanceof Class);
+}
