@@ -43,7 +43,11 @@ export async function bundleProgram() {
   const start = await build({
     ...COMMON_JS,
     ...common,
-    entryPoints: ['server/main.ts', 'server/io-threads/thread.ts'],
+    entryPoints: [
+      'server/main.ts',
+      'server/io-threads/thread.ts',
+      'server/io-threads/send-back.ts',
+    ],
     entryNames: '[name]',
     packages: 'bundle',
     define: program.define,

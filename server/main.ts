@@ -9,7 +9,10 @@ import { hasShards, isSwitch } from './program/switches.js';
 process.once('SIGUSR1', () => process.kill(process.pid, 'SIGUSR1'));
 
 // A node that `--shards` has started shuts down when that program is gone.
-if (process.env.VALKEY_TS_SHARD === '1') {
+const IS_SHARD_NODE = process.env.VALKEY_TS_SHARD === '1';
+// Programs that this one starts are not nodes.
+delete process.env.VALKEY_TS_SHARD;
+if (IS_SHARD_NODE) {
   if (!process.connected) process.exit();
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 }
@@ -20,7 +23,7 @@ async function main(args: readonly string[]): Promise<void> {
   if (outcome === 'serving') inlineMore();
   else if (outcome === 'shards') {
     await (await import('./program/shards/shards.js')).runShards(args);
-  } else if (process.env.VALKEY_TS_SHARD === '1') process.channel?.unref();
+  } else if (IS_SHARD_NODE) process.channel?.unref();
 }
 
 /**

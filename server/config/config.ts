@@ -6,10 +6,11 @@
  * file and the command line use `load`, before the server starts.
  */
 
-import { globMatch, latin1 } from '../../protocol/bytes/bytes.js';
+import { byteString, globMatch, latin1 } from '../../protocol/bytes/bytes.js';
 import { LOADING } from '../../protocol/refusals/persistence.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { configSetFailed, unknownParameter } from '../../protocol/refusals/server.js';
+import { defaultDirectory } from './parameters/composite.js';
 import { InvalidSetting, type Parameter, type Setting } from './parameters/parameter.js';
 import {
   ALL_NAMES,
@@ -83,11 +84,12 @@ export class Config {
   revision = 0;
 
   /** @param workingDirectory - The default of `dir`, an absolute path. */
-  constructor(workingDirectory = process.cwd()) {
+  constructor(workingDirectory?: string) {
     this.current = new Map(DEFAULTS.settings);
     // The copy gets a fixed shape. V8 keeps an object that grew by 200 fields as a hash table, which is slower to read.
     this.values = { ...DEFAULTS.values } as ConfigValues;
-    this.override('dir', Buffer.from(workingDirectory).toString('latin1'));
+    if (workingDirectory === undefined) this.put('dir', defaultDirectory());
+    else this.override('dir', byteString(workingDirectory));
     this.defaults = new Map(this.current);
   }
 

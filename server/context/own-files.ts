@@ -3,7 +3,7 @@
  * takes the executable's path for that of its folder.
  */
 import fs from 'node:fs';
-import { dirname, posix } from 'node:path';
+import { dirname, posix, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isTestDouble } from '../../datatypes/test-doubles.js';
 import { MissingFile } from '../../protocol/misuse.js';
@@ -30,7 +30,7 @@ export function ownPath(name: string): string {
 }
 
 /** Whether this is the one file of `npm run executable`. */
-export const IS_EXECUTABLE = dirname(ownPath('main.js')) === process.execPath;
+export const IS_EXECUTABLE = dirname(ownPath('main.js')) === resolve(process.execPath);
 
 /** @throws {MissingFile} When the file cannot be read. */
 export function readOwnFile(name: string): Buffer {

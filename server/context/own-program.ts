@@ -1,6 +1,7 @@
 /** Starts this program again, whether it is a script of Node or the executable. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { IS_EXECUTABLE, ownPath } from './own-files.js';
+import { ownBinary } from './own-binary.js';
+import { IS_EXECUTABLE, readOwnFile } from './own-files.js';
 
 /** The path by which the program was called: its name may make it a Sentinel. */
 export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? process.execPath);
@@ -8,13 +9,17 @@ export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? 
 /** Starts another process of the program, under the same name and with the same options of Node. */
 export function startAgain(args: readonly string[], options: SpawnOptions): ChildProcess {
   const before = IS_EXECUTABLE ? [] : [...process.execArgv, PROGRAM_PATH];
-  return spawn(process.execPath, [...before, ...args], {
+  return spawn(ownBinary(), [...before, ...args], {
     ...options,
     argv0: IS_EXECUTABLE ? PROGRAM_PATH : process.execPath,
   });
 }
 
-/** The arguments of `process.execPath` that start the program without options of Node, which would only delay a helper. */
+/**
+ * The arguments of `ownBinary()` that start the helper process of an I/O thread. Node gets the code itself, because the
+ * package may be gone by the time a thread starts.
+ */
 export function helperArguments(): readonly string[] {
-  return IS_EXECUTABLE ? [] : [ownPath('main.js')];
+  if (IS_EXECUTABLE) return [];
+  return ['-e', `${readOwnFile('send-back.js')}module.exports.sendSocketsBack();`];
 }

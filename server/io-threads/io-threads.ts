@@ -19,7 +19,6 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
-import { helperArguments } from '../context/own-program.js';
 import { handleOf } from '../context/sockets.js';
 import type { AcceptingThreads, Listener, ListeningSocket } from '../network/listener.js';
 import type { Turns } from '../network/turns.js';
@@ -56,6 +55,13 @@ export interface IoThreadsParts {
   readonly listener: Listener;
 }
 
+/** The code that threads run. It is read at startup: after an upgrade, the files belong to another version. */
+export interface ThreadCode {
+  readonly script: Buffer;
+  /** See `helperArguments`. */
+  readonly helper: readonly string[];
+}
+
 export class IoThreads implements AcceptingThreads {
   readonly stats: ThreadStats = { reads: 0, writes: 0, handshakes: 0 };
 
@@ -63,7 +69,7 @@ export class IoThreads implements AcceptingThreads {
   private readonly turns: Turns;
   private readonly replies: Pick<Replies, 'flushAfter'>;
   private readonly listener: Listener;
-  private readonly threadCode: Buffer;
+  private readonly code: ThreadCode;
   private readonly bellWords = makeWords(1);
   private readonly bell = new Bell(this.bellWords);
   /** By number. Null while a thread starts, or when it cannot be used. */
@@ -76,8 +82,8 @@ export class IoThreads implements AcceptingThreads {
   /** When a thread was last interrupted while it got a socket: on the scale of `Clock.elapsedMs`. */
   private interruptedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ context, turns, replies, listener }: IoThreadsParts, threadCode: Buffer) {
-    this.threadCode = threadCode;
+  constructor({ context, turns, replies, listener }: IoThreadsParts, code: ThreadCode) {
+    this.code = code;
     this.context = context;
     this.turns = turns;
     this.replies = replies;
@@ -129,8 +135,8 @@ export class IoThreads implements AcceptingThreads {
     try {
       const memory = makeLink(this.bellWords);
       const { port1: tlsSettings, port2 } = new MessageChannel();
-      const data: ThreadData = { helper: helperArguments(), link: memory, tlsSettings: port2 };
-      const worker = new Worker(this.threadCode.toString(), {
+      const data: ThreadData = { helper: this.code.helper, link: memory, tlsSettings: port2 };
+      const worker = new Worker(this.code.script.toString(), {
         eval: true,
         workerData: data,
         // Options of this program, such as modules to load first, would only delay the thread.

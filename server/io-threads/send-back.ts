@@ -1,4 +1,4 @@
-/** The child process through which an I/O thread gets listening sockets: see thread-listener.ts. It is this program again. */
+/** The child process through which an I/O thread gets listening sockets: see thread-listener.ts. */
 import { Socket } from 'node:net';
 
 /** The variable that tells the child how many sockets it has. */

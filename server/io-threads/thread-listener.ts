@@ -9,6 +9,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import net from 'node:net';
+import { ownBinary } from '../context/own-binary.js';
 import { descriptorOf } from '../context/sockets.js';
 import type { SocketToShare } from './link.js';
 import { SOCKET_COUNT } from './send-back.js';
@@ -94,13 +95,12 @@ export class ThreadListener {
 }
 
 function startChild(helper: readonly string[], descriptors: readonly number[]): ChildProcess {
-  return spawn(process.execPath, helper, {
+  return spawn(ownBinary(), helper, {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...descriptors],
     // Options for this program, such as modules to load first, would only delay the child.
     env: {
       ...process.env,
       NODE_OPTIONS: '',
-      VALKEY_TS_SHARD: '',
       [SOCKET_COUNT]: `${descriptors.length}`,
     },
   });

@@ -60,6 +60,8 @@ export class Listener {
   private readonly tcp: ListeningSocket[] = [];
   private readonly unix: net.Server[] = [];
   private lastNumber = 0;
+  /** Admits the connections that wait in `holdDuring`; null at other times. */
+  private held: (() => void)[] | null = null;
 
   constructor(context: ServerContext, parts: ConnectionsParts) {
     this.context = context;
@@ -68,6 +70,23 @@ export class Listener {
 
   get tcpSockets(): readonly ListeningSocket[] {
     return this.tcp;
+  }
+
+  /** Connections that arrive during `work` wait until it is done. */
+  async holdDuring<T>(work: () => Promise<T>): Promise<T> {
+    const held: (() => void)[] = [];
+    this.held = held;
+    try {
+      return await work();
+    } finally {
+      this.held = null;
+      for (const admit of held) admit();
+    }
+  }
+
+  private admit(admit: () => void): void {
+    if (this.held === null) admit();
+    else this.held.push(admit);
   }
 
   /**
@@ -103,9 +122,10 @@ export class Listener {
 
   private serve(address: ListeningAddress): net.Server {
     const { connections, context } = this;
-    const accept = address.isSecure
-      ? (accepted: net.Socket) => connections.acceptSecure(accepted)
-      : (accepted: net.Socket) => connections.accept(accepted, '');
+    const accept = (accepted: net.Socket) =>
+      this.admit(() =>
+        address.isSecure ? connections.acceptSecure(accepted) : connections.accept(accepted, ''),
+      );
     for (;;) {
       const server = context.network.listen(address, this.backlog, accept);
       if (server.listening || !this.threads?.mayHoldAddresses) return server;
@@ -155,7 +175,9 @@ export class Listener {
    */
   async listenUnix(path: string, access: UnixSocketAccess): Promise<void> {
     const server = net.createServer({ pauseOnConnect: true });
-    server.on('connection', (accepted) => this.connections.accept(accepted, path));
+    server.on('connection', (accepted) =>
+      this.admit(() => this.connections.accept(accepted, path)),
+    );
     const isListening = once(server, 'listening');
     // `listen` creates the file synchronously, so the umask affects no other file.
     const mask = process.umask(0o777);

@@ -64,7 +64,6 @@ export async function openPorts(context: ServerContext, listener: Listener): Pro
   // With a port there may still be no socket: `bind` can be empty, or have only optional addresses.
   const isListening = unixsocket !== '' || listener.tcpSockets.length > 0;
   if (!isListening) throw new StartRefused('Configured to not listen anywhere, exiting.');
-  await listener.threads?.listen();
   return opened;
 }
 

@@ -132,7 +132,7 @@ export class AofReplay {
       while (!loader.isDone) {
         source.feed(loader);
         loading.loadedBytes = bytesBefore + source.offset;
-        yield 0;
+        if (!loader.isDone) yield 0;
       }
       loading.summarize(loader, source);
       return source.offset;

@@ -21,15 +21,12 @@ export interface BackgroundProgram {
   readonly args: readonly string[];
   /** The new process's standard input, as a byte string; undefined for none. */
   readonly stdin: string | undefined;
-  /** The new process's working directory, at which relative paths in the arguments start. */
-  readonly directory: string;
 }
 
 /** Starts the process in the background. Resolves when this process may exit. */
 export async function startInBackground(program: BackgroundProgram): Promise<void> {
-  const { args, stdin, directory } = program;
+  const { args, stdin } = program;
   const child = startAgain(args, {
-    cwd: directory,
     detached: true,
     env: { ...process.env, [MARK]: '1' },
     stdio: [stdin === undefined ? 'ignore' : 'pipe', 'ignore', 'ignore'],

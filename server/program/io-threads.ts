@@ -1,6 +1,8 @@
 /** Gives the program's server I/O threads. Servers inside other programs have none. */
+import { statSync } from 'node:fs';
 import { openFileLimit, reduceMaxClients } from '../config/startup-checks.js';
 import { readOwnFile } from '../context/own-files.js';
+import { helperArguments } from '../context/own-program.js';
 import { IoThreads } from '../io-threads/io-threads.js';
 import type { Server } from '../server.js';
 
@@ -10,15 +12,15 @@ import type { Server } from '../server.js';
  */
 export async function useIoThreads(server: Server): Promise<void> {
   const { config, log } = server.context;
-  // After an upgrade the file is that of another version, whose threads may lay out the shared memory otherwise.
-  const threadCode = readOwnFile('thread.js');
+  const code = { script: readOwnFile('thread.js'), helper: helperArguments() };
   const follow = async (): Promise<void> => {
     const { ioThreads: wanted } = config.values;
     if (wanted === 1 && server.ioThreads === null) return;
     if (server.ioThreads === null) {
-      server.ioThreads = new IoThreads(server, threadCode);
+      server.ioThreads = new IoThreads(server, code);
       server.listener.threads = server.ioThreads;
     }
+    leaveDeletedDirectory(config.path('dir'));
     await server.ioThreads.start();
   };
   let count = config.values.ioThreads;
@@ -35,4 +37,13 @@ export async function useIoThreads(server: Server): Promise<void> {
     return undefined;
   });
   await follow();
+}
+
+/** Node cannot start a thread in a deleted working directory. */
+function leaveDeletedDirectory(dir: string): void {
+  try {
+    if (statSync('.').nlink === 0) process.chdir(dir);
+  } catch {
+    // The working directory is inaccessible, which does no harm, or `dir` is gone too. Then the thread logs its failure.
+  }
 }

@@ -1,39 +1,54 @@
-/** The process title in `ps` and `top`, made from `proc-title-template`. */
+/** The title of the process, which `ps` shows, and its name, by which `pgrep -x` and `pidof` find it. */
 
+import { writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import type { Config } from '../config/config.js';
 import { BAD_TITLE_TEMPLATE, fillTitle } from '../config/parameters/checks.js';
+import { PROGRAM_PATH } from '../context/own-program.js';
 
 /** The sources of the template's variables. */
 export interface TitleParts {
-  /** The name of the program. */
-  readonly title: string;
   readonly config: Config;
-  readonly isSentinel?: boolean;
+  readonly isSentinel: boolean;
 }
 
 /**
- * Sets the process title, now and whenever the template changes.
- *
- * As in Valkey, other changes do not update it: a new port appears only when the template is set again. The
- * system cuts a title that is longer than the command line of the process.
- *
- * @param setTitle - Called with the title, as text.
+ * Names the process after the command that started it, and sets its title unless `set-proc-title` is off. The system
+ * truncates a title that is longer than the command line.
  */
-export function followTitleTemplate(parts: TitleParts, setTitle: (title: string) => void): void {
+export function nameProcess({ values }: Config, title: string): void {
+  // On Linux, Node overwrites the name with the title.
+  if (values.setProcTitle) process.title = title;
+  const name = basename(PROGRAM_PATH);
+  try {
+    writeFileSync('/proc/thread-self/comm', name === 'main.js' ? 'valkey-ts' : name);
+  } catch {
+    // Not Linux, or /proc is not mounted: then no tool reads the name.
+  }
+}
+
+/**
+ * Sets the title from `proc-title-template`, now and whenever the template changes.
+ *
+ * As in Valkey, other changes do not update it: a new port appears only when the template is set again.
+ */
+export function followTitleTemplate(parts: TitleParts): void {
   const { config } = parts;
+  const update = () =>
+    nameProcess(config, fromByteString(processTitle(byteString(PROGRAM_PATH), parts)));
+  update();
   if (!config.values.setProcTitle) return;
-  const update = () => setTitle(Buffer.from(processTitle(parts), 'latin1').toString());
   config.onChange('proc-title-template', () => {
     // The title must not be empty, even if the program's name is.
-    if (processTitle({ ...parts, title: '' }) === '') return BAD_TITLE_TEMPLATE;
+    if (processTitle('', parts) === '') return BAD_TITLE_TEMPLATE;
     update();
     return undefined;
   });
-  update();
 }
 
-/** The title, as a byte string without trailing blanks. */
-function processTitle({ title, config, isSentinel }: TitleParts): string {
+/** The title, as a byte string without trailing whitespace. @param title - The value of `{title}`. */
+function processTitle(title: string, { config, isSentinel }: TitleParts): string {
   const { values } = config;
   const mode = isSentinel ? '[sentinel]' : '';
   const words: Readonly<Record<string, string>> = {

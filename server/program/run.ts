@@ -71,7 +71,6 @@ export async function run(given: readonly string[]): Promise<Outcome> {
   }
   const args = given.map(byteString);
   const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
-  const directory = process.cwd();
   const config = new Config();
   const watches = isSentinel(PROGRAM_PATH, given);
   const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
@@ -97,13 +96,12 @@ export async function run(given: readonly string[]): Promise<Outcome> {
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
   const isBackground = takeBackgroundMark(process.env);
   if (config.values.daemonize && !isBackground) {
-    await startInBackground({ args: given, stdin, directory });
+    await startInBackground({ args: given, stdin });
     return 'ended';
   }
   const isServing = await serve(config, {
     commands,
     users,
-    title: byteString(PROGRAM_PATH),
     isBare: args.length === 0,
     readStdin: stdin !== undefined,
     sentinel: watches ? loaded.sentinel : null,
@@ -133,8 +131,6 @@ function reportConfigError(error: unknown, config: Config): void {
 interface StartOptions {
   readonly commands: CommandTable;
   readonly users: DeclaredUsers;
-  /** The path of the script, a byte string. */
-  readonly title: string;
   /** Whether there were no arguments. */
   readonly isBare: boolean;
   /** Whether settings were read from standard input. */
@@ -148,7 +144,7 @@ interface StartOptions {
 }
 
 async function serve(config: Config, options: StartOptions): Promise<boolean> {
-  const { commands, users, title, isBare, readStdin, sentinel } = options;
+  const { commands, users, isBare, readStdin, sentinel } = options;
   const { values } = config;
   const clock = new SystemClock();
   const log = makeLog(values, clock, sentinel === null ? undefined : 'sentinel');
@@ -179,9 +175,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   handleSignals(server, log);
   const pidFile = pidFilePath(values);
   if (pidFile !== undefined) keepPidFile(server, filePath(values, pidFile));
-  followTitleTemplate({ title, config, isSentinel: sentinel !== null }, (text) => {
-    process.title = text;
-  });
+  followTitleTemplate({ config, isSentinel: sentinel !== null });
   logModeAndPort(server, log);
   warnOfBacklog(values, log);
   server.modules.beforeImport = provideModuleApi;
@@ -247,17 +241,25 @@ function isMadeSentinel(server: Server, directives: readonly SentinelDirective[]
   }
 }
 
+/** @returns The result of `openPorts`. */
+async function openAllPorts(server: Server): Promise<string[]> {
+  const { config, log } = server.context;
+  const kinds = await openPorts(server.context, server.listener);
+  if (config.values.httpPort !== 0) await openHttpPort(server);
+  else if (config.values.restToken.length > 0) {
+    log.warning('rest-token is set, but the REST API needs http-port too');
+  }
+  return kinds;
+}
+
 async function open(server: Server): Promise<void> {
   try {
     // Clients can connect before the data is loaded. They get LOADING until the lifecycle has started.
     if (server.sentinel === null) await useIoThreads(server);
     else server.lifecycle.start();
-    const kinds = await openPorts(server.context, server.listener);
-    const { httpPort, restToken } = server.context.config.values;
-    if (httpPort !== 0) await openHttpPort(server);
-    else if (restToken.length > 0) {
-      server.context.log.warning('rest-token is set, but the REST API needs http-port too');
-    }
+    // The event loop must not run between this and the load, or a server without data would answer LOADING.
+    const kinds = await server.listener.holdDuring(() => openAllPorts(server));
+    const threadsListen = server.listener.threads?.listen();
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');
     if (server.cluster !== null) loadCluster(server.context, server.cluster);
@@ -266,6 +268,7 @@ async function open(server: Server): Promise<void> {
     if (server.context.config.values.save.length > 0) server.rdbSave.warnIfShared();
     if (server.cluster === null) server.primaryLink.start();
     else startCluster(server.context, server.cluster, server.listener);
+    await threadsListen;
     for (const kind of kinds) server.context.log.notice(`Ready to accept connections ${kind}`);
   } catch (error) {
     if (error instanceof StartRefused) server.context.log.warning(error.message);

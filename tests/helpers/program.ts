@@ -70,8 +70,13 @@ export function startProgram(
   node: readonly string[] = [],
   runtime = process.execPath,
 ): Program {
+  return startCommand(t, [...programCommand(runtime, node), ...args], input);
+}
+
+/** Like `startProgram`, for a whole command line, such as that of a shell which starts the program. */
+export function startCommand(t: Test, command: readonly string[], input?: string): Program {
   const directory = temporaryFolder(t);
-  const [first = '', ...words] = [...programCommand(runtime, node), ...args];
+  const [first = '', ...words] = command;
   const child = spawn(first, words, { cwd: directory, stdio: 'pipe' });
   endWithParent(child);
   child.stdin.end(input ?? '');

@@ -215,3 +215,13 @@ export function connect(target: number | string): Promise<WireConnection> {
 
 /** The error of a request whose connection the server has ended, in any of the ways that TCP and TLS report it. */
 export const CONNECTION_LOST = /closed the connection|ECONNRESET|EPIPE|alert/;
+
+/** Sends one request on a new connection. Resolves to the raw reply. */
+export async function ask(port: number, ...request: string[]): Promise<string> {
+  const wire = await connect(port);
+  try {
+    return `${await wire.send(request)}`;
+  } finally {
+    wire.close();
+  }
+}

@@ -368,11 +368,23 @@ export function directory(): Parameter<string> {
   };
 }
 
-/** The real path of a folder, as a byte string. @throws {InvalidSetting} When this process may not enter the folder. */
+/** On Linux, this leads to the working directory even if that was deleted, or its parent is inaccessible. */
+const WORKING_DIRECTORY = '/proc/self/cwd';
+
+/** The default of `dir`. It need not be usable, because the configuration may name another directory. */
+export function defaultDirectory(): Setting<string> {
+  try {
+    return directory().read([byteString(process.cwd())]);
+  } catch {
+    return { value: WORKING_DIRECTORY, text: WORKING_DIRECTORY };
+  }
+}
+
+/** The real path of a directory, as a byte string. @throws {InvalidSetting} When this process may not enter it. */
 function enterable(path: string): string {
   try {
     accessSync(`${path}/.`, constants.X_OK);
-    return byteString(realpathSync(path));
+    return byteString(path.startsWith(WORKING_DIRECTORY) ? path : realpathSync(path));
   } catch (error) {
     throw new InvalidSetting(systemErrorText(error));
   }

@@ -14,9 +14,11 @@ import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
+import { PROGRAM_PATH } from '../../context/own-program.js';
 import { VERSION } from '../../context/version.js';
 import { startInBackground, takeBackgroundMark } from '../background.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
+import { nameProcess } from '../process-title.js';
 import { makeLog } from '../program-log.js';
 import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from './folders.js';
 import { NodeProcess } from './node-process.js';
@@ -72,7 +74,7 @@ export async function runShards(args: readonly string[]): Promise<void> {
     const plans = planNodes(config, options);
     const isNew = !haveRun(plans, config, options, output.warning);
     if (config.values.daemonize && !takeBackgroundMark(process.env)) {
-      return await startInBackground({ args, stdin: undefined, directory: process.cwd() });
+      return await startInBackground({ args, stdin: undefined });
     }
     await supervise({ clock, args, config, isNew, options, output, plans });
   } catch (error) {
@@ -103,6 +105,7 @@ async function supervise(start: Start): Promise<void> {
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
   const target = await prepareFolders(start);
   keepPidFile(config.values, output);
+  nameProcess(config, [PROGRAM_PATH, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', clock));
   const supervisor = new Supervisor({ clock, args, config, nodes, warn: output.warning });

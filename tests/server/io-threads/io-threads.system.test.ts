@@ -32,6 +32,7 @@ async function start(t: Test, settings: Readonly<Record<string, string>>): Promi
   const server = makeServer(logged, { bind: '127.0.0.1', port: `${port}`, save: '', ...settings });
   await useIoThreads(server);
   await openPorts(server.context, server.listener);
+  await server.ioThreads?.listen();
   server.lifecycle.start();
   const wires: WireConnection[] = [];
   t.teardown(async () => {

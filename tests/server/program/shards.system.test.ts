@@ -8,7 +8,7 @@ import { freePort, freePorts } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { findReference } from '../../helpers/reference.js';
 import { until, untilReply } from '../../helpers/until.js';
-import { connect } from '../../helpers/wire.js';
+import { ask } from '../../helpers/wire.js';
 
 const READY = 'Ready: a cluster';
 
@@ -21,13 +21,6 @@ function clientOf(t: Test, settings: readonly string[]): Cluster {
   const client = new Cluster([{ host: '127.0.0.1', port: Number(settings[1]) }]);
   t.teardown(() => client.disconnect());
   return client;
-}
-
-async function ask(port: number, ...request: string[]): Promise<string> {
-  const wire = await connect(port);
-  const reply = `${await wire.send(request)}`;
-  wire.close();
-  return reply;
 }
 
 t.test('a cluster is ready at once, and goes on where it was stopped', async (t) => {
