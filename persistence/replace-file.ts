@@ -17,6 +17,7 @@ import {
 import { dirname } from 'node:path';
 import { SystemDisk } from './disk.js';
 import { FileFailure, type FileStep } from './durable-file.js';
+import { isSpecialFile, NOT_A_REGULAR_FILE } from './special-file.js';
 
 /**
  * Replaces or creates a file. Through a symbolic link, it replaces the file that the link points to.
@@ -28,6 +29,7 @@ export function replaceFile(path: string, text: string): void {
   let step: FileStep = 'open';
   let temporary: string | undefined;
   try {
+    if (isSpecialFile(path)) throw new Error(NOT_A_REGULAR_FILE);
     const before = statSync(path, { throwIfNoEntry: false });
     const target = before ? realpathSync(path) : path;
     const name = `${target}-${randomUUID()}.tmp`;

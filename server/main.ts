@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 /** The program `valkey-ts`. */
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
+import { readLaunch } from './program/launch.js';
 import { hasShards, isSwitch } from './program/switches.js';
 
 // By default, this signal makes Node open its debugger to all users of the machine. With this listener it ends the
@@ -19,10 +20,13 @@ if (IS_SHARD_NODE) {
 
 async function main(args: readonly string[]): Promise<void> {
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
-  const outcome = hasShards(args) ? 'shards' : await (await import('./program/run.js')).run(args);
+  const launch = await readLaunch(args);
+  const outcome = hasShards(args)
+    ? 'shards'
+    : await (await import('./program/run.js')).run(args, launch);
   if (outcome === 'serving') inlineMore();
   else if (outcome === 'shards') {
-    await (await import('./program/shards/shards.js')).runShards(args);
+    await (await import('./program/shards/shards.js')).runShards(args, launch);
   } else if (IS_SHARD_NODE) process.channel?.unref();
 }
 

@@ -1,6 +1,7 @@
 /** The ACL file: a line `user NAME RULE ...` for each user, `role NAME RULE ...` for each role, and comment lines. It has no quoting. */
 import { FileFailure, type FileStep } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
+import { isSpecialFile } from '../../persistence/special-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import {
   contentLines,
@@ -88,7 +89,7 @@ export class AclFile {
 
   private presentText(): string {
     try {
-      return readTextFile(this.path);
+      return isSpecialFile(this.path) ? '' : readTextFile(this.path);
     } catch {
       return ''; // There are no comments to keep.
     }

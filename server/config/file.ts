@@ -53,11 +53,16 @@ interface Directives {
   readonly loadmodule: (readonly string[])[];
 }
 
+/** The texts of configuration files by absolute path, as byte strings. */
+export type ConfigTexts = Map<string, string>;
+
 export interface ConfigSources {
   /** The server's version, for error messages. */
   readonly version: string;
   /** Whether the server is a Sentinel: only then may there be lines for one. */
   readonly isSentinel?: boolean;
+  /** A file that is in here is not read again. Others are added. */
+  readonly texts?: ConfigTexts;
   /** Returns all of standard input, as a byte string. */
   readonly readStdin: () => string;
   /** Returns why a directive such as `rename-command` is invalid; undefined when it is valid. */
@@ -134,7 +139,7 @@ export function loadConfiguration(
   const commandLine = readCommandLine(args);
   const { file, stdin, lines } = commandLine;
   if (file !== undefined) config.file = resolve(config.path('dir'), fromByteString(file));
-  const files = file === undefined ? [] : readFiles(file, config.path('dir'));
+  const files = file === undefined ? [] : readFiles(file, config.path('dir'), sources.texts);
   const input = stdin ? cleanText(Buffer.from(sources.readStdin(), 'latin1')) : '';
   const loader = new Loader(config, sources);
   for (const source of files) loader.load(source);
@@ -170,13 +175,15 @@ export function fatalText(version: string, reason: string): string {
 }
 
 /** Reads all files that match a name or glob pattern. Relative names start at `folder`. */
-function readFiles(pattern: string, folder: string): Source[] {
+function readFiles(pattern: string, folder: string, texts?: ConfigTexts): Source[] {
   const name = fromByteString(pattern);
   const names = /[*?[]/.test(pattern) ? expandGlob(resolve(folder, name)) : [name];
   return names.map((one) => {
     const path = resolve(folder, one);
     try {
-      return { text: readTextFile(path), path: byteString(path) };
+      const text = texts?.get(path) ?? readTextFile(path);
+      texts?.set(path, text);
+      return { text, path: byteString(path) };
     } catch (error) {
       const reason = systemErrorText(error);
       throw new UnreadableConfigFile(`Fatal error, can't open config file '${one}': ${reason}`);
@@ -410,7 +417,8 @@ class Loader {
   private include(pattern: string): string | undefined {
     if (this.includeDepth === MAX_INCLUDE_DEPTH) return 'Too many files include one another';
     this.includeDepth++;
-    for (const source of readFiles(pattern, this.config.path('dir'))) this.load(source);
+    const files = readFiles(pattern, this.config.path('dir'), this.sources.texts);
+    for (const source of files) this.load(source);
     this.includeDepth--;
     return undefined;
   }

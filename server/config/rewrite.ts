@@ -8,6 +8,7 @@
 
 import type { FileFailure } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
+import { isSpecialFile } from '../../persistence/special-file.js';
 import { isComment, readTextFile, trimmed } from '../../persistence/text-file.js';
 import { codeOf } from '../../protocol/thrown.js';
 import type { ConfigurationLine } from '../../replication/sentinel/configuration.js';
@@ -101,7 +102,8 @@ export function rewriteConfigFile(path: string, config: Config, options?: Rewrit
 
 function readIfThere(path: string): string {
   try {
-    return readTextFile(path);
+    // Reading a pipe would block. `replaceFile` rejects it.
+    return isSpecialFile(path) ? '' : readTextFile(path);
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return '';
     throw error;

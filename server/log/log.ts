@@ -79,6 +79,8 @@ const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', '
 export type LogWriter = Pick<Log, LogLevel>;
 
 export class Log {
+  /** Called with each warning, whatever the level of the log. */
+  onWarning: (message: string) => void = () => {};
   private readonly options: LogOptions;
   private readonly logger: Logger<LogLevel>;
   private readonly offsetAt: OffsetAt;
@@ -117,6 +119,7 @@ export class Log {
 
   warning(message: string): void {
     this.logger.warning(cut(message));
+    this.onWarning(message);
   }
 
   /** Whether messages of this level are written: check it before making an expensive one. */

@@ -1,20 +1,24 @@
 /** In the package and the executable, stands in for the three files that main.ts loads: each is in chunks of its own. */
 import { Chunks } from './chunks.js';
+import type { Launch } from './launch.js';
 import type { Outcome } from './run.js';
 
-export async function run(args: readonly string[]): Promise<Outcome> {
+export async function run(args: readonly string[], launch: Launch): Promise<Outcome> {
   const chunks = new Chunks();
   // An upgrade replaces the files of a server that runs.
   chunks.readAll();
   const program = chunks.exportsOf('core')['server/program/run.ts'] as typeof import('./run.js');
-  const outcome = await program.run(args);
+  const outcome = await program.run(args, launch);
   // Without a server, most of what a start needs has not been compiled.
   if (outcome === 'serving') chunks.keep();
   return outcome;
 }
 
-export function runShards(args: readonly string[]): Promise<void> {
-  return (new Chunks().exportsOf('shards') as typeof import('./shards/shards.js')).runShards(args);
+export function runShards(args: readonly string[], launch: Launch): Promise<void> {
+  return (new Chunks().exportsOf('shards') as typeof import('./shards/shards.js')).runShards(
+    args,
+    launch,
+  );
 }
 
 export function answerSwitch(args: readonly string[]): void {

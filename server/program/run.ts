@@ -1,13 +1,12 @@
 /** Runs the program: reads the configuration and starts the server. */
 
 import { SystemClock } from '../../datatypes/clock.js';
-import { byteString } from '../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { DeclaredUsers } from '../acl/declared-users.js';
 import { userSettings } from '../acl/users.js';
 import { CommandTable } from '../command-table/table.js';
 import { COMMANDS } from '../commands/index.js';
 import { sentinelCommands } from '../commands/sentinel/table.js';
-import { readCommandLine } from '../config/command-line.js';
 import { Config } from '../config/config.js';
 import {
   FatalConfigError,
@@ -34,13 +33,14 @@ import { loadModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { Server } from '../server.js';
-import { startInBackground, takeBackgroundMark } from './background.js';
 import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
+import { daemonize, LOAD_WAIT_MS } from './daemonize.js';
 import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
+import { type Launch, STDIN } from './launch.js';
 import { provideModuleApi } from './module-api.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
@@ -63,14 +63,14 @@ const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 export type Outcome = 'serving' | 'ended' | 'shards';
 
 /** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
-export async function run(given: readonly string[]): Promise<Outcome> {
+export async function run(given: readonly string[], launch: Launch): Promise<Outcome> {
   const format = checkedFormat(PROGRAM_PATH, given);
   if (format !== undefined) {
     process.exitCode = await check(format, given);
     return 'ended';
   }
   const args = given.map(byteString);
-  const stdin = readCommandLine(args).stdin ? await readStandardInput() : undefined;
+  const { texts } = launch;
   const config = new Config();
   const watches = isSentinel(PROGRAM_PATH, given);
   const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
@@ -81,7 +81,8 @@ export async function run(given: readonly string[]): Promise<Outcome> {
     loaded = loadConfiguration(config, args, {
       version: VERSION,
       isSentinel: watches,
-      readStdin: () => stdin ?? '',
+      texts,
+      readStdin: () => texts.get(STDIN) ?? '',
       checkDirective: (directive, words) => {
         const [from = '', to = ''] = words;
         if (directive === 'rename-command') return commands.rename(from, to);
@@ -90,20 +91,20 @@ export async function run(given: readonly string[]): Promise<Outcome> {
       },
     });
   } catch (error) {
-    reportConfigError(error, config);
+    reportConfigError(error, config, launch);
     return 'ended';
   }
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
-  const isBackground = takeBackgroundMark(process.env);
-  if (config.values.daemonize && !isBackground) {
-    await startInBackground({ args: given, stdin });
+  if (config.values.daemonize && !launch.isChild) {
+    await daemonize({ args: given, config, texts }, new SystemClock());
     return 'ended';
   }
   const isServing = await serve(config, {
     commands,
     users,
     isBare: args.length === 0,
-    readStdin: stdin !== undefined,
+    launch,
+    readStdin: loaded.stdin,
     sentinel: watches ? loaded.sentinel : null,
     warnings: loaded.warnings,
     modules: loaded.directives.loadmodule,
@@ -111,18 +112,14 @@ export async function run(given: readonly string[]): Promise<Outcome> {
   return isServing ? 'serving' : 'ended';
 }
 
-async function readStandardInput(): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('latin1');
-}
-
-function reportConfigError(error: unknown, config: Config): void {
+function reportConfigError(error: unknown, config: Config, launch: Launch): void {
   process.exitCode = 1;
   if (error instanceof FatalConfigError) {
     process.stderr.write(Buffer.from(error.message, 'latin1'));
+    launch.warn(fromByteString(error.message).trim());
   } else if (error instanceof UnreadableConfigFile) {
     makeLog(config.values, new SystemClock()).warning(error.message);
+    launch.warn(error.message);
   } else {
     throw error;
   }
@@ -131,6 +128,7 @@ function reportConfigError(error: unknown, config: Config): void {
 interface StartOptions {
   readonly commands: CommandTable;
   readonly users: DeclaredUsers;
+  readonly launch: Launch;
   /** Whether there were no arguments. */
   readonly isBare: boolean;
   /** Whether settings were read from standard input. */
@@ -144,10 +142,11 @@ interface StartOptions {
 }
 
 async function serve(config: Config, options: StartOptions): Promise<boolean> {
-  const { commands, users, isBare, readStdin, sentinel } = options;
+  const { commands, users, launch, isBare, readStdin, sentinel } = options;
   const { values } = config;
   const clock = new SystemClock();
   const log = makeLog(values, clock, sentinel === null ? undefined : 'sentinel');
+  log.onWarning = launch.warn;
   config.onChange('loglevel', () => log.updateLevel());
   const crashes = new Crashes(log, values);
   crashes.handleUncaughtErrors();
@@ -171,7 +170,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   });
   crashes.follow(server);
   logProgress(server);
-  if (sentinel !== null && !isMadeSentinel(server, sentinel)) return false;
+  if (sentinel !== null && !isMadeSentinel(server, sentinel, launch)) return false;
   handleSignals(server, log);
   const pidFile = pidFilePath(values);
   if (pidFile !== undefined) keepPidFile(server, filePath(values, pidFile));
@@ -189,8 +188,9 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
     path: OOM_SCORE_FILE,
     isReplica: () => server.context.isReplica,
   });
-  await open(server);
+  await open(server, () => clock.after(LOAD_WAIT_MS, launch.reportUp));
   oomScore.apply();
+  launch.reportUp();
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
   return true;
 }
@@ -230,13 +230,17 @@ function keepPidFile(server: Server, path: string): void {
 }
 
 /** Makes the server a Sentinel. @returns False when it cannot be one; the reason was reported. */
-function isMadeSentinel(server: Server, directives: readonly SentinelDirective[]): boolean {
+function isMadeSentinel(
+  server: Server,
+  directives: readonly SentinelDirective[],
+  launch: Launch,
+): boolean {
   try {
     makeSentinel(server, directives);
     return true;
   } catch (error) {
     if (error instanceof StartRefused) server.context.log.warning(error.message);
-    else reportConfigError(error, server.context.config);
+    else reportConfigError(error, server.context.config, launch);
     process.exit(1);
   }
 }
@@ -252,13 +256,15 @@ async function openAllPorts(server: Server): Promise<string[]> {
   return kinds;
 }
 
-async function open(server: Server): Promise<void> {
+/** @param onListening - Called when the ports are open, before the load. */
+async function open(server: Server, onListening: () => void): Promise<void> {
   try {
     // Clients can connect before the data is loaded. They get LOADING until the lifecycle has started.
     if (server.sentinel === null) await useIoThreads(server);
     else server.lifecycle.start();
     // The event loop must not run between this and the load, or a server without data would answer LOADING.
     const kinds = await server.listener.holdDuring(() => openAllPorts(server));
+    onListening();
     const threadsListen = server.listener.threads?.listen();
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');

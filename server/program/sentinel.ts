@@ -1,5 +1,6 @@
 /** The program as a Sentinel: `valkey-ts file.conf --sentinel`, or by a name such as `valkey-sentinel`. */
 import { accessSync, constants } from 'node:fs';
+import { isSpecialFile } from '../../persistence/special-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { Config } from '../config/config.js';
 import { FatalConfigError, fatalText, type SentinelDirective } from '../config/file.js';
@@ -38,7 +39,7 @@ export function makeSentinel(server: Server, directives: readonly SentinelDirect
 
 /** A Sentinel that forgot its votes could vote twice. */
 function refuseWithoutFile(file: string | undefined): void {
-  if (file === undefined) {
+  if (file === undefined || isSpecialFile(file)) {
     throw new StartRefused('Sentinel needs config file on disk to save state. Exiting...');
   }
   try {

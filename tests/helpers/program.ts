@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
+import { ask } from './wire.js';
 
 /** The bundle, because that is what users run. */
 const MAIN = fileURLToPath(new URL('../../bundle/main.js', import.meta.url));
@@ -79,7 +80,7 @@ export function startCommand(t: Test, command: readonly string[], input?: string
   const [first = '', ...words] = command;
   const child = spawn(first, words, { cwd: directory, stdio: 'pipe' });
   endWithParent(child);
-  child.stdin.end(input ?? '');
+  child.stdin.end(input || undefined);
   const listeners = new Set<() => void>();
   let stdout = '';
   let stderr = '';
@@ -121,4 +122,14 @@ export async function startServing(
   const program = startProgram(t, ['--port', `${port}`, '--save', '', ...args], '', node);
   await program.says('Ready to accept');
   return { port, program };
+}
+
+/** Saves a dataset in `dir`. Returns the arguments with which it takes minutes to load. */
+export async function slowLoad(t: Test, dir: string): Promise<string[]> {
+  const { port, program } = await startServing(t, ['--dir', dir, '--enable-debug-command', 'yes']);
+  await ask(port, 'DEBUG', 'POPULATE', '200000');
+  await ask(port, 'SAVE');
+  program.process.kill('SIGKILL');
+  await program.ended();
+  return ['--key-load-delay', '1000', '--loading-process-events-interval-bytes', '1024'];
 }

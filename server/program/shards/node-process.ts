@@ -2,7 +2,9 @@
 
 import type { ChildProcess } from 'node:child_process';
 import type { Clock } from '../../../datatypes/clock.js';
-import { startAgain } from '../../context/own-program.js';
+import type { Config } from '../../config/config.js';
+import type { Launch, StartupReport } from '../launch.js';
+import { launchChild, unrepeatable } from '../launch-child.js';
 import type { NodeMessage, NodeRequest, NodeStatus } from '../shard-node.js';
 import type { PlannedNode } from './plan.js';
 
@@ -12,21 +14,32 @@ const ANSWER_MS = 2000;
 /** An exit code, or the name of a signal or of the error that kept the process from starting. */
 export type ExitStatus = number | string;
 
+/** What all nodes have in common. */
+export interface NodeProcessParts {
+  readonly args: readonly string[];
+  readonly clock: Clock;
+  readonly config: Config;
+  /** How the supervisor was started. */
+  readonly launch: Launch;
+}
+
 export class NodeProcess {
   readonly plan: PlannedNode;
   /** The node's ID in the cluster. */
   readonly id: string;
   /** `starting`: the process runs, but does not have its ports and its data yet. */
   phase: 'down' | 'starting' | 'serving' = 'down';
-  private readonly clock: Clock;
+  /** Whether it has opened its ports since the cluster started. */
+  wasUp = false;
+  private readonly parts: NodeProcessParts;
   private child: ChildProcess | null = null;
   private requests = 0;
   private readonly waiting = new Map<number, (status: NodeStatus | null) => void>();
 
-  constructor(plan: PlannedNode, id: string, clock: Clock) {
+  constructor(plan: PlannedNode, id: string, parts: NodeProcessParts) {
     this.plan = plan;
     this.id = id;
-    this.clock = clock;
+    this.parts = parts;
   }
 
   get name(): string {
@@ -38,24 +51,27 @@ export class NodeProcess {
     return this.plan.logFile === '' ? 'see its log above' : `see ${this.plan.logFile}`;
   }
 
-  /**
-   * Starts the process. Resolves when it has ended.
-   *
-   * @param args - The arguments that all nodes have.
-   */
-  run(args: readonly string[]): Promise<ExitStatus> {
-    const child = startAgain([...args, ...this.plan.args], {
-      // Ctrl+C in a terminal reaches the supervisor, which passes it on. Nodes notice the end of the channel.
-      detached: true,
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      env: { ...process.env, VALKEY_TS_SHARD: '1' },
+  /** Starts the process. Resolves when it has ended. */
+  run(): Promise<ExitStatus> {
+    const { args, config, launch } = this.parts;
+    // Ctrl+C in a terminal reaches the supervisor, which passes it on. Nodes notice the end of the channel.
+    const child = launchChild({
+      args: [...args, ...this.plan.args],
+      config,
+      // Regular files are read again, because CONFIG REWRITE may have changed them.
+      texts: unrepeatable(launch.texts),
+      output: 'inherit',
+      env: { VALKEY_TS_SHARD: '1' },
     });
     this.child = child;
     this.phase = 'starting';
-    child.on('message', ({ number, status }: NodeMessage) => {
-      if (this.child !== child) return;
-      this.phase = 'serving';
-      this.waiting.get(number)?.(status);
+    child.on('message', (message: NodeMessage | StartupReport) => {
+      if ('warning' in message) launch.warn(`The ${this.name}: ${message.warning}`);
+      else if ('isUp' in message) this.wasUp = true;
+      else if (this.child === child) {
+        this.phase = 'serving';
+        this.waiting.get(message.number)?.(message.status);
+      }
     });
     return new Promise((resolve) => {
       const ended = (ending: ExitStatus) => {
@@ -84,7 +100,7 @@ export class NodeProcess {
         this.waiting.delete(number);
         resolve(status);
       };
-      const timer = this.clock.after(ANSWER_MS, () => answer(null));
+      const timer = this.parts.clock.after(ANSWER_MS, () => answer(null));
       this.waiting.set(number, answer);
       child.send({ number, request }, (error) => error !== null && answer(null));
     });

@@ -1,12 +1,14 @@
 /** Which nodes there are, and which settings each has for itself. */
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { devNull, networkInterfaces } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
 import type { NodePorts } from '../../../cluster/packet.js';
+import { isSpecialFile } from '../../../persistence/special-file.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { busPort, ownPorts } from '../../cluster/own-settings.js';
 import type { Config } from '../../config/config.js';
+import { filePath } from '../../config/file-path.js';
 import type { ConfigValues, ParameterName } from '../../config/parameters/table.js';
 import { type ShardOptions, ShardsRefused } from './options.js';
 
@@ -70,6 +72,13 @@ export function planNodes(config: Config, options: ShardOptions): readonly Plann
   if (values.replicaof !== '') throw new ShardsRefused('replicaof is not allowed with --shards');
   if (values.port === 0 && values.tlsPort === 0) {
     throw new ShardsRefused('--shards needs a port or a tls-port');
+  }
+  for (const name of SHARED_FILES) {
+    const path = filePath(values, config.text(name));
+    // The first node would empty a pipe, and the others would start without its users or certificates.
+    if (path !== devNull && isSpecialFile(path)) {
+      throw new ShardsRefused(`With --shards, ${name} must be a regular file`);
+    }
   }
   if (values.port === 0) {
     config.override('tls-cluster', 'yes');

@@ -2,6 +2,7 @@
 import type { NodePorts } from '../../../cluster/packet.js';
 import { sleep } from '../../../datatypes/clock.js';
 import { SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
+import { LOAD_WAIT_MS } from '../daemonize.js';
 import type { NodeStatus } from '../shard-node.js';
 import type { NodeProcess } from './node-process.js';
 import { ShardsRefused } from './options.js';
@@ -41,14 +42,18 @@ export class Readiness {
   /**
    * Resolves when the cluster is ready; to null if a signal has stopped it before.
    *
+   * @param onUp - Called while the nodes have had their ports open for a moment, but the cluster is not ready yet.
    * @throws {ShardsRefused} When it will not be.
    */
-  async wait(): Promise<readonly NodeReport[] | null> {
+  async wait(onUp: () => void): Promise<readonly NodeReport[] | null> {
     const { supervisor } = this;
     const { clock, config, nodes } = supervisor;
     let progressAtMs = clock.elapsedMs();
+    let closedAtMs = progressAtMs;
     for (; !supervisor.isStopping; await sleep(clock, POLL_MS)) {
       if (supervisor.failure !== null) throw new ShardsRefused(supervisor.failure);
+      if (!this.arePortsOpen) closedAtMs = clock.elapsedMs();
+      else if (clock.elapsedMs() - closedAtMs > LOAD_WAIT_MS) onUp();
       const statuses = await Promise.all(nodes.map((node) => node.ask()));
       const answers = nodes.flatMap((node, i) => {
         const status = statuses[i];
@@ -71,6 +76,13 @@ export class Readiness {
       }
     }
     return null;
+  }
+
+  /** A primary does not count while it waits for a replica to load: see takeover.ts. */
+  private get arePortsOpen(): boolean {
+    const { nodes } = this.supervisor;
+    const isAnyLoading = nodes.some(({ phase, wasUp }) => wasUp && phase === 'starting');
+    return nodes.every(({ phase, wasUp }) => wasUp || (isAnyLoading && phase === 'down'));
   }
 
   /** `valkey-cli --cluster del-node` leaves a node alone and without slots. */

@@ -9,14 +9,14 @@ import { FileLock } from '../../../persistence/file-lock.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString } from '../../../protocol/bytes/bytes.js';
 import { codeOf } from '../../../protocol/thrown.js';
-import { readCommandLine } from '../../config/command-line.js';
 import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_PATH } from '../../context/own-program.js';
 import { VERSION } from '../../context/version.js';
-import { startInBackground, takeBackgroundMark } from '../background.js';
+import { daemonize } from '../daemonize.js';
+import { type Launch, STDIN } from '../launch.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { nameProcess } from '../process-title.js';
 import { makeLog } from '../program-log.js';
@@ -38,7 +38,7 @@ interface Output {
   error(text: string): void;
 }
 
-function outputFor(values: ConfigValues, clock: SystemClock): Output {
+function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Output {
   const log = makeLog(values, clock);
   const isLogged = values.logfile !== '' || values.logFormat !== 'legacy';
   const isPrinted = values.logfile !== '' || values.logFormat === 'legacy';
@@ -48,6 +48,7 @@ function outputFor(values: ConfigValues, clock: SystemClock): Output {
     return (text: string) => {
       if (isLogged) log[level](text);
       if (isPrinted) stream.write(`${text}\n`);
+      if (level === 'warning') launch.warn(text);
     };
   };
   return {
@@ -58,25 +59,23 @@ function outputFor(values: ConfigValues, clock: SystemClock): Output {
 }
 
 /** Runs the cluster until a signal stops it. On an error, the process exits with code 1. */
-export async function runShards(args: readonly string[]): Promise<void> {
+export async function runShards(args: readonly string[], launch: Launch): Promise<void> {
   const config = new Config();
   const clock = new SystemClock();
+  const { texts } = launch;
   let output: Output | undefined;
   try {
-    if (readCommandLine(args).stdin) {
-      throw new ShardsRefused('With --shards, settings cannot be read from standard input');
-    }
     // Each node checks users and renamed commands, and logs the warnings.
-    const sources = { version: VERSION, readStdin: () => '' };
+    const sources = { version: VERSION, texts, readStdin: () => texts.get(STDIN) ?? '' };
     const { shardLines } = loadConfiguration(config, args.map(byteString), sources);
-    output = outputFor(config.values, clock);
+    output = outputFor(config.values, clock, launch);
     const options = readShardOptions(shardLines);
     const plans = planNodes(config, options);
     const isNew = !haveRun(plans, config, options, output.warning);
-    if (config.values.daemonize && !takeBackgroundMark(process.env)) {
-      return await startInBackground({ args, stdin: undefined });
+    if (config.values.daemonize && !launch.isChild) {
+      return await daemonize({ args, config, texts }, clock);
     }
-    await supervise({ clock, args, config, isNew, options, output, plans });
+    await supervise({ clock, args, config, isNew, launch, options, output, plans });
   } catch (error) {
     const known = [ShardsRefused, FatalConfigError, UnreadableConfigFile];
     if (!known.some((kind) => error instanceof kind)) throw error;
@@ -93,13 +92,14 @@ interface Start {
   readonly args: readonly string[];
   readonly config: Config;
   readonly isNew: boolean;
+  readonly launch: Launch;
   readonly options: ShardOptions;
   readonly output: Output;
   readonly plans: readonly PlannedNode[];
 }
 
 async function supervise(start: Start): Promise<void> {
-  const { clock, args, config, output, plans } = start;
+  const { clock, args, config, launch, output, plans } = start;
   const dir = config.path('dir');
   const holder = new FileLock().take(dir, 'shard-*');
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
@@ -107,13 +107,16 @@ async function supervise(start: Start): Promise<void> {
   keepPidFile(config.values, output);
   nameProcess(config, [PROGRAM_PATH, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
-  const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', clock));
-  const supervisor = new Supervisor({ clock, args, config, nodes, warn: output.warning });
+  const parts = { args, clock, config, launch };
+  const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', parts));
+  const supervisor = new Supervisor({ clock, config, nodes, warn: output.warning });
   const ended = supervisor.run();
   try {
-    const members = await new Readiness(supervisor, target).wait();
+    const members = await new Readiness(supervisor, target).wait(launch.reportUp);
     supervisor.wasReady = members !== null;
-    if (members !== null) reportReady(start, members, selves[0]?.ip ?? '');
+    if (members === null) return;
+    reportReady(start, members, selves[0]?.ip ?? '');
+    launch.reportUp();
   } catch (error) {
     supervisor.stop('SIGTERM');
     throw error;

@@ -16,8 +16,6 @@ export interface SupervisorParts {
   readonly config: Config;
   readonly clock: Clock;
   readonly nodes: readonly NodeProcess[];
-  /** The arguments that all nodes have. */
-  readonly args: readonly string[];
   readonly warn: (text: string) => void;
 }
 
@@ -31,15 +29,13 @@ export class Supervisor implements TakeoverParts {
   wasReady = false;
   /** Why the cluster will never be ready; null while it may be. */
   failure: string | null = null;
-  private readonly args: readonly string[];
   /** Nodes that are down for good. */
   private readonly ended = new Set<NodeProcess>();
 
-  constructor({ clock, args, config, nodes, warn }: SupervisorParts) {
+  constructor({ clock, config, nodes, warn }: SupervisorParts) {
     this.config = config;
     this.clock = clock;
     this.nodes = nodes;
-    this.args = args;
     this.warn = warn;
   }
 
@@ -68,7 +64,7 @@ export class Supervisor implements TakeoverParts {
       let delayMs = FIRST_RESTART_MS;
       while (!this.isStopping) {
         const startMs = this.clock.elapsedMs();
-        const ending = await node.run(this.args);
+        const ending = await node.run();
         if (!this.isCrash(node, ending)) break;
         if (this.clock.elapsedMs() - startMs > MAX_RESTART_MS) delayMs = FIRST_RESTART_MS;
         await this.recover(node, delayMs);

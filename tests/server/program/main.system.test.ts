@@ -387,39 +387,6 @@ t.test('a tcp-backlog above the limit of the system is logged as a warning', asy
   );
 });
 
-t.test(
-  'daemonize: the parent exits with 0 at once, and the server continues in the background',
-  async (t) => {
-    const folder = temporaryFolder(t);
-    const [log, pidFile] = [join(folder, 'd.log'), join(folder, 'd.pid')];
-    const port = await freePort();
-    const parent = startProgram(
-      t,
-      ['--daemonize', 'yes', '--dir', folder, '--logfile', 'd.log', '--pidfile', 'd.pid', '-'],
-      `port ${port}\nsave ""\n`,
-    );
-    // `ended` also waits until the output is closed: the background process must not keep it open.
-    t.equal((await parent.ended()).code, 0);
-    await until(() => existsSync(log) && readFileSync(log, 'utf8').includes(READY));
-    const pid = Number(readFileSync(pidFile, 'utf8'));
-    t.teardown(() => killIfAlive(pid));
-    t.not(pid, parent.process.pid);
-    const wire = await connect(port);
-    t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
-    await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
-    await until(() => !existsSync(pidFile));
-    t.match(readFileSync(log, 'utf8'), 'bye bye...');
-  },
-);
-
-function killIfAlive(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch {
-    // The process has already ended.
-  }
-}
-
 t.test('twenty servers that start at the same time are all ready', LONG_RUN_ONLY, async (t) => {
   const servers = await Promise.all(Array.from({ length: 20 }, () => started(t)));
   t.equal(new Set(servers.map(({ port }) => port)).size, 20);

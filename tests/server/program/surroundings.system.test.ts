@@ -142,7 +142,7 @@ t.test('pgrep -x and pidof find it by the name of its command', { skip: noPgrep 
   await server.ended();
 
   const ports = ['--port', `${port}`, '--cluster-port', `${await freePort()}`];
-  const cluster = startCommand(t, [...command, '--shards', '1', ...ports]);
+  const cluster = startCommand(t, [...command, '--shards', '1', '--save', '', ...ports]);
   await cluster.says('Ready: a cluster');
   const [, node] = /process_id:(\d+)/.exec(await ask(port, 'INFO'));
   const both = [cluster.process.pid, Number(node)].sort();

@@ -1,0 +1,45 @@
+/** Launches another process of the program: for `daemonize`, and for each node of `--shards`. launch.ts is its side. */
+import type { ChildProcess } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { isSpecialFile } from '../../persistence/special-file.js';
+import type { Config } from '../config/config.js';
+import type { ConfigTexts } from '../config/file.js';
+import { startAgain } from '../context/own-program.js';
+import { CHILD_MARK, STDIN } from './launch.js';
+
+export interface LaunchOptions {
+  readonly args: readonly string[];
+  readonly config: Config;
+  readonly texts: ConfigTexts;
+  /** Standard output and standard error. */
+  readonly output: 'ignore' | 'inherit';
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Starts the child in a session of its own, which signals from the terminal do not reach. */
+export function launchChild({ args, config, env, output, texts }: LaunchOptions): ChildProcess {
+  const child = startAgain(args, {
+    detached: true,
+    env: { ...process.env, ...env, [CHILD_MARK]: '1' },
+    stdio: ['pipe', output, output, ...namedDescriptors(config), 'ipc'],
+  });
+  // A child that ends without reading is noticed by its exit.
+  child.stdin?.on('error', () => {}).end(JSON.stringify([...texts]));
+  return child;
+}
+
+/** The texts that a child cannot read for itself. */
+export function unrepeatable(texts: ConfigTexts): ConfigTexts {
+  const isLost = (path: string) => path === STDIN || isSpecialFile(path) || !existsSync(path);
+  return new Map([...texts].filter(([path]) => isLost(path)));
+}
+
+/** The child's descriptors from 3 up. It inherits those that a setting names, such as `aclfile /dev/fd/5`. */
+function namedDescriptors(config: Config): (number | 'ignore')[] {
+  const named = config.names
+    .map((name) => config.text(name))
+    .filter((text) => /^\/(dev|proc\/self)\/fd\/\d+$/.test(text) && existsSync(text))
+    .map((path) => Number(path.split('/').at(-1)));
+  const all = Array.from({ length: Math.max(0, ...named) + 1 }, (_, descriptor) => descriptor);
+  return all.slice(3).map((descriptor) => (named.includes(descriptor) ? descriptor : 'ignore'));
+}
