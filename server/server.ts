@@ -173,6 +173,9 @@ export class Server {
   /** Set where the server is a program of its own: `io-threads` has no effect elsewhere. */
   ioThreads: IoThreads | null = null;
 
+  /** The service manager that the program reports to. */
+  supervisedBy: 'no' | 'systemd' = 'no';
+
   /** Reports a crash, and ends the process by the signal; null where the server runs inside another program. */
   crash: ((crash: Crash, signal: NodeJS.Signals) => void) | null = null;
 

@@ -52,7 +52,7 @@ function runtime(server: Server): string {
   const { values } = config;
   const uptimeSeconds = secondsBetween(server.context.startedAtMs, clock.now());
   return `process_id:${process.pid}\r
-process_supervised:no\r
+process_supervised:${server.supervisedBy}\r
 run_id:${runId}\r
 tcp_port:${server.listener.portFor(false) || values.port || values.tlsPort}\r
 server_time_usec:${clock.nowMicros()}\r

@@ -4,8 +4,10 @@
  * Node cannot fork. So the first process reads the configuration, launches a second one, and waits until that is up.
  */
 import type { Clock } from '../../datatypes/clock.js';
+import type { ConfigValues } from '../config/parameters/table.js';
 import type { StartupReport } from './launch.js';
 import { type LaunchOptions, launchChild } from './launch-child.js';
+import { isSupervised } from './systemd.js';
 
 /**
  * With its ports open, a server counts as up when it is ready, or after this time. So the next command of a script
@@ -14,6 +16,11 @@ import { type LaunchOptions, launchChild } from './launch-child.js';
 export const LOAD_WAIT_MS = 250;
 /** Startup can hang before the ports open, for example in a module. */
 const STARTUP_LIMIT_S = 30;
+
+/** systemd watches the process that it has started, so under its supervision that process stays. */
+export function runsInBackground(values: ConfigValues): boolean {
+  return values.daemonize && !isSupervised(values);
+}
 
 /** Resolves when this process may exit. If the server is not up, prints the cause and sets the exit code to 1. */
 export async function daemonize(

@@ -3,13 +3,14 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { LogWriter } from '../log/log.js';
+import { runsInBackground } from './daemonize.js';
 
 const DEFAULT_PATH = '/var/run/valkey.pid';
 
 /** The path of the file: `pidfile`, or a default path for a server in the background. Undefined for no file. */
-export function pidFilePath({ pidfile, daemonize }: ConfigValues): string | undefined {
-  if (pidfile !== '') return pidfile;
-  return daemonize ? DEFAULT_PATH : undefined;
+export function pidFilePath(values: ConfigValues): string | undefined {
+  if (values.pidfile !== '') return values.pidfile;
+  return runsInBackground(values) ? DEFAULT_PATH : undefined;
 }
 
 /** Writes the file. An error is only logged: the server starts nevertheless. */

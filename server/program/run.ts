@@ -37,7 +37,7 @@ import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
-import { daemonize, LOAD_WAIT_MS } from './daemonize.js';
+import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
 import { type Launch, STDIN } from './launch.js';
@@ -52,6 +52,7 @@ import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
 import { loadUsers } from './startup-users.js';
 import { checkedFormat } from './switches.js';
+import { isSupervised, Systemd } from './systemd.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
@@ -95,7 +96,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     return 'ended';
   }
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
-  if (config.values.daemonize && !launch.isChild) {
+  if (runsInBackground(config.values) && !launch.isChild) {
     await daemonize({ args: given, config, texts }, new SystemClock());
     return 'ended';
   }
@@ -171,7 +172,8 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   crashes.follow(server);
   logProgress(server);
   if (sentinel !== null && !isMadeSentinel(server, sentinel, launch)) return false;
-  handleSignals(server, log);
+  const systemd = superviseBySystemd(server);
+  handleSignals(server, log, systemd);
   const pidFile = pidFilePath(values);
   if (pidFile !== undefined) keepPidFile(server, filePath(values, pidFile));
   followTitleTemplate({ config, isSentinel: sentinel !== null });
@@ -191,6 +193,7 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   await open(server, () => clock.after(LOAD_WAIT_MS, launch.reportUp));
   oomScore.apply();
   launch.reportUp();
+  if (server.context.dataset.phase !== 'stopping') systemd.ready();
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
   return true;
 }
@@ -222,6 +225,18 @@ function logModeAndPort(server: Server, log: Log): void {
   } else {
     log.notice(`Running mode=${mode}, port=${values.port || values.tlsPort}.`);
   }
+}
+
+function superviseBySystemd(server: Server): Systemd {
+  const { config, log, shutdown } = server.context;
+  const systemd = new Systemd(config.values, (text) => log.warning(text));
+  if (isSupervised(config.values)) {
+    server.supervisedBy = 'systemd';
+    log.notice('Supervised by systemd. The unit needs NotifyAccess=all.');
+  }
+  // Not at the beginning of SHUTDOWN, which may fail or be aborted.
+  shutdown.cleanups.push(() => systemd.stopping());
+  return systemd;
 }
 
 function keepPidFile(server: Server, path: string): void {

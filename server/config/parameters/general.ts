@@ -14,6 +14,10 @@ export const general = {
   hz: adjusted(integer(0, INT_MAX, 10), (hz) => Math.min(Math.max(hz, 1), 500)),
   'always-show-logo': bool(false, { immutable: true }),
   daemonize: bool(false, { immutable: true }),
+  supervised: oneOf(['upstart', 'systemd', 'auto', 'no'], 'no', {
+    immutable: true,
+    substitutes: { upstart: 'Upstart is not supported' },
+  }),
   pidfile: optionalText({ immutable: true }),
   'enable-debug-command': oneOf(ALLOWED, 'no', { immutable: true }),
   'enable-module-command': oneOf(ALLOWED, 'no', { immutable: true }),
@@ -67,7 +71,6 @@ export const general = {
   }),
 
   ...withoutEffect({
-    supervised: oneOf(['upstart', 'systemd', 'auto', 'no'], 'no', { immutable: true }),
     'syslog-enabled': bool(false, { immutable: true }),
     'syslog-ident': text('valkey', { immutable: true }),
     'syslog-facility': oneOf(FACILITIES, 'local0', { immutable: true }),

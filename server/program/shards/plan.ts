@@ -144,6 +144,7 @@ function ownSettings(
   const settings = new Map<ParameterName, string | number>([
     ['cluster-enabled', 'yes'],
     ['daemonize', 'no'],
+    ['supervised', 'no'],
     ['pidfile', ''],
     ['dir', folder],
   ]);

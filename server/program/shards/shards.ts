@@ -15,11 +15,12 @@ import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_PATH } from '../../context/own-program.js';
 import { VERSION } from '../../context/version.js';
-import { daemonize } from '../daemonize.js';
+import { daemonize, runsInBackground } from '../daemonize.js';
 import { type Launch, STDIN } from '../launch.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { nameProcess } from '../process-title.js';
 import { makeLog } from '../program-log.js';
+import { Systemd } from '../systemd.js';
 import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from './folders.js';
 import { NodeProcess } from './node-process.js';
 import { type JoinAddress, readShardOptions, type ShardOptions, ShardsRefused } from './options.js';
@@ -72,7 +73,7 @@ export async function runShards(args: readonly string[], launch: Launch): Promis
     const options = readShardOptions(shardLines);
     const plans = planNodes(config, options);
     const isNew = !haveRun(plans, config, options, output.warning);
-    if (config.values.daemonize && !launch.isChild) {
+    if (runsInBackground(config.values) && !launch.isChild) {
       return await daemonize({ args, config, texts }, clock);
     }
     await supervise({ clock, args, config, isNew, launch, options, output, plans });
@@ -109,7 +110,8 @@ async function supervise(start: Start): Promise<void> {
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
   const parts = { args, clock, config, launch };
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', parts));
-  const supervisor = new Supervisor({ clock, config, nodes, warn: output.warning });
+  const systemd = new Systemd(config.values, output.warning);
+  const supervisor = new Supervisor({ clock, config, nodes, systemd, warn: output.warning });
   const ended = supervisor.run();
   try {
     const members = await new Readiness(supervisor, target).wait(launch.reportUp);
@@ -117,6 +119,7 @@ async function supervise(start: Start): Promise<void> {
     if (members === null) return;
     reportReady(start, members, selves[0]?.ip ?? '');
     launch.reportUp();
+    systemd.ready();
   } catch (error) {
     supervisor.stop('SIGTERM');
     throw error;

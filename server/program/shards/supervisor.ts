@@ -1,6 +1,7 @@
 /** Starts the nodes' processes, starts again those that crash, and stops them all on a signal. */
 import { type Clock, sleep } from '../../../datatypes/clock.js';
 import type { Config } from '../../config/config.js';
+import type { Systemd } from '../systemd.js';
 import type { ExitStatus, NodeProcess } from './node-process.js';
 import { ShardsRefused } from './options.js';
 import { Takeover, type TakeoverParts } from './takeover.js';
@@ -16,6 +17,7 @@ export interface SupervisorParts {
   readonly config: Config;
   readonly clock: Clock;
   readonly nodes: readonly NodeProcess[];
+  readonly systemd: Systemd;
   readonly warn: (text: string) => void;
 }
 
@@ -29,13 +31,15 @@ export class Supervisor implements TakeoverParts {
   wasReady = false;
   /** Why the cluster will never be ready; null while it may be. */
   failure: string | null = null;
+  private readonly systemd: Systemd;
   /** Nodes that are down for good. */
   private readonly ended = new Set<NodeProcess>();
 
-  constructor({ clock, config, nodes, warn }: SupervisorParts) {
+  constructor({ clock, config, nodes, systemd, warn }: SupervisorParts) {
     this.config = config;
     this.clock = clock;
     this.nodes = nodes;
+    this.systemd = systemd;
     this.warn = warn;
   }
 
@@ -55,6 +59,7 @@ export class Supervisor implements TakeoverParts {
     for (const node of this.nodes) node.signal(signal);
     if (this.isStopping) return;
     this.isStopping = true;
+    this.systemd.stopping();
     for (const node of this.nodes) void this.watchShutdown(node);
   }
 

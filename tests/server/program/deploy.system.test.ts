@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
-import { startProgram } from '../../helpers/program.js';
+import { programCommand, startCommand, startProgram } from '../../helpers/program.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const UNIT = join(ROOT, 'docs/deploy/valkey-ts.service');
@@ -17,12 +17,40 @@ t.test('systemd-analyze finds nothing in the unit', { skip: noSystemd }, async (
   t.notMatch(stderr, 'valkey-ts.service');
 });
 
+t.test("systemd-analyze accepts the drop-in for Debian's unit", { skip: noSystemd }, async (t) => {
+  const override = readFileSync(join(ROOT, 'docs/deploy/debian-override.conf'), 'utf8');
+  const hardened = `[Service]
+Type=notify
+ExecStart=/usr/bin/true
+MemoryDenyWriteExecute=true
+SystemCallFilter=@system-service
+SystemCallFilter=~ @privileged @resources
+NoExecPaths=/`;
+  const dir = t.testdir({
+    'hardened.service': hardened,
+    'hardened.service.d': { 'valkey-ts.conf': override },
+  });
+  const verify = (level: string) =>
+    spawnSync('systemd-analyze', ['verify', join(dir, 'hardened.service')], {
+      encoding: 'utf8',
+      env: { ...process.env, SYSTEMD_LOG_LEVEL: level },
+    });
+  t.notMatch(verify('info').stderr, 'hardened.service');
+  // At this level it prints the settings that result.
+  const { stdout } = verify('debug');
+  for (const setting of [/MemoryDenyWriteExecute: no/, /NotifyAccess: all/, /\bpkey_alloc\b/]) {
+    t.match(stdout, setting);
+  }
+});
+
 t.test(
   "the unit's command runs with valkey.conf, and saves in its working directory",
   async (t) => {
     const [, words] = /^ExecStart=\S+ valkey-ts (.*)$/m.exec(readFileSync(UNIT, 'utf8'));
     const args = words.split(' ').map((word) => word.replace('/etc/valkey-ts/', ROOT));
-    const program = startProgram(t, [...args, '--port', `${await freePort()}`]);
+    // The tests themselves may run in a unit.
+    const command = ['env', '-u', 'NOTIFY_SOCKET', ...programCommand(), ...args];
+    const program = startCommand(t, [...command, '--port', `${await freePort()}`]);
     await program.says('Ready to accept connections');
     program.process.kill('SIGTERM');
     t.equal((await program.ended()).code, 0);
