@@ -191,7 +191,7 @@ export class Connections {
     if (logsVerbose) log.verbose(`Accepted ${from}`);
   }
 
-  private get isFull(): boolean {
+  get isFull(): boolean {
     return this.isFullWith(this.count);
   }
 

@@ -1,19 +1,56 @@
-/** `--ping`: a health check for a machine that has no valkey-cli. */
-import { connect } from 'node:net';
+/** `--ping`: a health check that needs neither valkey-cli nor, on Linux, credentials. */
+import { connect, type Socket } from 'node:net';
+import { containerLabel, findHealthSockets } from './health-socket.js';
 
+const DEFAULT_PORT = '6379';
 const TIMEOUT_MS = 2000;
 
-/** A server is ready when PING gets PONG, or NOAUTH because it has a password; not while it answers LOADING. */
-export function ping(port: string, fail: (why: string) => void): void {
+type Fail = (why: string) => void;
+
+/**
+ * Calls `fail` unless the server is ready. In a container, all its servers must be.
+ *
+ * @param given - The port. By default it comes from the environment.
+ */
+export function ping(given: string | undefined, fail: Fail): void {
+  const variable = process.env.VALKEY_PORT || DEFAULT_PORT;
+  // Kubernetes and Docker's links set it to the URL of a service named valkey. The server may have another port.
+  const servicePort = /^tcp:\/\/.+:(\d+)$/.exec(variable)?.[1];
+  const port = given ?? (servicePort === undefined ? variable : DEFAULT_PORT);
+  const labels = given === undefined ? [containerLabel(), servicePort, port] : [port];
+  const paths = labels
+    .map((label) => (label === undefined ? [] : findHealthSockets(label)))
+    .find((found) => found.length > 0);
+  if (paths === undefined) return pingPort(port, fail);
+  for (const path of paths) expectReply(connect({ path }), /^\+PONG/, fail);
+}
+
+/** For a server without a health socket. Without a password to send, NOAUTH is all that a check can learn. */
+function pingPort(port: string, fail: Fail): void {
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) return fail(`${port} is no port`);
+  const password = process.env.VALKEYCLI_AUTH || process.env.REDISCLI_AUTH;
   const socket = connect(Number(port), '127.0.0.1');
+  if (!password) {
+    socket.write('PING\r\n');
+    return expectReply(socket, /^(\+PONG|-NOAUTH)/, fail);
+  }
+  socket.write(`*2\r\n$4\r\nAUTH\r\n$${Buffer.byteLength(password)}\r\n${password}\r\nPING\r\n`);
+  // A server without a password rejects AUTH, and is ready nevertheless.
+  expectReply(socket, /\n\+PONG/, fail, 2);
+}
+
+function expectReply(socket: Socket, expected: RegExp, fail: Fail, lines = 1): void {
+  let reply = '';
+  const failWithReply = () => fail(`the server answers ${JSON.stringify(reply.trim())}`);
   socket.setTimeout(TIMEOUT_MS, () => fail('the server does not answer'));
   socket.on('error', (error) => fail(error.message));
-  socket.on('end', () => fail('the server has closed the connection'));
-  socket.once('data', (bytes) => {
-    const reply = bytes.toString().trim();
-    if (!/^(\+PONG|-NOAUTH)/.test(reply)) fail(`the server answers ${JSON.stringify(reply)}`);
+  socket.on('end', () =>
+    reply === '' ? fail('the server has closed the connection') : failWithReply(),
+  );
+  socket.on('data', (bytes) => {
+    reply += bytes;
+    if (reply.split('\n').length <= lines) return;
+    if (!expected.test(reply)) failWithReply();
     socket.destroy();
   });
-  socket.write('PING\r\n');
 }

@@ -38,6 +38,7 @@ import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
+import { answerHealthChecks } from './health.js';
 import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
 import { type Launch, STDIN } from './launch.js';
@@ -279,6 +280,7 @@ async function open(server: Server, onListening: () => void): Promise<void> {
     else server.lifecycle.start();
     // The event loop must not run between this and the load, or a server without data would answer LOADING.
     const kinds = await server.listener.holdDuring(() => openAllPorts(server));
+    answerHealthChecks(server);
     onListening();
     const threadsListen = server.listener.threads?.listen();
     if (server.sentinel !== null) return server.sentinel.start();

@@ -74,7 +74,7 @@ export function answerSwitch(args: readonly string[]): void {
       const fail = (why: string) => program.error(`error: ${why}`, { exitCode: 1 });
       if (options.licenses) process.stdout.write(readOwnFile('LICENSES.txt'));
       else if (options.ping === undefined) fail(`${args[0]} ${NOT_SUPPORTED}`);
-      else ping(options.ping === true ? (process.env.VALKEY_PORT ?? '6379') : options.ping, fail);
+      else ping(options.ping === true ? undefined : options.ping, fail);
     });
   program.parse([...args], { from: 'user' });
 }

@@ -16,6 +16,7 @@ import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_PATH } from '../../context/own-program.js';
 import { VERSION } from '../../context/version.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
+import { HealthSocket } from '../health-socket.js';
 import { type Launch, STDIN } from '../launch.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { nameProcess } from '../process-title.js';
@@ -112,6 +113,8 @@ async function supervise(start: Start): Promise<void> {
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', parts));
   const systemd = new Systemd(config.values, output.warning);
   const supervisor = new Supervisor({ clock, config, nodes, systemd, warn: output.warning });
+  // Without a port: a check of the whole container finds it.
+  new HealthSocket(() => supervisor.whyNotReady, output.warning).listen([]);
   const ended = supervisor.run();
   try {
     const members = await new Readiness(supervisor, target).wait(launch.reportUp);

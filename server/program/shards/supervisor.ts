@@ -51,6 +51,13 @@ export class Supervisor implements TakeoverParts {
     await Promise.all(this.nodes.map((node) => this.keepRunning(node)));
   }
 
+  /** For `--ping`: the text of an error reply, or undefined. A node that was shut down on purpose does not count. */
+  get whyNotReady(): string | undefined {
+    const isMissing = (node: NodeProcess) => node.phase !== 'serving' && this.isExpected(node);
+    if (this.wasReady && !this.nodes.some(isMissing)) return undefined;
+    return 'CLUSTERDOWN not all nodes are ready';
+  }
+
   isExpected(node: NodeProcess): boolean {
     return !this.ended.has(node);
   }

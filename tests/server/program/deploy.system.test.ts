@@ -38,9 +38,9 @@ NoExecPaths=/`;
   t.notMatch(verify('info').stderr, 'hardened.service');
   // At this level it prints the settings that result.
   const { stdout } = verify('debug');
-  for (const setting of [/MemoryDenyWriteExecute: no/, /NotifyAccess: all/, /\bpkey_alloc\b/]) {
-    t.match(stdout, setting);
-  }
+  t.match(stdout, /MemoryDenyWriteExecute: no/);
+  t.match(stdout, /NotifyAccess: all/);
+  t.match(stdout, /\bpkey_alloc\b/);
 });
 
 t.test(
