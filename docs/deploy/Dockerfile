@@ -5,21 +5,30 @@ COPY . .
 RUN npm run executable
 
 FROM debian:trixie-slim
-# Node is linked to libatomic since version 25.
-RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists
+# The user of Valkey's image. It comes first, because valkey-tools would create it with another ID.
+RUN groupadd --system --gid 999 valkey && useradd --system --uid 999 --gid valkey valkey
+# Node is linked to libatomic since version 25. valkey-tools has valkey-cli and valkey-benchmark.
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends libatomic1 tzdata valkey-tools \
+    && rm -r /var/lib/apt/lists
+COPY docs/deploy/docker-entrypoint.sh /usr/local/bin/
 COPY --from=build /source/dist/executable/valkey-ts /usr/local/bin/
-RUN ln -s valkey-ts /usr/local/bin/valkey-server \
-    && ln -s valkey-ts /usr/local/bin/valkey-sentinel \
-    && mkdir /data \
-    && chown 1000:1000 /data
+# Any user may write to a new volume, so that --user works.
+RUN cd /usr/local/bin \
+    && chmod 755 docker-entrypoint.sh \
+    && for name in server sentinel check-aof check-rdb; do ln -s valkey-ts valkey-$name; done \
+    && for name in cli benchmark; do ln -s /usr/bin/valkey-$name valkey-$name; done \
+    && for name in server sentinel check-aof check-rdb cli benchmark; do ln -s valkey-$name redis-$name; done \
+    && install -d -o 999 -g 999 -m 1777 /data /run/valkey
 
-# By number, so that an orchestrator can tell that it is not root.
-USER 1000:1000
+# Turns protected mode off by default, and lets --ping find the server on any port.
+ENV VALKEY_TS_CONTAINER=1
 WORKDIR /data
 VOLUME /data
 EXPOSE 6379
 
-# With another port, set VALKEY_PORT. With TLS alone, replace this check.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s CMD ["valkey-ts", "--ping"]
 
-ENTRYPOINT ["valkey-ts"]
+# It starts as root, to take over the volume, and runs the server as a plain user.
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["valkey-server"]

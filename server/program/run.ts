@@ -36,6 +36,7 @@ import { Server } from '../server.js';
 import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
+import { useContainerDefaults } from './container.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { answerHealthChecks } from './health.js';
@@ -74,6 +75,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   const args = given.map(byteString);
   const { texts } = launch;
   const config = new Config();
+  useContainerDefaults(config);
   const watches = isSentinel(PROGRAM_PATH, given);
   const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
   const users = new DeclaredUsers(userSettings(commands, config));

@@ -1,9 +1,9 @@
 /** Starts the program as a child process in a temporary folder, for tests of its command line. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, copyFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
@@ -55,6 +55,21 @@ export function programCommand(runtime = process.execPath, node: readonly string
   }
   // tap sets NODE_OPTIONS for each process that a test starts, and would load 50 MB of its own into the program.
   return ['/usr/bin/env', '-u', 'NODE_OPTIONS', runtime, ...node, MAIN];
+}
+
+/** Copies the executable, or Node and the bundle, to a directory where all users can run them. */
+export function installProgram(t: Test) {
+  const executable = process.env.VALKEY_TS_EXECUTABLE;
+  const home = temporaryFolder(t);
+  chmodSync(home, 0o755);
+  const binary = join(home, 'program');
+  copyFileSync(executable ?? process.execPath, binary);
+  const command = ['/usr/bin/env', '-i', binary];
+  if (executable === undefined) {
+    cpSync(dirname(MAIN), join(home, 'bundle'), { recursive: true });
+    command.push(join(home, 'bundle/main.js'));
+  }
+  return { binary, command, home };
 }
 
 /**

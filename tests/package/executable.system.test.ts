@@ -4,12 +4,9 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
-  copyFileSync,
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -29,6 +26,11 @@ import { connect } from '../helpers/wire.js';
 const PROGRAM_TESTS = [
   'server/program/main',
   'server/program/shards',
+  'server/program/daemonize',
+  'server/program/surroundings',
+  'server/program/ping',
+  'server/program/systemd',
+  'server/program/image',
   'server/sentinel/file',
   'server/http/port',
   'modules/program',
@@ -150,38 +152,3 @@ for (const name of PROGRAM_TESTS) {
     t.match(output, /^# \{ total: \d+, pass: \d+(, skip: \d+)? \}/m);
   });
 }
-
-// The folder `root` stands for the file system of the last stage, whose packages this machine has.
-t.test("The Dockerfile's steps give a healthy server of a plain user", { skip }, async (t) => {
-  const root = temporaryFolder(t);
-  chmodSync(root, 0o755);
-  const owner = process.getuid() === 0 ? '1000:1000' : `${process.getuid()}:${process.getgid()}`;
-  const text = readFileSync(join(ROOT, 'docs/deploy/Dockerfile'), 'utf8')
-    .replaceAll('\\\n', '')
-    .replace(/ \/(usr|data)\b/g, ` ${root}/$1`)
-    .replaceAll('1000:1000', owner);
-  const step = (name: string) => [...text.matchAll(new RegExp(`^${name} (.*)$`, 'gm'))].at(-1)[1];
-  const [, built, bin] = step('COPY').split(' ');
-  t.equal(built, '/source/dist/executable/valkey-ts');
-  mkdirSync(bin, { recursive: true });
-  copyFileSync(executable, join(bin, 'valkey-ts'));
-  execFileSync('sh', ['-ec', step('RUN')]);
-
-  const port = await freePort();
-  const [uid, gid] = step('USER').split(':').map(Number);
-  const options = { cwd: step('WORKDIR'), env: { PATH: bin, VALKEY_PORT: `${port}` }, uid, gid };
-  const [checker, ...check] = JSON.parse(step('HEALTHCHECK').split(' CMD ')[1]);
-  const isHealthy = () => spawnSync(checker, check, options).status === 0;
-  t.notOk(isHealthy());
-  const [entry] = JSON.parse(step('ENTRYPOINT'));
-  const server = spawn(entry, ['--port', `${port}`], { ...options, stdio: 'ignore' });
-  t.teardown(() => server.kill('SIGKILL'));
-  await until(isHealthy);
-  const client = await connect(port);
-  await client.send(['CONFIG', 'SET', 'requirepass', 'pw']);
-  client.close();
-  t.ok(isHealthy(), 'with a password too');
-  server.kill('SIGTERM');
-  t.strictSame(await once(server, 'exit'), [0, null]);
-  t.equal(statSync(join(step('VOLUME'), 'dump.rdb')).uid, uid);
-});

@@ -15,6 +15,7 @@ import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_PATH } from '../../context/own-program.js';
 import { VERSION } from '../../context/version.js';
+import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
 import { HealthSocket } from '../health-socket.js';
 import { type Launch, STDIN } from '../launch.js';
@@ -63,6 +64,7 @@ function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Ou
 /** Runs the cluster until a signal stops it. On an error, the process exits with code 1. */
 export async function runShards(args: readonly string[], launch: Launch): Promise<void> {
   const config = new Config();
+  useContainerDefaults(config);
   const clock = new SystemClock();
   const { texts } = launch;
   let output: Output | undefined;

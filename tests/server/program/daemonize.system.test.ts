@@ -15,7 +15,13 @@ import t, { type Test } from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePorts } from '../../helpers/ports.js';
-import { programCommand, slowLoad, startCommand, temporaryFolder } from '../../helpers/program.js';
+import {
+  installProgram,
+  programCommand,
+  slowLoad,
+  startCommand,
+  temporaryFolder,
+} from '../../helpers/program.js';
 import { until, untilReply } from '../../helpers/until.js';
 import { ask, CONNECTION_LOST, connect } from '../../helpers/wire.js';
 
@@ -175,6 +181,36 @@ t.test('a configuration that is not a regular file is not rewritten', async (t) 
     stderr: /Sentinel needs config file on disk/,
   });
 });
+
+const noHelper =
+  spawnSync('start-stop-daemon', ['--version']).status !== 0 && 'needs start-stop-daemon';
+
+t.test(
+  "start-stop-daemon starts and stops it, as in Debian's init script",
+  { skip: noHelper },
+  async (t) => {
+    const { dir, pidFile, port } = await place(t);
+    const { binary, command } = installProgram(t);
+    const script = command.slice(command.indexOf(binary) + 1);
+    const control = (...words: string[]) =>
+      startCommand(t, [
+        'env',
+        '-u',
+        'NODE_OPTIONS',
+        'start-stop-daemon',
+        '--pidfile',
+        pidFile,
+        '--exec',
+        binary,
+        ...words,
+      ]).ended();
+    const args = ['--daemonize', 'yes', '--port', `${port}`, '--dir', dir, '--pidfile', pidFile];
+    t.equal((await control('--start', '--', ...script, ...args)).code, 0);
+    t.equal((await control('--status')).code, 0);
+    t.equal((await control('--stop')).code, 0);
+    await until(() => !existsSync(pidFile));
+  },
+);
 
 const reference = process.env.VALKEY_REFERENCE ?? '';
 const CREATE_CLUSTER = join(reference, 'source/utils/create-cluster/create-cluster');

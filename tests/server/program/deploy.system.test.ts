@@ -1,4 +1,4 @@
-/** The files of docs/deploy, as far as they can run without an init system. tests/package/executable.system.test.ts has the Dockerfile. */
+/** The files of docs/deploy, as far as they can run without an init system. image.system.test.ts has the Dockerfile. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

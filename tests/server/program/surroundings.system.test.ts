@@ -1,18 +1,11 @@
 /** What the server inherits from whoever starts it: working directory, user, environment and its own path. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  chmodSync,
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs';
-import { dirname, join } from 'node:path';
-import t, { type Test } from 'tap';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
 import {
+  installProgram,
   programCommand,
   startCommand,
   startProgram,
@@ -23,19 +16,6 @@ import { ask } from '../../helpers/wire.js';
 
 const READY = 'Ready to accept connections';
 const notRoot = process.getuid() !== 0 && 'needs root, to run as another user';
-const IS_EXECUTABLE = process.env.VALKEY_TS_EXECUTABLE !== undefined;
-const PROGRAM = programCommand().at(-1) as string;
-
-/** Installs a copy of the program, and of Node, that all users can run. Returns its directory and its command. */
-function install(t: Test) {
-  const home = temporaryFolder(t);
-  chmodSync(home, 0o755);
-  const binary = join(home, 'program');
-  copyFileSync(IS_EXECUTABLE ? PROGRAM : process.execPath, binary);
-  if (!IS_EXECUTABLE) cpSync(dirname(PROGRAM), join(home, 'bundle'), { recursive: true });
-  const script = IS_EXECUTABLE ? [] : [join(home, 'bundle/main.js')];
-  return { home, binary, command: ['/usr/bin/env', '-i', binary, ...script] };
-}
 
 function untilThreadReads(port: number): Promise<void> {
   return until(async () => /^io_threaded_reads_processed:[1-9]/m.test(await ask(port, 'INFO')));
@@ -57,7 +37,7 @@ t.test('the working directory may have been deleted', async (t) => {
 });
 
 t.test('the working directory may be closed to the user', { skip: notRoot }, async (t) => {
-  const { command, home } = install(t);
+  const { command, home } = installProgram(t);
   const dir = join(home, 'data');
   mkdirSync(dir);
   chmodSync(dir, 0o777);
@@ -83,7 +63,7 @@ t.test('the working directory may be closed to the user', { skip: notRoot }, asy
 });
 
 t.test('I/O threads start after the program was replaced or deleted', async (t) => {
-  const { binary, command, home } = install(t);
+  const { binary, command, home } = installProgram(t);
   const [first, second] = [await freePort(), await freePort()];
   await startCommand(t, [...command, '--port', `${first}`]).says(READY);
   await startCommand(t, [...command, '--port', `${second}`]).says(READY);
@@ -126,7 +106,7 @@ const noPgrep =
 t.test('pgrep -x and pidof find it by the name of its command', { skip: noPgrep }, async (t) => {
   const name = `server-${process.pid}`;
   const link = join(temporaryFolder(t), name);
-  symlinkSync(PROGRAM, link);
+  symlinkSync(programCommand().at(-1), link);
   const command = [...programCommand().slice(0, -1), link];
   const found = (...words: string[]) =>
     `${execFileSync(words[0], [...words.slice(1), name])}`.trim().split(/\s/).map(Number).sort();

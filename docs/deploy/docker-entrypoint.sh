@@ -1,0 +1,49 @@
+#!/bin/sh
+# The entry point of the image. Its arguments are a command, or those of the server.
+set -euf
+
+is_command() {
+  case $1 in
+    '' | -* | *.conf) return 1 ;;
+    */*) [ -f "$1" ] && [ -x "$1" ] ;;
+    *) command -v "$1" >/dev/null ;;
+  esac
+}
+
+# Valkey's image runs as user 999. Releases up to 0.3.0 ran as 1000, and took only the server's arguments.
+user=999
+if ! is_command "${1-}"; then
+  user=1000
+  set -- valkey-server "$@"
+fi
+case ${1##*/} in
+  valkey-server | redis-server | valkey-ts) ;;
+  *) exec "$@" ;;
+esac
+
+# Split into words on purpose.
+set -- "$@" ${VALKEY_EXTRA_FLAGS-}
+[ "$(id -u)" = 0 ] || exec "$@"
+
+# A volume that one of the two has used stays with that user.
+if [ "$(stat -c %u .)" = 1000 ]; then
+  user=1000
+elif [ -n "$(find . -mindepth 1 -maxdepth 1 -uid 999)" ]; then
+  user=999
+fi
+[ "$user" = 1000 ] || umask 077
+
+# Groups that the container was given may grant access to secrets.
+groups=$user
+for group in $(id -G); do
+  [ "$group" = 0 ] || groups=$groups,$group
+done
+as_user="setpriv --reuid=$user --regid=$user --groups=$groups"
+if ! $as_user true; then
+  echo "Cannot switch to user $user. Start the container as that user: --user $user:$user" >&2
+  exit 1
+fi
+
+# A failure is printed, but does not prevent startup: a file may be mounted read-only.
+[ "$PWD" = / ] || find . ! -uid "$user" -exec chown --no-dereference "$user" {} + || true
+exec $as_user "$@"

@@ -1,0 +1,174 @@
+/**
+ * docs/deploy/Dockerfile, without a container engine. A directory stands for the file system of the last stage, and a
+ * PID namespace for the container. The steps that install users and packages are not run.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { ROOT } from '../../helpers/packed.js';
+import { freePort, freePorts } from '../../helpers/ports.js';
+import { installProgram, slowLoad, startCommand } from '../../helpers/program.js';
+import { findReference } from '../../helpers/reference.js';
+import { ask } from '../../helpers/wire.js';
+
+const READY = 'Ready to accept connections';
+const skip =
+  (process.getuid() !== 0 || spawnSync('unshare', ['--pid', '--fork', 'true']).status !== 0) &&
+  'needs root, and PID namespaces';
+
+function buildImage(t: Test) {
+  const { binary, command, home: root } = installProgram(t);
+  const text = readFileSync(join(ROOT, 'docs/deploy/Dockerfile'), 'utf8')
+    .replaceAll('\\\n', '')
+    .replace(/ \/(usr|data|run)\b/g, ` ${root}/$1`);
+  const steps = (name: string) =>
+    [...text.matchAll(new RegExp(`^${name} (.*)$`, 'gm'))].map(([, words]) => words);
+  const step = (name: string) => steps(name).at(-1);
+  const [script, bin] = steps('COPY').at(-2).split(' ');
+  t.equal(step('COPY'), `--from=build /source/dist/executable/valkey-ts ${bin}`);
+  mkdirSync(bin, { recursive: true });
+  copyFileSync(join(ROOT, script), join(bin, 'docker-entrypoint.sh'));
+  symlinkSync(command.at(-1), join(bin, 'valkey-ts'));
+  symlinkSync(binary, join(bin, 'node'));
+  execFileSync('sh', ['-ec', step('RUN')]);
+
+  const volume = step('VOLUME');
+  t.equal(step('WORKDIR'), volume);
+  const inside = ['env', '-i', '-C', volume, `PATH=${bin}:/usr/bin:/bin`, step('ENV')];
+  /** @param before - Variables, or a command that changes the user. */
+  const run = (args: readonly string[], before: readonly string[] = []) => {
+    const entry = [...JSON.parse(step('ENTRYPOINT')), ...args];
+    // A shell is process 1, so that the whole namespace ends with unshare.
+    const init = ['unshare', '--pid', '--fork', '--kill-child', 'sh', '-c', '"$@"; exit $?', 'sh'];
+    const container = startCommand(t, [...init, ...inside, ...before, ...entry]);
+    const namespace = `--pid=/proc/${container.process.pid}/ns/pid_for_children`;
+    const exec = (...words: string[]) =>
+      startCommand(t, ['nsenter', namespace, ...inside, ...words]).ended();
+    const healthCheck: string[] = JSON.parse(step('HEALTHCHECK').split(' CMD ')[1]);
+    const isHealthy = async (...variables: string[]) =>
+      (await exec(...variables, ...healthCheck)).code === 0;
+    return { ...container, exec, isHealthy };
+  };
+  return { root, run, volume };
+}
+
+t.test('it takes the commands of a Compose file, and its own earlier ones', { skip }, async (t) => {
+  const { root, run, volume } = buildImage(t);
+  writeFileSync(join(root, 'settings'), 'protected-mode yes');
+  for (const [words, protectedMode] of [
+    [['valkey-server'], 'no'],
+    [['redis-server', '--appendonly', 'yes'], 'no'],
+    [['--appendonly', 'yes'], 'no'],
+    [[join(root, 'settings')], 'yes'],
+  ] as const) {
+    const port = await freePort();
+    const container = run(words, [`VALKEY_EXTRA_FLAGS=--port ${port}`]);
+    await container.says(READY);
+    t.match(await ask(port, 'CONFIG', 'GET', 'protected-mode'), `\n${protectedMode}\r\n`);
+    t.ok(await container.isHealthy('VALKEY_PORT=tcp://valkey.invalid:1'));
+    await ask(port, 'SHUTDOWN').catch(() => {});
+    t.equal((await container.ended()).code, 0);
+    t.equal(statSync(join(volume, 'dump.rdb')).uid, 999);
+  }
+  t.match((await run(['--version']).ended()).stdout, /valkey-ts=/);
+  t.equal((await run(['sh', '-c', 'echo "$0"', 'a  *']).ended()).stdout, 'a  *\n');
+  t.match((await run(['redis-check-rdb', 'dump.rdb']).ended()).stdout, /RDB looks OK/);
+});
+
+t.test(
+  "it takes the volumes of Valkey's image, of its earlier self, and of root",
+  { skip },
+  async (t) => {
+    const { run, volume } = buildImage(t);
+    const dump = join(volume, 'dump.rdb');
+    let starts = 0;
+    for (const [owner, user, before] of [
+      [999, 1234, ['setpriv', '--reuid=1234', '--regid=1234', '--clear-groups']],
+      [999, 999, []],
+      [1000, 1000, []],
+      [0, 999, []],
+    ] as const) {
+      if (existsSync(dump)) {
+        for (const path of [volume, dump]) chownSync(path, owner, owner);
+        chmodSync(volume, 0o755);
+        chmodSync(dump, 0o600);
+      }
+      const port = await freePort();
+      const container = run(['valkey-server', '--port', `${port}`], before);
+      await container.says(READY);
+      t.equal(await ask(port, 'INCR', 'starts'), `:${++starts}\r\n`);
+      await ask(port, 'SHUTDOWN').catch(() => {});
+      await container.ended();
+      t.equal(statSync(dump).uid, user);
+    }
+    const powerless = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'];
+    t.matchStrict(await run(['--version'], powerless).ended(), {
+      code: 1,
+      stderr: /--user 999:999/,
+    });
+  },
+);
+
+t.test(
+  'an earlier command line runs as user 1000, whose files it may name',
+  { skip },
+  async (t) => {
+    const { root, run } = buildImage(t);
+    const file = join(root, 'private.conf');
+    writeFileSync(file, `port ${await freePort()}`, { mode: 0o600 });
+    chownSync(file, 1000, 1000);
+    await t.resolves(run([file]).says(READY));
+  },
+);
+
+t.test(
+  'its health check looks at all servers of its container, and no others',
+  { skip },
+  async (t) => {
+    const { run, volume } = buildImage(t);
+    const [port, bus] = [await freePorts(2), await freePorts(2)];
+    const cluster = run(['--shards', '2', '--port', `${port}`, '--cluster-port', `${bus}`]);
+    await cluster.says('Ready: a cluster');
+    const slowly = await slowLoad(t, volume);
+    const loading = run(['--port', `${await freePort()}`, '--requirepass', 'pw', ...slowly]);
+    await loading.says('Loading RDB');
+    t.notOk(await loading.isHealthy(`VALKEY_PORT=${port}`));
+    t.ok(await cluster.isHealthy());
+
+    // With a directory in place of its RDB file, the node cannot restart.
+    const [, node] = /process_id:(\d+)/.exec(await ask(port + 1, 'INFO', 'server'));
+    await cluster.exec('sh', '-c', `mkdir shard-1/dump.rdb; kill -9 ${node}`);
+    await cluster.says('has crashed');
+    t.notOk(await cluster.isHealthy());
+  },
+);
+
+const reference = findReference();
+
+t.test(
+  'valkey-cli and redis-cli are probes',
+  { skip: skip || (!reference && 'needs Valkey') },
+  async (t) => {
+    const { root, run } = buildImage(t);
+    // In place of the package valkey-tools.
+    mkdirSync(join(root, 'usr/bin'));
+    symlinkSync(reference.cli, join(root, 'usr/bin/valkey-cli'));
+    const port = await freePort();
+    const container = run(['valkey-server', '--port', `${port}`]);
+    await container.says(READY);
+    for (const cli of ['valkey-cli', 'redis-cli']) {
+      t.equal((await container.exec(cli, '-p', `${port}`, 'ping')).stdout, 'PONG\n');
+    }
+  },
+);
