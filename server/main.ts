@@ -20,7 +20,7 @@ if (IS_SHARD_NODE) {
 
 async function main(args: readonly string[]): Promise<void> {
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
-  const launch = await readLaunch(args);
+  const launch = await readLaunch();
   const outcome = hasShards(args)
     ? 'shards'
     : await (await import('./program/run.js')).run(args, launch);

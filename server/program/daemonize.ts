@@ -39,9 +39,9 @@ export async function daemonize(
       timer.cancel();
       resolve(cause);
     };
-    child.on('message', (report: StartupReport) => {
-      if ('warning' in report) warnings.push(report.warning);
-      else if (report.isUp) end(null);
+    child.on('message', ({ isUp, warning }: StartupReport) => {
+      if (warning !== undefined) warnings.push(warning);
+      else if (isUp) end(null);
     });
     child.once('error', ({ message }) => end(`The server could not start: ${message}`));
     // Unlike `exit`, this follows the last message.

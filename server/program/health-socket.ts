@@ -8,11 +8,14 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import net from 'node:net';
+import { codeOf } from '../../protocol/thrown.js';
 import { isInContainer } from './container.js';
 
 const PREFIX = 'valkey-ts-health:';
 /** Names are padded to the maximum length, because only some versions of Node do so. */
 const NAME_BYTES = 107;
+/** Bun rejects names of that length. */
+const IS_SUPPORTED = process.platform === 'linux' && !('bun' in process.versions);
 
 export class HealthSocket {
   private readonly whyNotReady: () => string | undefined;
@@ -33,7 +36,7 @@ export class HealthSocket {
   listen(ports: readonly number[]): void {
     const labels = [...ports, this.container].filter(Boolean);
     const name = `${PREFIX}${labels.join(':')}:id${this.id}`;
-    if (name === this.name || process.platform !== 'linux') return;
+    if (name === this.name || !IS_SUPPORTED) return;
     this.name = name;
     this.server?.close();
     if (labels.length === 0) return;
@@ -42,7 +45,7 @@ export class HealthSocket {
       socket.on('error', () => {});
       socket.end(reason === undefined ? '+PONG\r\n' : `-${reason}\r\n`, () => socket.destroy());
     });
-    this.server.on('error', ({ message }) => this.warn(`The socket for --ping failed: ${message}`));
+    this.server.on('error', (error) => this.warn(`The socket for --ping failed: ${codeOf(error)}`));
     this.server.listen({ path: `\0${name.padEnd(NAME_BYTES, '-')}`, exclusive: true }).unref();
   }
 }
@@ -58,11 +61,12 @@ export function containerLabel(): string | undefined {
 
 /** The paths of the sockets with this label: a port, or a `containerLabel`. */
 export function findHealthSockets(label: string): string[] {
+  if (!IS_SUPPORTED) return [];
   let table: string;
   try {
     table = readFileSync('/proc/self/net/unix', 'latin1');
   } catch {
-    return []; // Not Linux.
+    return []; // /proc is not mounted.
   }
   // A connection has the name of its listening socket.
   const names = new Set(table.match(new RegExp(`(?<=@)${PREFIX}[^\\s@]+`, 'g')));

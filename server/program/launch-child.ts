@@ -1,4 +1,4 @@
-/** Launches another process of the program: for `daemonize`, and for each node of `--shards`. launch.ts is its side. */
+/** Launches another process of the program: for `daemonize`, and for each node of `--shards`. The child's side is in launch.ts. */
 import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { isSpecialFile } from '../../persistence/special-file.js';

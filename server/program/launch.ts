@@ -13,7 +13,10 @@ export const CHILD_MARK = 'VALKEY_TS_CHILD';
 export const STDIN = '-';
 
 /** A warning during startup, or the news that the server is up. */
-export type StartupReport = { readonly warning: string } | { readonly isUp: true };
+export interface StartupReport {
+  readonly warning?: string;
+  readonly isUp?: true;
+}
 
 export interface Launch {
   /** Whether another process of the program has launched this one. */
@@ -26,15 +29,12 @@ export interface Launch {
   readonly reportUp: () => void;
 }
 
-/** Reads standard input if a parent has written to it, or the arguments say that it has settings. */
-export async function readLaunch(args: readonly string[]): Promise<Launch> {
+/** Receives what a parent hands over, if there is one. */
+export async function readLaunch(): Promise<Launch> {
   const isChild = process.env[CHILD_MARK] === '1' && process.send !== undefined;
   // Programs that this one starts must not inherit it.
   delete process.env[CHILD_MARK];
   const texts: ConfigTexts = new Map(isChild ? JSON.parse(`${await readStandardInput()}`) : []);
-  if (readCommandLine(args).stdin && !isChild) {
-    texts.set(STDIN, (await readStandardInput()).toString('latin1'));
-  }
   let isAwaited = isChild;
   const report = (message: StartupReport) => {
     // The callback ignores a parent that is gone.
@@ -45,6 +45,14 @@ export async function readLaunch(args: readonly string[]): Promise<Launch> {
     isAwaited = false;
   };
   return { isChild, texts, reportUp, warn: (warning) => report({ warning }) };
+}
+
+/** The sources for `loadConfiguration`. Reads standard input if the arguments ask for it, and no one has done so yet. */
+export async function configSources(args: readonly string[], { texts }: Launch) {
+  if (readCommandLine(args).stdin && !texts.has(STDIN)) {
+    texts.set(STDIN, (await readStandardInput()).toString('latin1'));
+  }
+  return { texts, readStdin: () => texts.get(STDIN) ?? '' };
 }
 
 async function readStandardInput(): Promise<Buffer> {

@@ -51,6 +51,7 @@ function expectReply(socket: Socket, expected: RegExp, fail: Fail, lines = 1): v
     reply += bytes;
     if (reply.split('\n').length <= lines) return;
     if (!expected.test(reply)) failWithReply();
-    socket.destroy();
+    // Bun would still emit `end`.
+    socket.removeAllListeners('end').destroy();
   });
 }

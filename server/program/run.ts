@@ -42,7 +42,7 @@ import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { answerHealthChecks } from './health.js';
 import { openHttpPort } from './http.js';
 import { useIoThreads } from './io-threads.js';
-import { type Launch, STDIN } from './launch.js';
+import { configSources, type Launch } from './launch.js';
 import { provideModuleApi } from './module-api.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
@@ -73,7 +73,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     return 'ended';
   }
   const args = given.map(byteString);
-  const { texts } = launch;
+  const sources = await configSources(args, launch);
   const config = new Config();
   useContainerDefaults(config);
   const watches = isSentinel(PROGRAM_PATH, given);
@@ -85,8 +85,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     loaded = loadConfiguration(config, args, {
       version: VERSION,
       isSentinel: watches,
-      texts,
-      readStdin: () => texts.get(STDIN) ?? '',
+      ...sources,
       checkDirective: (directive, words) => {
         const [from = '', to = ''] = words;
         if (directive === 'rename-command') return commands.rename(from, to);
@@ -100,7 +99,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   }
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
   if (runsInBackground(config.values) && !launch.isChild) {
-    await daemonize({ args: given, config, texts }, new SystemClock());
+    await daemonize({ args: given, config, texts: launch.texts }, new SystemClock());
     return 'ended';
   }
   const isServing = await serve(config, {

@@ -64,7 +64,7 @@ export function answerSwitch(args: readonly string[]): void {
     .option('--licenses', 'print the licenses of all that is in the program')
     .option(
       '--ping [port]',
-      'exit with 0 if a server on this machine is ready; default: $VALKEY_PORT or 6379',
+      'exit with 0 if the local server at this port or TLS port is ready; default: $VALKEY_PORT or 6379',
     )
     .helpOption('-h, --help', 'print this text and exit')
     .addHelpText('after', SETTINGS_AND_EXAMPLES)

@@ -65,12 +65,12 @@ export class NodeProcess {
     });
     this.child = child;
     this.phase = 'starting';
-    child.on('message', (message: NodeMessage | StartupReport) => {
-      if ('warning' in message) launch.warn(`The ${this.name}: ${message.warning}`);
-      else if ('isUp' in message) this.wasUp = true;
+    child.on('message', ({ isUp, number, status, warning }: NodeMessage & StartupReport) => {
+      if (warning !== undefined) launch.warn(`The ${this.name}: ${warning}`);
+      else if (isUp) this.wasUp = true;
       else if (this.child === child) {
         this.phase = 'serving';
-        this.waiting.get(message.number)?.(message.status);
+        this.waiting.get(number)?.(status);
       }
     });
     return new Promise((resolve) => {

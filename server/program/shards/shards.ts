@@ -18,7 +18,7 @@ import { VERSION } from '../../context/version.js';
 import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
 import { HealthSocket } from '../health-socket.js';
-import { type Launch, STDIN } from '../launch.js';
+import { configSources, type Launch } from '../launch.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { nameProcess } from '../process-title.js';
 import { makeLog } from '../program-log.js';
@@ -66,18 +66,17 @@ export async function runShards(args: readonly string[], launch: Launch): Promis
   const config = new Config();
   useContainerDefaults(config);
   const clock = new SystemClock();
-  const { texts } = launch;
   let output: Output | undefined;
   try {
     // Each node checks users and renamed commands, and logs the warnings.
-    const sources = { version: VERSION, texts, readStdin: () => texts.get(STDIN) ?? '' };
+    const sources = { version: VERSION, ...(await configSources(args, launch)) };
     const { shardLines } = loadConfiguration(config, args.map(byteString), sources);
     output = outputFor(config.values, clock, launch);
     const options = readShardOptions(shardLines);
     const plans = planNodes(config, options);
     const isNew = !haveRun(plans, config, options, output.warning);
     if (runsInBackground(config.values) && !launch.isChild) {
-      return await daemonize({ args, config, texts }, clock);
+      return await daemonize({ args, config, texts: launch.texts }, clock);
     }
     await supervise({ clock, args, config, isNew, launch, options, output, plans });
   } catch (error) {
