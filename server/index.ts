@@ -17,7 +17,8 @@ import { COMMANDS } from './commands/index.js';
 import { sentinelCommands } from './commands/sentinel/table.js';
 import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
-import { guardAddresses } from './in-process/connection/claimed-addresses.js';
+import { readAddress } from './in-process/connection/address.js';
+import { guardAddresses, releaseAddress } from './in-process/connection/claimed-addresses.js';
 import { givenValue } from './in-process/engine.js';
 import { LocalNetwork } from './in-process/network/local-network.js';
 import {
@@ -41,7 +42,6 @@ export { ReplyError, type ReplyValue } from '../protocol/reply-decoder.js';
 export type { StartedCluster } from './in-process/cluster/start.js';
 export { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 export type { CommandHistory, SentCommand } from './in-process/command-history.js';
-export { releaseAddresses } from './in-process/connection/claimed-addresses.js';
 export type { ConnectErrorCode } from './in-process/connection/connect-error.js';
 export type { EngineStream } from './in-process/connection/engine-stream.js';
 export type {
@@ -224,6 +224,19 @@ export async function createSentinel<C extends Clock = Clock>(
     throw error;
   }
   return sentinel;
+}
+
+/**
+ * Lets new connections to these addresses use the network again, whichever server or test file has claimed them. Open
+ * connections stay open.
+ *
+ * @param addresses - Each is a `host`, `host:port` or URL, as in the option `addresses`.
+ * @throws {TypeError} When an address is invalid. Nothing changes then.
+ */
+export function releaseAddresses(...addresses: readonly string[]): void {
+  // A call without an address must not pass for a release of all.
+  const [first = '', ...others] = addresses;
+  for (const address of [first, ...others].map(readAddress)) releaseAddress(address);
 }
 
 /** Also those that its `emulate` implies, as a replica may have another. */

@@ -1,5 +1,5 @@
 /** For `bun test`: `const tests = useServer()`, then `tests.server` in each test. */
-import { afterAll, afterEach, beforeAll, beforeEach } from 'bun:test';
+import { afterAll, afterEach, beforeAll, beforeEach, onTestFinished } from 'bun:test';
 import { helpersFor, type UseCluster, type UseServer } from './helpers.js';
 import { addPlainHooks } from './hooks.js';
 
@@ -7,8 +7,18 @@ export type { ClusterForTests, UseClusterOptions } from './cluster-for-tests.js'
 export type { UseCluster, UseServer } from './helpers.js';
 export type { ServerForTests, UseServerOptions } from './server-for-tests.js';
 
+/** Bun tells that a test is concurrent only by rejecting this call. */
+function runsAlone(): boolean {
+  try {
+    onTestFinished?.(() => {});
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 const helpers = helpersFor(
-  (suite) => addPlainHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }),
+  (suite) => addPlainHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }, runsAlone),
   // Bun does not tell a hook whether its test has failed.
   (_, unknown) => unknown(),
 );

@@ -6,7 +6,7 @@ import type { Suite, TestRun } from './suite.js';
 export interface Hooks {
   beforeAll(hook: () => unknown): unknown;
   beforeEach(hook: (context: { task: VitestTask }) => unknown): unknown;
-  afterEach(hook: () => unknown): unknown;
+  afterEach?(hook: () => unknown): unknown;
   afterAll(hook: () => unknown): unknown;
 }
 
@@ -31,17 +31,21 @@ export function globalHooks(
   return { beforeAll, beforeEach, afterEach: Reflect.get(globalThis, 'afterEach'), afterAll };
 }
 
-/** For a runner that tells its hooks nothing about a test. They can only count the tests. @internal */
-export function addPlainHooks(suite: Suite, hooks: Hooks): void {
-  const started: TestRun[] = [];
-  const canCount = hooks.afterEach !== undefined;
+/**
+ * For a runner that tells its hooks nothing about a test. They can only count the tests that overlap.
+ *
+ * @param runsAlone - Called in `beforeEach`. Returns false for a concurrent test.
+ * @internal
+ */
+export function addPlainHooks(suite: Suite, hooks: Hooks, runsAlone = () => true): void {
+  let overlapping: TestRun[] = [];
   addOuterHooks(suite, hooks);
   hooks.beforeEach(() => {
-    const test = { isOver: () => !canCount };
-    started.push(test);
+    const test: TestRun = { isOver: () => !overlapping.includes(test) };
+    overlapping = runsAlone() ? [] : [...overlapping, test];
     return suite.startTest(test);
   });
-  if (canCount) hooks.afterEach(() => suite.endTest(started.shift() as TestRun));
+  hooks.afterEach?.(() => void overlapping.shift());
 }
 
 function addOuterHooks(suite: Suite, hooks: Hooks): void {

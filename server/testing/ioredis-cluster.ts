@@ -13,7 +13,7 @@ import {
 import { nextTick } from '../../datatypes/event-loop.js';
 import { DEFAULT_PORT } from '../in-process/connection/address.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
-import { isOwnHost, routeToNode } from './server-in-use.js';
+import { isOwnHost, routeToNode, waitForCluster } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
 
@@ -46,8 +46,10 @@ class NodeConnector extends AbstractConnector {
   }
 
   /** Like ioredis, this creates the socket in the next tick, unless the client disconnects before that. */
-  connect(): Promise<Stream> {
+  async connect(): Promise<Stream> {
     this.connecting = true;
+    const { host = 'localhost', port = DEFAULT_PORT } = this.options;
+    await waitForCluster({ host, port });
     return new Promise((resolve, reject) => {
       nextTick(() => {
         if (!this.connecting) return reject(new Error('Connection is closed.'));

@@ -56,7 +56,7 @@ export function addJestHooks(suite: Suite, hooks: Hooks, state: CircusState): vo
     current = { group: state.currentlyRunningTest?.parent, isOver: () => true };
     return suite.startTest(current);
   });
-  hooks.afterEach(endTest);
+  hooks.afterEach?.(endTest);
   hooks.afterAll(() => suite.leave());
   // The suite of a whole file has no successor. In a setup file, this hook would come before those of the test file.
   if (block.parent !== undefined) hooks.afterAll(end);

@@ -16,7 +16,7 @@ export type { ServerForTests, UseServerOptions } from './server-for-tests.js';
 /** The `this` of a hook. */
 interface MochaContext {
   /** The hook itself. */
-  readonly test?: { readonly parent: Pick<Hooks, 'afterAll' | 'afterEach'> };
+  readonly test?: { readonly parent: Required<Pick<Hooks, 'afterAll' | 'afterEach'>> };
   readonly currentTest?: {
     readonly state?: string;
     readonly err?: unknown;

@@ -8,5 +8,7 @@ declare module 'vitest' {
 }
 
 declare module 'bun:test' {
-  export const { afterAll, afterEach, beforeAll, beforeEach }: import('./hooks.js').Hooks;
+  export const { afterAll, afterEach, beforeAll, beforeEach }: Required<import('./hooks.js').Hooks>;
+  /** Older versions of Bun lack it. */
+  export const onTestFinished: ((hook: () => void) => void) | undefined;
 }

@@ -46,6 +46,8 @@ const PRECEDENCE: Readonly<Record<Stage, number>> = {
  * module holds that call up, so it then gets a provisional server.
  */
 const MAX_WAIT_MS = 1000;
+/** ioredis' `Cluster` gives up on a node after one second, so it must reach a real cluster well before that. */
+const MAX_CLUSTER_WAIT_MS = 300;
 /** The keys of the implicit servers that stand for several addresses. */
 const PRESET = 'preset';
 const PROVISIONAL = 'provisional';
@@ -59,6 +61,8 @@ class ServersInUse {
   suites: SuiteInUse[] = [];
   /** Servers that were created because no other was there, by `addressKey`. */
   private readonly implicit = new Map<string, ValkeyServer>();
+  /** The addresses that a `Cluster` of the drop-in has reached through the network, by `addressKey`. */
+  readonly realNodes = new Map<string, Address>();
   private waiting: { readonly ended: Promise<void>; end(): void } | null = null;
 
   /** Makes all clients use `server`. Implicit servers are closed, so their clients reconnect. */
@@ -144,7 +148,7 @@ class ServersInUse {
     const logins = addressGuard.presetLoginsAt(address);
     const server = this.defaultServer(keyOf(address));
     const isProvisional = server === this.implicit.get(PROVISIONAL);
-    return server && { server, logins: isProvisional ? 'any' : logins };
+    return server && { server, logins: isProvisional ? 'any' : logins, isDefault: true };
   }
 
   /** Undefined while the server of the suite is stopped. */
@@ -191,11 +195,12 @@ class ServersInUse {
     await wake();
   }
 
-  private wait(): Promise<void> {
+  /** Resolves when a suite or a server appears, or after `limitMs`. */
+  wait(limitMs = MAX_WAIT_MS): Promise<void> {
     if (this.waiting !== null) return this.waiting.ended;
     let end = () => {};
     const ended = new Promise<void>((resolve) => {
-      const timer = new SystemClock().after(MAX_WAIT_MS, () => end());
+      const timer = new SystemClock().after(limitMs, () => end());
       end = () => {
         timer.cancel();
         this.waiting = null;
@@ -256,7 +261,10 @@ export function routeToNode(address: Address): PendingRoute | undefined {
   const own = () => serversInUse.ownRouteTo(address)?.();
   if (isOwnAddress(address)) return { route: own, ready: Promise.resolve() };
   const node = serversInUse.defaultNode();
-  if (node === undefined) return undefined;
+  if (node === undefined) {
+    serversInUse.realNodes.set(addressKey(address), address);
+    return undefined;
+  }
   // The client also opens real sockets, for subscriptions and after the cluster has gone.
   addressGuard.protect(address);
   const route = () => {
@@ -264,6 +272,13 @@ export function routeToNode(address: Address): PendingRoute | undefined {
     return server && { server };
   };
   return { route, ready: node.ready.catch(() => {}) };
+}
+
+/** Gives `useCluster` time to be called, before a `Cluster` of the drop-in turns to the network. @internal */
+export async function waitForCluster(address: Address): Promise<void> {
+  const { isExpecting, realNodes } = serversInUse;
+  const isKnown = realNodes.size > 0 || isOwnAddress(address) || serversInUse.defaultNode();
+  if (isExpecting && !isKnown) await serversInUse.wait(MAX_CLUSTER_WAIT_MS);
 }
 
 /** Whether a `Cluster` of the drop-in reaches this host without DNS. @internal */

@@ -5,6 +5,7 @@ import type { Checkpoint } from '../in-process/checkpoint.js';
 import { type Address, addressKey } from '../in-process/connection/address.js';
 import { addressGuard } from '../in-process/connection/address-guard.js';
 import { claims, guardAddresses } from '../in-process/connection/claimed-addresses.js';
+import { EngineConnection } from '../in-process/connection/engine-connection.js';
 import type { RouteTarget } from '../in-process/connection/route.js';
 import { testFile } from '../in-process/connection/test-file.js';
 import type { ValkeyServer } from '../index.js';
@@ -106,11 +107,7 @@ export class Suite implements SuiteInUse {
     for (const address of this.addresses) {
       const destination = () => this.destinationAt(address);
       claims.add({ address, owner: this, destination, isReservation: true });
-      addressGuard.disconnect(address, () =>
-        tell(
-          `closed a connection to the real ${addressKey(address)}, which was opened before useServer was called. Add valkey-ts/register to the setup files`,
-        ),
-      );
+      disconnectReal(address);
     }
   }
 
@@ -135,6 +132,8 @@ export class Suite implements SuiteInUse {
   /** The file that has the suite is being loaded. */
   declare(): void {
     serversInUse.declare(this);
+    if (this.isCluster)
+      for (const address of serversInUse.realNodes.values()) disconnectReal(address);
     testFile.atEnd(() => this.unreserve());
     this.adoption = serversInUse.adoptImplicit(this);
     // `enter` reports the error.
@@ -197,7 +196,10 @@ export class Suite implements SuiteInUse {
     for (const other of others(this)) {
       const tests = [...other.running].filter((test) => test.id !== undefined && !test.isOver());
       if (tests.length === 0 || tests.some(({ id }) => ids.includes(id))) continue;
-      const shared = other.addresses.map(addressKey).find((key) => keys.includes(key));
+      const isDefaultUsed = [...this.servers, ...other.servers].some(hasDefaultClient);
+      const shared =
+        other.addresses.map(addressKey).find((key) => keys.includes(key)) ??
+        (isDefaultUsed ? 'the preset or the drop-in' : undefined);
       if (shared === undefined) continue;
       throw new Error(
         `Cannot use ${shared} in two suites that run concurrently: call useServer once around both, or turn concurrency off`,
@@ -214,13 +216,13 @@ export class Suite implements SuiteInUse {
     await subject.create().ready;
     if (mode !== true) await subject.reopen();
     if (mode === false) return;
-    this.lastTest = test;
     // The `beforeAll` hooks of another `describe` block may have run since the last test.
     if (lastTest === null || (mode === 'snapshot' && lastTest.group !== test.group)) {
       await loopIterations(CONNECT_ITERATIONS);
       for (const server of this.servers) server.survivors.findWorkers();
       if (mode === 'snapshot') this.checkpoints = subject.checkpoints();
     }
+    this.lastTest = test;
     await this.reset();
   }
 
@@ -234,8 +236,8 @@ export class Suite implements SuiteInUse {
   /** After a test and its hooks. What the next `beforeAll` hooks add to a snapshot must not include this test's data. */
   async endTest(test: TestRun): Promise<void> {
     if (!this.running.delete(test) || this.running.size > 0) return;
-    const isRestored = this.mode === 'snapshot' && test.group !== undefined;
-    if (isRestored && this.servers.length > 0) await this.step(() => this.reset());
+    if (this.mode !== 'snapshot' || test.group === undefined) return;
+    await this.step(() => this.subject.create().ready.then(() => this.reset()));
   }
 
   /** After the last test. The suite keeps its addresses for its own hooks. */
@@ -261,6 +263,23 @@ export class Suite implements SuiteInUse {
     this.busy = this.busy.catch(() => {}).then(work);
     return this.busy;
   }
+}
+
+/** Code that was imported before the suite was declared may be connected to the real server. It has to reconnect. */
+function disconnectReal(address: Address): void {
+  const advice = 'Call it in a setup file, or add valkey-ts/register';
+  addressGuard.disconnect(address, () =>
+    tell(
+      `closed a connection to the real ${addressKey(address)}, which was opened before useServer or useCluster. ${advice}`,
+    ),
+  );
+}
+
+/** Whether a client has reached the server only because it is the default one. */
+function hasDefaultClient({ engine }: ValkeyServer): boolean {
+  return [...engine.clients.values()].some(
+    ({ transport }) => transport instanceof EngineConnection && transport.route?.()?.isDefault,
+  );
 }
 
 function others(suite: Suite): Suite[] {

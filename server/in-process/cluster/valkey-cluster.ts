@@ -160,10 +160,9 @@ export class ValkeyCluster<C extends Clock = Clock> {
 
   /** One checkpoint for each node. @internal */
   checkpoints(): Checkpoint[] {
-    const hasChanged = (node: ValkeyServer) => node.isClosed || viewOf(node) !== this.initialView;
-    if (this.nodes.some(hasChanged)) {
+    if (this.nodes.some((node) => viewOf(node) !== this.initialView)) {
       throw new Error(
-        "Cannot use reset: 'snapshot': a hook has changed the cluster's roles or slots, or closed a node. Use reset: false",
+        "Cannot use reset: 'snapshot': a hook has changed the cluster's roles or slots. Use reset: false",
       );
     }
     return this.nodes.map((node) => node.checkpoint());

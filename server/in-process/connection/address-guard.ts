@@ -73,7 +73,9 @@ class AddressGuard {
   ];
 
   /** From now on, a connection to the address reaches a server of this process or is refused. */
-  protect(address: Address): void {
+  protect({ host, port }: Address): void {
+    // The caller's object would keep the realm of its test file in memory.
+    const address = { host, port };
     this.guarded.set(addressKey(address), address);
     this.updateMethods();
   }

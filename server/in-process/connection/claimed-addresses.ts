@@ -9,7 +9,7 @@ import { type AddressRouter, addressGuard, type ConnectListener } from './addres
 import type { LocalServer, RouteTarget } from './route.js';
 import { linkSocket } from './socket-link.js';
 
-export interface Claim {
+interface Claim {
   readonly address: Address;
   /** A server; or the suite that has reserved the address for its server. */
   readonly owner: object;
@@ -112,22 +112,11 @@ export function guardAddresses(options: unknown): Address[] {
 /** An explicit release: the address leads to the network again, unless another server still claims it. */
 export function leaveAddress(address: Address): void {
   const others = claims.allAt(address);
-  if (others.every((claim) => claim.isReservation)) release(address);
+  if (others.every((claim) => claim.isReservation)) releaseAddress(address);
 }
 
-/**
- * Lets new connections to these addresses use the network again, whichever server or test file has claimed them. Open
- * connections stay open.
- *
- * @param addresses - Each is a `host`, `host:port` or URL, as in the option `addresses`.
- * @throws {TypeError} When an address is invalid. Nothing changes then.
- */
-export function releaseAddresses(...addresses: readonly [string, ...string[]]): void {
-  const [first, ...others] = addresses;
-  for (const address of [first, ...others].map(readAddress)) release(address);
-}
-
-function release(address: Address): void {
+/** Ends all claims of an address, and its guard. */
+export function releaseAddress(address: Address): void {
   const all = claims.allAt(address);
   claims.delete((claim) => all.includes(claim));
   addressGuard.release(address);

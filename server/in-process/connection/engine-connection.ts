@@ -44,7 +44,7 @@ export class EngineConnection extends ProcessTransport {
 
   private server: Server;
   private readonly reader: ReplyConsumer;
-  private readonly route: ClientRoute | undefined;
+  readonly route: ClientRoute | undefined;
   private logins: RouteTarget['logins'];
   /** The client's last login with a password, as byte strings. */
   private login: UrlLogin | null = null;

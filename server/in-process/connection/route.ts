@@ -19,6 +19,8 @@ export interface RouteTarget {
   readonly open?: (() => Socket) | undefined;
   /** The logins that this connection accepts besides those of the server's users. */
   readonly logins?: readonly UrlLogin[] | 'any' | undefined;
+  /** Whether the server has no claim to the address, but is the one of the running suite. */
+  readonly isDefault?: boolean;
 }
 
 /** Tells where a client's address leads now; undefined if nowhere. It is asked again when another suite begins. */
