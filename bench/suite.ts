@@ -11,30 +11,53 @@ import { reference } from './servers.js';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const PACKAGES = ['ioredis@5', 'ioredis-mock@8', 'jest@30', 'vitest@4'];
-const [FILES, TESTS] = [20, 10];
+const TESTS = 10;
+/** A worker of jest loads the engine once, so a small suite pays more for each file. */
+const SUITE_SIZES = [20, 5];
 
-/** The module that each contestant takes `Redis` from. */
-const CLIENTS = ['valkey-ts/ioredis', 'ioredis-mock', 'ioredis'];
+interface Contestant {
+  /** The module that it takes `Redis` from; null for tests that do nothing. */
+  readonly client: string | null;
+  readonly hasPreset?: boolean;
+}
+
+const EMPTY: Contestant = { client: null };
+const CONTESTANTS: Readonly<Record<string, Contestant>> = {
+  'drop-in': { client: 'valkey-ts/ioredis' },
+  'the mock': { client: 'ioredis-mock' },
+  Valkey: { client: 'ioredis' },
+  preset: { client: 'ioredis', hasPreset: true },
+  'if unused': { client: null, hasPreset: true },
+};
 
 interface Runner {
   readonly extension: string;
   /** Declares `test` and `afterAll`. */
   readonly head: string;
   readonly args: readonly string[];
+  /** The argument that adds `valkey-ts/register`. */
+  readonly preset: string;
 }
 
 /** Each with one worker. */
 const RUNNERS: Readonly<Record<string, Runner>> = {
-  jest: { extension: 'cjs', head: '', args: ['node_modules/jest/bin/jest.js', '--runInBand'] },
+  jest: {
+    extension: 'cjs',
+    head: '',
+    args: ['node_modules/jest/bin/jest.js', '--runInBand'],
+    preset: '--config={"setupFiles":["valkey-ts/register"]}',
+  },
   vitest: {
     extension: 'mjs',
     head: "import { afterAll, test } from 'vitest';",
     args: ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1'],
+    preset: '--config=preset.config.mjs',
   },
   'node --test': {
     extension: 'mjs',
     head: "import { after as afterAll, test } from 'node:test';",
     args: ['--test', '--test-concurrency=1'],
+    preset: '--import=valkey-ts/register',
   },
 };
 
@@ -60,25 +83,47 @@ function textOf({ extension, head }: Runner, client: string | null, port: number
   return `${head}\n${load}\nconst redis = new Redis(${port});\nafterAll(() => redis.disconnect());\n${tests}`;
 }
 
-/** The ms that a file of each client takes, beyond those of an empty one. */
-function costsIn(cwd: string, runner: Runner, port: number, rounds: number): number[] {
-  const suites = [null, ...CLIENTS].map((client) => {
+interface Setting {
+  readonly cwd: string;
+  readonly port: number;
+  readonly rounds: number;
+  readonly size: number;
+}
+
+/** The ms that a file of each contestant takes, beyond those of an empty one. */
+function costsIn(runner: Runner, { cwd, port, rounds, size }: Setting): number[] {
+  const env = { ...process.env, REDIS_URL: `redis://localhost:${port}` };
+  const suites = [EMPTY, ...Object.values(CONTESTANTS)].map(({ client, hasPreset }) => {
     const folder = mkdtempSync(join(cwd, 'tests', 'suite-'));
-    const files = Array.from({ length: FILES }, (_, i) =>
+    const files = Array.from({ length: size }, (_, i) =>
       join(folder, `${i}.test.${runner.extension}`),
     );
     for (const file of files) writeFileSync(file, textOf(runner, client, port));
-    return { files, times: [] as number[] };
+    const args = [...runner.args, ...(hasPreset ? [runner.preset] : []), ...files];
+    return { args, times: [] as number[] };
   });
   for (let round = 0; round < rounds; round++) {
-    for (const { files, times } of suites) {
+    for (const { args, times } of suites) {
       const startMs = performance.now();
-      execFileSync(process.execPath, [...runner.args, ...files], { cwd, stdio: 'pipe' });
-      times.push((performance.now() - startMs) / FILES);
+      execFileSync(process.execPath, args, { cwd, env, stdio: 'pipe' });
+      times.push((performance.now() - startMs) / size);
     }
   }
   const [empty = 0, ...others] = suites.map(({ times }) => median(times));
   return others.map((ms) => ms - empty);
+}
+
+function print(setting: Setting): void {
+  console.log(
+    `\n${setting.size} files of ${TESTS} tests in one worker: ms for a file, beyond those of an empty one`,
+  );
+  console.log(row('', Object.keys(CONTESTANTS), 'ioredis-mock ÷ drop-in'));
+  for (const [name, runner] of Object.entries(RUNNERS)) {
+    const costs = costsIn(runner, setting);
+    const [ours = Number.NaN, mock = Number.NaN] = costs;
+    const cells = costs.map((ms) => ms.toFixed(0));
+    console.log(row(name, cells, (mock / ours).toFixed(2)));
+  }
 }
 
 export async function suite({ rounds }: BenchOptions): Promise<void> {
@@ -96,23 +141,13 @@ export async function suite({ rounds }: BenchOptions): Promise<void> {
       .split('\n')
       .at(-1);
     writeFileSync(join(cwd, 'package.json'), '{}');
+    writeFileSync(
+      join(cwd, 'preset.config.mjs'),
+      "export default { test: { setupFiles: ['valkey-ts/register'] } };",
+    );
     mkdirSync(join(cwd, 'tests'));
     npm(cwd, 'install', `./${tarball}`, ...PACKAGES);
-    console.log(
-      `\n${FILES} files of ${TESTS} tests in one worker: ms for a file, beyond those of an empty one`,
-    );
-    console.log(row('', ['valkey-ts', 'the mock', 'Valkey'], 'ioredis-mock ÷ valkey-ts'));
-    for (const [name, runner] of Object.entries(RUNNERS)) {
-      const costs = costsIn(cwd, runner, port, rounds);
-      const [ours = Number.NaN, mock = Number.NaN] = costs;
-      console.log(
-        row(
-          name,
-          costs.map((ms) => ms.toFixed(0)),
-          (mock / ours).toFixed(2),
-        ),
-      );
-    }
+    for (const size of SUITE_SIZES) print({ cwd, port, rounds, size });
   } finally {
     valkey.kill('SIGKILL');
     rmSync(cwd, { recursive: true, force: true });
