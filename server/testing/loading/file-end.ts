@@ -1,5 +1,6 @@
 /** Finds out when a test file has ended, in the runners that give each file a realm. A hook would come before the file's own. */
 import { clearInterval, setInterval } from 'node:timers';
+import { IS_MAIN_REALM } from './main-realm.js';
 
 interface Jest {
   isEnvironmentTornDown?(): boolean;
@@ -23,10 +24,11 @@ interface VitestWorker {
 /** vitest mostly takes longer to begin the next file. */
 const POLL_MS = 10;
 /** jest allows no `require` between tests, when the first connection may be opened. */
-const JEST = findJest();
+const JEST = IS_MAIN_REALM ? undefined : findJest();
 
 /** @param begin - Is called if the end can be told, and returns what to call then. */
 export function watchFileEnd(begin: () => () => void): void {
+  if (IS_MAIN_REALM) return;
   const worker = Reflect.get(globalThis, '__vitest_worker__') as VitestWorker | undefined;
   if (worker?.ctx?.files?.length === 1) return pollVitest(worker, begin());
   // jest has this since 29.5.
