@@ -3,7 +3,8 @@
 //   setup.mjs          for the tests: everything, with the type check
 //   setup.mjs program  for `npm start` and `npm run executable`: the program alone
 //   setup.mjs package  for `npm pack`, for an install from git, and after `npm install` here
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, rmSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
 import { removeLinkToClone } from './global-link.mjs';
 import { installFor, run } from './packages.mjs';
 
@@ -22,4 +23,9 @@ else {
   if (goal === 'package') run(`${TSC} -p . --noCheck`);
   else for (const project of ['.', 'console']) run(`${TSC} -p ${project}`);
   await import('./build.mjs');
+}
+
+// Bun builds a git dependency where it is installed. The build's own ioredis would stay there, and hide the project's.
+if (goal === 'package' && basename(dirname(process.cwd())) === 'node_modules') {
+  rmSync('node_modules', { recursive: true, force: true, maxRetries: 3 });
 }
