@@ -117,6 +117,8 @@ t.test('Bun from git, once the package is trusted', { skip: skip || noGit || noB
   run(project, 'bun', 'add', '--dev', `git+file://${freshClone(t)}`, 'ioredis');
   t.equal(existsSync(join(project, 'node_modules/valkey-ts/dist')), false);
   run(project, 'bun', 'pm', 'trust', 'valkey-ts');
+  run(project, 'bun', 'install');
+  t.matchStrict(run(project, 'npx', '--no', '--', 'valkey-ts', '--version'), VERSION);
   checkLibrary(t, project, process.execPath);
 });
 
