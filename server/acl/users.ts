@@ -14,7 +14,7 @@ export interface UsersAndRoles {
 const byName = (a: { name: string }, b: { name: string }) => (a.name < b.name ? -1 : 1);
 
 /** The rules of the user `default` before anything is set: new connections may do everything. */
-const EVERYTHING = ['on', 'nopass', '+@all', '~*', '&*'];
+export const EVERYTHING = ['on', 'nopass', '+@all', '~*', '&*'];
 
 /** What users of a server with these commands and settings have in common. */
 export function userSettings(commands: CommandTable, config: Config): UserSettings {

@@ -2,8 +2,9 @@
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ListeningAddress } from '../network/listener.js';
 import { type Address, addressKey, DEFAULT_PORT } from './connection/address.js';
-import { claimAddress, claims } from './connection/claimed-addresses.js';
+import { claims } from './connection/claimed-addresses.js';
 import type { LocalServer } from './connection/route.js';
+import { ServerClaims } from './server-claims.js';
 
 export interface PortOptions {
   readonly listen?: boolean | undefined;
@@ -18,13 +19,11 @@ export class Ports {
   private readonly server: LocalServer;
   /** With the ports that the system has chosen. */
   bound: readonly ListeningAddress[] = [];
-  /** By `addressKey`. They outlast `close`, for a restart. */
-  private readonly claimed = new Map<string, Address>();
-  /** The functions that end the claims; null while the server is closed. */
-  private releases: (() => void)[] | null = [];
+  private readonly claimed: ServerClaims;
 
   constructor(server: LocalServer) {
     this.server = server;
+    this.claimed = new ServerClaims(server);
   }
 
   /** The port on 127.0.0.1; 0 if there is none. */
@@ -77,8 +76,7 @@ export class Ports {
   /** After a restart: listens where the engine before it did. */
   async reopen(): Promise<void> {
     await this.open(this.bound);
-    if (this.releases !== null) return;
-    this.releases = [...this.claimed.values()].map((address) => claimAddress(this.server, address));
+    this.claimed.open();
   }
 
   private configureTls(addresses: readonly ListeningAddress[]): void {
@@ -99,25 +97,23 @@ export class Ports {
 
   claim(addresses: readonly Address[]): void {
     for (const address of addresses) {
-      const key = addressKey(address);
-      const isNew = !this.claimed.has(key) || claims.find(address)?.owner !== this.server;
-      this.claimed.set(key, address);
-      if (isNew) this.releases?.push(claimAddress(this.server, address));
+      const isNew =
+        !this.claimed.addresses.has(addressKey(address)) ||
+        claims.find(address)?.owner !== this.server;
+      if (isNew) this.claimed.add(address);
     }
   }
 
   /** Ends the claims for good. @returns Their addresses. */
   leaveClaims(): Address[] {
-    const left = [...this.claimed.values()];
-    this.endClaims();
-    this.claimed.clear();
-    return left;
+    this.vacate();
+    return this.claimed.leave();
   }
 
   /** The server closes. */
   release(): void {
-    this.endClaims();
-    this.releases = null;
+    this.vacate();
+    this.claimed.close();
     for (const [key, server] of claims.listening) {
       if (server !== this.server) continue;
       claims.listening.delete(key);
@@ -125,9 +121,8 @@ export class Ports {
     }
   }
 
-  private endClaims(): void {
-    if (this.releases === null) return;
-    for (const release of this.releases.splice(0)) release();
-    for (const key of this.claimed.keys()) claims.vacated.add(key);
+  private vacate(): void {
+    if (!this.claimed.isOpen) return;
+    for (const key of this.claimed.addresses.keys()) claims.vacated.add(key);
   }
 }

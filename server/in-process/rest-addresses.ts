@@ -1,17 +1,15 @@
 /** Addresses such as `https://db.upstash.io`, at which sockets of this process reach the REST API of a server. */
 import { connect, type Socket } from 'node:net';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
-import { type Address, addressKey } from './connection/address.js';
-import { claimAddress, claims } from './connection/claimed-addresses.js';
+import type { Address } from './connection/address.js';
+import { claims } from './connection/claimed-addresses.js';
 import type { LocalServer } from './connection/route.js';
+import { ServerClaims } from './server-claims.js';
 
 export class RestAddresses {
   private readonly server: LocalServer;
   private readonly port: () => number;
-  /** By `addressKey`. They outlast `close`, for a restart. */
-  private readonly addresses = new Map<string, Address>();
-  /** The functions that end the claims; null while the port is closed. */
-  private releases: (() => void)[] | null = [];
+  private readonly claimed: ServerClaims;
   /** The connections to the port that stand for those of clients. */
   private readonly sockets = new Set<Socket>();
 
@@ -19,39 +17,31 @@ export class RestAddresses {
   constructor(server: LocalServer, port: () => number) {
     this.server = server;
     this.port = port;
+    this.claimed = new ServerClaims(server, () => this.connect());
   }
 
   add(addresses: readonly Address[]): void {
-    for (const address of addresses) {
-      this.addresses.set(addressKey(address), address);
-      this.releases?.push(claimAddress(this.server, address, () => this.connect()));
-    }
+    for (const address of addresses) this.claimed.add(address);
   }
 
   /** Ends the claims for good. @returns Their addresses. */
   leave(): Address[] {
-    const left = [...this.addresses.values()];
-    this.addresses.clear();
-    for (const release of this.releases?.splice(0) ?? []) release();
-    return left;
+    return this.claimed.leave();
   }
 
   /** Ends the connections if another server has taken an address over: `fetch` would go on using them. */
   dropIfDisplaced(): void {
     const isLost = (address: Address) => claims.find(address)?.owner !== this.server;
-    if ([...this.addresses.values()].some(isLost)) this.drop();
+    if ([...this.claimed.addresses.values()].some(isLost)) this.drop();
   }
 
   open(): void {
-    if (this.releases !== null) return;
-    this.releases = [];
-    this.add([...this.addresses.values()]);
+    this.claimed.open();
   }
 
   /** Also ends the connections, which `fetch` would use again for the next server at the address. */
   close(): void {
-    for (const release of this.releases ?? []) release();
-    this.releases = null;
+    this.claimed.close();
     this.drop();
   }
 

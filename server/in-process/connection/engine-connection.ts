@@ -8,6 +8,7 @@ import { MAX_CLIENTS } from '../../../protocol/refusals/clients.js';
 import type { Request } from '../../../protocol/request.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import type { User } from '../../acl/user.js';
+import { EVERYTHING } from '../../acl/users.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
 import type { Client } from '../../clients/state/client.js';
 import type { Server } from '../../server.js';
@@ -119,7 +120,7 @@ export class EngineConnection extends ProcessTransport {
             .map(({ password }) => (password === '' ? 'nopass' : `>${byteString(password)}`));
     if (rules.length === 0) return undefined;
     const user = this.server.acl.users.make(name);
-    user.change(['on', '+@all', '~*', '&*', ...rules]);
+    user.change([...EVERYTHING, ...rules]);
     return user;
   }
 
