@@ -1,4 +1,5 @@
 /** The tokens of `rest-token`, each of which stands for an ACL user. */
+import { createHash, timingSafeEqual } from 'node:crypto';
 import type { User } from '../../acl/user.js';
 import type { RestToken } from '../../config/parameters/composite.js';
 import type { Server } from '../../server.js';
@@ -9,7 +10,10 @@ export interface TokenLogin {
 }
 
 export function findToken({ context }: Server, given: string): RestToken | undefined {
-  return context.config.values.restToken.filter(({ token }) => isSame(given, token))[0];
+  const digest = digestOf(given);
+  const tokens = context.config.values.restToken;
+  // Unlike `find`, `filter` takes the same time whichever token matches.
+  return tokens.filter(({ token }) => timingSafeEqual(digest, digestOf(token)))[0];
 }
 
 /** Whether a token would no longer log in as this user. */
@@ -17,10 +21,7 @@ export function isWithdrawn(server: Server, { token, user }: TokenLogin): boolea
   return !user.isOn || findToken(server, token)?.user !== user.name;
 }
 
-/** Takes a time that depends on the length of `given` alone. */
-function isSame(given: string, secret: string): boolean {
-  let difference = given.length ^ secret.length;
-  for (let i = 0; i < given.length; i++)
-    difference |= given.charCodeAt(i) ^ secret.charCodeAt(i % secret.length);
-  return difference === 0;
+/** Digests all have the same length, so they can be compared in constant time. UTF-16 encodes any string losslessly. */
+function digestOf(token: string): Buffer {
+  return createHash('sha256').update(token, 'utf16le').digest();
 }
