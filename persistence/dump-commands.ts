@@ -46,7 +46,7 @@ const dump = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
     complexity: 'O(N) for a value of N bytes.',
-    summary: 'Returns the value of a key as bytes for RESTORE.',
+    summary: "Serializes a key's value into a payload for RESTORE.",
   },
   (call) => {
     const ref = call.read(1);
@@ -83,7 +83,7 @@ const restore = command(
       integer('frequency', { token: 'FREQ', since: '5.0.0', optional: true }),
     ],
     complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
-    summary: 'Sets a key to a value that DUMP returned.',
+    summary: 'Creates a key from a DUMP payload.',
   },
   restoreKey,
 );
@@ -108,7 +108,7 @@ const restoreAsking = command(
     ],
     complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
     internal: true,
-    summary: 'RESTORE as nodes of a cluster send it to one that is importing the slot.',
+    summary: 'Like RESTORE, but accepted by a cluster node that is importing the slot.',
   },
   restoreKey,
 );

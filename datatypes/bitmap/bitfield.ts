@@ -201,7 +201,6 @@ export const bitfield = command(
     since: '3.2.0',
     arity: -2,
     flags: ['write', 'denyoom'],
-    acl: ['bitmap'],
     keys: [key(1, ['RW', 'access', 'update', 'variable_flags'])],
     args: [
       keyArg(),
@@ -224,7 +223,7 @@ export const bitfield = command(
       ),
     ],
     complexity: 'O(N) for N operations.',
-    summary: 'Reads and changes integers of any width in a string.',
+    summary: 'Reads, sets or increments integer fields at bit offsets in a string.',
   },
   (call) => {
     const operations = readOperations(call);
@@ -245,7 +244,6 @@ export const bitfieldRo = command(
     since: '6.0.0',
     arity: -2,
     flags: ['readonly', 'fast'],
-    acl: ['bitmap'],
     keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
@@ -257,7 +255,7 @@ export const bitfieldRo = command(
       }),
     ],
     complexity: 'O(N) for N operations.',
-    summary: 'Reads integers of any width in a string.',
+    summary: 'Reads integer fields at bit offsets in a string.',
   },
   (call) => {
     const operations = readOperations(call);

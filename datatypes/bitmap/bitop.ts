@@ -88,7 +88,6 @@ export const bitop = command(
     since: '2.6.0',
     arity: -4,
     flags: ['write', 'denyoom'],
-    acl: ['bitmap'],
     keys: [key(2, ['OW', 'update']), key(3, ['RO', 'access'], -1)],
     args: [
       oneOf('operation', [word('AND'), word('OR'), word('XOR'), word('NOT')]),
@@ -96,7 +95,7 @@ export const bitop = command(
       keyArg('key', { multiple: true, keySpec: 1 }),
     ],
     complexity: 'O(N)',
-    summary: 'Combines strings bit by bit and stores the result.',
+    summary: 'Combines strings with a bitwise operator and stores the result.',
   },
   (call) => {
     const operation = readOperation(call);

@@ -24,11 +24,10 @@ const setbit = command(
     since: '2.2.0',
     arity: 4,
     flags: ['write', 'denyoom'],
-    acl: ['bitmap'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), integer('offset'), integer('value')],
     complexity: 'O(1)',
-    summary: 'Sets or clears a bit of a string, which grows if need be, and returns the old bit.',
+    summary: 'Sets or clears a bit, growing the string if necessary, and returns the old bit.',
   },
   (call) => {
     const offset = readBitOffset(call, 2);
@@ -56,11 +55,10 @@ const getbit = command(
     since: '2.2.0',
     arity: 3,
     flags: ['readonly', 'fast'],
-    acl: ['bitmap'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('offset')],
     complexity: 'O(1)',
-    summary: 'Returns a bit of a string: 0 beyond its end.',
+    summary: 'Returns the bit at an offset, or 0 past the end of the string.',
   },
   (call) => {
     const offset = readBitOffset(call, 2);

@@ -80,11 +80,10 @@ export const bitcount = command(
     since: '2.6.0',
     arity: -2,
     flags: ['readonly'],
-    acl: ['bitmap'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), RANGE_ARGS],
     complexity: 'O(N)',
-    summary: 'Counts the bits that are set in a string, or in part of it.',
+    summary: 'Counts the 1 bits in a string or a range of it.',
   },
   (call) => {
     const range = readRange(call, 2);
@@ -107,11 +106,10 @@ export const bitpos = command(
     since: '2.8.7',
     arity: -3,
     flags: ['readonly'],
-    acl: ['bitmap'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('bit'), RANGE_ARGS],
     complexity: 'O(N)',
-    summary: 'Finds the first bit that is set, or that is clear, in a string or in part of it.',
+    summary: 'Returns the offset of the first 1 or 0 bit in a string or a range of it.',
   },
   (call) => {
     const bit = readPosition(call, 2);

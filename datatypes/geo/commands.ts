@@ -55,7 +55,6 @@ const geoadd = command(
     since: '3.2.0',
     arity: -5,
     flags: ['denyoom', 'write'],
-    acl: ['geo'],
     keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
@@ -64,7 +63,7 @@ const geoadd = command(
       block('data', [double('longitude'), double('latitude'), text('member')], { multiple: true }),
     ],
     complexity: 'O(M log N) to add M positions to a set of N members.',
-    summary: 'Adds positions to a sorted set, or moves them.',
+    summary: 'Adds members with coordinates to a sorted set, or updates their coordinates.',
   },
   (call) => {
     const request = readGeoaddOptions(call);
@@ -90,11 +89,10 @@ const geodist = command(
     since: '3.2.0',
     arity: -4,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member1'), text('member2'), optional(UNIT_ARGUMENT)],
     complexity: 'O(1)',
-    summary: 'Measures how far apart two members are.',
+    summary: 'Calculates the distance between two members.',
   },
   (call) => {
     const { argc, reply } = call;
@@ -118,7 +116,6 @@ const geohash = command(
     since: '3.2.0',
     arity: -2,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { optional: true, multiple: true })],
     complexity: 'O(N) for N members.',
@@ -143,7 +140,6 @@ const geopos = command(
     since: '3.2.0',
     arity: -2,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { optional: true, multiple: true })],
     complexity: 'O(N) for N members.',

@@ -74,7 +74,6 @@ const georadius = command(
     since: '3.2.0',
     arity: -6,
     flags: ['denyoom', 'movablekeys', 'write'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access']), storeKey('STORE', 6), storeKey('STOREDIST', 6)],
     args: [
       keyArg(),
@@ -86,7 +85,7 @@ const georadius = command(
       STORE_ARGUMENT,
     ],
     complexity: COMPLEXITY,
-    summary: 'Returns the members within a distance of a position, or stores them.',
+    summary: 'Returns or stores the members within a radius of a point.',
   },
   (call) => search(call, { radiusAt: 4, stores: true }),
   { findKeys: findRadiusKeys },
@@ -99,7 +98,6 @@ const georadiusRo = command(
     since: '3.2.10',
     arity: -6,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
@@ -110,7 +108,7 @@ const georadiusRo = command(
       ...RESULT_ARGUMENTS,
     ],
     complexity: COMPLEXITY,
-    summary: 'Returns the members within a distance of a position.',
+    summary: 'Returns the members within a radius of a point.',
   },
   (call) => search(call, { radiusAt: 4, stores: false }),
 );
@@ -122,7 +120,6 @@ const georadiusbymember = command(
     since: '3.2.0',
     arity: -5,
     flags: ['denyoom', 'movablekeys', 'write'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access']), storeKey('STORE', 5), storeKey('STOREDIST', 5)],
     args: [
       keyArg(),
@@ -133,7 +130,7 @@ const georadiusbymember = command(
       STORE_ARGUMENT,
     ],
     complexity: COMPLEXITY,
-    summary: 'Returns the members within a distance of a member, or stores them.',
+    summary: 'Returns or stores the members within a radius of another member.',
   },
   (call) => search(call, { radiusAt: 3, stores: true }),
   { findKeys: findRadiusKeys },
@@ -146,7 +143,6 @@ const georadiusbymemberRo = command(
     since: '3.2.10',
     arity: -5,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
@@ -156,7 +152,7 @@ const georadiusbymemberRo = command(
       ...RESULT_ARGUMENTS_BY_MEMBER,
     ],
     complexity: COMPLEXITY,
-    summary: 'Returns the members within a distance of a member.',
+    summary: 'Returns the members within a radius of another member.',
   },
   (call) => search(call, { radiusAt: 3, stores: false }),
 );

@@ -44,7 +44,6 @@ const geosearch = command(
     since: '6.2.0',
     arity: -7,
     flags: ['readonly'],
-    acl: ['geo'],
     keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),
@@ -70,7 +69,6 @@ const geosearchstore = command(
     since: '6.2.0',
     arity: -8,
     flags: ['denyoom', 'write'],
-    acl: ['geo'],
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'])],
     args: [
       keyArg('destination'),

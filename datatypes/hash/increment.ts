@@ -83,11 +83,10 @@ const hincrby = command(
     since: '2.0.0',
     arity: 4,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['hash'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), text('field'), integer('increment')],
     complexity: 'O(1)',
-    summary: 'Adds an integer to the one a field holds.',
+    summary: 'Increments a hash field by an integer.',
   },
   (call) => {
     const plain = parseSafeInteger(call.buffer, call.start(3), call.end(3));
@@ -114,11 +113,10 @@ const hincrbyfloat = command(
     since: '2.6.0',
     arity: 4,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['hash'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), text('field'), double('increment')],
     complexity: 'O(1)',
-    summary: 'Adds a floating-point number to the one a field holds.',
+    summary: 'Increments a hash field by a floating-point number.',
   },
   (call) => {
     const { buffer } = call;

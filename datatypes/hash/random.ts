@@ -19,7 +19,6 @@ export const hrandfield = command(
     since: '6.2.0',
     arity: -2,
     flags: ['readonly'],
-    acl: ['hash'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [
@@ -29,7 +28,7 @@ export const hrandfield = command(
       }),
     ],
     complexity: 'O(N) for N fields in the reply.',
-    summary: 'Returns fields chosen at random.',
+    summary: 'Returns randomly chosen hash fields.',
   },
   (call) => {
     if (call.argc > 2) return replySample(call);

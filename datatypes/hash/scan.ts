@@ -12,7 +12,6 @@ export const hscan = command(
     since: '2.8.0',
     arity: -3,
     flags: ['readonly'],
-    acl: ['hash'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [
@@ -23,7 +22,7 @@ export const hscan = command(
       word('NOVALUES', { optional: true }),
     ],
     complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
-    summary: 'Iterates over the fields of a hash, some at each call.',
+    summary: 'Returns the next batch of hash fields for a cursor.',
   },
   (call) => {
     const { reply } = call;

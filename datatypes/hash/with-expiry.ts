@@ -51,7 +51,6 @@ const hsetex = command(
     since: '9.0.0',
     arity: -6,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['hash'],
     keys: [key(1, ['RW', 'insert'])],
     args: [
       keyArg(),
@@ -78,7 +77,7 @@ const hsetex = command(
       ),
     ],
     complexity: 'O(N) for N fields.',
-    summary: 'Sets fields of a hash and when they expire.',
+    summary: 'Sets hash fields, with an optional condition and TTL.',
   },
   (call) => {
     const request = readRequest(call, 'hsetex', HSETEX_OPTIONS, 2);
@@ -163,7 +162,6 @@ const hgetex = command(
     since: '9.0.0',
     arity: -5,
     flags: ['fast', 'write'],
-    acl: ['hash'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [
       keyArg(),
@@ -183,7 +181,7 @@ const hgetex = command(
       }),
     ],
     complexity: 'O(N) for N fields.',
-    summary: 'Returns the values of fields and sets when they expire.',
+    summary: 'Reads hash fields, and optionally sets or removes their TTL.',
   },
   (call) => {
     const request = readRequest(call, 'hgetex', EXPIRY_OPTIONS | SetOption.persist, 1);
@@ -218,7 +216,6 @@ const hgetdel = command(
     since: '9.1.0',
     arity: -5,
     flags: ['fast', 'write'],
-    acl: ['hash'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [
       keyArg(),
@@ -227,7 +224,7 @@ const hgetdel = command(
       }),
     ],
     complexity: 'O(N) for N fields.',
-    summary: 'Returns the values of fields and deletes them.',
+    summary: 'Reads hash fields, then deletes them.',
   },
   (call) => {
     requireFieldsAt(call, 2);

@@ -23,11 +23,10 @@ const pfadd = command(
     since: '2.8.9',
     arity: -2,
     flags: ['write', 'denyoom', 'fast'],
-    acl: ['hyperloglog'],
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('element', { optional: true, multiple: true })],
     complexity: 'O(N) for N elements.',
-    summary: 'Adds elements to a HyperLogLog, which is created if need be.',
+    summary: 'Adds elements to a HyperLogLog, creating it if necessary.',
   },
   (call) => {
     const { value, created } = forWrite(call, call.argc - 2);
@@ -89,7 +88,6 @@ const pfcount = command(
     since: '2.8.9',
     arity: -2,
     flags: ['readonly'],
-    acl: ['hyperloglog'],
     keys: [key(1, ['RW', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity:
@@ -107,11 +105,10 @@ const pfmerge = command(
     since: '2.8.9',
     arity: -2,
     flags: ['write', 'denyoom'],
-    acl: ['hyperloglog'],
     keys: [key(1, ['RW', 'access', 'insert']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destkey'), keyArg('sourcekey', { optional: true, multiple: true, keySpec: 1 })],
     complexity: 'O(N) for N keys, each of 16,384 registers.',
-    summary: 'Merges HyperLogLogs into the first of them.',
+    summary: 'Merges the source HyperLogLogs into the destination.',
   },
   (call) => {
     const registers = newRegisters(call);

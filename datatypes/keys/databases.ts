@@ -23,7 +23,7 @@ export const dbsize = command(
     acl: ['keyspace'],
     tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
     complexity: 'O(1)',
-    summary: 'Counts the keys of the database.',
+    summary: 'Counts the keys in the selected database.',
   },
   (call) => call.reply.integer(countVisibleKeys(call.db)),
   FAST_PATH,
@@ -44,7 +44,7 @@ export const flushdb = command(
       }),
     ],
     complexity: 'O(N) for a database of N keys.',
-    summary: 'Deletes all keys of the database.',
+    summary: 'Deletes every key in the selected database.',
   },
   (call) => flush(call, [call.db]),
 );
@@ -64,7 +64,7 @@ export const flushall = command(
       }),
     ],
     complexity: 'O(N) for N keys in all databases.',
-    summary: 'Deletes all keys of all databases.',
+    summary: 'Deletes every key in every database.',
   },
   (call) => {
     flush(call, call.keyspace.databases);
@@ -113,7 +113,7 @@ export const swapdb = command(
     acl: ['dangerous', 'keyspace'],
     args: [integer('index1'), integer('index2')],
     complexity: 'O(N) for N keys of the two databases that clients watch or wait for.',
-    summary: 'Exchanges two databases.',
+    summary: 'Exchanges the contents of two databases.',
   },
   (call) => {
     if (call.keyspace.settings.clusterEnabled) throw SWAPDB_IN_CLUSTER;

@@ -24,7 +24,7 @@ export const del = command(
     args: [keyArg('key', { multiple: true })],
     complexity:
       'O(N) for N keys, plus O(M) for each collection of M elements that is not freed lazily.',
-    summary: 'Deletes keys and says how many there were.',
+    summary: 'Deletes keys and returns the number deleted.',
   },
   (call) => deleteAll(call, RemovalReason.deleted),
   FAST_PATH,
@@ -71,7 +71,7 @@ export const exists = command(
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N keys.',
-    summary: 'Counts which of the keys exist; one named twice counts twice.',
+    summary: 'Counts how many of the given keys exist. A repeated key counts each time.',
   },
   (call) => {
     let count = 0;
@@ -93,7 +93,7 @@ export const touch = command(
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N keys.',
-    summary: 'Counts which of the keys exist, and notes that they were used.',
+    summary: 'Marks keys as recently used and returns how many of them exist.',
   },
   (call) => {
     const { db, buffer } = call;
@@ -118,7 +118,7 @@ export const type = command(
     keys: [key(1, ['RO'])],
     args: [keyArg()],
     complexity: 'O(1)',
-    summary: 'Names the type of the value a key holds.',
+    summary: "Returns a key's data type.",
   },
   (call) => {
     const ref = call.inspect(1);

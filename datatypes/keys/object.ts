@@ -50,7 +50,7 @@ const freq = command(
     ...OBJECT_SPEC,
     name: 'object|freq',
     since: '4.0.0',
-    summary: 'Returns how often a value was used, on a logarithmic scale.',
+    summary: "Returns a key's LFU counter, a logarithmic measure of how often it is accessed.",
   },
   (call) => {
     const ref = findEntry(call);
@@ -66,7 +66,7 @@ const idletime = command(
     ...OBJECT_SPEC,
     name: 'object|idletime',
     since: '2.2.3',
-    summary: 'Returns for how many seconds a value was not used.',
+    summary: 'Returns how many seconds ago a key was last accessed.',
   },
   (call) => {
     const ref = findEntry(call);
@@ -82,7 +82,7 @@ const refcount = command(
     ...OBJECT_SPEC,
     name: 'object|refcount',
     since: '2.2.3',
-    summary: 'Returns how many references a value has: always 1, from its key.',
+    summary: "Returns a value's reference count, which is always 1.",
   },
   (call) => {
     if (findEntry(call) === NONE) return call.reply.nil();
@@ -111,7 +111,7 @@ const help = command(
     flags: ['loading', 'stale'],
     acl: ['keyspace'],
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of OBJECT.',
+    summary: 'Lists the subcommands of OBJECT.',
   },
   (call) => replyHelp(call, 'OBJECT', HELP),
 );
@@ -123,8 +123,8 @@ export const object = container(
     since: '2.2.3',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds commands about the storage and the use of values.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that inspect how a value is stored and accessed.',
   },
   [encoding, freq, help, idletime, refcount],
 );

@@ -142,7 +142,7 @@ export const scan = command(
       text('type', { token: 'TYPE', since: '6.0.0', optional: true }),
     ],
     complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
-    summary: 'Goes through the keys of the database, some at each call.',
+    summary: 'Returns the next batch of keys in the selected database for a cursor.',
   },
   (call) => {
     const cursor = readScanCursor(call, 1);

@@ -18,7 +18,6 @@ export const lmove = command(
     since: '6.2.0',
     arity: 5,
     flags: ['denyoom', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [
       keyArg('source'),
@@ -27,7 +26,7 @@ export const lmove = command(
       oneOf('whereto', [word('LEFT'), word('RIGHT')]),
     ],
     complexity: 'O(1)',
-    summary: 'Moves an element from an end of one list to an end of another.',
+    summary: 'Moves an element from either end of one list to either end of another.',
   },
   (call) => {
     const from = readEnd(call, 3);
@@ -44,7 +43,6 @@ export const rpoplpush = command(
     since: '1.2.0',
     arity: 3,
     flags: ['denyoom', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [keyArg('source'), keyArg('destination', { keySpec: 1 })],
     complexity: 'O(1)',
@@ -63,7 +61,6 @@ export const blmove = command(
     since: '6.2.0',
     arity: 6,
     flags: ['blocking', 'denyoom', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [
       keyArg('source'),
@@ -73,7 +70,7 @@ export const blmove = command(
       double('timeout'),
     ],
     complexity: 'O(1)',
-    summary: 'Moves an element from an end of one list to an end of another, or waits for one.',
+    summary: 'Like LMOVE, but blocks while the source list is empty.',
   },
   (call) => {
     const from = readEnd(call, 3);
@@ -93,11 +90,10 @@ export const brpoplpush = command(
     since: '2.2.0',
     arity: 4,
     flags: ['blocking', 'denyoom', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [keyArg('source'), keyArg('destination', { keySpec: 1 }), double('timeout')],
     complexity: 'O(1)',
-    summary: 'Moves the last element of one list to the head of another, or waits for one.',
+    summary: 'Like RPOPLPUSH, but blocks while the source list is empty.',
   },
   (call) => {
     const timeoutMs = readTimeout(call, 3);

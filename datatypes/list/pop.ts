@@ -22,11 +22,10 @@ export const lpop = command(
     since: '1.0.0',
     arity: -2,
     flags: ['fast', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N popped elements.',
-    summary: 'Removes the first elements of a list and returns them.',
+    summary: 'Pops elements from the head of a list.',
   },
   (call) => pop(call, 'lpop', End.head),
   FAST_PATH,
@@ -39,11 +38,10 @@ export const rpop = command(
     since: '1.0.0',
     arity: -2,
     flags: ['fast', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N popped elements.',
-    summary: 'Removes the last elements of a list and returns them.',
+    summary: 'Pops elements from the tail of a list.',
   },
   (call) => pop(call, 'rpop', End.tail),
   FAST_PATH,
@@ -96,7 +94,6 @@ export const lmpop = command(
     since: '7.0.0',
     arity: -4,
     flags: ['movablekeys', 'write'],
-    acl: ['list'],
     keys: [
       {
         flags: ['RW', 'access', 'delete'],
@@ -111,7 +108,7 @@ export const lmpop = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(K + N) for K keys and N popped elements.',
-    summary: 'Removes elements from the first of several lists that exists.',
+    summary: 'Pops elements from the first non-empty list.',
   },
   (call) => {
     const request = readMpop(call, 1);
@@ -127,7 +124,6 @@ export const blmpop = command(
     since: '7.0.0',
     arity: -5,
     flags: ['blocking', 'movablekeys', 'write'],
-    acl: ['list'],
     keys: [
       {
         flags: ['RW', 'access', 'delete'],
@@ -143,7 +139,7 @@ export const blmpop = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(K + N) for K keys and N popped elements.',
-    summary: 'Removes elements from the first of several lists that exists, or waits for one.',
+    summary: 'Like LMPOP, but blocks while all the lists are empty.',
   },
   (call) => {
     const timeoutMs = readTimeout(call, 1);
@@ -211,12 +207,10 @@ export const blpop = command(
     since: '2.0.0',
     arity: -3,
     flags: ['blocking', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(K) for K keys.',
-    summary:
-      'Removes the first element of the first of several lists that exists, or waits for one.',
+    summary: 'Pops the head of the first non-empty list. Blocks while all are empty.',
   },
   (call) => popOrWait(call, End.head),
 );
@@ -228,12 +222,10 @@ export const brpop = command(
     since: '2.0.0',
     arity: -3,
     flags: ['blocking', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(K) for K keys.',
-    summary:
-      'Removes the last element of the first of several lists that exists, or waits for one.',
+    summary: 'Pops the tail of the first non-empty list. Blocks while all are empty.',
   },
   (call) => popOrWait(call, End.tail),
 );

@@ -26,11 +26,10 @@ export const lrem = command(
     since: '1.0.0',
     arity: 4,
     flags: ['write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), integer('count'), text('element')],
     complexity: 'O(N) for a list of N elements.',
-    summary: 'Deletes elements that are equal to a given one.',
+    summary: 'Deletes occurrences of an element from a list.',
   },
   (call) => {
     const count = readSigned(call, 2);
@@ -59,7 +58,6 @@ export const linsert = command(
     since: '2.2.0',
     arity: 5,
     flags: ['denyoom', 'write'],
-    acl: ['list'],
     keys: [key(1, ['RW', 'insert'])],
     args: [
       keyArg(),
@@ -67,8 +65,8 @@ export const linsert = command(
       text('pivot'),
       text('element'),
     ],
-    complexity: 'O(N) for N elements in front of the pivot.',
-    summary: 'Puts an element next to the first occurrence of a pivot.',
+    complexity: 'O(N) for N elements before the pivot.',
+    summary: 'Inserts an element next to the first occurrence of a pivot.',
   },
   (call) => {
     const after = call.is(2, 'after');
@@ -133,7 +131,6 @@ export const lpos = command(
     since: '6.0.6',
     arity: -3,
     flags: ['readonly'],
-    acl: ['list'],
     keys: [key(1, ['RO', 'access'])],
     args: [
       keyArg(),

@@ -33,7 +33,7 @@ export const phpathcount = command(
     arity: -2,
     args: [keyArg(), PREFIX],
     complexity: 'O(1); with PREFIX O(log N + M) to count M of N paths.',
-    summary: 'Counts all paths, or those that begin with a prefix.',
+    summary: 'Counts all paths, or the paths with a given prefix.',
   },
   (call) => {
     const { prefix = NO_PREFIX } = readOptions(call, 2, ['prefix']);
@@ -60,7 +60,7 @@ export const phpathscan = command(
     arity: -3,
     args: [keyArg(), text('cursor'), PREFIX, COUNT],
     complexity: 'O(log N + COUNT) for N paths.',
-    summary: 'Iterates over the paths in their order, some at each call.',
+    summary: 'Returns the next batch of paths for a cursor, in sorted order.',
   },
   (call) => {
     const { reply } = call;
@@ -102,7 +102,7 @@ export const phprefixes = command(
       word('EXCLUDESELF', { optional: true }),
     ],
     complexity: 'O(B log N) for N paths, which branch or end at B places along the query.',
-    summary: 'Returns the paths that are prefixes of a query, the longest first.',
+    summary: 'Returns the paths that are prefixes of a query, longest first.',
   },
   (call) => {
     const { reply } = call;

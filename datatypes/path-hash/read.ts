@@ -33,7 +33,7 @@ export const phget = command(
     name: 'phget',
     arity: -4,
     args: [keyArg(), text('path'), text('field', { multiple: true })],
-    summary: 'Returns values of fields of a path.',
+    summary: 'Reads fields at a path.',
   },
   (call) => {
     const path = readPath(call);
@@ -50,7 +50,7 @@ export const phmget = command(
     arity: -6,
     args: [keyArg(), block('paths', [text('path'), fieldsArgument()], { multiple: true })],
     complexity: 'O(M log N) for M fields and N paths.',
-    summary: 'Returns values of fields of several paths, in one array.',
+    summary: 'Reads fields at several paths and returns the values in one array.',
   },
   (call) => {
     const all = readPathsWithFields(call, 1);
@@ -69,7 +69,7 @@ export const phgetall = command(
     flags: ['readonly'],
     tips: ['nondeterministic_output_order'],
     args: [keyArg(), text('path')],
-    summary: 'Returns all fields of a path with their values.',
+    summary: 'Returns all fields and values at a path.',
   },
   (call) => replyAllFields(call, readPath(call)),
   FAST_PATH,
@@ -82,7 +82,7 @@ export const phpathexists = command(
     arity: 3,
     args: [keyArg(), text('path')],
     complexity: 'O(log N) for N paths.',
-    summary: 'Says whether a path exists.',
+    summary: 'Checks whether a path exists.',
   },
   (call) => call.reply.integer(readPath(call) === null ? 0 : 1),
   FAST_PATH,
@@ -103,7 +103,7 @@ export const phscan = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(log N + COUNT) for N paths.',
-    summary: 'Iterates over the fields of a path, some at each call.',
+    summary: "Returns the next batch of a path's fields for a cursor.",
   },
   (call) => {
     const { reply } = call;

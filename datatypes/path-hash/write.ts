@@ -72,7 +72,7 @@ export const phset = command(
       oneOf('condition', [word('FNX'), word('FXX')], { optional: true }),
       FIELDS_AND_VALUES,
     ],
-    summary: 'Sets fields of a path: always, if none of them exists, or if all do.',
+    summary: 'Sets fields at a path, optionally only if none or all of them exist.',
   },
   (call) => {
     const mustExist = call.is(3, 'fxx');
@@ -96,7 +96,7 @@ export const phmset = command(
     ...SETTING,
     name: 'phmset',
     args: [keyArg(), block('paths', [text('path'), FIELDS_AND_VALUES], { multiple: true })],
-    summary: 'Sets fields of several paths.',
+    summary: 'Sets fields at several paths.',
   },
   (call) => {
     const all = readPathsWithFields(call, 2);
@@ -121,7 +121,7 @@ export const phdel = command(
     name: 'phdel',
     args: [keyArg(), text('path'), text('field', { optional: true, multiple: true })],
     complexity: 'O(M log N) for M fields removed and N paths.',
-    summary: 'Removes fields of a path, or the whole path.',
+    summary: 'Deletes fields at a path, or the whole path.',
   },
   (call) =>
     removeFrom(call, 'phdel', (value) => {
@@ -139,7 +139,7 @@ export const phpathdel = command(
     name: 'phpathdel',
     args: [keyArg(), text('path'), word('WITHSUBPATHS', { optional: true })],
     complexity: 'O(log N + M) for N paths and M fields removed.',
-    summary: 'Removes a path, or all paths that begin with it.',
+    summary: 'Deletes a path, or all paths with a given prefix.',
   },
   (call) => {
     const isPrefix = call.argc === 4 && call.is(3, 'withsubpaths');

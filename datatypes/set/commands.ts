@@ -21,7 +21,7 @@ const sadd = command(
     keys: [key(1, ['RW', 'insert'])],
     args: [keyArg(), text('member', { multiple: true })],
     complexity: 'O(N) for N elements.',
-    summary: 'Adds members to a set, which is created if need be.',
+    summary: 'Adds members to a set, creating it if necessary.',
   },
   (call) => {
     const ref = call.writeAs(1, Type.set);
@@ -99,7 +99,7 @@ const sismember = command(
     keys: [key(1, ['RO'])],
     args: [keyArg(), text('member'), word('XX', { since: '9.2.0', optional: true })],
     complexity: 'O(1)',
-    summary: 'Says whether a set has a member. With XX, -1 for a missing key.',
+    summary: 'Checks whether a set contains a member. With XX, returns -1 for a missing key.',
   },
   (call) => {
     if (call.argc > 3 && (call.argc > 4 || !call.is(3, 'xx'))) throw SYNTAX_ERROR;
@@ -121,7 +121,7 @@ const smismember = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { multiple: true })],
     complexity: 'O(N) for N members.',
-    summary: 'Says for each of several members whether a set has it.',
+    summary: 'Checks which of the given members a set contains.',
   },
   (call) => {
     const ref = call.readAs(1, Type.set);
@@ -186,7 +186,7 @@ const smove = command(
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [keyArg('source'), keyArg('destination', { keySpec: 1 }), text('member')],
     complexity: 'O(1)',
-    summary: 'Takes a member out of one set and adds it to another.',
+    summary: 'Removes a member from one set and adds it to another.',
   },
   (call) => call.reply.integer(moveMember(call) ? 1 : 0),
   FAST_PATH,
@@ -236,7 +236,7 @@ const sscan = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
-    summary: 'Iterates over the members of a set, some at each call.',
+    summary: 'Returns the next batch of set members for a cursor.',
   },
   (call) => {
     const cursor = readScanCursor(call, 2);

@@ -26,7 +26,7 @@ const sinter = command(
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'At most O(K × N) for K sets, the smallest of N members.',
-    summary: 'Returns the members that several sets have in common.',
+    summary: 'Computes the intersection of sets.',
   },
   (call) => {
     const { reply } = call;
@@ -54,7 +54,7 @@ const sinterstore = command(
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
     complexity: 'At most O(K × N) for K sets, the smallest of N members.',
-    summary: 'Stores the members that several sets have in common.',
+    summary: 'Computes the intersection of sets and stores it.',
   },
   (call) => {
     const sets = readExistingSets(call, 2, call.argc);
@@ -90,7 +90,7 @@ const sintercard = command(
       integer('limit', { token: 'LIMIT', optional: true }),
     ],
     complexity: 'At most O(K × N) for K sets, the smallest of N members.',
-    summary: 'Counts the members that several sets have in common, up to a limit.',
+    summary: 'Counts the members in the intersection of sets, up to an optional limit.',
   },
   (call) => {
     const count = readKeyCount(call);
@@ -135,7 +135,7 @@ const sunion = command(
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N members in all sets together.',
-    summary: 'Returns the members of any of several sets.',
+    summary: 'Computes the union of sets.',
   },
   (call) => replyResult(call, union(call, readSets(call, 1), false)),
   { takesFastPath: true },
@@ -151,7 +151,7 @@ const sunionstore = command(
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
     complexity: 'O(N) for N members in all sets together.',
-    summary: 'Stores the members of any of several sets.',
+    summary: 'Computes the union of sets and stores it.',
   },
   (call) => store(call, union(call, readSets(call, 2), true), 'sunionstore'),
 );
@@ -167,7 +167,7 @@ const sdiff = command(
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N members in all sets together.',
-    summary: 'Returns the members of a set that other sets do not have.',
+    summary: 'Returns the members of the first set that are in none of the others.',
   },
   (call) => replyResult(call, difference(call, readSets(call, 1), false)),
   { takesFastPath: true },
@@ -183,7 +183,7 @@ const sdiffstore = command(
     keys: [key(1, ['OW', 'update']), key(2, ['RO', 'access'], -1)],
     args: [keyArg('destination'), keyArg('key', { multiple: true, keySpec: 1 })],
     complexity: 'O(N) for N members in all sets together.',
-    summary: 'Stores the members of a set that other sets do not have.',
+    summary: 'Stores the members of the first set that are in none of the others.',
   },
   (call) => store(call, difference(call, readSets(call, 2), true), 'sdiffstore'),
 );

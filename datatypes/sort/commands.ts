@@ -102,7 +102,7 @@ const sortRo = command(
     keys: [key(1, ['RO', 'access']), PATTERN_KEYS],
     args: ARGUMENTS,
     complexity: COMPLEXITY,
-    summary: 'Sorts the elements of a list, set or sorted set, and only returns them.',
+    summary: 'Like SORT, but read-only: it has no STORE option.',
   },
   (call) => sortKey(call, false),
   { findKeys: () => [1] },

@@ -180,7 +180,6 @@ const zadd = command(
     since: '1.2.0',
     arity: -4,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
@@ -190,8 +189,8 @@ const zadd = command(
       word('INCR', { since: '3.0.2', optional: true, name: 'increment' }),
       block('data', [double('score'), text('member')], { multiple: true }),
     ],
-    complexity: 'O(M log N) to add M positions to a set of N members.',
-    summary: 'Gives members their scores, and adds those that are new.',
+    complexity: 'O(M log N) to add or update M members in a set of N members.',
+    summary: 'Sets the scores of sorted set members, adding any members that are new.',
   },
   (call) => {
     const options = readZaddOptions(call);
@@ -213,11 +212,10 @@ const zincrby = command(
     since: '1.2.0',
     arity: 4,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), integer('increment'), text('member')],
     complexity: 'O(log N) for a set of N members.',
-    summary: 'Adds to the score of a member.',
+    summary: "Increments a member's score.",
   },
   (call) => {
     const outcome = addMembers(call, {

@@ -169,7 +169,6 @@ const COMBINE_SPEC = {
   group: 'sorted_set',
   arity: -3,
   flags: ['movablekeys', 'readonly'],
-  acl: ['sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } }],
   args: [
     integer('numkeys'),
@@ -189,7 +188,7 @@ export const zunion = command(
     name: 'zunion',
     since: '6.2.0',
     complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
-    summary: 'Returns the members of any of several sorted sets.',
+    summary: 'Computes the union of sorted sets.',
   },
   (call) => replyCombined(call, 'union'),
 );
@@ -201,7 +200,7 @@ export const zinter = command(
     since: '6.2.0',
     complexity:
       'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
-    summary: 'Returns the members that several sorted sets share.',
+    summary: 'Computes the intersection of sorted sets.',
   },
   (call) => replyCombined(call, 'inter'),
 );
@@ -213,7 +212,6 @@ const zdiff = command(
     since: '6.2.0',
     arity: -3,
     flags: ['movablekeys', 'readonly'],
-    acl: ['sortedset'],
     keys: [
       { flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } },
     ],
@@ -224,7 +222,7 @@ const zdiff = command(
     ],
     complexity:
       'At most O(K × N + M log M) for K inputs, the first of N members, and M members in the result.',
-    summary: 'Returns the members of a sorted set that others lack.',
+    summary: 'Returns the members of the first sorted set that are in none of the others.',
   },
   (call) => replyCombined(call, 'diff'),
 );
@@ -233,7 +231,6 @@ const STORE_SPEC = {
   group: 'sorted_set',
   arity: -4,
   flags: ['denyoom', 'movablekeys', 'write'],
-  acl: ['sortedset'],
   keys: [
     key(1, ['OW', 'update']),
     { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
@@ -256,7 +253,7 @@ export const zunionstore = command(
     name: 'zunionstore',
     since: '2.0.0',
     complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
-    summary: 'Stores the members of any of several sorted sets.',
+    summary: 'Computes the union of sorted sets and stores it.',
   },
   (call) => storeCombined(call, 'union'),
 );
@@ -268,7 +265,7 @@ export const zinterstore = command(
     since: '2.0.0',
     complexity:
       'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
-    summary: 'Stores the members that several sorted sets share.',
+    summary: 'Computes the intersection of sorted sets and stores it.',
   },
   (call) => storeCombined(call, 'inter'),
 );
@@ -280,7 +277,6 @@ const zdiffstore = command(
     since: '6.2.0',
     arity: -4,
     flags: ['denyoom', 'movablekeys', 'write'],
-    acl: ['sortedset'],
     keys: [
       key(1, ['OW', 'update']),
       { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
@@ -292,7 +288,7 @@ const zdiffstore = command(
     ],
     complexity:
       'At most O(K × N + M log M) for K inputs, the first of N members, and M members in the result.',
-    summary: 'Stores the members of a sorted set that others lack.',
+    summary: 'Stores the members of the first sorted set that are in none of the others.',
   },
   (call) => storeCombined(call, 'diff'),
 );
@@ -304,7 +300,6 @@ const zintercard = command(
     since: '7.0.0',
     arity: -3,
     flags: ['movablekeys', 'readonly'],
-    acl: ['sortedset'],
     keys: [
       { flags: ['RO', 'access'], begin: { index: 1 }, find: { countAt: 0, first: 1, step: 1 } },
     ],
@@ -314,7 +309,7 @@ const zintercard = command(
       integer('limit', { token: 'LIMIT', optional: true }),
     ],
     complexity: 'At most O(K × N) for K inputs, the smallest of N members.',
-    summary: 'Counts the members that several sorted sets share.',
+    summary: 'Counts the members in the intersection of sorted sets, up to an optional limit.',
   },
   (call) => {
     const inputs = readInputs(call, 1, 'zintercard');

@@ -59,7 +59,6 @@ const zpopmin = command(
     since: '5.0.0',
     arity: -2,
     flags: ['fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { optional: true })],
     complexity: 'O(M log N) to pop M of N members.',
@@ -76,7 +75,6 @@ const zpopmax = command(
     since: '5.0.0',
     arity: -2,
     flags: ['fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { optional: true })],
     complexity: 'O(M log N) to pop M of N members.',
@@ -156,7 +154,6 @@ const zmpop = command(
     since: '7.0.0',
     arity: -4,
     flags: ['movablekeys', 'write'],
-    acl: ['sortedset'],
     keys: [
       {
         flags: ['RW', 'access', 'delete'],
@@ -171,7 +168,7 @@ const zmpop = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(K + M log N) for K keys, to pop M of N members.',
-    summary: 'Removes members of the first of several sorted sets that exists and returns them.',
+    summary: 'Pops members from the first non-empty sorted set.',
   },
   (call) => {
     if (!popFirst(call, readMultiPop(call, 1))) call.reply.nilArray();
@@ -186,7 +183,6 @@ const bzmpop = command(
     since: '7.0.0',
     arity: -5,
     flags: ['blocking', 'movablekeys', 'write'],
-    acl: ['sortedset'],
     keys: [
       {
         flags: ['RW', 'access', 'delete'],
@@ -202,7 +198,7 @@ const bzmpop = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(K + M log N) for K keys, to pop M of N members.',
-    summary: 'Removes members of the first of several sorted sets that exists, or waits for one.',
+    summary: 'Like ZMPOP, but blocks while all the sorted sets are empty.',
   },
   (call) => {
     const request = readMultiPop(call, 2);
@@ -220,11 +216,10 @@ const bzpopmin = command(
     since: '5.0.0',
     arity: -3,
     flags: ['blocking', 'fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(log N) for a set of N members.',
-    summary: 'Pops the lowest-scored member, and blocks while all sets are empty.',
+    summary: 'Pops the member with the lowest score. Blocks while all the sets are empty.',
   },
   (call) => popOneOrWait(call, 'min'),
 );
@@ -236,11 +231,10 @@ const bzpopmax = command(
     since: '5.0.0',
     arity: -3,
     flags: ['blocking', 'fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(log N) for a set of N members.',
-    summary: 'Pops the highest-scored member, and blocks while all sets are empty.',
+    summary: 'Pops the member with the highest score. Blocks while all the sets are empty.',
   },
   (call) => popOneOrWait(call, 'max'),
 );

@@ -19,7 +19,6 @@ const zrandmember = command(
     since: '6.2.0',
     arity: -2,
     flags: ['readonly'],
-    acl: ['sortedset'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [
@@ -29,7 +28,7 @@ const zrandmember = command(
       }),
     ],
     complexity: 'O(N) for N members in the reply.',
-    summary: 'Returns random members.',
+    summary: 'Returns randomly chosen members of a sorted set.',
   },
   (call) => {
     const { reply } = call;

@@ -17,11 +17,10 @@ const zcard = command(
     since: '1.2.0',
     arity: 2,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO'])],
     args: [keyArg()],
     complexity: 'O(1)',
-    summary: 'Returns how many members a sorted set has.',
+    summary: 'Counts the members of a sorted set.',
   },
   (call) => {
     call.reply.integer(readSortedSet(call, 1)?.size ?? 0);
@@ -36,11 +35,10 @@ const zscore = command(
     since: '1.2.0',
     arity: 3,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member')],
     complexity: 'O(1)',
-    summary: 'Reads the score that a member has.',
+    summary: "Returns a member's score.",
   },
   (call) => {
     replyScoreOf(call, readSortedSet(call, 1), 2);
@@ -55,11 +53,10 @@ const zmscore = command(
     since: '6.2.0',
     arity: -3,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member', { multiple: true })],
     complexity: 'O(N) for N members.',
-    summary: 'Returns the scores of members.',
+    summary: 'Returns the scores of several members.',
   },
   (call) => {
     const set = readSortedSet(call, 1);
@@ -82,7 +79,6 @@ const zrank = command(
     since: '2.0.0',
     arity: -3,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member'), word('WITHSCORE', { optional: true })],
     complexity: 'O(log N) for a set of N members.',
@@ -99,7 +95,6 @@ const zrevrank = command(
     since: '2.0.0',
     arity: -3,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member'), word('WITHSCORE', { optional: true })],
     complexity: 'O(log N) for a set of N members.',
@@ -130,7 +125,6 @@ const zcount = command(
     since: '2.0.0',
     arity: 4,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), double('min'), double('max')],
     complexity: 'O(log N) for a set of N members.',
@@ -147,11 +141,10 @@ const zlexcount = command(
     since: '2.8.9',
     arity: 4,
     flags: ['fast', 'readonly'],
-    acl: ['sortedset'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('min'), text('max')],
     complexity: 'O(log N) for a set of N members.',
-    summary: 'Counts the members between two, of a sorted set in which all scores are the same.',
+    summary: 'Counts the members in a lexicographic range. Assumes that all scores are equal.',
   },
   (call) => replyCount(call, readLexRange(call, 2, 3)),
   FAST_PATH,
@@ -169,7 +162,6 @@ const zscan = command(
     since: '2.8.0',
     arity: -3,
     flags: ['readonly'],
-    acl: ['sortedset'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [
@@ -180,7 +172,7 @@ const zscan = command(
       word('NOSCORES', { optional: true }),
     ],
     complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
-    summary: 'Iterates over the members of a sorted set, some at each call.',
+    summary: 'Returns the next batch of sorted set members for a cursor.',
   },
   (call) => {
     const cursor = readScanCursor(call, 2);

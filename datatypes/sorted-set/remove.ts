@@ -36,7 +36,6 @@ const zrem = command(
     since: '1.2.0',
     arity: -3,
     flags: ['fast', 'write'],
-    acl: ['sortedset'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('member', { multiple: true })],
     complexity: 'O(M log N) to remove M of N members.',
@@ -67,7 +66,6 @@ const REMOVE_RANGE_SPEC = {
   group: 'sorted_set',
   arity: 4,
   flags: ['write'],
-  acl: ['sortedset'],
   keys: [key(1, ['RW', 'delete'])],
   complexity: 'At most O(M log N) to remove M of N members.',
 } satisfies Partial<CommandSpec>;
@@ -108,7 +106,7 @@ const zremrangebylex = command(
     name: 'zremrangebylex',
     since: '2.8.9',
     args: [keyArg(), text('min'), text('max')],
-    summary: 'Removes the members between two, of a sorted set in which all scores are the same.',
+    summary: 'Removes a lexicographic range of members. Assumes that all scores are equal.',
   },
   (call) => {
     const range = readLexRange(call, 2, 3);

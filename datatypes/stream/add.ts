@@ -44,7 +44,6 @@ export const xadd = command(
     since: '5.0.0',
     arity: -5,
     flags: ['denyoom', 'fast', 'write'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RW', 'update'])],
     args: [
@@ -65,8 +64,8 @@ export const xadd = command(
       oneOf('id-selector', [word('*', { name: 'auto-id' }), text('id')]),
       block('data', [text('field'), text('value')], { multiple: true }),
     ],
-    complexity: 'O(1), plus what XTRIM takes if it trims.',
-    summary: 'Adds an entry to a stream, which is created if need be.',
+    complexity: 'O(1), plus the cost of XTRIM if it trims.',
+    summary: 'Appends an entry to a stream, creating the stream if necessary.',
   },
   (call) => {
     const { id } = scratchOf(call);

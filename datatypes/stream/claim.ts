@@ -68,7 +68,6 @@ export const xclaim = command(
     since: '5.0.0',
     arity: -6,
     flags: ['fast', 'write'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RW', 'update'])],
     args: [
@@ -85,7 +84,7 @@ export const xclaim = command(
       text('lastid', { token: 'LASTID', optional: true }),
     ],
     complexity: 'O(M log N) to claim M of N pending entries.',
-    summary: 'Gives pending entries to another consumer, as if delivered to it.',
+    summary: 'Transfers the given pending entries to a consumer, as a new delivery.',
   },
   (call) => {
     const [stream, group] = requireGroup(call, readStreamToChange(call, 1));
@@ -137,7 +136,6 @@ export const xautoclaim = command(
     since: '6.2.0',
     arity: -6,
     flags: ['fast', 'write'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RW', 'delete'])],
     args: [
@@ -150,7 +148,7 @@ export const xautoclaim = command(
       word('JUSTID', { optional: true }),
     ],
     complexity: 'O(COUNT × log N) for N pending entries.',
-    summary: 'Gives entries that have been pending for long to another consumer.',
+    summary: 'Scans for idle pending entries and transfers them to a consumer.',
   },
   (call) => {
     // Like Valkey, which counts a keyspace hit or miss before it checks the other arguments.

@@ -27,11 +27,10 @@ export const xdel = command(
     since: '5.0.0',
     arity: -3,
     flags: ['fast', 'write'],
-    acl: ['stream'],
     keys: [key(1, ['RW', 'delete'])],
     args: [keyArg(), text('id', { multiple: true })],
     complexity: 'O(M log N) to delete M of N entries.',
-    summary: 'Deletes entries of a stream by their IDs.',
+    summary: 'Deletes stream entries by ID.',
   },
   (call) => {
     const stream = writeStream(call, 1);
@@ -188,7 +187,7 @@ export const xdelex = command(
     arity: -5,
     args: [keyArg(), ...MODE_AND_IDS],
     summary:
-      'Deletes entries: also from pending lists, or only those that all groups have acknowledged.',
+      'Deletes stream entries. Can also remove them from pending lists, or delete only entries that every group has acknowledged.',
   },
   (call) => deleteEntries(call, 0),
 );

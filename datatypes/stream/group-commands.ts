@@ -28,7 +28,6 @@ const create = command(
     since: '5.0.0',
     arity: -5,
     flags: ['denyoom', 'write'],
-    acl: ['stream'],
     keys: [key(2, ['RW', 'insert'])],
     args: [
       keyArg(),
@@ -68,7 +67,6 @@ const setid = command(
     since: '5.0.0',
     arity: -5,
     flags: ['write'],
-    acl: ['stream'],
     keys: [key(2, ['RW', 'update'])],
     args: [
       keyArg(),
@@ -77,7 +75,7 @@ const setid = command(
       integer('entriesread', { token: 'ENTRIESREAD', displayText: 'entries-read', optional: true }),
     ],
     complexity: 'O(1)',
-    summary: 'Sets how far a group has read.',
+    summary: 'Sets the ID after which a consumer group continues reading.',
   },
   (call) => {
     const options = readOptions(call, false);
@@ -97,7 +95,6 @@ const destroy = command(
     since: '5.0.0',
     arity: 4,
     flags: ['write'],
-    acl: ['stream'],
     keys: [key(2, ['RW', 'delete'])],
     args: [keyArg(), text('group')],
     complexity: 'O(N) for N pending entries of the group.',
@@ -123,7 +120,6 @@ const createconsumer = command(
     since: '6.2.0',
     arity: 5,
     flags: ['denyoom', 'write'],
-    acl: ['stream'],
     keys: [key(2, ['RW', 'insert'])],
     args: [keyArg(), text('group'), text('consumer')],
     complexity: 'O(1)',
@@ -144,7 +140,6 @@ const delconsumer = command(
     since: '5.0.0',
     arity: 5,
     flags: ['write'],
-    acl: ['stream'],
     keys: [key(2, ['RW', 'delete'])],
     args: [keyArg(), text('group'), text('consumer')],
     complexity: 'O(1)',
@@ -185,7 +180,6 @@ const help = command(
     since: '5.0.0',
     arity: 2,
     flags: ['loading', 'stale'],
-    acl: ['stream'],
     complexity: 'O(1)',
     summary: 'Lists the subcommands of XGROUP.',
   },
@@ -199,8 +193,8 @@ export const xgroup = container(
     since: '5.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds commands about consumer groups.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage consumer groups.',
   },
   [create, createconsumer, delconsumer, destroy, help, setid],
 );
@@ -212,11 +206,10 @@ export const xack = command(
     since: '5.0.0',
     arity: -4,
     flags: ['fast', 'write'],
-    acl: ['stream'],
     keys: [key(1, ['RW', 'update'])],
     args: [keyArg(), text('group'), text('id', { multiple: true })],
     complexity: 'O(M log N) to acknowledge M of N pending entries.',
-    summary: 'Acknowledges entries: they are pending no longer.',
+    summary: "Acknowledges entries, removing them from the group's pending list.",
   },
   (call) => {
     const stream = readStreamToChange(call, 1);

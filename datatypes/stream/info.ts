@@ -25,7 +25,6 @@ const stream = command(
     since: '5.0.0',
     arity: -3,
     flags: ['readonly'],
-    acl: ['stream'],
     keys: [key(2, ['RO', 'access'])],
     args: [
       keyArg(),
@@ -34,7 +33,7 @@ const stream = command(
       }),
     ],
     complexity: 'O(1)',
-    summary: 'Describes a stream, and with FULL its entries and groups too.',
+    summary: 'Describes a stream. FULL includes its entries and consumer groups.',
   },
   (call) => {
     const found = requireStream(call);
@@ -55,11 +54,10 @@ const groups = command(
     since: '5.0.0',
     arity: 3,
     flags: ['readonly'],
-    acl: ['stream'],
     keys: [key(2, ['RO', 'access'])],
     args: [keyArg()],
     complexity: 'O(1)',
-    summary: 'Describes the groups of a stream.',
+    summary: "Describes a stream's consumer groups.",
   },
   (call) => {
     const { reply } = call;
@@ -85,7 +83,6 @@ const consumers = command(
     since: '5.0.0',
     arity: 4,
     flags: ['readonly'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(2, ['RO', 'access'])],
     args: [keyArg(), text('group')],
@@ -130,7 +127,6 @@ const help = command(
     since: '5.0.0',
     arity: 2,
     flags: ['loading', 'stale'],
-    acl: ['stream'],
     complexity: 'O(1)',
     summary: 'Lists the subcommands of XINFO.',
   },
@@ -144,8 +140,8 @@ export const xinfo = container(
     since: '5.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds commands that describe streams.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that inspect streams.',
   },
   [consumers, groups, help, stream],
 );

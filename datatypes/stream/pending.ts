@@ -19,7 +19,6 @@ export const xpending = command(
     since: '5.0.0',
     arity: -3,
     flags: ['readonly'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RO', 'access'])],
     args: [

@@ -80,7 +80,6 @@ export const xread = command(
     since: '5.0.0',
     arity: -4,
     flags: ['blocking', 'movablekeys', 'readonly'],
-    acl: ['stream'],
     keys: [
       {
         flags: ['RO', 'access'],
@@ -96,7 +95,7 @@ export const xread = command(
       }),
     ],
     complexity: '',
-    summary: 'Returns the entries of streams after the given IDs.',
+    summary: 'Reads stream entries after the given IDs, optionally blocking until one arrives.',
   },
   (call) => read(call, false),
 );
@@ -108,7 +107,6 @@ export const xreadgroup = command(
     since: '5.0.0',
     arity: -7,
     flags: ['blocking', 'movablekeys', 'write'],
-    acl: ['stream'],
     keys: [
       {
         flags: ['RO', 'access'],
@@ -126,8 +124,7 @@ export const xreadgroup = command(
       }),
     ],
     complexity: 'O(log N + M) for each stream, to deliver M of its N entries.',
-    summary:
-      'Returns entries that a group has not read yet for one of its consumers, or the pending entries of the consumer.',
+    summary: 'Delivers new entries to a consumer in a group, or rereads its pending entries.',
   },
   (call) => read(call, true),
 );

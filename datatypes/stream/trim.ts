@@ -216,7 +216,6 @@ export const xtrim = command(
     since: '5.0.0',
     arity: -4,
     flags: ['write'],
-    acl: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [key(1, ['RW', 'delete'])],
     args: [
@@ -231,7 +230,7 @@ export const xtrim = command(
       ]),
     ],
     complexity: 'O(N) for N removed nodes, each of up to stream-node-max-entries entries.',
-    summary: 'Shortens a stream by its oldest entries.',
+    summary: 'Trims a stream by deleting its oldest entries.',
   },
   (call) => {
     const options = noTrimming();

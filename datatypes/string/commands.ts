@@ -31,11 +31,10 @@ const get = command(
     since: '1.0.0',
     arity: 2,
     flags: ['readonly', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
     complexity: 'O(1)',
-    summary: 'Returns the string a key holds.',
+    summary: 'Returns the string stored at a key.',
   },
   (call) => {
     const ref = call.read(1);
@@ -54,7 +53,6 @@ export const set = command(
     since: '1.0.0',
     arity: -3,
     flags: ['write', 'denyoom'],
-    acl: ['string'],
     keys: [key(1, ['RW', 'access', 'update', 'variable_flags'])],
     args: [
       keyArg(),
@@ -83,7 +81,7 @@ export const set = command(
       ),
     ],
     complexity: 'O(1)',
-    summary: 'Sets a key to a string, on conditions and for a time if wanted.',
+    summary: 'Stores a string at a key, with an optional condition and TTL.',
   },
   (call) => {
     if (call.argc > 3) return setWithOptions(call);
@@ -112,12 +110,11 @@ const mget = command(
     since: '1.0.0',
     arity: -2,
     flags: ['readonly', 'fast'],
-    acl: ['string'],
     tips: ['request_policy:multi_shard'],
     keys: [key(1, ['RO', 'access'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N keys.',
-    summary: 'Returns the strings of several keys; nil where there is no string.',
+    summary: 'Reads several strings. Returns nil for a key that is missing or has another type.',
   },
   (call) => {
     const { entries } = call.keyspace;
@@ -142,12 +139,11 @@ const mset = command(
     since: '1.0.1',
     arity: -3,
     flags: ['write', 'denyoom'],
-    acl: ['string'],
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
     keys: [key(1, ['OW', 'update'], -1, 2)],
     args: [block('data', [keyArg(), text('value')], { multiple: true })],
     complexity: 'O(N) for N keys.',
-    summary: 'Sets several keys, each to its string.',
+    summary: 'Stores strings at several keys.',
   },
   (call) => {
     requirePairs(call, 'mset');
@@ -164,7 +160,6 @@ const msetnx = command(
     since: '1.0.1',
     arity: -3,
     flags: ['write', 'denyoom'],
-    acl: ['string'],
     keys: [key(1, ['OW', 'insert'], -1, 2)],
     args: [block('data', [keyArg(), text('value')], { multiple: true })],
     complexity: 'O(N) for N keys.',
@@ -195,11 +190,10 @@ const getdel = command(
     since: '6.2.0',
     arity: 2,
     flags: ['write', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg()],
     complexity: 'O(1)',
-    summary: 'Returns the string a key holds and deletes the key.',
+    summary: 'Returns the string stored at a key, then deletes the key.',
   },
   (call) => {
     const ref = asString(call, call.read(1));
@@ -216,11 +210,10 @@ const delifeq = command(
     since: '9.0.0',
     arity: 3,
     flags: ['write', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RM', 'delete'])],
     args: [keyArg(), text('value')],
     complexity: 'O(1)',
-    summary: 'Deletes a key if it holds the string given.',
+    summary: 'Deletes a key if its value equals the given string.',
   },
   (call) => deleteIf(call, 2, true),
   FAST_PATH,
@@ -242,7 +235,7 @@ export const delex = command(
       ]),
     ],
     complexity: 'O(1)',
-    summary: 'Deletes a key if it holds the string given, or if it holds another.',
+    summary: 'Deletes a key, optionally only if its value equals or differs from a given string.',
   },
   (call) => {
     if (!call.is(2, 'ifeq') && !call.is(2, 'ifne')) throw SYNTAX_ERROR;

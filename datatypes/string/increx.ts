@@ -252,7 +252,7 @@ export const increx = command(
     ],
     complexity: 'O(1)',
     summary:
-      'Adds to a number within bounds, and may set its expiry. Returns the value and the amount added.',
+      'Increments a number, with optional bounds and TTL. Returns the new value and the amount added.',
   },
   (call) => {
     const options = readOptions(call);

@@ -171,7 +171,6 @@ export const lcs = command(
     since: '7.0.0',
     arity: -3,
     flags: ['readonly'],
-    acl: ['string'],
     keys: [key(1, ['RO', 'access'], 1)],
     args: [
       keyArg('key1'),
@@ -182,7 +181,7 @@ export const lcs = command(
       word('WITHMATCHLEN', { optional: true }),
     ],
     complexity: 'O(N × M) for strings of N and M bytes.',
-    summary: 'Finds the longest subsequence that the strings of two keys have in common.',
+    summary: 'Computes the longest common subsequence of the strings at two keys.',
   },
   (call) => {
     // Like Valkey, which reports a wrong type before a wrong option.

@@ -119,11 +119,10 @@ export const setex = command(
     since: '2.0.0',
     arity: 4,
     flags: ['write', 'denyoom'],
-    acl: ['string'],
     keys: [key(1, ['OW', 'update'])],
     args: [keyArg(), integer('seconds'), text('value')],
     complexity: 'O(1)',
-    summary: 'Sets a key to a string for some seconds.',
+    summary: 'Stores a string with a TTL in seconds.',
   },
   (call) => setFor(call, SetOption.ex, 'setex'),
   FAST_PATH,
@@ -136,11 +135,10 @@ export const psetex = command(
     since: '2.6.0',
     arity: 4,
     flags: ['write', 'denyoom'],
-    acl: ['string'],
     keys: [key(1, ['OW', 'update'])],
     args: [keyArg(), integer('milliseconds'), text('value')],
     complexity: 'O(1)',
-    summary: 'Sets a key to a string for some milliseconds.',
+    summary: 'Stores a string with a TTL in milliseconds.',
   },
   (call) => setFor(call, SetOption.px, 'psetex'),
   FAST_PATH,
@@ -153,11 +151,10 @@ export const setnx = command(
     since: '1.0.0',
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['OW', 'insert'])],
     args: [keyArg(), text('value')],
     complexity: 'O(1)',
-    summary: 'Sets a key to a string if it does not exist.',
+    summary: 'Stores a string unless the key already exists.',
   },
   (call) => {
     if (call.write(1) !== NONE) return call.reply.integer(0);
@@ -174,11 +171,10 @@ export const getset = command(
     since: '1.0.0',
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), text('value')],
     complexity: 'O(1)',
-    summary: 'Sets a key to a string and returns the one it held before.',
+    summary: "Stores a string and returns the key's previous value.",
   },
   (call) => {
     replyString(call, asString(call, call.read(1)));
@@ -196,7 +192,6 @@ export const getex = command(
     since: '6.2.0',
     arity: -2,
     flags: ['write', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [
       keyArg(),
@@ -213,7 +208,7 @@ export const getex = command(
       ),
     ],
     complexity: 'O(1)',
-    summary: 'Returns the string a key holds, and may set or remove its expiry.',
+    summary: 'Reads a string, and optionally sets or removes its TTL.',
   },
   (call) => {
     const { given, expiryAt } = readSetOptions(call, 2, GETEX_OPTIONS);
@@ -251,7 +246,6 @@ export const msetex = command(
     since: '9.1.0',
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
-    acl: ['string'],
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
     keys: [
       {
@@ -277,7 +271,7 @@ export const msetex = command(
       ),
     ],
     complexity: 'O(N) for N keys.',
-    summary: 'Sets several keys, each to its string, all with one condition and one expiry.',
+    summary: 'Stores strings at several keys, with an optional shared condition and TTL.',
   },
   (call) => {
     const count = call.int(1, INVALID_NUMKEYS);

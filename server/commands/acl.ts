@@ -50,7 +50,7 @@ const cat = command(
     arity: -2,
     args: [text('category', { optional: true })],
     complexity: 'O(N) for N commands.',
-    summary: 'Lists the categories of commands, or the commands of one.',
+    summary: 'Lists all ACL category names, or the commands in one category.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;
@@ -89,7 +89,7 @@ const setuser = command(
     tips: ON_ALL_NODES,
     args: [text('username'), text('rule', { optional: true, multiple: true })],
     complexity: 'O(N) for N rules.',
-    summary: 'Makes a user, or changes one, by rules.',
+    summary: 'Applies ACL rules to a user, creating the user if necessary.',
     history: [
       ['6.2.0', 'Rules for channels of Pub/Sub.'],
       ['7.0.0', 'Selectors, and patterns for keys that may only be read or written.'],
@@ -130,7 +130,7 @@ const getuser = command(
     arity: 3,
     args: [text('username')],
     complexity: 'O(N) for N passwords and rules of the user.',
-    summary: 'Shows the passwords and rules of a user.',
+    summary: "Returns a user's password hashes and permissions.",
     history: [
       ['6.2.0', 'The reply has the patterns of channels.'],
       ['7.0.0', 'The reply has the selectors, and keys and channels as rules.'],
@@ -198,7 +198,7 @@ const list = command(
     name: 'acl|list',
     arity: 2,
     complexity: FOR_EACH_USER,
-    summary: 'Shows all roles and users as lines of an ACL file.',
+    summary: 'Lists all roles and users as they would appear in an ACL file.',
   },
   (call: ServerCall) => replyTexts(call, call.server.acl.users.lines),
 );
@@ -221,7 +221,7 @@ const digest = command(
     since: '9.2.0',
     arity: 2,
     complexity: FOR_EACH_USER,
-    summary: 'Returns a digest of all roles and users, by which servers can be compared.',
+    summary: 'Returns a digest of all roles and users, for comparing the ACLs of servers.',
   },
   ({ reply, server }: ServerCall) => {
     const hashOf = (line: string) => createHash('sha256').update(line, 'latin1').digest('hex');
@@ -243,7 +243,7 @@ const setrole = command(
     tips: ON_ALL_NODES,
     args: [text('rolename'), text('rule', { optional: true, multiple: true })],
     complexity: 'O(N + M) for N rules and M users.',
-    summary: 'Makes a role, or changes one, by rules.',
+    summary: 'Applies ACL rules to a role, creating the role if necessary.',
   },
   (call: ServerCall) => {
     const fault = faultOfRoleName(call.text(2));
@@ -262,7 +262,7 @@ const delrole = command(
     tips: ON_ALL_NODES,
     args: [text('rolename', { multiple: true })],
     complexity: FOR_EACH_USER,
-    summary: 'Removes roles that no user has.',
+    summary: 'Deletes roles that are not assigned to any user.',
   },
   (call: ServerCall) => {
     const { users } = call.server.acl;
@@ -310,7 +310,7 @@ const whoami = command(
     name: 'acl|whoami',
     arity: 2,
     complexity: 'O(1)',
-    summary: 'Tells the user of this connection.',
+    summary: "Returns this connection's username.",
   },
   (call: ServerCall) => call.reply.bulk(latin1Bytes(call.client.login.name)),
 );
@@ -321,7 +321,7 @@ const load = command(
     name: 'acl|load',
     arity: 2,
     complexity: FOR_EACH_USER,
-    summary: 'Replaces all users by those of the ACL file.',
+    summary: 'Replaces all users with the users in the ACL file.',
   },
   ({ reply, server }: ServerCall) => {
     const { accounts, acl } = server;
@@ -357,7 +357,7 @@ const genpass = command(
     arity: -2,
     args: [integer('bits', { optional: true })],
     complexity: 'O(1)',
-    summary: 'Makes up a password that nobody can guess.',
+    summary: 'Generates a cryptographically random password.',
   },
   (call: ServerCall) => {
     if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'ACL');
@@ -374,7 +374,7 @@ const log = command(
     arity: -2,
     args: [oneOf('operation', [integer('count'), word('RESET')], { optional: true })],
     complexity: 'O(N) for N entries in the reply.',
-    summary: 'Shows what was denied last, or forgets it.',
+    summary: 'Returns or clears the log of denied commands and failed logins.',
     history: [['7.2.0', 'Entries have an ID, and the times of their first and last denial.']],
   },
   (call: ServerCall) => {
@@ -425,7 +425,7 @@ const dryrun = command(
     arity: -4,
     args: [text('username'), text('command'), text('arg', { optional: true, multiple: true })],
     complexity: 'O(1)',
-    summary: 'Tells whether a user may run a request, without running it.',
+    summary: 'Checks whether a user has permission to run a command, without running it.',
   },
   (call: ServerCall) => {
     const { client, reply, server } = call;
@@ -450,7 +450,7 @@ const help = command(
     name: 'acl|help',
     arity: 2,
     complexity: 'O(1)',
-    summary: 'Explains the subcommands.',
+    summary: 'Lists the subcommands of ACL.',
   },
   (call: ServerCall) => replyHelp(call, 'ACL', HELP),
 );
@@ -498,8 +498,8 @@ export const acl: Command = container(
     name: 'acl',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about users and their rights.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage users and permissions.',
   },
   [
     cat,

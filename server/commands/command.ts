@@ -34,7 +34,7 @@ const COMMAND: CommandSpec = {
   arity: -1,
   tips: UNORDERED,
   complexity: 'O(N) for all N commands.',
-  summary: 'Describes every command of this server.',
+  summary: 'Describes every command that this server supports.',
 };
 
 const count = command(
@@ -43,7 +43,7 @@ const count = command(
     name: 'command|count',
     arity: 2,
     complexity: 'O(1)',
-    summary: 'Counts the commands of this server.',
+    summary: 'Counts the commands that this server supports.',
   },
   (call: ServerCall) => call.reply.integer(call.server.commands.all.length),
 );
@@ -57,7 +57,7 @@ const docs = command(
     tips: UNORDERED,
     args: NAMES,
     complexity: 'O(N) for N commands in the reply.',
-    summary: 'Documents commands: all of them, or those named.',
+    summary: 'Returns the documentation for the given commands, or for all commands.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;
@@ -83,7 +83,7 @@ const info = command(
     tips: UNORDERED,
     args: NAMES,
     complexity: 'O(N) for N commands in the reply.',
-    summary: 'Describes commands: all of them, or those named.',
+    summary: 'Returns the arity, flags and key positions of the given commands, or of all.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;
@@ -178,7 +178,7 @@ const getkeys = command(
     arity: -3,
     args: FULL_COMMAND,
     complexity: 'O(N) for a request of N arguments.',
-    summary: 'Returns the keys of a request.',
+    summary: 'Returns the arguments of a command that are keys.',
   },
   (call: ServerCall) => {
     const inner = innerCall(call);
@@ -196,7 +196,7 @@ const getkeysandflags = command(
     arity: -3,
     args: FULL_COMMAND,
     complexity: 'O(N) for a request of N arguments.',
-    summary: 'Returns the keys of a request, and how the command uses each of them.',
+    summary: 'Returns the arguments of a command that are keys, and how each is accessed.',
   },
   (call: ServerCall) => {
     const inner = innerCall(call);
@@ -236,7 +236,7 @@ const help = command(
     since: '5.0.0',
     arity: 2,
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of COMMAND.',
+    summary: 'Lists the subcommands of COMMAND.',
   },
   (call) => replyHelp(call, 'COMMAND', HELP),
 );

@@ -61,8 +61,9 @@ const commandlog = container(
     name: 'commandlog',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about the logs of slow and large calls.',
+    complexity: 'Varies by subcommand.',
+    summary:
+      'Groups the subcommands for the logs of slow commands, large requests and large replies.',
   },
   [
     command(
@@ -74,7 +75,7 @@ const commandlog = container(
         tips: GET_TIPS,
         args: [integer('count'), KIND_ARGUMENT],
         complexity: 'O(N) for N entries in the reply.',
-        summary: 'Shows the latest entries of a log.',
+        summary: 'Returns the newest entries in a command log.',
       },
       (call: ServerCall) => {
         const count = readCount(call, 2);
@@ -90,7 +91,7 @@ const commandlog = container(
         tips: LEN_TIPS,
         args: [KIND_ARGUMENT],
         complexity: 'O(1)',
-        summary: 'Counts the entries of a log.',
+        summary: 'Counts the entries in a command log.',
       },
       (call: ServerCall) => call.reply.integer(call.server.commandLog.length(readKind(call, 2))),
     ),
@@ -103,7 +104,7 @@ const commandlog = container(
         tips: RESET_TIPS,
         args: [KIND_ARGUMENT],
         complexity: 'O(N) for a log of N entries.',
-        summary: 'Empties a log.',
+        summary: 'Clears a command log.',
       },
       (call: ServerCall) => {
         call.server.commandLog.reset(readKind(call, 2));
@@ -116,7 +117,7 @@ const commandlog = container(
         name: 'commandlog|help',
         arity: 2,
         complexity: 'O(1)',
-        summary: 'Explains the subcommands of COMMANDLOG.',
+        summary: 'Lists the subcommands of COMMANDLOG.',
       },
       (call) =>
         replyHelp(call, 'COMMANDLOG', [
@@ -144,8 +145,8 @@ const slowlog = container(
     name: 'slowlog',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about the log of slow calls.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands for the slow log.',
   },
   [
     command(
@@ -157,7 +158,7 @@ const slowlog = container(
         tips: GET_TIPS,
         args: [integer('count', { optional: true })],
         complexity: 'O(N) for N entries in the reply.',
-        summary: 'Shows the latest slow calls.',
+        summary: 'Returns the newest entries in the slow log.',
       },
       (call: ServerCall) => {
         if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'SLOWLOG');
@@ -172,7 +173,7 @@ const slowlog = container(
         arity: 2,
         tips: LEN_TIPS,
         complexity: 'O(1)',
-        summary: 'Counts the slow calls in the log.',
+        summary: 'Counts the entries in the slow log.',
       },
       (call: ServerCall) => call.reply.integer(call.server.commandLog.length('slow')),
     ),
@@ -184,7 +185,7 @@ const slowlog = container(
         arity: 2,
         tips: RESET_TIPS,
         complexity: 'O(N) for a log of N entries.',
-        summary: 'Empties the log of slow calls.',
+        summary: 'Clears the slow log.',
       },
       (call: ServerCall) => {
         call.server.commandLog.reset('slow');
@@ -198,7 +199,7 @@ const slowlog = container(
         since: '6.2.0',
         arity: 2,
         complexity: 'O(1)',
-        summary: 'Explains the subcommands of SLOWLOG.',
+        summary: 'Lists the subcommands of SLOWLOG.',
       },
       (call) =>
         replyHelp(call, 'SLOWLOG', [

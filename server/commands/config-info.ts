@@ -50,7 +50,7 @@ export const configInfo = command(
     flags: ['admin', 'loading', 'noscript', 'stale'],
     args: [text('parameter', { multiple: true })],
     complexity: 'O(N) for N parameters.',
-    summary: 'Describes the parameters that match patterns: their type, flags and possible values.',
+    summary: 'Returns the type, flags and allowed values of the parameters that match patterns.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;

@@ -75,7 +75,7 @@ const configSet = command(
     tips: ON_ALL_NODES,
     args: [block('data', [text('parameter'), text('value')], { multiple: true })],
     complexity: 'O(N) for N parameters.',
-    summary: 'Changes parameters while the server runs: all of those given, or none.',
+    summary: 'Changes parameters at runtime. Either all changes apply or none do.',
     history: [['7.0.0', 'Several parameters may be set at once.']],
   },
   (call: ServerCall) => {
@@ -106,7 +106,7 @@ const configRewrite = command(
     arity: 2,
     tips: ON_ALL_NODES,
     complexity: 'O(1)',
-    summary: 'Writes the present settings to the configuration file.',
+    summary: 'Writes the current settings to the configuration file.',
   },
   (call: ServerCall) => {
     const { config, log } = call.server.context;
@@ -136,7 +136,7 @@ const configResetStat = command(
     arity: 2,
     tips: ON_ALL_NODES,
     complexity: 'O(1)',
-    summary: 'Sets the counters in the reply of INFO back to zero.',
+    summary: 'Resets the counters that INFO reports.',
   },
   (call: ServerCall) => {
     call.server.resetStats();
@@ -152,7 +152,7 @@ const configHelp = command(
     arity: 2,
     flags: ['loading', 'stale'],
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of CONFIG.',
+    summary: 'Lists the subcommands of CONFIG.',
   },
   (call) => replyHelp(call, 'CONFIG', HELP),
 );
@@ -164,8 +164,8 @@ export const config = container(
     since: '2.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'A container for commands about the settings.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage the configuration.',
   },
   [configGet, configInfo, configSet, configRewrite, configResetStat, configHelp],
 );

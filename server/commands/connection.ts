@@ -23,11 +23,10 @@ const ping = command(
     since: '1.0.0',
     arity: -1,
     flags: ['fast'],
-    acl: ['connection'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     args: [text('message', { optional: true })],
     complexity: 'O(1)',
-    summary: 'Replies with PONG, or with the message given.',
+    summary: 'Replies with PONG, or with the given message.',
   },
   (call: ServerCall) => {
     if (call.argc > 2) throw wrongArity('ping');
@@ -54,10 +53,9 @@ const echo = command(
     since: '1.0.0',
     arity: 2,
     flags: ['fast', 'loading', 'stale'],
-    acl: ['connection'],
     args: [text('message')],
     complexity: 'O(1)',
-    summary: 'Replies with the message given.',
+    summary: 'Replies with the given message.',
   },
   (call) => call.reply.bulk(call.buffer, call.start(1), call.end(1)),
   FAST_PATH,
@@ -70,10 +68,9 @@ const select = command(
     since: '1.0.0',
     arity: 2,
     flags: ['allow_busy', 'fast', 'loading', 'stale'],
-    acl: ['connection'],
     args: [integer('index')],
     complexity: 'O(1)',
-    summary: 'Chooses the database of the requests that follow.',
+    summary: 'Switches this connection to another database.',
   },
   (call: ServerCall) => {
     const index = readInt32(call, 1, NOT_AN_INTEGER, OUT_OF_INT_RANGE);
@@ -93,10 +90,9 @@ const auth = command(
     since: '1.0.0',
     arity: -2,
     flags: ['allow_busy', 'fast', 'loading', 'no_auth', 'noscript', 'stale'],
-    acl: ['connection'],
     args: [text('username', { since: '6.0.0', optional: true }), text('password')],
     complexity: 'O(N) for a user with N passwords.',
-    summary: 'Logs the client in with a password.',
+    summary: 'Authenticates with a password and an optional username.',
     history: [['6.0.0', 'A user name may stand before the password.']],
   },
   (call: ServerCall) => {
@@ -118,9 +114,8 @@ const quit = command(
     since: '1.0.0',
     arity: -1,
     flags: ['allow_busy', 'fast', 'loading', 'no_auth', 'noscript', 'stale'],
-    acl: ['connection'],
     complexity: 'O(1)',
-    summary: 'Ends the connection.',
+    summary: 'Replies with OK and disconnects.',
   },
   (call: ServerCall) => {
     call.reply.ok();
@@ -136,9 +131,8 @@ const reset = command(
     since: '6.2.0',
     arity: 1,
     flags: ['allow_busy', 'fast', 'loading', 'no_auth', 'noscript', 'stale'],
-    acl: ['connection'],
     complexity: 'O(1)',
-    summary: 'Puts the connection into the state of a new one.',
+    summary: 'Restores this connection to its initial state.',
   },
   (call: ServerCall) => {
     resetClient(call.server, call.client);

@@ -63,10 +63,9 @@ function specOf({ name, since, isReadOnly, first, summary }: Variant): CommandSp
       'skip_monitor',
       'stale',
     ],
-    acl: ['scripting'],
     keys: [isReadOnly ? READ_KEYS : WRITE_KEYS],
     args: [text(first), integer('numkeys'), optional(many(keyArg())), optional(many(text('arg')))],
-    complexity: `That of the ${kind}.`,
+    complexity: `Varies by ${kind}.`,
     summary,
   };
 }
@@ -155,7 +154,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: '7.0.0',
     isReadOnly: true,
     first: 'script',
-    summary: 'Runs a Lua script that must not write.',
+    summary: 'Runs a Lua script in read-only mode.',
   }),
   evalshaCommand({
     name: 'evalsha',
@@ -169,20 +168,20 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: '7.0.0',
     isReadOnly: true,
     first: 'sha1',
-    summary: 'Runs a cached Lua script by its SHA-1, which must not write.',
+    summary: 'Runs a cached Lua script by its SHA-1, in read-only mode.',
   }),
   fcallCommand({
     name: 'fcall',
     since: '7.0.0',
     isReadOnly: false,
     first: 'function',
-    summary: 'Runs a function of a library.',
+    summary: 'Calls a function from a loaded library.',
   }),
   fcallCommand({
     name: 'fcall_ro',
     since: '7.0.0',
     isReadOnly: true,
     first: 'function',
-    summary: 'Runs a function of a library, which must not write.',
+    summary: 'Calls a function from a loaded library in read-only mode.',
   }),
 ];

@@ -26,7 +26,7 @@ import { scriptFlagNames } from '../scripting/script-flags.js';
 import type { ServerCall } from '../server.js';
 import { isFlushMode } from './script.js';
 
-const SHARED = { group: 'scripting', since: '7.0.0', acl: ['scripting'] } as const;
+const SHARED = { group: 'scripting', since: '7.0.0' } as const;
 const ON_ALL_SHARDS = ['request_policy:all_shards', 'response_policy:all_succeeded'];
 const ENGINE = 'LUA';
 
@@ -39,7 +39,7 @@ const load = command(
     tips: ON_ALL_SHARDS,
     args: [optional(word('REPLACE')), text('function-code')],
     complexity: "O(N) to compile N bytes, plus the library's top-level code.",
-    summary: 'Adds a library of functions.',
+    summary: 'Loads a function library from source code.',
   },
   (call: ServerCall) => {
     const last = call.argc - 1;
@@ -189,7 +189,7 @@ const stats = command(
     flags: ['allow_busy', 'noscript'],
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
     complexity: 'O(1)',
-    summary: 'Returns the function that is running, and the numbers of libraries and functions.',
+    summary: 'Reports the running function and the number of libraries and functions.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;
@@ -217,7 +217,7 @@ const dump = command(
     arity: 2,
     flags: ['noscript'],
     complexity: 'O(N) for N functions.',
-    summary: 'Returns all libraries as bytes for FUNCTION RESTORE.',
+    summary: 'Serializes all libraries into a payload for FUNCTION RESTORE.',
   },
   (call: ServerCall) => {
     const sources = [...call.server.scripts.functions.libraries].map(({ source }) => source);
@@ -243,8 +243,8 @@ const restore = command(
       text('serialized-value'),
       oneOf('policy', [word('FLUSH'), word('APPEND'), word('REPLACE')], { optional: true }),
     ],
-    complexity: 'That of FUNCTION LOAD for each library.',
-    summary: 'Loads the libraries of a payload.',
+    complexity: 'The cost of FUNCTION LOAD for each library.',
+    summary: 'Loads libraries from a FUNCTION DUMP payload.',
   },
   (call: ServerCall) => {
     if (call.argc > 4) throw wrongSubcommandArity(call.text(1), 'FUNCTION');
@@ -270,7 +270,7 @@ const kill = command(
     flags: ['allow_busy', 'noscript'],
     tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
     complexity: 'O(1)',
-    summary: 'Ends the function that is running, if it has written nothing.',
+    summary: 'Stops the running function, unless it has already written data.',
   },
   (call: ServerCall) => {
     call.server.scripts.kill('function');
@@ -334,8 +334,8 @@ export const functionCommand = container(
     since: '7.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'A container for commands about functions.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage function libraries.',
   },
   [load, remove, list, flush, stats, dump, restore, kill, help],
 );

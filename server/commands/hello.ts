@@ -28,7 +28,6 @@ export const hello = command(
     since: '6.0.0',
     arity: -1,
     flags: ['allow_busy', 'fast', 'loading', 'no_auth', 'noscript', 'stale'],
-    acl: ['connection'],
     args: [
       block(
         'arguments',
@@ -41,7 +40,7 @@ export const hello = command(
       ),
     ],
     complexity: 'O(1)',
-    summary: 'Chooses the version of the protocol and describes the server.',
+    summary: 'Selects the protocol version and describes the server.',
     history: [
       ['8.1.0', 'The reply names the availability zone, where one is set.'],
       ['6.2.0', 'The version may be left out: nothing of the connection changes then.'],

@@ -16,7 +16,7 @@ const get = command(
     name: 'hotkeys|get',
     tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
     complexity: 'O(N) for N keys in the reply.',
-    summary: 'Returns the most requested keys of the last whole window.',
+    summary: 'Returns the most requested keys in the last complete sampling window.',
   },
   ({ reply, server }: ServerCall) => {
     const keys = server.hotKeys.hottest();
@@ -38,7 +38,7 @@ const reset = command(
     ...ADMIN,
     name: 'hotkeys|reset',
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-    summary: 'Forgets the counts of keys, and begins a window.',
+    summary: 'Clears the access counts and starts a new sampling window.',
   },
   ({ reply, server }: ServerCall) => {
     server.hotKeys.reset();
@@ -51,7 +51,7 @@ const help = command(
     ...SHARED,
     name: 'hotkeys|help',
     flags: ['loading', 'stale'],
-    summary: 'Explains the subcommands of HOTKEYS.',
+    summary: 'Lists the subcommands of HOTKEYS.',
   },
   (call) =>
     replyHelp(call, 'HOTKEYS', [
@@ -69,8 +69,8 @@ const hotkeys = container(
     name: 'hotkeys',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about the most requested keys.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands for hot key detection.',
   },
   [get, reset, help],
 );

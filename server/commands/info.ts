@@ -16,7 +16,7 @@ const info = command(
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
     args: [text('section', { optional: true, multiple: true })],
     complexity: 'O(1)',
-    summary: 'Reports the state and the counters of the server, in sections.',
+    summary: "Reports the server's state and statistics, by section.",
   },
   (call: ServerCall) => {
     const names = call.textsFrom(1);
@@ -33,7 +33,7 @@ const time = command(
     flags: ['fast', 'loading', 'stale'],
     tips: ['nondeterministic_output'],
     complexity: 'O(1)',
-    summary: "Returns the server's clock: whole seconds since 1970, and microseconds.",
+    summary: 'Returns the current Unix timestamp as seconds and microseconds.',
   },
   (call: ServerCall) => {
     const { micros } = call.server.unitTime;
@@ -52,7 +52,7 @@ const lolwut = command(
     flags: ['fast', 'readonly'],
     args: [integer('version', { token: 'VERSION', optional: true })],
     complexity: '',
-    summary: 'Draws a picture in characters, with the version below it.',
+    summary: 'Draws text art, followed by the server version.',
   },
   (call: ServerCall) => call.reply.verbatim('txt', lolwutText(call)),
 );

@@ -41,7 +41,7 @@ const graph = command(
     arity: 3,
     tips: TIPS,
     args: [text('event')],
-    summary: 'Draws the samples of an event.',
+    summary: "Plots an event's latency samples as text.",
   },
   (call: ServerCall) => {
     const name = call.text(2);
@@ -59,7 +59,7 @@ const history = command(
     arity: 3,
     tips: TIPS,
     args: [text('event')],
-    summary: 'Returns the samples of an event.',
+    summary: "Returns an event's latency samples.",
   },
   (call: ServerCall) => {
     const samples = call.server.context.latency.events.get(call.text(2))?.samples.toArray() ?? [];
@@ -78,7 +78,7 @@ const latest = command(
     name: 'latency|latest',
     arity: 2,
     tips: TIPS,
-    summary: 'Returns the last sample of every event.',
+    summary: "Returns each event's most recent latency sample.",
   },
   (call: ServerCall) => {
     const { events } = call.server.context.latency;
@@ -103,7 +103,7 @@ const reset = command(
     arity: -2,
     tips: ['request_policy:all_nodes', 'response_policy:agg_sum'],
     args: [text('event', { optional: true, multiple: true })],
-    summary: 'Deletes the samples of events: of all, or of those named.',
+    summary: 'Clears the latency samples of the given events, or of all events.',
   },
   (call: ServerCall) => {
     const { latency } = call.server.context;
@@ -122,7 +122,7 @@ const histogram = command(
     tips: TIPS,
     args: [text('command', { optional: true, multiple: true })],
     complexity: 'O(N) for N commands in the reply.',
-    summary: 'Returns a histogram of the durations of calls for each command.',
+    summary: 'Returns a latency histogram for each command.',
   },
   (call: ServerCall) => {
     const { commands } = call.server;
@@ -161,7 +161,7 @@ const help = command(
     name: 'latency|help',
     arity: 2,
     flags: ['loading', 'stale'],
-    summary: 'Explains the subcommands of LATENCY.',
+    summary: 'Lists the subcommands of LATENCY.',
   },
   (call) =>
     replyHelp(call, 'LATENCY', [
@@ -187,8 +187,8 @@ const latency = container(
     name: 'latency',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about latency.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands for latency monitoring.',
   },
   [doctor, graph, help, histogram, history, latest, reset],
 );

@@ -25,7 +25,7 @@ const doctor = command(
     flags: [],
     tips: TIPS,
     complexity: 'O(1)',
-    summary: 'Looks for problems in the way the server uses memory.',
+    summary: "Diagnoses problems with the server's memory usage.",
   },
   (call: ServerCall) => call.reply.verbatim('txt', memoryReport(call.server)),
 );
@@ -52,7 +52,7 @@ const help = command(
     arity: 2,
     flags: ['loading', 'stale'],
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of MEMORY.',
+    summary: 'Lists the subcommands of MEMORY.',
   },
   (call) => replyHelp(call, 'MEMORY', HELP),
 );
@@ -66,7 +66,7 @@ const mallocStats = command(
     flags: ['loading'],
     tips: TIPS,
     complexity: 'O(N) for N pages of the arena.',
-    summary: 'Lists the memory of the allocator by the size of its blocks.',
+    summary: "Reports the allocator's memory usage by block size.",
   },
   (call: ServerCall) => call.reply.verbatim('txt', allocatorReport(call.server.context.arena)),
 );
@@ -80,7 +80,7 @@ const purge = command(
     flags: ['loading'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     complexity: 'O(N) for N pages of the arena.',
-    summary: 'Gives unused memory back to the operating system.',
+    summary: 'Returns unused memory to the operating system.',
   },
   (call: ServerCall) => {
     call.keyspace.lazyFree.drain();
@@ -100,7 +100,7 @@ const stats = command(
     flags: [],
     tips: TIPS,
     complexity: 'O(1)',
-    summary: 'Returns how much memory each part of the server takes.',
+    summary: 'Reports how much memory each part of the server uses.',
   },
   (call: ServerCall) => replyFields(call, memoryStats(call.server)),
 );
@@ -115,7 +115,7 @@ const usage = command(
     keys: [key(2, ['RO'])],
     args: [keyArg(), integer('count', { token: 'SAMPLES', optional: true })],
     complexity: 'O(N) for N sampled elements.',
-    summary: 'Returns how many bytes a key and its value take.',
+    summary: 'Returns how many bytes a key and its value use.',
   },
   (call: ServerCall) => {
     const samples = readSamples(call);
@@ -160,8 +160,8 @@ export const memory: Command = container(
     since: '4.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about memory.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that inspect and release memory.',
   },
   [doctor, help, mallocStats, purge, stats, usage],
 );

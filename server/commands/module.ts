@@ -41,7 +41,7 @@ const help = command(
     since: '5.0.0',
     arity: 2,
     flags: ['loading', 'stale'],
-    summary: 'Explains the subcommands of MODULE.',
+    summary: 'Lists the subcommands of MODULE.',
   },
   (call) => replyHelp(call, 'MODULE', HELP),
 );
@@ -55,7 +55,7 @@ const list = command(
     acl: ['dangerous'],
     tips: ['nondeterministic_output_order'],
     complexity: 'O(N) for N modules.',
-    summary: 'Lists the modules that are loaded.',
+    summary: 'Lists the loaded modules.',
   },
   replyModules,
 );
@@ -160,7 +160,7 @@ const loadex = command(
       }),
       text('args', { token: 'ARGS', optional: true, multiple: true }),
     ],
-    summary: 'Loads a module with settings of its own.',
+    summary: 'Loads a module and sets its configuration parameters.',
   },
   loadWithSettings,
   { guard: 'module' },
@@ -172,7 +172,7 @@ const unload = command(
     name: 'module|unload',
     arity: 3,
     args: [text('name')],
-    summary: 'Removes a module.',
+    summary: 'Unloads a module from the running server.',
   },
   (call: ServerCall) => {
     const name = call.text(2);
@@ -194,8 +194,8 @@ export const module = container(
     name: 'module',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Commands for modules.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage modules.',
   },
   [help, list, load, loadex, unload],
 );

@@ -12,7 +12,7 @@ const monitor = command(
     flags: ['admin', 'loading', 'noscript', 'stale'],
     acl: ['dangerous'],
     complexity: '',
-    summary: 'Shows every request that the server runs, from now on.',
+    summary: 'Streams the commands that the server runs to this connection.',
   },
   (call: ServerCall) => {
     // A second MONITOR gets no reply: the client would take it for a request that it is shown.

@@ -22,7 +22,7 @@ const save = command(
     flags: ['admin', 'no_async_loading', 'no_multi', 'noscript'],
     acl: ['dangerous'],
     complexity: 'O(N) for N keys in all databases.',
-    summary: 'Saves all data to disk. Clients are not served meanwhile.',
+    summary: 'Writes an RDB snapshot, blocking all clients until it is complete.',
   },
   ({ server, reply }: ServerCall) => {
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
@@ -48,7 +48,7 @@ const bgsave = command(
       ),
     ],
     complexity: 'O(1)',
-    summary: 'Saves all data to disk in the background.',
+    summary: 'Writes an RDB snapshot in the background.',
   },
   (call: ServerCall) => {
     const { server, reply } = call;
@@ -87,7 +87,7 @@ const lastsave = command(
     acl: ['admin', 'dangerous'],
     tips: ['nondeterministic_output'],
     complexity: 'O(1)',
-    summary: 'Returns when the data was last saved, in seconds since 1970.',
+    summary: 'Returns when the last snapshot was saved, as a Unix timestamp in seconds.',
   },
   (call: ServerCall) => call.reply.integer(Math.floor(call.server.rdbSave.lastSavedAtMs / 1000)),
 );
@@ -101,7 +101,7 @@ const bgrewriteaof = command(
     flags: ['admin', 'no_async_loading', 'noscript'],
     acl: ['dangerous'],
     complexity: 'O(1)',
-    summary: 'Shortens the append-only file in the background.',
+    summary: 'Compacts the append-only file by rewriting it in the background.',
   },
   ({ server, reply }: ServerCall) => {
     const { rewrite } = server.aof;

@@ -73,7 +73,7 @@ const unsubscribe = command(
     flags: SUBSCRIBING,
     args: [text('channel', { optional: true, multiple: true })],
     complexity: 'O(N) for N channels.',
-    summary: 'Unsubscribes from channels: those given, or all.',
+    summary: 'Unsubscribes from the given channels, or from all channels.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'unsubscribe', 'channel'),
   { runsWhileSubscribed: true },
@@ -103,7 +103,7 @@ const punsubscribe = command(
     flags: SUBSCRIBING,
     args: [pattern('pattern', { optional: true, multiple: true })],
     complexity: 'O(N) for N patterns.',
-    summary: 'Unsubscribes from patterns: those given, or all.',
+    summary: 'Unsubscribes from the given patterns, or from all patterns.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'punsubscribe', 'pattern'),
   { runsWhileSubscribed: true },
@@ -119,7 +119,7 @@ const ssubscribe = command(
     keys: [key(1, ['not_key'], -1)],
     args: [text('shardchannel', { multiple: true })],
     complexity: 'O(N) for N shard channels.',
-    summary: 'Subscribes to shard channels, which belong to slots of a cluster.',
+    summary: 'Subscribes to shard channels, which map to cluster slots.',
   },
   (call: ServerCall) => {
     if (!call.mayBlock) throw SSUBSCRIBE_NOT_ALLOWED;
@@ -138,7 +138,7 @@ const sunsubscribe = command(
     keys: [key(1, ['not_key'], -1)],
     args: [text('shardchannel', { optional: true, multiple: true })],
     complexity: 'O(N) for N shard channels.',
-    summary: 'Unsubscribes from shard channels: those given, or all.',
+    summary: 'Unsubscribes from the given shard channels, or from all shard channels.',
   },
   (call: ServerCall) => unsubscribeFrom(call, 'sunsubscribe', 'shardChannel'),
   { runsWhileSubscribed: true },
@@ -181,7 +181,7 @@ const spublish = command(
     keys: [key(1, ['not_key'])],
     args: [text('shardchannel'), text('message')],
     complexity: 'O(N) for N receivers.',
-    summary: 'Publishes on a shard channel, and counts the subscribers that it reaches.',
+    summary: 'Sends a message to a shard channel and returns the number of receivers.',
   },
   (call: ServerCall) => {
     propagatePublish(call, true);
@@ -241,7 +241,7 @@ const pubsubNumsub = command(
     flags: INSPECTING,
     args: [text('channel', { optional: true, multiple: true })],
     complexity: 'O(N) for N channels.',
-    summary: 'Counts the subscribers of each channel given.',
+    summary: 'Counts the subscribers to each of the given channels.',
   },
   (call: ServerCall) => replyCounts(call, 'channel'),
 );
@@ -283,7 +283,7 @@ const pubsubShardNumsub = command(
     flags: INSPECTING,
     args: [text('shardchannel', { optional: true, multiple: true })],
     complexity: 'O(N) for N shard channels.',
-    summary: 'Counts the subscribers of each shard channel given.',
+    summary: 'Counts the subscribers to each of the given shard channels.',
   },
   (call: ServerCall) => replyCounts(call, 'shardChannel'),
 );
@@ -309,7 +309,7 @@ const pubsubHelp = command(
     arity: 2,
     flags: ['loading', 'stale'],
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of PUBSUB.',
+    summary: 'Lists the subcommands of PUBSUB.',
   },
   (call) => replyHelp(call, 'PUBSUB', PUBSUB_HELP),
 );
@@ -321,8 +321,8 @@ const pubsub = container(
     since: '2.8.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about subscriptions.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that inspect subscriptions.',
   },
   [pubsubChannels, pubsubHelp, pubsubNumpat, pubsubNumsub, pubsubShardChannels, pubsubShardNumsub],
 );

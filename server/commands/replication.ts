@@ -275,7 +275,7 @@ const role = command(
     flags: ['fast', 'loading', 'noscript', 'stale'],
     acl: ['admin', 'dangerous'],
     complexity: 'O(1)',
-    summary: 'Says whether the server is a primary or a replica, and describes its links.',
+    summary: 'Reports whether the server is a primary or a replica, and its replication state.',
   },
   ({ reply, server }: ServerCall) => {
     const { primaryLink, replication } = server;
@@ -320,7 +320,7 @@ function replicaofAs(name: string, since: string, replaced: object = {}) {
         ]),
       ],
       complexity: 'O(1)',
-      summary: 'Makes the server a replica of another one, or a primary again.',
+      summary: 'Starts replicating from another server. NO ONE makes this server a primary again.',
       ...replaced,
     },
     runReplicaof,

@@ -13,7 +13,7 @@ import { many, oneOf, text, word } from '../../protocol/spec.js';
 import type { DebugMode } from '../clients/state/client.js';
 import type { ServerCall } from '../server.js';
 
-const SHARED = { group: 'scripting', acl: ['scripting'] } as const;
+const SHARED = { group: 'scripting' } as const;
 
 const load = command(
   {
@@ -44,7 +44,7 @@ const exists = command(
     tips: ['request_policy:all_shards', 'response_policy:agg_logical_and'],
     args: [many(text('sha1'))],
     complexity: 'O(N) for N digests.',
-    summary: 'Says for each SHA-1 whether its script is in the cache.',
+    summary: 'Checks which of the given SHA-1 digests are in the script cache.',
   },
   (call: ServerCall) => {
     const { reply, server } = call;
@@ -66,7 +66,7 @@ const flush = command(
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [oneOf('flush-type', [word('ASYNC'), word('SYNC')], { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N cached scripts.',
-    summary: 'Empties the cache of scripts.',
+    summary: 'Clears the script cache.',
   },
   (call: ServerCall) => {
     const isValid = call.argc === 2 || (call.argc === 3 && isFlushMode(call, 2));
@@ -90,7 +90,7 @@ const kill = command(
     flags: ['allow_busy', 'noscript'],
     tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
     complexity: 'O(1)',
-    summary: 'Ends the script that is running, if it has written nothing.',
+    summary: 'Stops the running script, unless it has already written data.',
   },
   (call: ServerCall) => {
     call.server.scripts.kill('eval');
@@ -107,7 +107,7 @@ const show = command(
     flags: ['noscript', 'stale'],
     args: [text('sha1')],
     complexity: 'O(1)',
-    summary: 'Returns the text of a cached script.',
+    summary: 'Returns the source code of a cached script.',
   },
   (call: ServerCall) => {
     const script = call.server.scripts.cache.peek(call.word(2));
@@ -135,7 +135,7 @@ const debug = command(
       text('engine', { since: '9.1.0', optional: true }),
     ],
     complexity: 'O(1)',
-    summary: 'Sets whether scripts of this connection are run step by step.',
+    summary: "Sets whether this connection's scripts run in the Lua debugger.",
   },
   (call: ServerCall) => {
     if (call.argc > 4) throw wrongSubcommandArity(call.text(1), 'SCRIPT');
@@ -185,8 +185,8 @@ export const script = container(
     since: '2.6.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'A container for commands about scripts.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage scripts.',
   },
   [load, exists, flush, kill, show, debug, help],
 );

@@ -63,8 +63,8 @@ export const shutdown = command(
         { optional: true },
       ),
     ],
-    complexity: 'O(1), plus what SAVE takes if it saves.',
-    summary: 'Ends the server, and saves the data before if that is configured.',
+    complexity: 'O(1), plus the cost of SAVE if it saves.',
+    summary: 'Stops the server, first saving a snapshot if configured or requested.',
   },
   (call: ServerCall) => {
     const { server, client } = call;

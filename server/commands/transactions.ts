@@ -17,9 +17,8 @@ const multi = command(
     since: '1.2.0',
     arity: 1,
     flags: ['allow_busy', 'fast', 'loading', 'no_multi', 'noscript', 'stale'],
-    acl: ['transaction'],
     complexity: 'O(1)',
-    summary: 'Begins a transaction: requests that follow are queued.',
+    summary: 'Begins a transaction. Subsequent commands are queued until EXEC.',
   },
   ({ client, reply, request, server }: ServerCall) => {
     client.transaction ??= new Transaction(server.context);
@@ -36,11 +35,10 @@ const exec = command(
     since: '1.2.0',
     arity: -1,
     flags: ['loading', 'movablekeys', 'no_mandatory_keys', 'noscript', 'skip_commandlog', 'stale'],
-    acl: ['transaction'],
     keys: [{ flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' }],
     args: [CONDITION_ARGUMENTS],
-    complexity: 'The sum of the queued commands.',
-    summary: 'Runs the queued requests, with nothing in between, if all conditions hold.',
+    complexity: 'The total cost of the queued commands.',
+    summary: 'Runs the queued commands atomically, if all conditions are met.',
   },
   (call: ServerCall) => {
     const { client, reply, server } = call;
@@ -67,9 +65,8 @@ const discard = command(
     since: '2.0.0',
     arity: 1,
     flags: ['allow_busy', 'fast', 'loading', 'noscript', 'stale'],
-    acl: ['transaction'],
     complexity: 'O(N) for a queue of N commands.',
-    summary: 'Ends the transaction without running the queued requests.',
+    summary: 'Aborts the transaction without running the queued commands.',
   },
   ({ client, reply, server }: ServerCall) => {
     if (!client.transaction?.isOpen) throw DISCARD_WITHOUT_MULTI;
@@ -86,11 +83,10 @@ const watch = command(
     since: '2.2.0',
     arity: -2,
     flags: ['allow_busy', 'fast', 'loading', 'no_multi', 'noscript', 'stale'],
-    acl: ['transaction'],
     keys: [key(1, ['RO'], -1)],
     args: [keyArg('key', { multiple: true })],
     complexity: 'O(N) for N keys.',
-    summary: 'Lets the next transaction fail if one of the keys changes before EXEC.',
+    summary: 'Makes the next transaction fail if any of the keys changes before EXEC.',
   },
   (call: ServerCall) => {
     call.retainNames(call.argc - 1);
@@ -106,7 +102,6 @@ const unwatch = command(
     since: '2.2.0',
     arity: 1,
     flags: ['allow_busy', 'fast', 'loading', 'noscript', 'stale'],
-    acl: ['transaction'],
     complexity: 'O(1)',
     summary: 'Stops watching all keys.',
   },

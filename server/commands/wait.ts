@@ -19,7 +19,7 @@ const wait = command(
     tips: ['request_policy:all_shards', 'response_policy:agg_min'],
     args: [integer('numreplicas'), integer('timeout')],
     complexity: 'O(1)',
-    summary: 'Waits until a number of replicas have the writes of this connection.',
+    summary: "Blocks until enough replicas have acknowledged this connection's writes.",
   },
   (call: ServerCall) => {
     const { acknowledgements, context } = call.server;
@@ -48,7 +48,7 @@ const waitaof = command(
     args: [integer('numlocal'), integer('numreplicas'), integer('timeout')],
     complexity: 'O(1)',
     summary:
-      'Waits until the writes of this connection are on disk, here and on a number of replicas.',
+      "Blocks until this connection's writes are fsynced to the AOF, locally or on replicas as requested.",
   },
   (call: ServerCall) => {
     const { acknowledgements } = call.server;

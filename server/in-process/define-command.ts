@@ -140,7 +140,7 @@ function specOf(definition: CommandDefinition): CommandSpec {
     arity: -1,
     flags: [],
     complexity: 'O(1)',
-    summary: 'A command of this server only.',
+    summary: 'A custom command defined on this server.',
     ...definition,
   };
 }

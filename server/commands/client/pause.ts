@@ -18,13 +18,13 @@ export const clientPause = command(
     since: '3.0.0',
     arity: -3,
     flags: ['admin', 'loading', 'noscript', 'stale'],
-    acl: ['connection', 'dangerous'],
+    acl: ['dangerous'],
     args: [
       integer('timeout'),
       oneOf('mode', [word('WRITE'), word('ALL')], { since: '6.2.0', optional: true }),
     ],
     complexity: 'O(1)',
-    summary: 'Holds requests back for a number of milliseconds.',
+    summary: 'Pauses all commands, or only writes, for a number of milliseconds.',
     history: [['6.2.0', 'Can let requests that do not write pass.']],
   },
   (call: ServerCall) => {
@@ -57,9 +57,9 @@ export const clientUnpause = command(
     since: '6.2.0',
     arity: 2,
     flags: ['admin', 'loading', 'noscript', 'stale'],
-    acl: ['connection', 'dangerous'],
-    complexity: 'O(N) for N clients that the pause holds.',
-    summary: 'Runs the requests that were held back, and ends the pause.',
+    acl: ['dangerous'],
+    complexity: 'O(N) for N paused clients.',
+    summary: 'Ends a CLIENT PAUSE and runs the postponed commands.',
   },
   (call: ServerCall) => {
     call.server.pause.end('client');
@@ -74,13 +74,13 @@ export const clientUnblock = command(
     since: '5.0.0',
     arity: -3,
     flags: ['admin', 'loading', 'noscript', 'stale'],
-    acl: ['connection', 'dangerous'],
+    acl: ['dangerous'],
     args: [
       integer('client-id'),
       oneOf('unblock-type', [word('TIMEOUT'), word('ERROR')], { optional: true }),
     ],
     complexity: 'O(1)',
-    summary: 'Unblocks a client that waits, for example in BLPOP.',
+    summary: 'Wakes a client that is blocked in a command such as BLPOP.',
   },
   (call: ServerCall) => {
     // Valkey ignores the reason if more arguments follow it.

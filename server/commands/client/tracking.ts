@@ -31,7 +31,6 @@ export const clientTracking = command(
     since: '6.0.0',
     arity: -3,
     flags: ['loading', 'noscript', 'stale'],
-    acl: ['connection'],
     args: [
       oneOf('status', [word('ON'), word('OFF')]),
       integer('client-id', { token: 'REDIRECT', optional: true }),
@@ -42,7 +41,7 @@ export const clientTracking = command(
       word('NOLOOP', { optional: true }),
     ],
     complexity: 'O(1), plus a check of each PREFIX against the others.',
-    summary: 'Turns messages about changes of cached keys on or off.',
+    summary: 'Turns invalidation messages for client-side caching on or off.',
   },
   (call: ServerCall) => {
     const { client, server } = call;
@@ -142,10 +141,9 @@ export const clientCaching = command(
     since: '6.0.0',
     arity: 3,
     flags: ['allow_busy', 'loading', 'noscript', 'stale'],
-    acl: ['connection'],
     args: [oneOf('mode', [word('YES'), word('NO')])],
     complexity: 'O(1)',
-    summary: 'Sets whether the client caches the keys of the next command.',
+    summary: "Opts the next command's keys in to or out of tracking.",
   },
   (call: ServerCall) => {
     const { tracking } = call.client;
@@ -167,7 +165,6 @@ export const clientTrackingInfo = command(
     since: '6.2.0',
     arity: 2,
     flags: ['loading', 'noscript', 'stale'],
-    acl: ['connection'],
     complexity: 'O(1)',
     summary: 'Returns the options that CLIENT TRACKING set for this connection.',
   },
@@ -205,10 +202,9 @@ export const clientGetRedir = command(
     since: '6.0.0',
     arity: 2,
     flags: ['allow_busy', 'loading', 'noscript', 'stale'],
-    acl: ['connection'],
     complexity: 'O(1)',
     summary:
-      'Returns the ID of the client that gets the messages of this one: 0 for itself, -1 without tracking.',
+      "Returns the ID of the client that receives this connection's invalidation messages: 0 if not redirected, -1 if tracking is off.",
   },
   (call: ServerCall) => call.reply.integer(call.client.tracking?.redirection ?? -1),
 );

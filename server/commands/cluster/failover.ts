@@ -57,7 +57,7 @@ export const failover = inCluster(
     arity: -2,
     args: [oneOf('options', [word('FORCE'), word('TAKEOVER')], { optional: true })],
     complexity: 'O(1)',
-    summary: 'Makes this replica the primary of its shard.',
+    summary: 'Starts a manual failover that promotes this replica to primary.',
   },
   failOver,
 );

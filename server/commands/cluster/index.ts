@@ -19,7 +19,7 @@ const help = inCluster(
     arity: 2,
     flags: ['loading', 'stale'],
     complexity: 'O(1)',
-    summary: 'Explains the subcommands of CLUSTER.',
+    summary: 'Lists the subcommands of CLUSTER.',
   },
   (call) => replyHelp(call, 'CLUSTER', CLUSTER_HELP),
 );
@@ -31,8 +31,8 @@ const cluster = container(
     since: '3.0.0',
     arity: -2,
     flags: [],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds the commands about a cluster and its nodes.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands that manage a cluster and its nodes.',
   },
   [
     ...INFO_COMMANDS,

@@ -17,7 +17,7 @@ const MODE = {
 } as const satisfies Partial<CommandSpec>;
 
 const readonly = command(
-  { ...MODE, name: 'readonly', summary: 'Lets a replica answer the reads of this connection.' },
+  { ...MODE, name: 'readonly', summary: 'Allows this connection to read from a cluster replica.' },
   (call: ServerCall) => {
     call.client.options.readonlyMode = true;
     call.reply.ok();
@@ -25,7 +25,7 @@ const readonly = command(
 );
 
 const readwrite = command(
-  { ...MODE, name: 'readwrite', summary: 'Ends the effect of READONLY.' },
+  { ...MODE, name: 'readwrite', summary: 'Turns off READONLY mode for this connection.' },
   (call: ServerCall) => {
     call.client.options.readonlyMode = false;
     call.reply.ok();
@@ -41,7 +41,7 @@ const asking = command(
     flags: ['fast'],
     acl: ['connection'],
     complexity: 'O(1)',
-    summary: 'Lets the next request use a slot that is being imported.',
+    summary: 'Allows the next command to access a slot that is being imported.',
   },
   ({ client, reply, server }: ServerCall) => {
     if (server.redirects === null) throw NO_CLUSTER;

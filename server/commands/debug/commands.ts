@@ -121,8 +121,8 @@ const debug = command(
     arity: -2,
     flags: ['admin', 'loading', 'noscript', 'stale'],
     acl: ['dangerous'],
-    complexity: 'That of the subcommand.',
-    summary: 'Holds commands for tests and for finding bugs.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands for testing and debugging.',
     internal: true,
   },
   (call: ServerCall) => {

@@ -61,7 +61,7 @@ const help = command(
     since: '6.2.0',
     arity: 2,
     flags: ['loading', 'stale'],
-    summary: 'Explains the subcommands of SENTINEL.',
+    summary: 'Lists the subcommands of SENTINEL.',
   },
   (call) => replyHelp(call, 'SENTINEL', HELP),
 );
@@ -95,7 +95,7 @@ const listPrimaries = renamed(
   {
     arity: 2,
     complexity: 'O(N) for N monitored primaries.',
-    summary: 'Shows all primaries.',
+    summary: 'Describes all monitored primaries.',
   },
   (call) => {
     const { state } = serviceOf(call).sentinel;
@@ -105,7 +105,7 @@ const listPrimaries = renamed(
 
 const showPrimary = renamed(
   ['primary', 'master'],
-  { arity: 3, args: [PRIMARY_NAME], summary: 'Shows a primary.' },
+  { arity: 3, args: [PRIMARY_NAME], summary: 'Describes one monitored primary.' },
   (call) => replyInstance(call.reply, serviceOf(call).sentinel.state, primaryNamed(call, 2)),
 );
 
@@ -120,7 +120,7 @@ const listReplicas = renamed(
     arity: 3,
     args: [PRIMARY_NAME],
     complexity: 'O(N) for N replicas.',
-    summary: 'Shows the replicas of a primary.',
+    summary: 'Describes the replicas of a primary.',
   },
   (call) => replyMembers(call, 'replicas'),
 );
@@ -132,7 +132,7 @@ const listSentinels = command(
     arity: 3,
     args: [PRIMARY_NAME],
     complexity: 'O(N) for N other Sentinels.',
-    summary: 'Shows the other Sentinels that monitor a primary.',
+    summary: 'Describes the other Sentinels that monitor a primary.',
   },
   (call: ServerCall) => replyMembers(call, 'peers'),
 );
@@ -174,7 +174,7 @@ const myId = command(
     name: 'sentinel|myid',
     since: '6.2.0',
     arity: 2,
-    summary: 'Returns the ID of this Sentinel, which it keeps for ever.',
+    summary: "Returns this Sentinel's permanent ID.",
   },
   (call: ServerCall) => call.reply.text(serviceOf(call).sentinel.state.id),
 );
@@ -184,7 +184,7 @@ const flushConfig = command(
     ...ADMIN,
     name: 'sentinel|flushconfig',
     arity: 2,
-    summary: 'Writes the configuration file anew, e.g. since it was deleted.',
+    summary: 'Saves the configuration file, recreating it if it was deleted.',
   },
   saveAndReply,
 );
@@ -196,7 +196,7 @@ const checkQuorum = command(
     arity: 3,
     args: [PRIMARY_NAME],
     complexity: '',
-    summary: 'Says whether enough Sentinels can be reached for a failover.',
+    summary: 'Checks whether enough Sentinels are reachable for a failover.',
   },
   (call: ServerCall) => {
     const quorum = serviceOf(call).sentinel.quorumOf(primaryNamed(call, 2));
@@ -211,8 +211,8 @@ export const sentinel = container(
     ...ADMIN,
     name: 'sentinel',
     arity: -2,
-    complexity: 'That of the subcommand.',
-    summary: 'Commands of a Sentinel.',
+    complexity: 'Varies by subcommand.',
+    summary: 'Groups the subcommands of Sentinel mode.',
   },
   [
     checkQuorum,

@@ -132,7 +132,7 @@ export const config = command(
       ]),
     ],
     complexity: 'O(N) for N parameters.',
-    summary: 'Shows or changes settings of the Sentinel itself.',
+    summary: "Reads or changes this Sentinel's global settings.",
     history: [['7.2.0', 'Several settings can be shown or changed in one call.']],
   },
   (call: ServerCall) => {

@@ -27,7 +27,7 @@ export const debug = command(
     arity: -2,
     args: [block('data', [text('parameter'), text('value')], { optional: true, multiple: true })],
     complexity: 'O(N) for N parameters.',
-    summary: 'Shows or changes the periods and timeouts of this Sentinel, in ms.',
+    summary: "Reads or changes this Sentinel's intervals and timeouts, in milliseconds.",
   },
   (call: ServerCall) => {
     const { periods } = serviceOf(call).sentinel.state;
@@ -71,7 +71,7 @@ export const simulateFailure = command(
       }),
     ],
     complexity: '',
-    summary: 'Ends the process at a certain point of the next failover.',
+    summary: 'Makes the process exit at a chosen stage of the next failover.',
   },
   (call: ServerCall) => {
     const service = serviceOf(call);
@@ -100,7 +100,7 @@ export const pendingScripts = command(
     name: 'sentinel|pending-scripts',
     arity: 2,
     complexity: '',
-    summary: 'Lists scripts that run, or wait to run.',
+    summary: 'Lists the running and queued scripts.',
   },
   (call: ServerCall) => {
     const { scripts, sentinel } = serviceOf(call);
@@ -137,7 +137,7 @@ export const infoCache = command(
     args: [text('nodename', { multiple: true })],
     complexity: 'O(N) for N primaries and replicas.',
     summary:
-      'Returns the last replies to INFO of primaries and their replicas, with their ages in ms.',
+      'Returns the latest INFO replies from primaries and their replicas, with their ages in milliseconds.',
   },
   (call: ServerCall) => {
     const { primaries } = serviceOf(call).sentinel.state;

@@ -97,7 +97,7 @@ export const reset = command(
     arity: 3,
     args: [pattern('pattern')],
     complexity: 'O(N) for N monitored primaries.',
-    summary: 'Forgets the replicas and Sentinels of primaries, and finds them again.',
+    summary: 'Forgets the replicas and Sentinels of matching primaries, then rediscovers them.',
   },
   (call: ServerCall) => {
     const { sentinel } = serviceOf(call);

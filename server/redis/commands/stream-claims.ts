@@ -68,7 +68,6 @@ export const xnack = command(
     since: '8.8.0',
     arity: -7,
     flags: ['fast', 'write'],
-    acl: ['stream'],
     keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
@@ -79,7 +78,7 @@ export const xnack = command(
       word('FORCE', { optional: true }),
     ],
     complexity: 'O(M log N) to release M of N pending entries.',
-    summary: 'Takes pending entries from their consumer, so that any other can claim them at once.',
+    summary: 'Releases pending entries so that another consumer can claim them immediately.',
   },
   (call) => {
     const stream = writeStream(call, 1);

@@ -47,7 +47,6 @@ const digest = command(
     since: '8.4.0',
     arity: 2,
     flags: ['readonly', 'fast'],
-    acl: ['string'],
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg()],
     complexity: 'O(N) for a string of N bytes.',
@@ -189,7 +188,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     ...variant(delex, deleteIf, {
       arity: -2,
       args: [keyArg(), oneOf('condition', CONDITIONS.map(conditionArg), { optional: true })],
-      summary: 'Deletes a key, if its string or the hash of that meets a condition.',
+      summary: 'Deletes a key, optionally only if its value or its digest meets a condition.',
     }),
     hasBoundedTime: false,
   },
