@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 
 /** The folders of the sources, lowest first: a file imports from its own folder and those before it. */
-const FLOORS = [
+const LAYERS = [
   'protocol/bytes',
   'protocol/refusals',
   'protocol',
@@ -174,13 +174,13 @@ function importsOf(file: string): string[] {
     .map((path) => (existsSync(`${ROOT}${path}x`) ? `${path}x` : path));
 }
 
-/** The number of the floor that a source stands on; -1 if its folder is not in the list. */
-function floorOf(file: string): number {
-  const entries = FLOORS.findIndex((floor) => floor.split(' ').includes(file));
-  return entries >= 0 ? entries : FLOORS.indexOf(posix.dirname(file));
+/** The index of a source's layer; -1 if its folder is not in the list. */
+function layerOf(file: string): number {
+  const entries = LAYERS.findIndex((layer) => layer.split(' ').includes(file));
+  return entries >= 0 ? entries : LAYERS.indexOf(posix.dirname(file));
 }
 
-const TOP_FOLDERS = [...new Set(FLOORS.map((floor) => floor.split('/')[0] ?? ''))];
+const TOP_FOLDERS = [...new Set(LAYERS.map((layer) => layer.split('/')[0] ?? ''))];
 const SOURCES = sourcesIn(TOP_FOLDERS);
 /** All but this file, which names what it forbids. */
 const OTHERS = sourcesIn([...TOP_FOLDERS, 'tests', 'bench']).filter(
@@ -215,15 +215,15 @@ t.test('the root has only its own files', { skip: !tracked && 'it needs a clone'
 
 t.test('each source stands in a folder of the list', async (t) => {
   t.strictSame(
-    SOURCES.filter((file) => floorOf(file) < 0),
+    SOURCES.filter((file) => layerOf(file) < 0),
     [],
   );
 });
 
-t.test('imports lead into the own folder or to a floor below', async (t) => {
+t.test('a file imports only from its own layer or a lower one', async (t) => {
   const upward = SOURCES.flatMap((file) =>
     importsOf(file)
-      .filter((imported) => floorOf(imported) > floorOf(file))
+      .filter((imported) => layerOf(imported) > layerOf(file))
       .map((imported) => `${file} -> ${imported}`),
   );
   t.strictSame(upward, []);
@@ -236,8 +236,8 @@ t.test('time series and sketches use no more of the server than `valkey-ts/modul
   t.strictSame([...new Set(others)], ['modules/module.ts']);
 });
 
-/** Files of one folder that import each other, types included, each circle with its reason. */
-const CIRCLES: readonly { readonly files: readonly string[]; readonly reason: string }[] = [
+/** Files of one folder that import each other, types included, each cycle with its reason. */
+const CYCLES: readonly { readonly files: readonly string[]; readonly reason: string }[] = [
   {
     files: [
       'datatypes/keyspace/active-expiry.ts',
@@ -300,8 +300,8 @@ const CIRCLES: readonly { readonly files: readonly string[]; readonly reason: st
   },
 ];
 
-/** The circles of imports among the sources: sets of files of which each leads to each. */
-function circles(): string[][] {
+/** The cycles of imports among the sources: sets of files of which each leads to each. */
+function cycles(): string[][] {
   const imports = new Map(SOURCES.map((file) => [file, importsOf(file)]));
   const reachable = new Map(SOURCES.map((file) => [file, new Set<string>()]));
   const visit = (file: string, from: Set<string>): void => {
@@ -316,13 +316,13 @@ function circles(): string[][] {
     SOURCES.filter(
       (other) => reachable.get(file)?.has(other) && reachable.get(other)?.has(file),
     ).sort(),
-  ).filter((circle) => circle.length > 0);
-  return [...new Map(found.map((circle) => [circle.join(), circle])).values()];
+  ).filter((cycle) => cycle.length > 0);
+  return [...new Map(found.map((cycle) => [cycle.join(), cycle])).values()];
 }
 
-t.test('files import each other only in circles with a reason, within one folder', async (t) => {
-  const known = CIRCLES.map(({ files }) => files);
-  t.strictSame(circles().sort(), known);
+t.test('files import each other only in cycles with a reason, within one folder', async (t) => {
+  const known = CYCLES.map(({ files }) => files);
+  t.strictSame(cycles().sort(), known);
   for (const files of known) t.equal(new Set(files.map(posix.dirname)).size, 1);
 });
 
