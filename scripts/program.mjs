@@ -1,5 +1,5 @@
 // Bundles the program, unless that was done from the same sources before: dist/bundle, what `npm start` runs.
-// It is made from TypeScript without a look at the types, in a fraction of a second.
+// It is made from TypeScript without a type check.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleChunks } from './chunks.mjs';
@@ -27,6 +27,15 @@ const loadFromChunks = {
     }));
   },
 };
+
+/** Rebuilds only the console's page, which the library and the unbundled sources also read from this directory. */
+export async function discardStaleProgram() {
+  if (isCurrent(FOLDER)) return;
+  const { build } = await import('esbuild');
+  rmSync(FOLDER, { recursive: true, force: true });
+  mkdirSync(FOLDER, { recursive: true });
+  await bundleConsole(build, `${FOLDER}/console.html`);
+}
 
 export async function bundleProgram() {
   if (isCurrent(FOLDER)) return;

@@ -4,21 +4,37 @@
 //   test.mjs --system        the system tier, NAME.system.test.ts: each file has a process of its own
 //   test.mjs --long          the system tier, and the quick files that have seeds or sizes, with new seeds and at full size
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
+//   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
 //
 // The files use tap. Its own runner would put a module loader into each process, which doubles the time of most files.
 import { spawn } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
+import { parseArgs } from 'node:util';
 import { compile } from './compile.mjs';
-import { bundleLibrary } from './library.mjs';
 import { installFor } from './packages.mjs';
-import { bundleProgram } from './program.mjs';
+import { bundleFor } from './test-bundles.mjs';
 
-const words = process.argv.slice(2);
-const isLong = words.includes('--long');
-const paths = words.filter((word) => !['--long', '--system'].includes(word));
+const USAGE =
+  'Usage: npm run test:file -- [--system] [--long] [--grep PATTERN] [FILE|DIRECTORY...]';
+
+function readArguments() {
+  const flag = { type: 'boolean' };
+  const options = { long: flag, system: flag, grep: { type: 'string' } };
+  try {
+    const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
+    const missing = paths.find((path) => !existsSync(path));
+    if (missing !== undefined) throw new Error(`No such file or directory: ${missing}`);
+    return { ...values, paths };
+  } catch (error) {
+    console.error(`${error.message}\n${USAGE}`);
+    process.exit(2);
+  }
+}
+
+const { long: isLong, system: isSystemOnly, grep, paths } = readArguments();
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
@@ -34,7 +50,7 @@ const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 function isSelected(file) {
   if (isLong)
     return isSystem(file) || grows(file) || imports(file, 'seeded') || imports(file, 'properties');
-  if (words.includes('--system')) return isSystem(file);
+  if (isSystemOnly) return isSystem(file);
   return paths.length > 0 || !isSystem(file);
 }
 
@@ -52,7 +68,12 @@ function start(args, stdio, files = 1) {
   // coverage.mjs has a module to be loaded first.
   const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
   const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
-    env: { ...process.env, TAP_TIMEOUT: `${TIMEOUT_S * files}`, ...(isLong && { LONG_RUN: '1' }) },
+    env: {
+      ...process.env,
+      TAP_TIMEOUT: `${TIMEOUT_S * files}`,
+      ...(isLong && { LONG_RUN: '1' }),
+      ...(grep && { TAP_GREP: grep }),
+    },
     stdio,
   });
   // tap's own timeout needs the event loop. And a process that a test has left behind may hold the pipes open.
@@ -160,7 +181,7 @@ async function runAll(files) {
 
 const files = (paths.length > 0 ? paths : ['tests']).flatMap(testsIn);
 installFor(files.some(isSystem) ? 'slow' : 'quick');
-await Promise.all([compile(), bundleProgram(), bundleLibrary()]);
+await Promise.all([compile(), bundleFor(files)]);
 const isOk =
   files.length === 1
     ? (await start([compiled(files[0])], 'inherit').status) === 0

@@ -1,0 +1,35 @@
+// Builds only the bundles that a set of test files uses, because bundling takes longer than most test files do.
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, sep } from 'node:path';
+import { bundleLibrary, discardStaleLibrary } from './library.mjs';
+import { bundleProgram, discardStaleProgram } from './program.mjs';
+
+const USES_PROGRAM = /\/bundle\b|\.bin\b|\/program\/io-threads\.js'|\/packed\.js'/;
+const USES_LIBRARY = /(from |import\(|require\()'valkey-ts['/]|\/package\/|\/packed\.js'/;
+const RELATIVE_IMPORT = /(?:from |import\(?) ?'(\.[^']+)\.js'/g;
+/** Imports that cannot lead to a bundle. Many tests import helpers/program.ts only for a temporary directory. */
+const IRRELEVANT_IMPORT = /^import (type |\{ temporaryFolder \}).*/gm;
+
+/** Returns the source text of the test files and of all the test code that they import. */
+function sourceTextOf(files) {
+  const reached = new Set(files);
+  let all = '';
+  for (const file of reached) {
+    const text = readFileSync(file, 'utf8').replace(IRRELEVANT_IMPORT, '');
+    for (const [, specifier] of text.matchAll(RELATIVE_IMPORT)) {
+      const path = join(dirname(file), `${specifier}.ts`);
+      if (['tests', 'bench'].includes(path.split(sep)[0]) && existsSync(path)) reached.add(path);
+    }
+    all += text;
+  }
+  return all;
+}
+
+/** A stale bundle that is not rebuilt is deleted, so a use that the patterns miss fails instead of testing old code. */
+export async function bundleFor(files) {
+  const text = sourceTextOf(files);
+  await Promise.all([
+    USES_PROGRAM.test(text) ? bundleProgram() : discardStaleProgram(),
+    USES_LIBRARY.test(text) ? bundleLibrary() : discardStaleLibrary(),
+  ]);
+}
