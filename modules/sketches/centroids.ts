@@ -1,11 +1,11 @@
 /**
- * The arithmetic of t-digests. A centroid is the mean of some neighboring observations, and their number: its weight.
- * Only operations that all engines round alike are used, so that replicas agree.
+ * The arithmetic of t-digests. A centroid stands for adjacent observations: it has their mean, and their count as its
+ * weight. This file uses only operations that all JavaScript engines round identically, so that replicas agree.
  *
  * Source: Dunning, Ertl, "Computing Extremely Accurate Quantiles Using t-Digests" (2019).
  */
 
-/** Means and weights in turn, sorted by mean. The first and the last centroid are single observations. */
+/** Alternating means and weights, sorted by mean. The first and last centroids are single observations. */
 export type Centroids = Float64Array;
 
 const meanAt = (centroids: Centroids, at: number) => centroids[at] as number;
@@ -18,17 +18,17 @@ export function totalWeight(centroids: Centroids): number {
 }
 
 export function centroidsOf(observations: Float64Array): Centroids {
-  const [sorted, centroids] = [
-    observations.toSorted(),
-    new Float64Array(2 * observations.length).fill(1),
-  ];
+  const sorted = observations.toSorted();
+  const centroids = new Float64Array(2 * observations.length).fill(1);
   for (let i = 0; i < sorted.length; i++) centroids[2 * i] = sorted[i] as number;
   return centroids;
 }
 
-export function joined(one: Centroids, other: Centroids): Centroids {
+export function mergeSorted(one: Centroids, other: Centroids): Centroids {
   const all = new Float64Array(one.length + other.length);
-  for (let [i, j] = [0, 0]; i + j < all.length; ) {
+  let i = 0;
+  let j = 0;
+  while (i + j < all.length) {
     const takesOne = (one[i] ?? Infinity) <= (other[j] ?? Infinity);
     all[i + j] = takesOne ? meanAt(one, i) : meanAt(other, j);
     all[i + j + 1] = takesOne ? weightAt(one, i) : weightAt(other, j);
@@ -38,24 +38,25 @@ export function joined(one: Centroids, other: Centroids): Centroids {
   return all;
 }
 
-/** The point at `share` of the way from `low` to `high`, whose difference may be too large for a double. */
-function between(low: number, high: number, share: number): number {
-  return Math.min(Math.max(low * (1 - share) + high * share, low), high);
+/** Interpolates linearly between `low` and `high` without computing their difference, which could overflow. */
+function interpolate(low: number, high: number, fraction: number): number {
+  return Math.min(Math.max(low * (1 - fraction) + high * fraction, low), high);
 }
 
 /**
- * Merges neighbors in place, into about twice `compression` centroids. One at the quantile q may have the share
- * `2 * sqrt(q * (1 - q)) / compression` of all observations, which is the shape of the paper's scale function k1.
+ * Merges adjacent centroids in place, leaving about `2 * compression`. A centroid at quantile q may hold the fraction
+ * `2 * sqrt(q * (1 - q)) / compression` of all observations, which follows the paper's scale function k1.
  */
-export function compressed(centroids: Centroids, compression: number): Centroids {
+export function compress(centroids: Centroids, compression: number): Centroids {
   const total = totalWeight(centroids);
   const limitAt = (rank: number) => (2 * Math.sqrt(rank * (total - rank))) / compression;
-  let [last, before] = [0, 0];
+  let last = 0;
+  let before = 0;
   for (let at = 2; at < centroids.length; at += 2) {
     const weight = weightAt(centroids, last) + weightAt(centroids, at);
     if (weight <= Math.min(limitAt(before), limitAt(before + weight))) {
-      const share = weightAt(centroids, at) / weight;
-      centroids[last] = between(meanAt(centroids, last), meanAt(centroids, at), share);
+      const fraction = weightAt(centroids, at) / weight;
+      centroids[last] = interpolate(meanAt(centroids, last), meanAt(centroids, at), fraction);
       centroids[last + 1] = weight;
     } else {
       before += weightAt(centroids, last);
@@ -66,9 +67,10 @@ export function compressed(centroids: Centroids, compression: number): Centroids
   return centroids.subarray(0, last + 2);
 }
 
-/** The number of elements of a sorted array for which `holds`, as it does for the first ones. */
+/** Binary search: the length of the prefix whose elements satisfy `holds`. */
 function countWhile(sorted: Float64Array, holds: (element: number) => boolean): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(sorted[middle] as number)) low = middle + 1;
@@ -78,8 +80,8 @@ function countWhile(sorted: Float64Array, holds: (element: number) => boolean): 
 }
 
 /**
- * Values by rank, as a line through two points for each centroid. A single observation is a level step, so that small
- * digests are exact. Both points of a heavier centroid are at its middle.
+ * Maps ranks to values with a piecewise linear function that has two points per centroid. A single observation is a
+ * flat step, so that small digests are exact. For a heavier centroid, both points are at its middle rank.
  */
 export class Distribution {
   readonly total: number = 0;
@@ -105,32 +107,38 @@ export class Distribution {
 
   /** @param rank - From 0 to `total`. */
   valueAt(rank: number): number {
-    const next = countWhile(this.ranks, (one) => one <= rank);
-    if (next === 0 || next === this.ranks.length) return next === 0 ? this.min : this.max;
-    const [[from, low], [to, high]] = [this.point(next - 1), this.point(next)];
-    return between(low, high, (rank - from) / (to - from));
+    const next = countWhile(this.ranks, (point) => point <= rank);
+    if (next === 0) return this.min;
+    if (next === this.ranks.length) return this.max;
+    const [from, low] = this.point(next - 1);
+    const [to, high] = this.point(next);
+    return interpolate(low, high, (rank - from) / (to - from));
   }
 
   /** The number of observations below a value, and half of those that equal it. */
   rankOf(value: number): number {
-    const below = countWhile(this.values, (one) => one < value);
-    const upTo = countWhile(this.values, (one) => one <= value);
+    const below = countWhile(this.values, (point) => point < value);
+    const upTo = countWhile(this.values, (point) => point <= value);
     if (below < upTo) return (this.point(below)[0] + this.point(upTo - 1)[0]) / 2;
-    if (below === 0 || below === this.values.length) return below === 0 ? 0 : this.total;
-    const [[from, low], [to, high]] = [this.point(below - 1), this.point(below)];
+    if (below === 0) return 0;
+    if (below === this.values.length) return this.total;
+    const [from, low] = this.point(below - 1);
+    const [to, high] = this.point(below);
     const scale = Number.isFinite(high - low) ? 1 : 0.5;
-    return between(from, to, (value * scale - low * scale) / (high * scale - low * scale));
+    return interpolate(from, to, (value * scale - low * scale) / (high * scale - low * scale));
   }
 
   /** The mean of the observations from one rank up to another. */
   meanBetween(first: number, end: number): number {
     const { centroids } = this;
-    // The sum could overflow, and a power of two changes no digit.
+    // Scale down if the sum could overflow. Multiplying by a power of two loses no precision.
     const scale = Math.max(-this.min, this.max) > 2 ** 960 ? 2 ** -64 : 1;
-    let [rank, sum] = [0, 0];
-    for (let at = 0; at < centroids.length; rank += weightAt(centroids, at), at += 2) {
+    let rank = 0;
+    let sum = 0;
+    for (let at = 0; at < centroids.length; at += 2) {
       const within = Math.min(rank + weightAt(centroids, at), end) - Math.max(rank, first);
       if (within > 0) sum += within * scale * meanAt(centroids, at);
+      rank += weightAt(centroids, at);
     }
     return sum / (end - first) / scale;
   }

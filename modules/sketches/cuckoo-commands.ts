@@ -1,8 +1,8 @@
 /**
- * CF.*, and SCANDUMP and LOADCHUNK of both kinds of filters.
+ * The CF.* commands, plus BF.SCANDUMP and BF.LOADCHUNK.
  *
- * A replica may have other settings, and obeys without their limits. So a new filter is propagated with all its options,
- * and an item only if it was added.
+ * A replica may have different settings, and does not apply their limits to its primary's commands. A new filter is
+ * therefore propagated with all its options, and an item is propagated only if it was added.
  */
 import { type Call, readKey, readValue, refusal, writeValue, wrongArity } from '../module.js';
 import {
@@ -16,12 +16,12 @@ import {
   changed,
   commandsOf,
   type Host,
-  Keys,
   maxBytes,
+  readInteger,
   replyEach,
   replyInfo,
   type SketchCommand,
-  wholeAt,
+  SketchKeys,
 } from './family.js';
 import { hashOf } from './numbers.js';
 
@@ -34,46 +34,47 @@ const BAD_ITERATOR = refusal('ERR', 'invalid iterator');
 
 const Added = { no: 0, yes: 1, full: -1 } as const;
 
-const KEYS = new Keys(CUCKOO_TYPE, NOT_FOUND, refusal('ERR', 'item exists'));
+const KEYS = new SketchKeys(CUCKOO_TYPE, NOT_FOUND, refusal('ERR', 'item exists'));
 const command = commandsOf('cuckoo');
 
 export const CUCKOO_COMMANDS = [
-  command('CF.RESERVE', -3, 'writes', (call, host) => {
-    const options = { ...defaultOptions(host), capacity: wholeAt(call, 2, BAD_CAPACITY, 1) };
+  command('CF.RESERVE', -3, 'writes', 'fast', (call, host) => {
+    const options = { ...defaultOptions(host), capacity: readInteger(call, 2, BAD_CAPACITY, 1) };
     const names = ['bucketSize', 'maxIterations', 'expansion'] as const;
     for (let i = 3; i < call.argc; i += 2) {
-      const name = names.find((one) => call.is(i, one.toLowerCase()));
+      const name = names.find((option) => call.is(i, option.toLowerCase()));
       if (name === undefined) throw UNKNOWN_ARGUMENT;
-      const [min, max] = [name === 'expansion' ? 0 : 1, CUCKOO_LIMITS[name]];
+      const min = name === 'expansion' ? 0 : 1;
+      const max = CUCKOO_LIMITS[name];
       const invalid = refusal(
         'ERR',
         `${name.toUpperCase()} must be an integer from ${min} to ${max}`,
       );
-      options[name] = wholeAt(call, i + 1, invalid, min, max);
+      options[name] = readInteger(call, i + 1, invalid, min, max);
     }
     create(call, host, options);
     call.reply.ok();
   }),
 
-  command('CF.ADD', 3, 'writes', (call, host) => addOne(call, host, false)),
-  command('CF.ADDNX', 3, 'writes', (call, host) => addOne(call, host, true)),
-  command('CF.INSERT', -4, 'writes', (call, host) => insert(call, host, false)),
-  command('CF.INSERTNX', -4, 'writes', (call, host) => insert(call, host, true)),
+  command('CF.ADD', 3, 'writes', 'slow', (call, host) => addOne(call, host, false)),
+  command('CF.ADDNX', 3, 'writes', 'slow', (call, host) => addOne(call, host, true)),
+  command('CF.INSERT', -4, 'writes', 'slow', (call, host) => insert(call, host, false)),
+  command('CF.INSERTNX', -4, 'writes', 'slow', (call, host) => insert(call, host, true)),
 
-  command('CF.DEL', 3, 'removes', (call) => {
+  command('CF.DEL', 3, 'removes', 'slow', (call) => {
     const isDeleted = KEYS.write(call).delete(hashOf(call.bytes(2)));
     if (isDeleted) changed(call, 'cf.del');
     call.reply.boolean(isDeleted);
   }),
 
-  command('CF.EXISTS', 3, 'reads', (call) => existence(call)(2)),
-  command('CF.MEXISTS', -3, 'reads', (call) => replyEach(call, existence(call))),
+  command('CF.EXISTS', 3, 'reads', 'slow', (call) => membershipReplier(call)(2)),
+  command('CF.MEXISTS', -3, 'reads', 'slow', (call) => replyEach(call, membershipReplier(call))),
 
-  command('CF.COUNT', 3, 'reads', (call) => {
+  command('CF.COUNT', 3, 'reads', 'slow', (call) => {
     call.reply.integer(readValue(call, 1, CUCKOO_TYPE)?.count(hashOf(call.bytes(2))) ?? 0);
   }),
 
-  command('CF.INFO', 2, 'reads', (call) => {
+  command('CF.INFO', 2, 'reads', 'fast', (call) => {
     const filter = KEYS.read(call);
     replyInfo(call, {
       Size: filter.tableBytes,
@@ -104,8 +105,8 @@ function create(call: Call, host: Host, options: CuckooOptions): CuckooFilter {
   const { capacity, ...others } = options;
   if (capacity < 2 * options.bucketSize) throw SMALL_CAPACITY;
   const filter = KEYS.create(call, host, firstTableBytes(options), (empty) => empty.begin(options));
-  const words = Object.entries(others).flatMap(([name, value]) => [name.toUpperCase(), `${value}`]);
-  call.effects.propagateAs(['CF.RESERVE', call.bytes(1), `${capacity}`, ...words]);
+  const args = Object.entries(others).flatMap(([name, value]) => [name.toUpperCase(), `${value}`]);
+  call.effects.propagateAs(['CF.RESERVE', call.bytes(1), `${capacity}`, ...args]);
   changed(call, 'cf.reserve');
   return filter;
 }
@@ -128,15 +129,16 @@ function addOne(call: Call, host: Host, mustBeNew: boolean): void {
 
 function insert(call: Call, host: Host, mustBeNew: boolean): void {
   const options = defaultOptions(host);
-  let [at, mayCreate] = [2, true];
+  let at = 2;
+  let mayCreate = true;
   for (; at < call.argc && !call.is(at, 'items'); at++) {
-    if (call.is(at, 'capacity')) options.capacity = wholeAt(call, ++at, BAD_CAPACITY, 1);
+    if (call.is(at, 'capacity')) options.capacity = readInteger(call, ++at, BAD_CAPACITY, 1);
     else if (call.is(at, 'nocreate')) mayCreate = false;
     else throw UNKNOWN_ARGUMENT;
   }
   if (at + 1 >= call.argc) throw wrongArity(call.word(0));
-  const found = mayCreate ? writeValue(call, 1, CUCKOO_TYPE) : KEYS.write(call);
-  const filter = found ?? create(call, host, options);
+  const existing = mayCreate ? writeValue(call, 1, CUCKOO_TYPE) : KEYS.write(call);
+  const filter = existing ?? create(call, host, options);
   const added = new Uint32Array(call.argc);
   let count = 0;
   call.reply.array(call.argc - at - 1);
@@ -149,7 +151,7 @@ function insert(call: Call, host: Host, mustBeNew: boolean): void {
   if (count > 0) reportAdded(call, added.subarray(0, count));
 }
 
-/** @param items - The indexes of their arguments. */
+/** Reports the change, and propagates the added items. @param items - Their argument indexes. */
 function reportAdded(call: Call, items: Uint32Array): void {
   changed(call, 'cf.add');
   if (!call.effects.propagates) return;
@@ -162,30 +164,30 @@ function reportAdded(call: Call, items: Uint32Array): void {
   });
 }
 
-/** Returns the function that replies whether an argument is in the filter. As in Redis, another type has no items. */
-function existence(call: Call): (i: number) => void {
+/** Returns a function that replies whether argument `i` is in the filter. As in Redis, other types count as empty. */
+function membershipReplier(call: Call): (i: number) => void {
   const filter = readKey(call, call.bytes(1), CUCKOO_TYPE);
   return (i) => call.reply.boolean(filter?.has(hashOf(call.bytes(i))) === true);
 }
 
-/** A filter is one chunk, its DUMP payload. In several, it would deny its items while it is half loaded. */
+/** A filter is transferred as a single chunk, its DUMP payload. A partly loaded filter would give false negatives. */
 function chunkCommands(prefix: 'BF' | 'CF', category: string, type: string): SketchCommand[] {
   const command = commandsOf(category);
   return [
-    command(`${prefix}.SCANDUMP`, 3, 'reads', (call, host) => {
+    command(`${prefix}.SCANDUMP`, 3, 'reads', 'slow', (call, host) => {
       const { reply } = call;
       // As in Redis, an empty cuckoo filter has no chunk.
       const isEmpty = prefix === 'CF' && KEYS.read(call).get('items') === 0;
-      const isOver = wholeAt(call, 2, BAD_ITERATOR, 0, 1) === 1 || isEmpty;
-      const chunk = isOver ? new Uint8Array(0) : host.dump(call, 1, type);
+      const isDone = readInteger(call, 2, BAD_ITERATOR, 0, 1) === 1 || isEmpty;
+      const chunk = isDone ? new Uint8Array(0) : host.dump(call, 1, type);
       if (chunk === null) throw NOT_FOUND;
       reply.array(2);
-      reply.integer(isOver ? 0 : 1);
-      if (isOver && prefix === 'CF') reply.nil();
+      reply.integer(isDone ? 0 : 1);
+      if (isDone && prefix === 'CF') reply.nil();
       else reply.bulk(chunk);
     }),
-    command(`${prefix}.LOADCHUNK`, 4, 'writes', (call, host) => {
-      wholeAt(call, 2, BAD_ITERATOR, 1, 1);
+    command(`${prefix}.LOADCHUNK`, 4, 'writes', 'slow', (call, host) => {
+      readInteger(call, 2, BAD_ITERATOR, 1, 1);
       host.restore(call, 1, type, call.bytes(3));
       if (prefix === 'CF') call.effects.usedNewerSyntax('verbatim');
       changed(call, `${prefix.toLowerCase()}.loadchunk`);

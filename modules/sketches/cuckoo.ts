@@ -1,14 +1,16 @@
 /**
- * A cuckoo filter: tables of buckets with fingerprints of one byte, in which 0 is a free slot. Each block is a table.
+ * A cuckoo filter. Each block is a table of buckets that hold one-byte fingerprints, where 0 marks a free slot.
  *
- * An item has two buckets in a table, and each follows from the other and the fingerprint, so a fingerprint can be moved
- * without its item. When that frees no slot, a table is added. The sizes are powers of two, so items that are confused in
- * one table are confused in all older ones. That is why a deletion, which begins with the newest, loses no other item.
+ * An item has two candidate buckets per table. Either can be computed from the other and the fingerprint, so a
+ * fingerprint can be moved without knowing its item. If moving frees no slot, the filter adds a table.
+ *
+ * Bucket counts are powers of two, so items that collide in one table also collide in all older ones. A deletion
+ * searches the newest table first, and therefore never causes a false negative for another item.
  *
  * Source: Fan, Andersen, Kaminsky, Mitzenmacher, "Cuckoo Filter: Practically Better Than Bloom" (2014).
  */
 import { BlockValue, blockType, type Keyspace } from '../module.js';
-import { type ItemHash, isWhole, mix } from './numbers.js';
+import { type ItemHash, isIntegerIn, mix } from './numbers.js';
 
 const Field = { bucketSize: 0, maxIterations: 1, expansion: 2, items: 3, deletions: 4 } as const;
 const FREE = 0;
@@ -19,22 +21,22 @@ export interface CuckooOptions {
   capacity: number;
   bucketSize: number;
   maxIterations: number;
-  /** By which factor each further table is larger; 0 for no further ones. */
+  /** The size of each new table relative to the previous one. With 0, the filter does not grow. */
   expansion: number;
 }
 
-function powerOfTwoFrom(least: number): number {
+function roundUpToPowerOfTwo(value: number): number {
   let power = 1;
-  while (power < least) power *= 2;
+  while (power < value) power *= 2;
   return power;
 }
 
 export function firstTableBytes({ bucketSize, capacity }: CuckooOptions): number {
-  return bucketSize * powerOfTwoFrom(Math.floor(capacity / bucketSize));
+  return bucketSize * roundUpToPowerOfTwo(Math.floor(capacity / bucketSize));
 }
 
 const fingerprintOf = ({ fingerprint }: ItemHash) => 1 + (fingerprint % 255);
-/** Never the same bucket, or an item would be counted twice. */
+/** The alternative bucket. It always differs from `bucket`, or CF.COUNT would count an item twice. */
 const otherBucket = (bucket: number, fingerprint: number) => bucket ^ (mix(fingerprint) | 1);
 
 export class CuckooFilter extends BlockValue {
@@ -45,7 +47,7 @@ export class CuckooFilter extends BlockValue {
   begin(options: CuckooOptions): void {
     this.setNumber(Field.bucketSize, options.bucketSize);
     this.setNumber(Field.maxIterations, options.maxIterations);
-    this.setNumber(Field.expansion, options.expansion && powerOfTwoFrom(options.expansion));
+    this.setNumber(Field.expansion, options.expansion && roundUpToPowerOfTwo(options.expansion));
     this.insert(0, firstTableBytes(options));
   }
 
@@ -72,12 +74,13 @@ export class CuckooFilter extends BlockValue {
     return this.find(item, fingerprintOf(item), () => true);
   }
 
-  /** Returns false, with nothing changed, if the item needs a table beyond the limits. */
+  /** Returns false and changes nothing if adding the item would exceed the limits. */
   add(item: ItemHash, maxTables: number, maxBytes: number): boolean {
-    while (!this.exchange(item, FREE, fingerprintOf(item)) && !this.displace(item)) {
+    while (!this.replaceSlot(item, FREE, fingerprintOf(item)) && !this.displace(item)) {
       const bytes = this.lengthOf(this.blockCount - 1) * this.get('expansion');
-      if (bytes === 0 || this.blockCount >= maxTables || this.tableBytes + bytes > maxBytes)
+      if (bytes === 0 || this.blockCount >= maxTables || this.tableBytes + bytes > maxBytes) {
         return false;
+      }
       this.insert(this.blockCount, bytes);
     }
     this.setNumber(Field.items, this.get('items') + 1);
@@ -85,34 +88,36 @@ export class CuckooFilter extends BlockValue {
   }
 
   delete(item: ItemHash): boolean {
-    if (!this.exchange(item, fingerprintOf(item), FREE)) return false;
+    if (!this.replaceSlot(item, fingerprintOf(item), FREE)) return false;
     this.setNumber(Field.items, this.get('items') - 1);
     this.setNumber(Field.deletions, Math.min(this.get('deletions') + 1, Number.MAX_SAFE_INTEGER));
     return true;
   }
 
   isValid(): boolean {
-    const [bucketSize, expansion] = [this.get('bucketSize'), this.get('expansion')];
+    const bucketSize = this.get('bucketSize');
+    const expansion = this.get('expansion');
     const buckets = this.lengthOf(0) / bucketSize;
     let items = 0;
     for (let table = 0; table < this.blockCount; table++) {
       const slots = this.read(table, Uint8Array);
-      if (table > 0 && (expansion === 0 || slots.length !== this.lengthOf(table - 1) * expansion))
+      if (table > 0 && (expansion === 0 || slots.length !== this.lengthOf(table - 1) * expansion)) {
         return false;
+      }
       for (let i = 0; i < slots.length; i++) if (slots[i] !== FREE) items++;
     }
     return (
-      isWhole(bucketSize, 1, CUCKOO_LIMITS.bucketSize) &&
-      isWhole(this.get('maxIterations'), 1, CUCKOO_LIMITS.maxIterations) &&
-      isWhole(expansion, 0, CUCKOO_LIMITS.expansion) &&
-      isWhole(this.get('deletions'), 0) &&
-      isWhole(buckets, 2) &&
+      isIntegerIn(bucketSize, 1, CUCKOO_LIMITS.bucketSize) &&
+      isIntegerIn(this.get('maxIterations'), 1, CUCKOO_LIMITS.maxIterations) &&
+      isIntegerIn(expansion, 0, CUCKOO_LIMITS.expansion) &&
+      isIntegerIn(this.get('deletions'), 0) &&
+      isIntegerIn(buckets, 2) &&
       [buckets, expansion].every((power) => (power & (power - 1)) === 0) &&
       items === this.get('items')
     );
   }
 
-  /** Visits the item's slots that hold `wanted`, from the newest table on, until `visit` returns true. */
+  /** Visits the item's slots that hold `wanted`, newest table first, until `visit` returns true. */
   private find(
     item: ItemHash,
     wanted: number,
@@ -132,20 +137,25 @@ export class CuckooFilter extends BlockValue {
     return false;
   }
 
-  private exchange(item: ItemHash, old: number, next: number): boolean {
+  /** Overwrites the first of the item's slots that holds `old`. Returns whether there was one. */
+  private replaceSlot(item: ItemHash, old: number, next: number): boolean {
     return this.find(item, old, (table, slot) => {
       this.write(table, Uint8Array)[slot] = next;
       return true;
     });
   }
 
-  /** Makes room in the newest table by a random walk, which the item's hash steers. A walk that fails is undone. */
+  /** Inserts into the newest table by moving fingerprints along a path seeded by the item's hash. Undone on failure. */
   private displace(item: ItemHash): boolean {
-    const [slots, size] = [this.write(this.blockCount - 1, Uint8Array), this.get('bucketSize')];
+    const slots = this.write(this.blockCount - 1, Uint8Array);
+    const size = this.get('bucketSize');
     const mask = slots.length / size - 1;
-    let [bucket, carried] = [item.place & mask, fingerprintOf(item)];
+    let bucket = item.place & mask;
+    let carried = fingerprintOf(item);
     const swap = (slot: number) => {
-      [slots[slot], carried] = [carried, slots[slot] as number];
+      const evicted = slots[slot] as number;
+      slots[slot] = carried;
+      carried = evicted;
     };
     const path: number[] = [];
     for (let left = this.get('maxIterations'); left > 0; left--) {

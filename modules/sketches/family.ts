@@ -1,4 +1,4 @@
-/** What the commands of the four kinds of sketches have in common. */
+/** Helpers that the commands of all four sketch types share. */
 import {
   addValue,
   type BlockValue,
@@ -16,7 +16,7 @@ import {
   type ValueType,
   writeValue,
 } from '../module.js';
-import { isWhole } from './numbers.js';
+import { isIntegerIn } from './numbers.js';
 
 export interface SketchSettings {
   readonly 'max-size': number;
@@ -30,7 +30,7 @@ export interface SketchSettings {
 export type Host = ModuleHost<SketchSettings>;
 export type SketchCommand = ModuleCommand<SketchSettings>;
 
-/** The most that `sketches.max-size` allows: a table is one block of the arena, and one string in RDB. */
+/** The upper limit of `sketches.max-size`. A table must fit in one arena block and in one RDB string. */
 export const MAX_BYTES = 2 ** 30;
 export const TOO_LARGE = refusal('ERR', 'the value would be larger than sketches.max-size');
 
@@ -48,49 +48,47 @@ const KINDS = {
   },
 } as const satisfies Record<string, Partial<ModuleCommandSpec>>;
 
-/** The commands that Redis has in `@fast`. */
-const FAST = /(?<!TDIGEST)\.INFO|\.(RESERVE|INITBY|RESET|MIN|MAX)/;
-
-/** Returns the function that declares the commands of an ACL category. */
+/** Returns a function that declares commands in an ACL category. `speed` is their `@fast` or `@slow` in Redis. */
 export function commandsOf(category: string) {
   return (
     name: string,
     arity: number,
     kind: keyof typeof KINDS,
+    speed: 'fast' | 'slow',
     run: (call: Call, host: Host) => void,
   ): SketchCommand => {
-    const acl = [kind === 'reads' ? 'read' : 'write', FAST.test(name) ? 'fast' : 'slow', category];
+    const acl = [kind === 'reads' ? 'read' : 'write', speed, category];
     return command({ name, arity, acl, ...KINDS[kind] }, run, { takesFastPath: kind !== 'merges' });
   };
 }
 
-/** Finds and creates the sketches of one type. Unless another is named, their key is argument 1. */
-export class Keys<Value extends BlockValue> {
+/** Looks up and creates sketches of one type. The key is argument 1 by default. */
+export class SketchKeys<Value extends BlockValue> {
   private readonly type: ValueType<Value>;
-  private readonly missing: Refusal;
-  private readonly existing: Refusal;
+  private readonly missingKeyError: Refusal;
+  private readonly existingKeyError: Refusal;
 
-  constructor(type: ValueType<Value>, missing: Refusal, existing: Refusal) {
+  constructor(type: ValueType<Value>, missingKeyError: Refusal, existingKeyError: Refusal) {
     this.type = type;
-    this.missing = missing;
-    this.existing = existing;
+    this.missingKeyError = missingKeyError;
+    this.existingKeyError = existingKeyError;
   }
 
   read(call: Call, i = 1): Value {
     const value = readValue(call, i, this.type);
-    if (value === null) throw this.missing;
+    if (value === null) throw this.missingKeyError;
     return value;
   }
 
   write(call: Call): Value {
     const value = writeValue(call, 1, this.type);
-    if (value === null) throw this.missing;
+    if (value === null) throw this.missingKeyError;
     return value;
   }
 
   /** @param bytes - The memory that the new sketch will need. */
   create(call: Call, host: Host, bytes: number, fill: (value: Value) => void): Value {
-    if (writeValue(call, 1, this.type) !== null) throw this.existing;
+    if (writeValue(call, 1, this.type) !== null) throw this.existingKeyError;
     if (bytes > maxBytes(call, host)) throw TOO_LARGE;
     const value = filled(new this.type.collection(call.keyspace).create(), fill);
     addValue(call, 1, this.type, value);
@@ -103,15 +101,16 @@ export function maxBytes(call: Call, { settings }: Host): number {
   return call.mustObey ? MAX_BYTES : settings['max-size'];
 }
 
-export function wholeAt(
+/** Parses argument `i`, and throws `error` if it is missing, not an integer or out of range. */
+export function readInteger(
   call: Call,
   i: number,
-  otherwise: Refusal,
+  error: Refusal,
   min: number,
   max?: number,
 ): number {
-  const value = i < call.argc ? call.int(i, otherwise) : NaN;
-  if (!isWhole(value, min, max)) throw otherwise;
+  const value = i < call.argc ? call.int(i, error) : NaN;
+  if (!isIntegerIn(value, min, max)) throw error;
   return value;
 }
 
@@ -125,13 +124,13 @@ export function replyEach(call: Call, write: (i: number) => void, step = 1): voi
   for (let i = 2; i < call.argc; i += step) write(i);
 }
 
-/** Replies with a map of integers. @param more - The number of pairs that the caller adds. */
+/** Replies with a map of integers. @param extraFields - The number of fields that the caller writes afterwards. */
 export function replyInfo(
   { reply }: Call,
   fields: Readonly<Record<string, number>>,
-  more = 0,
+  extraFields = 0,
 ): void {
-  reply.map(Object.keys(fields).length + more);
+  reply.map(Object.keys(fields).length + extraFields);
   for (const [name, value] of Object.entries(fields)) {
     reply.simple(name);
     reply.integer(value);

@@ -1,6 +1,7 @@
 /**
- * Hashes and chance for the sketches. They have no seed of the server: replicas must reach the same state from the same
- * requests, and count-min sketches can be merged only if they hash alike. Stored sketches depend on these functions.
+ * Hash functions for the sketches. Their seeds are fixed, because replicas must reach the same state from the same
+ * requests, and count-min sketches can be merged only if they use the same hashes. Stored sketches depend on these
+ * functions, so they must not change.
  */
 import murmur from 'murmurhash3js-revisited';
 
@@ -21,7 +22,7 @@ export function mix(value: number): number {
   return (twice ^ (twice >>> 16)) >>> 0;
 }
 
-/** The most rows of a table: each costs time for every item. */
+/** Maximum rows per table. Every item is hashed into every row. */
 export const MAX_DEPTH = 1024;
 
 /** The index of an item's cell in one row of a table. */
@@ -29,6 +30,6 @@ export function cellOf({ fingerprint, place }: ItemHash, row: number, width: num
   return row * width + (mix(place + Math.imul(row, fingerprint | 1)) % width);
 }
 
-export function isWhole(value: number, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
+export function isIntegerIn(value: number, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
 }

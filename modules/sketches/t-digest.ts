@@ -15,23 +15,23 @@ import {
 import {
   type Centroids,
   centroidsOf,
-  compressed,
+  compress,
   Distribution,
-  joined,
+  mergeSorted,
   totalWeight,
 } from './centroids.js';
 import {
   changed,
   commandsOf,
   type Host,
-  Keys,
   maxBytes,
+  readInteger,
   replyEach,
   replyInfo,
+  SketchKeys,
   TOO_LARGE,
-  wholeAt,
 } from './family.js';
-import { isWhole } from './numbers.js';
+import { isIntegerIn } from './numbers.js';
 
 const Field = { compression: 0, mergedWeight: 1, unmerged: 2, compressions: 3 } as const;
 const Block = { merged: 0, unmerged: 1 } as const;
@@ -62,19 +62,19 @@ class TDigest extends BlockValue {
   /** A copy of all that it holds. */
   get centroids(): Centroids {
     const unmerged = this.read(Block.unmerged, Float64Array).subarray(0, this.get('unmerged'));
-    return joined(this.read(Block.merged, Float64Array), centroidsOf(unmerged));
+    return mergeSorted(this.read(Block.merged, Float64Array), centroidsOf(unmerged));
   }
 
-  /** Single observations between heavy centroids would bend the line, so they are merged first. */
+  /** Unmerged observations between heavy centroids would distort the interpolation, so they are compressed first. */
   get distribution(): Distribution {
     const { centroids } = this;
     const isMixed = this.merged > 0 && this.get('unmerged') > 0;
-    return new Distribution(isMixed ? compressed(centroids, this.get('compression')) : centroids);
+    return new Distribution(isMixed ? compress(centroids, this.get('compression')) : centroids);
   }
 
   /** Replaces all that it holds. */
   fill(centroids: Centroids, compression = this.get('compression')): void {
-    const kept = compressed(centroids, compression);
+    const kept = compress(centroids, compression);
     this.insert(Block.merged, new Uint8Array(kept.buffer, 0, kept.byteLength));
     this.insert(Block.unmerged, 0);
     this.remove(2, this.blockCount - 2);
@@ -86,30 +86,30 @@ class TDigest extends BlockValue {
   }
 
   add(value: number): void {
-    if (this.merged + this.get('unmerged') >= capacityFor(this.get('compression')))
+    if (this.merged + this.get('unmerged') >= capacityFor(this.get('compression'))) {
       this.fill(this.centroids);
+    }
     const count = this.get('unmerged');
-    if (this.lengthOf(Block.unmerged) < 8 * (count + 1))
+    if (this.lengthOf(Block.unmerged) < 8 * (count + 1)) {
       this.resize(Block.unmerged, 8 * (2 * count + 1));
+    }
     this.write(Block.unmerged, Float64Array)[count] = value;
     this.setNumber(Field.unmerged, count + 1);
   }
 
   isValid(): boolean {
-    const [merged, unmerged] = [
-      this.read(Block.merged, Float64Array),
-      this.read(Block.unmerged, Float64Array),
-    ];
+    const merged = this.read(Block.merged, Float64Array);
+    const unmerged = this.read(Block.unmerged, Float64Array);
     const isInOrder = (mean: number, at: number) =>
       Number.isFinite(mean) && mean >= (merged[at - 2] ?? mean);
     return (
       this.blockCount === 2 &&
-      isWhole(this.get('compression'), 1, MAX_COMPRESSION) &&
-      isWhole(this.get('unmerged'), 0, unmerged.length) &&
+      isIntegerIn(this.get('compression'), 1, MAX_COMPRESSION) &&
+      isIntegerIn(this.get('unmerged'), 0, unmerged.length) &&
       [this.merged, this.observations, this.get('compressions')].every((count) =>
-        isWhole(count, 0),
+        isIntegerIn(count, 0),
       ) &&
-      merged.every((one, at) => (at % 2 === 0 ? isInOrder(one, at) : isWhole(one, 1))) &&
+      merged.every((one, at) => (at % 2 === 0 ? isInOrder(one, at) : isIntegerIn(one, 1))) &&
       unmerged.every(Number.isFinite) &&
       totalWeight(merged) === this.get('mergedWeight')
     );
@@ -128,70 +128,80 @@ const BAD_COMPRESSION = failure(
 const WRONG_KEYWORD = failure('wrong keyword');
 const OVERFLOW = failure('overflow detected');
 
-const KEYS = new Keys(T_DIGEST_TYPE, failure('key does not exist'), failure('key already exists'));
+const KEYS = new SketchKeys(
+  T_DIGEST_TYPE,
+  failure('key does not exist'),
+  failure('key already exists'),
+);
 const command = commandsOf('tdigest');
 
-const valueAt = (call: Call, i: number) => call.double(i, BAD_VALUE);
-const rankAt = (call: Call, i: number) => wholeAt(call, i, BAD_RANK, 0, Infinity);
-const quantileAt = (call: Call, i: number) => doubleAt(call, i, BAD_QUANTILE, 0, 1);
+const readObservation = (call: Call, i: number) => call.double(i, BAD_VALUE);
+const readRank = (call: Call, i: number) => readInteger(call, i, BAD_RANK, 0, Infinity);
+const readQuantile = (call: Call, i: number) => readDouble(call, i, BAD_QUANTILE, 0, 1);
 
 export const T_DIGEST_COMMANDS = [
-  command('TDIGEST.CREATE', -2, 'writes', (call, host) => {
+  command('TDIGEST.CREATE', -2, 'writes', 'slow', (call, host) => {
     if (call.argc !== 2 && call.argc !== 4) throw wrongArity('tdigest.create');
     if (call.argc === 4 && !call.is(2, 'compression')) throw WRONG_KEYWORD;
     const compression =
-      call.argc === 2 ? 100 : wholeAt(call, 3, BAD_COMPRESSION, 1, MAX_COMPRESSION);
+      call.argc === 2 ? 100 : readInteger(call, 3, BAD_COMPRESSION, 1, MAX_COMPRESSION);
     const bytes = CENTROID_BYTES * capacityFor(compression);
     KEYS.create(call, host, bytes, (digest) => digest.fill(new Float64Array(0), compression));
     changed(call, 'tdigest.create');
     call.reply.ok();
   }),
 
-  command('TDIGEST.RESET', 2, 'removes', (call) => {
+  command('TDIGEST.RESET', 2, 'removes', 'fast', (call) => {
     KEYS.write(call).fill(new Float64Array(0));
     changed(call, 'tdigest.reset');
     call.reply.ok();
   }),
 
-  command('TDIGEST.ADD', -3, 'writes', (call) => {
+  command('TDIGEST.ADD', -3, 'writes', 'slow', (call) => {
     const digest = KEYS.write(call);
-    for (let i = 2; i < call.argc; i++)
-      doubleAt(call, i, BAD_VALUE, -Number.MAX_VALUE, Number.MAX_VALUE);
-    if (!isWhole(digest.observations + call.argc, 0)) throw OVERFLOW;
+    for (let i = 2; i < call.argc; i++) {
+      readDouble(call, i, BAD_VALUE, -Number.MAX_VALUE, Number.MAX_VALUE);
+    }
+    if (!isIntegerIn(digest.observations + call.argc, 0)) throw OVERFLOW;
     for (let i = 2; i < call.argc; i++) digest.add(call.double(i));
     changed(call, 'tdigest.add');
     call.reply.ok();
   }),
 
-  command('TDIGEST.MERGE', -4, 'merges', merge),
-  command('TDIGEST.MIN', 2, 'reads', (call) => call.reply.double(KEYS.read(call).distribution.min)),
-  command('TDIGEST.MAX', 2, 'reads', (call) => call.reply.double(KEYS.read(call).distribution.max)),
+  command('TDIGEST.MERGE', -4, 'merges', 'slow', merge),
+  command('TDIGEST.MIN', 2, 'reads', 'fast', (call) =>
+    call.reply.double(KEYS.read(call).distribution.min),
+  ),
+  command('TDIGEST.MAX', 2, 'reads', 'fast', (call) =>
+    call.reply.double(KEYS.read(call).distribution.max),
+  ),
 
-  query('TDIGEST.QUANTILE', quantileAt, 'double', (all, quantile) =>
+  query('TDIGEST.QUANTILE', readQuantile, 'double', (all, quantile) =>
     all.valueAt(quantile * all.total),
   ),
-  query('TDIGEST.CDF', valueAt, 'double', (all, value) => all.rankOf(value) / all.total),
-  query('TDIGEST.BYRANK', rankAt, 'double', (all, rank) =>
+  query('TDIGEST.CDF', readObservation, 'double', (all, value) => all.rankOf(value) / all.total),
+  query('TDIGEST.BYRANK', readRank, 'double', (all, rank) =>
     rank < all.total ? all.valueAt(rank + 0.5) : Infinity,
   ),
-  query('TDIGEST.BYREVRANK', rankAt, 'double', (all, rank) =>
+  query('TDIGEST.BYREVRANK', readRank, 'double', (all, rank) =>
     rank < all.total ? all.valueAt(all.total - rank - 0.5) : -Infinity,
   ),
-  query('TDIGEST.RANK', valueAt, 'integer', (all, value) =>
-    value < all.min ? -1 : rounded(all.rankOf(value)),
+  query('TDIGEST.RANK', readObservation, 'integer', (all, value) =>
+    value < all.min ? -1 : roundRank(all.rankOf(value)),
   ),
-  query('TDIGEST.REVRANK', valueAt, 'integer', (all, value) =>
-    value > all.max ? -1 : rounded(all.total - all.rankOf(value)),
+  query('TDIGEST.REVRANK', readObservation, 'integer', (all, value) =>
+    value > all.max ? -1 : roundRank(all.total - all.rankOf(value)),
   ),
 
-  command('TDIGEST.TRIMMED_MEAN', 4, 'reads', (call) => {
+  command('TDIGEST.TRIMMED_MEAN', 4, 'reads', 'slow', (call) => {
     const all = KEYS.read(call).distribution;
-    const [low, high] = [quantileAt(call, 2), quantileAt(call, 3)];
+    const low = readQuantile(call, 2);
+    const high = readQuantile(call, 3);
     if (low >= high) throw failure('low_cut_percentile should be lower than high_cut_percentile');
     call.reply.double(all.meanBetween(Math.floor(low * all.total), Math.ceil(high * all.total)));
   }),
 
-  command('TDIGEST.INFO', 2, 'reads', (call) => {
+  command('TDIGEST.INFO', 2, 'reads', 'slow', (call) => {
     const digest = KEYS.read(call);
     replyInfo(call, {
       Compression: digest.get('compression'),
@@ -207,53 +217,59 @@ export const T_DIGEST_COMMANDS = [
   }),
 ];
 
-/** A half is rounded down, so that the least of distinct values has the rank 0. */
-function rounded(rank: number): number {
+/** Rounds halves down, so that the smallest of distinct values has rank 0. */
+function roundRank(rank: number): number {
   return Math.abs(Math.ceil(rank - 0.5));
 }
 
-function doubleAt(call: Call, i: number, otherwise: Refusal, min: number, max: number): number {
-  const value = call.double(i, otherwise);
-  if (value < min || value > max) throw otherwise;
+function readDouble(call: Call, i: number, error: Refusal, min: number, max: number): number {
+  const value = call.double(i, error);
+  if (value < min || value > max) throw error;
   return value;
 }
 
-/** Declares a command that has a result for each argument. Those of an empty digest are NaN, or the integer -2. */
+/** Declares a command that returns one estimate per argument. An empty digest gives NaN, or -2 for integer results. */
 function query(
   name: string,
   read: (call: Call, i: number) => number,
   kind: 'double' | 'integer',
   estimate: (all: Distribution, argument: number) => number,
 ) {
-  const ofNothing = kind === 'double' ? NaN : -2;
-  return command(name, -3, 'reads', (call) => {
+  const emptyResult = kind === 'double' ? NaN : -2;
+  return command(name, -3, 'reads', 'slow', (call) => {
     const all = KEYS.read(call).distribution;
+    // Validate all arguments before the reply begins.
     for (let i = 2; i < call.argc; i++) read(call, i);
     replyEach(call, (i) =>
-      call.reply[kind](all.total === 0 ? ofNothing : estimate(all, read(call, i))),
+      call.reply[kind](all.total === 0 ? emptyResult : estimate(all, read(call, i))),
     );
   });
 }
 
 function merge(call: Call, host: Host): void {
-  const end = 3 + wholeAt(call, 2, failure('numkeys needs to be a positive integer'), 1);
+  const end = 3 + readInteger(call, 2, failure('numkeys needs to be a positive integer'), 1);
   if (end > call.argc) throw wrongArity('tdigest.merge');
   const target = writeValue(call, 1, T_DIGEST_TYPE);
-  let [kept, given, highest] = [target, 0, 0];
+  let kept = target;
+  let requestedCompression = 0;
+  let highestCompression = 0;
   for (let i = end; i < call.argc; i++) {
-    if (call.is(i, 'compression')) given = wholeAt(call, ++i, BAD_COMPRESSION, 1, MAX_COMPRESSION);
-    else if (call.is(i, 'override')) kept = null;
+    if (call.is(i, 'compression')) {
+      requestedCompression = readInteger(call, ++i, BAD_COMPRESSION, 1, MAX_COMPRESSION);
+    } else if (call.is(i, 'override')) kept = null;
     else throw WRONG_KEYWORD;
   }
-  for (let i = 3; i < end; i++) highest = Math.max(highest, KEYS.read(call, i).get('compression'));
-  const compression = given || (kept?.get('compression') ?? highest);
+  for (let i = 3; i < end; i++) {
+    highestCompression = Math.max(highestCompression, KEYS.read(call, i).get('compression'));
+  }
+  const compression = requestedCompression || (kept?.get('compression') ?? highestCompression);
   const bytes = CENTROID_BYTES * capacityFor(compression);
   if (bytes > maxBytes(call, host)) throw TOO_LARGE;
   let all = kept?.centroids ?? new Float64Array(0);
   for (let i = 3; i < end; i++) {
-    if (all.byteLength > bytes) all = compressed(all, compression);
-    all = joined(all, KEYS.read(call, i).centroids);
-    if (!isWhole(totalWeight(all), 0)) throw OVERFLOW;
+    if (all.byteLength > bytes) all = compress(all, compression);
+    all = mergeSorted(all, KEYS.read(call, i).centroids);
+    if (!isIntegerIn(totalWeight(all), 0)) throw OVERFLOW;
   }
   if (target === null) KEYS.create(call, host, bytes, (digest) => digest.fill(all, compression));
   else target.fill(all, compression);

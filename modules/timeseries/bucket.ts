@@ -1,4 +1,4 @@
-/** The aggregators, for ranges, groups and rules alike. */
+/** The aggregators, which range queries, GROUPBY and compaction rules share. */
 import type { Sample } from './coder.js';
 
 /** Buckets of equal length, one of which begins at `alignment`. */
@@ -7,13 +7,13 @@ export interface Grid {
   readonly alignment: number;
 }
 
-/** The start of the first bucket may be negative. Its sample then has the time 0. */
+/** The start of the bucket that contains `time`. The first bucket can start before 0, and is then reported at 0. */
 export function bucketStart({ alignment, duration }: Grid, time: number): number {
   const offset = (time - alignment) % duration;
   return time - (offset < 0 ? offset + duration : offset);
 }
 
-/** All that the aggregators need to know of some samples. Only `nans` is about those that are NaN. */
+/** The running statistics from which all aggregators are computed. NaN values count only in `nans`. */
 export class Bucket {
   nans = 0;
   count = 0;
@@ -27,7 +27,7 @@ export class Bucket {
   first = NaN;
   lastTime = NaN;
   last = NaN;
-  /** Below the line through the samples. It alone needs them in the order of time. */
+  /** The area under the line through the samples. It is correct only if they were added in timestamp order. */
   area = 0;
 
   add({ time, value }: Sample): this {
@@ -35,21 +35,22 @@ export class Bucket {
       this.nans++;
       return this;
     }
-    const isOnly = ++this.count === 1;
+    const isFirst = ++this.count === 1;
     const distance = value - this.mean;
     this.sum += value;
+    // The distance between two finite values can overflow.
     this.mean += Number.isFinite(distance)
       ? distance / this.count
       : value / this.count - this.mean / this.count;
     this.squares += distance * (value - this.mean);
-    if (isOnly || value < this.min) this.min = value;
-    if (isOnly || value > this.max) this.max = value;
-    if (!isOnly) this.area += ((this.last + value) / 2) * (time - this.lastTime);
-    if (isOnly || time < this.firstTime) {
+    if (isFirst || value < this.min) this.min = value;
+    if (isFirst || value > this.max) this.max = value;
+    if (!isFirst) this.area += ((this.last + value) / 2) * (time - this.lastTime);
+    if (isFirst || time < this.firstTime) {
       this.firstTime = time;
       this.first = value;
     }
-    if (isOnly || time > this.lastTime) {
+    if (isFirst || time > this.lastTime) {
       this.lastTime = time;
       this.last = value;
     }
@@ -65,15 +66,17 @@ export interface Frame {
   after(): Sample | null;
 }
 
-/** The mean height, from one time to another, of the line through two samples. */
+/** The mean height between `start` and `end` of the line through two samples. */
 function meanOfLine(one: Sample, other: Sample, start: number, end: number): number {
   const middle = start - one.time + (end - start) / 2;
   return one.value + ((other.value - one.value) * middle) / (other.time - one.time);
 }
 
-/** The mean height of the line through all samples, as far as the frame has it. */
+/** The time-weighted average: the mean height, within the frame, of the line that connects the samples. */
 function timeWeighted(bucket: Bucket, frame: Frame): number {
-  const [before, after, { end, start }] = [frame.before(), frame.after(), frame];
+  const before = frame.before();
+  const after = frame.after();
+  const { end, start } = frame;
   if (bucket.count === 0) return before && after ? meanOfLine(before, after, start, end) : NaN;
   const first = { time: bucket.firstTime, value: bucket.first };
   const last = { time: bucket.lastTime, value: bucket.last };
@@ -86,7 +89,7 @@ function timeWeighted(bucket: Bucket, frame: Frame): number {
 const populationVariance = ({ count, squares }: Bucket) => squares / count;
 const sampleVariance = ({ count, squares }: Bucket) => squares / (count > 1 ? count - 1 : count);
 
-/** The aggregators that do not depend on time, which GROUPBY has too. */
+/** The aggregators that do not depend on timestamps. GROUPBY supports only these. */
 export const REDUCERS = {
   avg: ({ count, mean, sum }) => (Number.isFinite(sum) ? sum / count : mean),
   sum: ({ sum }) => sum,
@@ -112,13 +115,26 @@ export const AGGREGATORS: Readonly<Record<Aggregator, (bucket: Bucket, frame: Fr
   twa: timeWeighted,
 };
 
-/** Saved rules have the indexes of these. */
+/** Saved rules store an index into this list, so its order must not change. */
 export const AGGREGATOR_NAMES: readonly Aggregator[] = [
-  ...(['avg', 'sum', 'min', 'max', 'range', 'count', 'countnan', 'countall'] as const),
-  ...(['std.p', 'std.s', 'var.p', 'var.s', 'first', 'last', 'twa'] as const),
+  'avg',
+  'sum',
+  'min',
+  'max',
+  'range',
+  'count',
+  'countnan',
+  'countall',
+  'std.p',
+  'std.s',
+  'var.p',
+  'var.s',
+  'first',
+  'last',
+  'twa',
 ];
 
-/** A bucket of nothing but NaN is empty, except to the aggregators that count those. */
+/** A bucket that has only NaN values counts as empty, except for the aggregators that count them. */
 export function isEmptyFor(aggregator: Aggregator, { count, nans }: Bucket): boolean {
   return count === 0 && (nans === 0 || (aggregator !== 'countnan' && aggregator !== 'countall'));
 }

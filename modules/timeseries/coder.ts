@@ -1,12 +1,12 @@
 /**
- * Samples as bytes, each relative to the one before. Saved series have this format too.
+ * Delta encoding of samples, used in memory and in saved series. Each sample is encoded relative to the previous one:
  *
- *   varint  bit 0: a step follows; bits 1-2: the form; above: the difference of the values, with its sign in the lowest bit
- *   varint  the step from the time before, unless it is the step before
- *   double  the value, little-endian, in form 3
+ *   varint  bit 0: whether a step follows; bits 1-2: the form; bit 3: the sign of the value's delta; above: its magnitude
+ *   varint  the step from the previous timestamp, omitted if it equals the previous step
+ *   double  the value, little-endian, only in form 3
  *
- * In the forms 0 to 2 the value is a whole number of ones, hundredths or millionths. Form 3 with a difference is NaN. So a
- * regular series of whole numbers that change by less than 8 takes one byte a sample, and by less than 1,024 two.
+ * In forms 0 to 2, the value is an integer number of ones, hundredths or millionths. Form 3 with a nonzero delta means
+ * NaN. Integers at regular intervals take one byte per sample if they change by less than 8, and two below 1,024.
  *
  * Source for the steps: Pelkonen et al., "Gorilla: A Fast, Scalable, In-Memory Time Series Database" (2015).
  */
@@ -15,7 +15,9 @@ export const MAX_SAMPLE_BYTES = 17;
 
 const SCALES = [1, 100, 1_000_000];
 const RAW = 3;
-/** Below this, a difference and its four bits are a safe integer. */
+const HAS_STEP = 1;
+const IS_NEGATIVE = 8;
+/** Below this limit, a delta and its four flag bits fit in a safe integer. */
 const MAX_UNITS = 2 ** 47;
 
 const DOUBLE = new Float64Array(1);
@@ -26,13 +28,13 @@ export interface Sample {
   readonly value: number;
 }
 
-/** Samples in the order of their times. */
+/** Decoded samples in timestamp order. */
 export interface Run {
   readonly times: number[];
   readonly values: number[];
 }
 
-/** 0 for a value that is too large, for NaN and for -0. */
+/** Scales a value to an integer. Returns 0 for NaN, -0 and values that are too large. */
 function unitsOf(value: number, scale: number): number {
   const units = Math.round(value * scale) + 0;
   return Math.abs(units) < MAX_UNITS ? units : 0;
@@ -44,7 +46,7 @@ function formOf(value: number): number {
   return form < 0 ? RAW : form;
 }
 
-/** Writes or reads samples. Its state is the last of them. */
+/** Encodes or decodes consecutive samples. `time`, `step` and `value` describe the most recent one. */
 export class SampleCoder {
   time = 0;
   step = 0;
@@ -58,16 +60,16 @@ export class SampleCoder {
   }
 
   write(time: number, value: number, isCompressed: boolean): void {
-    const [step, form] = [time - this.time, isCompressed ? formOf(value) : RAW];
+    const step = time - this.time;
+    const form = isCompressed ? formOf(value) : RAW;
     const hasStep = step !== this.step || !isCompressed;
     const scale = SCALES[form];
     const difference =
       scale === undefined
         ? Number(Number.isNaN(value))
         : unitsOf(value, scale) - unitsOf(this.value, scale);
-    this.writeVarint(
-      16 * Math.abs(difference) + (difference < 0 ? 8 : 0) + 2 * form + Number(hasStep),
-    );
+    const flags = (difference < 0 ? IS_NEGATIVE : 0) | (form << 1) | (hasStep ? HAS_STEP : 0);
+    this.writeVarint(16 * Math.abs(difference) + flags);
     if (hasStep) this.writeVarint(step);
     if (form === RAW && difference === 0) {
       DOUBLE[0] = value;
@@ -78,15 +80,16 @@ export class SampleCoder {
     this.value = value;
   }
 
-  /** Reads past the end of bytes that are cut short, which `at` then shows. */
+  /** Decodes the next sample. If the input is truncated, `at` ends up beyond its length. */
   read(): void {
     const head = this.readVarint();
     const difference = Math.floor(head / 16);
     const scale = SCALES[(head >> 1) & 3];
-    if (head & 1) this.step = this.readVarint();
+    if (head & HAS_STEP) this.step = this.readVarint();
     this.time += this.step;
     if (scale !== undefined) {
-      this.value = (unitsOf(this.value, scale) + (head & 8 ? -difference : difference)) / scale;
+      const delta = head & IS_NEGATIVE ? -difference : difference;
+      this.value = (unitsOf(this.value, scale) + delta) / scale;
     } else if (difference !== 0) this.value = NaN;
     else {
       for (let i = 0; i < 8; i++) DOUBLE_BYTES[i] = this.bytes[this.at++] ?? 0;
@@ -112,7 +115,8 @@ export class SampleCoder {
   }
 
   private readVarint(): number {
-    for (let value = 0, factor = 1; ; factor *= 128) {
+    let value = 0;
+    for (let factor = 1; ; factor *= 128) {
       const byte = this.bytes[this.at++] ?? 0;
       value += (byte & 127) * factor;
       if (byte < 128) return value;
@@ -120,10 +124,11 @@ export class SampleCoder {
   }
 }
 
-/** The first index below `count` whose time is at least `time`; else `count`. */
+/** Binary search: the first index whose timestamp is at least `time`, or `count` if there is none. */
 export function lowerBound(count: number, timeAt: (index: number) => number, time: number): number {
   let low = 0;
-  for (let high = count; low < high; ) {
+  let high = count;
+  while (low < high) {
     const middle = (low + high) >>> 1;
     if (timeAt(middle) < time) low = middle + 1;
     else high = middle;

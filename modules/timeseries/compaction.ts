@@ -1,47 +1,70 @@
 /**
- * Keeps the destinations of a series' rules up to date. A bucket is written when a later one opens, and again from the
- * source's samples if one of those changes. Replicas do all of this by themselves.
+ * Keeps the destinations of compaction rules up to date. A bucket is written when a later one opens, and is recomputed
+ * when one of its samples changes. These writes are not propagated: replicas run the rules themselves.
  */
+
+import { seriesError } from './arguments.js';
 import { Bucket, bucketStart } from './bucket.js';
 import type { Sample } from './coder.js';
 import { Cursor, Neighbors } from './cursor.js';
 import type { KeyedSeries } from './links.js';
 import { forEachRow } from './range.js';
 import { Rule } from './rule.js';
-import { failure } from './words.js';
 
-/** Adds a sample to a series, or replaces one. */
+/**
+ * Adds or replaces a sample, and updates every rule of the series.
+ *
+ * @param isNew - Whether the series has no sample with this timestamp yet.
+ */
 export function putSample(source: KeyedSeries, sample: Sample, isNew: boolean): void {
-  const [{ time }, { last }] = [sample, source.series];
-  source.series.put(time, sample.value);
+  const { time, value } = sample;
+  const { last } = source.series;
+  source.series.put(time, value);
   for (const rule of Rule.allOf(source.series)) {
-    const isInOpen = rule.isOpen && bucketStart(rule, time) === bucketStart(rule, last.time);
-    // A time-weighted average depends on the order of its samples, and on the first number after them.
+    const isInOpenBucket = rule.isOpen && bucketStart(rule, time) === bucketStart(rule, last.time);
+    // A time-weighted average depends on the order of its samples, and on the first number after its bucket.
     const isWeighted = rule.aggregator === 'twa';
-    if (isInOpen && time === last.time && !(isWeighted && rule.settled.count === 0)) continue;
-    if (isInOpen && time > last.time) rule.settled.add(last);
-    else if (isInOpen && isNew && !isWeighted) rule.settled.add(sample);
-    else if (time <= last.time) recompute(source, rule, time, time);
-    else if (rule.isOpen) closeBucket(source, rule, last);
-    else rule.isOpen = true;
-    const endsNaNs = time > last.time && Number.isNaN(last.value) && !Number.isNaN(sample.value);
-    if (isWeighted && endsNaNs && rule.before !== null && rule.settled.count === 0)
+    const affectsPreviousBucket = isWeighted && rule.settled.count === 0;
+    if (isInOpenBucket && time === last.time && !affectsPreviousBucket) {
+      // The last sample was replaced. The rule's statistics do not include it yet.
+      continue;
+    }
+    if (isInOpenBucket && time > last.time) {
+      // An append within the open bucket. The previous last sample joins the statistics.
+      rule.settled.add(last);
+    } else if (isInOpenBucket && isNew && !isWeighted) {
+      // A late sample in the open bucket, for an aggregator that accepts any order.
+      rule.settled.add(sample);
+    } else if (time <= last.time) {
+      // Any other late sample or update, which running statistics cannot absorb.
       recompute(source, rule, time, time);
+    } else if (rule.isOpen) {
+      // An append beyond the open bucket, which is now complete.
+      closeBucket(source, rule, last);
+    } else {
+      // The first append since the rule was created or the series was emptied.
+      rule.isOpen = true;
+    }
+    // A time-weighted bucket that was followed only by NaN values can now be interpolated up to its end.
+    const endsNaNs = time > last.time && Number.isNaN(last.value) && !Number.isNaN(value);
+    if (isWeighted && endsNaNs && rule.before !== null && rule.settled.count === 0) {
+      recompute(source, rule, time, time);
+    }
     rule.save();
   }
 }
 
-/** Returns the number of samples. */
+/** Deletes the samples in an inclusive range, updates every rule, and returns the number of deleted samples. */
 export function deleteSamples(source: KeyedSeries, from: number, to: number): number {
   const { series } = source;
   const { horizon, last } = series;
   const cursor = new Cursor(series);
   if (!cursor.seek(from) || cursor.time > to) return 0;
   const first = cursor.time;
-  // Without the last sample, the bucket of an earlier one is open again.
+  // Deleting the last sample reopens the bucket of the sample before the range.
   const earliest = to >= last.time && cursor.step(-1) ? cursor.time : first;
   if (horizon > 0 && source.rules.some((rule) => bucketStart(rule, earliest) < horizon)) {
-    throw failure(
+    throw seriesError(
       'cannot delete samples of a compaction bucket that reaches beyond the retention period',
     );
   }
@@ -54,11 +77,15 @@ export function deleteSamples(source: KeyedSeries, from: number, to: number): nu
 }
 
 /** The start of the first bucket that has lost no sample to retention. */
-function firstWhole(rule: Rule, horizon: number): number {
+function firstCompleteBucket(rule: Rule, horizon: number): number {
   return horizon === 0 ? -Infinity : bucketStart(rule, horizon - 1) + rule.duration;
 }
 
-/** @param last - The last sample of the open bucket. That of the source is in a later one. */
+/**
+ * Writes the open bucket to the destination, along with any buckets that the destination missed.
+ *
+ * @param last - The last sample of that bucket. The source already has a sample in a later bucket.
+ */
 function closeBucket(source: KeyedSeries, rule: Rule, last: Sample): void {
   const { horizon, last: next } = source.series;
   const start = bucketStart(rule, last.time);
@@ -66,28 +93,27 @@ function closeBucket(source: KeyedSeries, rule: Rule, last: Sample): void {
   const { missedFrom, settled } = rule;
   if (settled.count > 0) rule.before = { time: settled.lastTime, value: settled.last };
   rule.settled = new Bucket();
-  const destination = reach(source, rule, start);
+  const destination = destinationOrDefer(source, rule, start);
   if (destination === null) return;
   rule.missedFrom = Infinity;
-  rewrite(
-    destination,
-    rule,
-    Math.max(missedFrom, firstWhole(rule, horizon)),
-    start - rule.duration,
-  );
+  const firstMissed = Math.max(missedFrom, firstCompleteBucket(rule, horizon));
+  rewrite(destination, rule, firstMissed, start - rule.duration);
   if (sample === null) return;
   destination.series.put(sample.time, sample.value);
   destination.changed('ts.add:dest');
 }
 
-/** The destination. While MIGRATE moves a slot key by key it may be on another node: the bucket is then made up for later. */
-function reach(source: KeyedSeries, rule: Rule, start: number): KeyedSeries | null {
+/**
+ * Returns the rule's destination. It can be on another node while MIGRATE moves a slot key by key. In that case, the
+ * rule remembers to write the buckets from `start` on later.
+ */
+function destinationOrDefer(source: KeyedSeries, rule: Rule, start: number): KeyedSeries | null {
   const destination = source.destinationOf(rule);
   if (destination === null) rule.missedFrom = Math.min(rule.missedFrom, start);
   return destination;
 }
 
-/** The samples of the source have changed from one time to another. */
+/** Recomputes the buckets that depend on the source's samples between `from` and `to`. */
 function recompute(
   source: KeyedSeries,
   rule: Rule,
@@ -96,11 +122,12 @@ function recompute(
   horizon = source.series.horizon,
 ): void {
   const { series } = source;
-  let [first, last] = [bucketStart(rule, from), bucketStart(rule, to)];
+  let first = bucketStart(rule, from);
+  let last = bucketStart(rule, to);
   if (rule.aggregator === 'twa') {
     const neighbors = new Neighbors(new Cursor(series));
     const earlier = bucketStart(rule, neighbors.around(from).before?.time ?? from);
-    if (earlier >= firstWhole(rule, horizon)) first = earlier;
+    if (earlier >= firstCompleteBucket(rule, horizon)) first = earlier;
     last = bucketStart(
       rule,
       neighbors.around(to + 1).after?.time ?? Math.max(series.last.time || 0, to),
@@ -109,25 +136,33 @@ function recompute(
   const open = series.chunkCount === 0 ? first : bucketStart(rule, series.last.time);
   if (last >= open) reopen(rule, open);
   first = Math.min(first, open);
-  const destination = reach(source, rule, first);
+  const destination = destinationOrDefer(source, rule, first);
   if (destination !== null) rewrite(destination, rule, first, last);
 }
 
+/** Makes the bucket at `start` the open one, and recomputes its statistics. */
 function reopen(rule: Rule, start: number): void {
-  const [cursor, { horizon, last }] = [new Cursor(rule.source), rule.source];
+  const cursor = new Cursor(rule.source);
+  const { horizon, last } = rule.source;
   rule.isOpen = rule.source.chunkCount > 0;
   rule.settled = new Bucket();
-  for (let has = cursor.seek(start); has && cursor.time < last.time; has = cursor.step())
+  for (
+    let hasSample = cursor.seek(start);
+    hasSample && cursor.time < last.time;
+    hasSample = cursor.step()
+  ) {
     rule.settled.add(cursor);
+  }
   const hasExpired = rule.before !== null && rule.before.time < Math.min(horizon, start);
   rule.before = new Neighbors(cursor).around(start).before ?? (hasExpired ? rule.before : null);
 }
 
-/** Writes the buckets with the starts from `first` to `last` anew, and removes those that are empty or open. */
+/** Rewrites the buckets that start between `first` and `last`, and removes the ones that are empty or open. */
 function rewrite(destination: KeyedSeries, rule: Rule, first: number, last: number): void {
   if (first > last) return;
   const { aggregator, alignment, duration, source } = rule;
-  const [end, open] = [last + duration, bucketStart(rule, source.last.time)];
+  const end = last + duration;
+  const open = bucketStart(rule, source.last.time);
   const aggregation = { aggregators: [aggregator], alignment, duration, showsEmpty: false };
   const range = {
     from: first,

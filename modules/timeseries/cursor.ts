@@ -1,8 +1,8 @@
-/** Reads the samples of a series in both directions. The series must not change meanwhile. */
+/** Iterates over the samples of a series in either direction. The series must not change during the iteration. */
 import { indexIn, type Run, type Sample } from './coder.js';
 import type { Series } from './series.js';
 
-/** Each move returns whether it has reached a sample. */
+/** `seek` and `step` return whether the cursor is at a sample. */
 export class Cursor implements Sample {
   time = NaN;
   value = NaN;
@@ -14,7 +14,7 @@ export class Cursor implements Sample {
   private run: Run = { times: [], values: [] };
   private index = 0;
 
-  /** @param latest - A sample after those of the series, which counts as one more chunk. */
+  /** @param latest - An extra sample after the end of the series, which is treated as one more chunk. */
   constructor(series: Series, latest: Sample | null = null) {
     this.series = series;
     this.latest = latest;
@@ -22,17 +22,18 @@ export class Cursor implements Sample {
     this.chunkCount = series.chunkCount + (latest === null ? 0 : 1);
   }
 
-  another(): Cursor {
+  clone(): Cursor {
     return new Cursor(this.series, this.latest);
   }
 
-  /** Goes to the first sample at or after a time, or with the direction -1 to the last one at or before it. */
+  /** Moves to the first sample at or after `time`. With direction -1, moves to the last sample at or before it. */
   seek(time: number, direction: 1 | -1 = 1): boolean {
     const from = direction === 1 ? Math.max(time, this.horizon) : time + 1;
     const { times } = this.run;
     const isInRun = from >= (times[0] ?? NaN) && from <= (times.at(-1) ?? NaN);
-    if (!isInRun && !this.open(Math.min(this.series.chunkAt(from), this.chunkCount - 1)))
+    if (!isInRun && !this.open(Math.min(this.series.chunkAt(from), this.chunkCount - 1))) {
       return false;
+    }
     this.index = indexIn(this.run, from) - (direction === 1 ? 1 : 0);
     return this.step(direction);
   }
@@ -59,11 +60,11 @@ export class Cursor implements Sample {
   }
 }
 
-/** Finds the samples on both sides of a time that are numbers and pass a filter. */
+/** Finds the nearest samples on both sides of a timestamp that pass a filter and are not NaN. */
 export class Neighbors {
   private readonly cursor: Cursor;
   private readonly passes: (sample: Sample) => boolean;
-  /** The last result. Without it, each empty bucket of a gap would search all of the gap. */
+  /** The previous result, cached so that the empty buckets in a gap do not each search the whole gap. */
   private gap: { before: Sample | null; after: Sample | null } | null = null;
 
   constructor(cursor: Cursor, passes: (sample: Sample) => boolean = () => true) {
@@ -71,24 +72,30 @@ export class Neighbors {
     this.passes = passes;
   }
 
-  /** A sample at the time itself is `after`. */
+  /** A sample exactly at `time` counts as `after`. */
   around(time: number): { before: Sample | null; after: Sample | null } {
     const { gap } = this;
     if (
       gap !== null &&
       (gap.before?.time ?? -Infinity) < time &&
       time <= (gap.after?.time ?? Infinity)
-    )
+    ) {
       return gap;
+    }
     this.gap = { before: this.find(time - 1, -1), after: this.find(time, 1) };
     return this.gap;
   }
 
   private find(from: number, direction: 1 | -1): Sample | null {
     const { cursor } = this;
-    for (let has = cursor.seek(from, direction); has; has = cursor.step(direction)) {
-      if (!Number.isNaN(cursor.value) && this.passes(cursor))
+    for (
+      let hasSample = cursor.seek(from, direction);
+      hasSample;
+      hasSample = cursor.step(direction)
+    ) {
+      if (!Number.isNaN(cursor.value) && this.passes(cursor)) {
         return { time: cursor.time, value: cursor.value };
+      }
     }
     return null;
   }

@@ -1,19 +1,19 @@
 /**
- * A series in RDB and DUMP. Equal series give equal bytes, wherever their chunks end.
+ * The format of a series in RDB files and DUMP payloads. It does not depend on chunk boundaries.
  *
- *   options   a double each
- *   labels    their number; the name and value of each
- *   source    1 and its key, or 0
- *   rules     their number; the key and the doubles of each
- *   samples   strings of 512, or fewer in the last, as coder.ts compresses them
+ *   options   one double per option
+ *   labels    the count, then the name and value of each label
+ *   source    1 and the source's key, or 0
+ *   rules     the count, then the destination key and the doubles of each rule
+ *   samples   strings of 512 samples (the last may have fewer), encoded by coder.ts
  */
 import { filled, type ModuleReader, type ValueType } from '../module.js';
+import { isTimestamp } from './arguments.js';
 import { MAX_SAMPLE_BYTES, SampleCoder } from './coder.js';
 import { Cursor } from './cursor.js';
-import { areValid, MAX_LABEL_BYTES } from './options.js';
+import { areValidOptions, MAX_LABEL_BYTES } from './options.js';
 import { MAX_RULES, RULE_NUMBERS, Rule } from './rule.js';
 import { MAX_CHUNK_SAMPLES, OPTION_NAMES, Series, type SeriesOptions, textOf } from './series.js';
-import { isTime } from './words.js';
 
 const VERSION = 1;
 const RUN = new Uint8Array(MAX_CHUNK_SAMPLES * MAX_SAMPLE_BYTES);
@@ -39,11 +39,15 @@ export const SERIES_TYPE: ValueType<Series> = {
       for (const number of numbers) out.double(Number.isNaN(number) ? NaN : number);
     }
     const cursor = new Cursor(series);
-    for (let has = cursor.seek(0); has; yield) {
+    let hasSample = cursor.seek(0);
+    while (hasSample) {
       const coder = new SampleCoder(RUN);
-      for (let i = 0; has && i < MAX_CHUNK_SAMPLES; i++, has = cursor.step())
+      for (let i = 0; hasSample && i < MAX_CHUNK_SAMPLES; i++) {
         coder.write(cursor.time, cursor.value, true);
+        hasSample = cursor.step();
+      }
       out.string(RUN.subarray(0, coder.at));
+      yield;
     }
   },
 
@@ -54,17 +58,12 @@ export const SERIES_TYPE: ValueType<Series> = {
       if (reader.unsigned() !== 0) series.source = reader.string();
       for (let left = Number(reader.unsigned()); left > 0; left--) {
         expect(left <= MAX_RULES, 'rules');
-        Rule.restore(
-          series,
-          reader.string(),
-          Array.from({ length: RULE_NUMBERS }, () => reader.double()),
-        );
+        const key = reader.string();
+        const numbers = Array.from({ length: RULE_NUMBERS }, () => reader.double());
+        Rule.restore(series, key, numbers);
       }
       while (reader.remaining > 0) appendSaved(series, reader.string());
-      expect(
-        Rule.allOf(series).every(({ isValid }) => isValid),
-        'rules',
-      );
+      for (const rule of Rule.allOf(series)) expect(rule.isValid, 'rules');
     });
   },
 };
@@ -76,14 +75,16 @@ function expect(isValid: boolean, part: string): void {
 function readOptions(reader: ModuleReader): SeriesOptions {
   const numbers = Object.fromEntries(OPTION_NAMES.map((name) => [name, reader.double()]));
   const labels = new Map<string, string>();
-  for (let [left, bytes] = [Number(reader.unsigned()), 0]; left > 0; left--) {
-    const [name, value] = [reader.string(), reader.string()];
+  let bytes = 0;
+  for (let left = Number(reader.unsigned()); left > 0; left--) {
+    const name = reader.string();
+    const value = reader.string();
     bytes += name.length + value.length;
     expect(bytes <= MAX_LABEL_BYTES, 'labels');
     labels.set(textOf(name), textOf(value));
   }
   const options = { ...(numbers as Omit<SeriesOptions, 'labels'>), labels };
-  expect(areValid(options), 'options');
+  expect(areValidOptions(options), 'options');
   return options;
 }
 
@@ -92,7 +93,7 @@ function appendSaved(series: Series, bytes: Uint8Array): void {
   const run = coder.readRun(Math.min(bytes.length, RUN.length));
   const lastTime = series.chunkCount === 0 ? -1 : series.last.time;
   const isInOrder = run.times.every(
-    (time, i) => isTime(time) && time > (run.times[i - 1] ?? lastTime),
+    (time, i) => isTimestamp(time) && time > (run.times[i - 1] ?? lastTime),
   );
   expect(
     isInOrder && coder.at === bytes.length && run.times.length <= MAX_CHUNK_SAMPLES,

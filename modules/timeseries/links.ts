@@ -1,26 +1,26 @@
 /**
- * The two ends of a rule. A source has the key of the destination, and the destination that of the source; the rule counts
- * only while they name each other. So whatever deletes or replaces one of the keys ends it, without this module being told,
- * and two keys that are restored or migrated one by one find each other again.
+ * Links the source and the destination of a compaction rule. Each stores the other's key, and the rule is active only
+ * while both keys match. Deleting or replacing either key therefore ends the rule without notifying this module, and
+ * keys that are restored or migrated separately are linked again automatically.
  */
 import { type Call, EventClass, type readKey, writeKey } from '../module.js';
+import { seriesError } from './arguments.js';
 import type { Sample } from './coder.js';
 import { SERIES_TYPE } from './format.js';
 import { MAX_RULES, Rule, type RuleShape } from './rule.js';
 import type { Series } from './series.js';
-import { failure } from './words.js';
 
-const isSame = (one: Uint8Array | null, other: Uint8Array) =>
+const isSameKey = (one: Uint8Array | null, other: Uint8Array) =>
   one !== null && Buffer.compare(one, other) === 0;
 
-/** A series with its key, in a command. */
+/** A series and its key. Valid only during one command. */
 export class KeyedSeries {
   readonly key: Uint8Array;
   readonly series: Series;
   private readonly call: Call;
   private readonly find: typeof readKey;
 
-  /** @param find - `readKey` or `writeKey`, for the other ends of its rules. */
+  /** @param find - `readKey` or `writeKey`, used to look up linked series. */
   constructor(call: Call, key: Uint8Array, series: Series, find = writeKey) {
     this.call = call;
     this.key = key;
@@ -28,20 +28,19 @@ export class KeyedSeries {
     this.find = find;
   }
 
-  /** Its rules that count. */
+  /** The active rules that have this series as their source. */
   get rules(): Rule[] {
     return Rule.allOf(this.series).filter((rule) => this.destinationOf(rule) !== null);
   }
 
-  /** The rule that writes to it. */
+  /** The active rule that has this series as its destination. */
   get incoming(): Rule | undefined {
-    const source = this.other(this.series.source);
-    return source === null
-      ? undefined
-      : Rule.allOf(source.series).find(({ key }) => isSame(key, this.key));
+    const source = this.findLinked(this.series.source);
+    if (source === null) return undefined;
+    return Rule.allOf(source.series).find(({ key }) => isSameKey(key, this.key));
   }
 
-  /** The sample that the open bucket of its source would give, for LATEST. */
+  /** For LATEST: the sample that the source's open bucket would produce if it closed now. */
   get latest(): Sample | null {
     const rule = this.incoming;
     const sample = rule?.isOpen ? rule.close(rule.source.last, null) : null;
@@ -49,8 +48,10 @@ export class KeyedSeries {
   }
 
   destinationOf(rule: Rule): KeyedSeries | null {
-    const destination = this.other(rule.key);
-    return destination !== null && isSame(destination.series.source, this.key) ? destination : null;
+    const destination = this.findLinked(rule.key);
+    return destination !== null && isSameKey(destination.series.source, this.key)
+      ? destination
+      : null;
   }
 
   changed(event?: string): void {
@@ -59,15 +60,18 @@ export class KeyedSeries {
     if (event !== undefined) effects.notify(db, EventClass.module, event, this.key);
   }
 
-  /** A series is a source or a destination, but never both. So rules form no chain and no cycle. */
+  /** Creates a rule. A series cannot be both a source and a destination, so rules never form chains or cycles. */
   link(destination: KeyedSeries, shape: RuleShape): void {
-    if (isSame(this.key, destination.key))
-      throw failure('the source key and destination key should be different');
-    if (this.incoming) throw failure('the source key already has a source rule');
-    if (this.rules.length === MAX_RULES) throw failure(`a series has at most ${MAX_RULES} rules`);
+    if (isSameKey(this.key, destination.key)) {
+      throw seriesError('the source key and destination key should be different');
+    }
+    if (this.incoming) throw seriesError('the source key already has a source rule');
+    if (this.rules.length === MAX_RULES) {
+      throw seriesError(`a series has at most ${MAX_RULES} rules`);
+    }
     destination.checkUnlinked();
-    this.dropDeadEnds();
-    destination.dropDeadEnds();
+    this.dropBrokenLinks();
+    destination.dropBrokenLinks();
     Rule.add(this.series, destination.key, shape);
     destination.series.source = this.key;
     this.changed('ts.createrule:src');
@@ -75,44 +79,48 @@ export class KeyedSeries {
   }
 
   checkUnlinked(): void {
-    if (this.incoming) throw failure('the destination key already has a src rule');
-    if (this.rules.length > 0) throw failure('the destination key already has a dst rule');
+    if (this.incoming) throw seriesError('the destination key already has a src rule');
+    if (this.rules.length > 0) throw seriesError('the destination key already has a dst rule');
   }
 
   unlink(key: Uint8Array): void {
-    const [rule, destination] = [this.rules.find((one) => isSame(one.key, key)), this.other(key)];
-    if (rule === undefined || destination === null) throw failure('compaction rule does not exist');
+    const rule = this.rules.find((candidate) => isSameKey(candidate.key, key));
+    const destination = this.findLinked(key);
+    if (rule === undefined || destination === null) {
+      throw seriesError('compaction rule does not exist');
+    }
     destination.series.source = null;
     rule.remove();
     this.changed('ts.deleterule:src');
     destination.changed('ts.deleterule:dest');
   }
 
-  /** The series has got this key in place of its own: tells the other ends. */
+  /** Updates the linked series after this one was renamed to `key`. */
   renamedTo(key: Uint8Array): void {
-    this.dropDeadEnds();
+    this.dropBrokenLinks();
     for (const rule of Rule.allOf(this.series)) {
-      const destination = this.other(rule.key) as KeyedSeries;
+      const destination = this.findLinked(rule.key) as KeyedSeries;
       destination.series.source = key;
       destination.changed();
     }
-    const source = this.other(this.series.source);
+    const source = this.findLinked(this.series.source);
     if (source === null) return;
     for (const rule of Rule.allOf(source.series).reverse()) {
-      if (isSame(rule.key, key)) rule.remove();
-      else if (isSame(rule.key, this.key)) rule.key = key;
+      if (isSameKey(rule.key, key)) rule.remove();
+      else if (isSameKey(rule.key, this.key)) rule.key = key;
     }
     source.changed();
   }
 
-  /** Must precede a change of names at either end, which could bring an ended rule back. */
-  private dropDeadEnds(): void {
-    for (const rule of Rule.allOf(this.series).reverse())
+  /** Must be called before a link's key changes, which could otherwise reactivate a rule that has ended. */
+  private dropBrokenLinks(): void {
+    for (const rule of Rule.allOf(this.series).reverse()) {
       if (this.destinationOf(rule) === null) rule.remove();
+    }
     if (this.incoming === undefined) this.series.source = null;
   }
 
-  private other(key: Uint8Array | null): KeyedSeries | null {
+  private findLinked(key: Uint8Array | null): KeyedSeries | null {
     const series = key && this.find(this.call, key, SERIES_TYPE);
     if (key === null || series === null || series.head === this.series.head) return null;
     return new KeyedSeries(this.call, key, series, this.find);

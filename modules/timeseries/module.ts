@@ -17,8 +17,10 @@ import {
 } from './writes.js';
 
 const UPDATED = ['RW', 'access', 'update'] as const;
-const [ONE, TWO, EVERY_THIRD] = [[key(1, UPDATED)], [key(1, UPDATED, 1)], [key(1, UPDATED, -1, 3)]];
-const READ = [key(1, ['RO', 'access'])];
+const WRITES_KEY = [key(1, UPDATED)];
+const WRITES_TWO_KEYS = [key(1, UPDATED, 1)];
+const WRITES_EVERY_THIRD = [key(1, UPDATED, -1, 3)];
+const READS_KEY = [key(1, ['RO', 'access'])];
 
 function declare(
   name: string,
@@ -39,19 +41,23 @@ export const timeseries: Module<SeriesSettings> = {
   parameters: PARAMETERS,
   types: [{ ...SERIES_TYPE, renamed }],
   commands: [
-    declare('TS.CREATE', -2, ['write', 'denyoom', 'fast'], ONE, create),
-    declare('TS.ALTER', -2, ['write', 'denyoom'], ONE, alter),
-    declare('TS.ADD', -4, ['write', 'denyoom'], ONE, add),
-    declare('TS.MADD', -4, ['write', 'denyoom'], EVERY_THIRD, addMany),
-    declare('TS.INCRBY', -3, ['write', 'denyoom'], ONE, (call, host) => increment(call, host, 1)),
-    declare('TS.DECRBY', -3, ['write', 'denyoom'], ONE, (call, host) => increment(call, host, -1)),
-    declare('TS.DEL', 4, ['write'], ONE, deleteRange),
-    declare('TS.CREATERULE', -6, ['write', 'denyoom', 'fast'], TWO, createRule),
-    declare('TS.DELETERULE', 3, ['write', 'fast'], TWO, deleteRule),
-    declare('TS.GET', -2, ['readonly', 'fast'], READ, get),
-    declare('TS.INFO', -2, ['readonly', 'fast'], READ, info),
-    declare('TS.RANGE', -4, ['readonly'], READ, (call, host) => range(call, host, 1)),
-    declare('TS.REVRANGE', -4, ['readonly'], READ, (call, host) => range(call, host, -1)),
+    declare('TS.CREATE', -2, ['write', 'denyoom', 'fast'], WRITES_KEY, create),
+    declare('TS.ALTER', -2, ['write', 'denyoom'], WRITES_KEY, alter),
+    declare('TS.ADD', -4, ['write', 'denyoom'], WRITES_KEY, add),
+    declare('TS.MADD', -4, ['write', 'denyoom'], WRITES_EVERY_THIRD, addMany),
+    declare('TS.INCRBY', -3, ['write', 'denyoom'], WRITES_KEY, (call, host) =>
+      increment(call, host, 1),
+    ),
+    declare('TS.DECRBY', -3, ['write', 'denyoom'], WRITES_KEY, (call, host) =>
+      increment(call, host, -1),
+    ),
+    declare('TS.DEL', 4, ['write'], WRITES_KEY, deleteRange),
+    declare('TS.CREATERULE', -6, ['write', 'denyoom', 'fast'], WRITES_TWO_KEYS, createRule),
+    declare('TS.DELETERULE', 3, ['write', 'fast'], WRITES_TWO_KEYS, deleteRule),
+    declare('TS.GET', -2, ['readonly', 'fast'], READS_KEY, get),
+    declare('TS.INFO', -2, ['readonly', 'fast'], READS_KEY, info),
+    declare('TS.RANGE', -4, ['readonly'], READS_KEY, (call, host) => range(call, host, 1)),
+    declare('TS.REVRANGE', -4, ['readonly'], READS_KEY, (call, host) => range(call, host, -1)),
     declare('TS.MGET', -3, ['readonly'], [], getMany),
     declare('TS.MRANGE', -5, ['readonly'], [], (call, host) => rangeMany(call, host, 1)),
     declare('TS.MREVRANGE', -5, ['readonly'], [], (call, host) => rangeMany(call, host, -1)),

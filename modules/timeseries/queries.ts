@@ -1,5 +1,6 @@
-/** The commands that read all series with some labels. */
+/** The commands that query several series by label: TS.QUERYINDEX, TS.MGET, TS.MRANGE and TS.MREVRANGE. */
 import type { Call, ReplyWriter } from '../module.js';
+import { SeriesArguments, seriesError } from './arguments.js';
 import { Bucket, REDUCERS, type Reducer } from './bucket.js';
 import { type Condition, readCondition, select } from './filter.js';
 import type { KeyedSeries } from './links.js';
@@ -8,100 +9,104 @@ import { RangeQuery } from './range-query.js';
 import { beginEntries, beginEntry, type Label, replyLabels, replyLast } from './reads.js';
 import { type Labels, textOf } from './series.js';
 import type { Host } from './settings.js';
-import { failure, Words } from './words.js';
 
 /** These end the names after SELECTED_LABELS. */
 const KEYWORD =
   /^(filter|filter_by_ts|filter_by_value|withlabels|latest|count|align|aggregation|groupby)$/;
-/** Each is repeated in the reply for every series. */
+/** Maximum total size of the names after SELECTED_LABELS. The reply repeats them for every series. */
 const MAX_SELECTED_BYTES = 4096;
-/** The heap of one time of a group. */
+/** Estimated heap usage per timestamp of a group. */
 const GROUP_ROW_BYTES = 400;
 
-/** The options that choose series, and the labels to reply with. */
+/** The FILTER, WITHLABELS and SELECTED_LABELS options. */
 class Selection {
-  private readonly words: Words;
+  private readonly args: SeriesArguments;
   private readonly conditions: Condition[] = [];
   private shown: 'all' | string[] | null = null;
 
-  constructor(words: Words) {
-    this.words = words;
+  constructor(args: SeriesArguments) {
+    this.args = args;
   }
 
-  /** Returns whether the next option is one of its own. */
+  /** Consumes the next option if it is one of these, and returns whether it did. */
   readOption(): boolean {
-    const { words } = this;
-    if (words.accept('filter')) {
-      do this.conditions.push(readCondition(words));
-      while (words.next.includes('='));
+    const { args } = this;
+    if (args.accept('filter')) {
+      do this.conditions.push(readCondition(args));
+      while (args.next.includes('='));
       return true;
     }
-    const showsAll = words.accept('withlabels');
-    if (!showsAll && !words.accept('selected_labels')) return false;
-    if (this.shown !== null) throw failure('cannot accept WITHLABELS and SELECTED_LABELS together');
-    this.shown = showsAll ? 'all' : readNames(words);
+    const showsAll = args.accept('withlabels');
+    if (!showsAll && !args.accept('selected_labels')) return false;
+    if (this.shown !== null) {
+      throw seriesError('cannot accept WITHLABELS and SELECTED_LABELS together');
+    }
+    this.shown = showsAll ? 'all' : readNames(args);
     return true;
   }
 
   find(host: Host): KeyedSeries[] {
-    const { call } = this.words;
-    if (this.conditions.length === 0) throw failure('missing FILTER argument');
-    const [found, caller] = [select(call, this.conditions), host.callerOf(call)];
-    if (found.every(({ key }) => caller.mayAccessKey(key, 'read'))) return found;
-    throw failure(
+    const { call } = this.args;
+    if (this.conditions.length === 0) throw seriesError('missing FILTER argument');
+    const matches = select(call, this.conditions);
+    const caller = host.callerOf(call);
+    if (matches.every(({ key }) => caller.mayAccessKey(key, 'read'))) return matches;
+    throw seriesError(
       "current user doesn't have read permission to one or more keys that match the specified filter",
     );
   }
 
-  /** The labels to reply with: `all`, or those of `named` that were asked for. */
-  labels(all: () => Labels, named = all): Label[] {
+  /** The labels for the reply. WITHLABELS returns `all`, and SELECTED_LABELS picks from `selectable`. */
+  labels(all: () => Labels, selectable = all): Label[] {
     const { shown } = this;
-    if (shown === null || shown === 'all') return shown === null ? [] : [...all()];
-    const labels = named();
+    if (shown === null) return [];
+    if (shown === 'all') return [...all()];
+    const labels = selectable();
     return shown.map((name) => [name, labels.get(name)]);
   }
 }
 
-function readNames(words: Words): string[] {
-  const otherwise = failure(
+function readNames(args: SeriesArguments): string[] {
+  const error = seriesError(
     `SELECTED_LABELS takes names of at most ${MAX_SELECTED_BYTES} bytes in all`,
   );
   const names = new Set<string>();
-  for (let bytes = 0; names.size === 0 || (words.hasMore && !KEYWORD.test(words.next)); ) {
-    const name = words.text(otherwise);
+  let bytes = 0;
+  while (names.size === 0 || (args.hasMore && !KEYWORD.test(args.next))) {
+    const name = args.text(error);
     bytes += name.length;
-    if (bytes > MAX_SELECTED_BYTES) throw otherwise;
+    if (bytes > MAX_SELECTED_BYTES) throw error;
     names.add(name);
   }
   return [...names];
 }
 
-/** As in Redis, and as KEYS does, it also lists keys that the user may not read. */
+/** Like KEYS, and as in Redis, this also lists keys that the user has no permission to read. */
 export function queryIndex(call: Call): void {
   const conditions: Condition[] = [];
-  for (const words = new Words(call, 1); words.hasMore; ) conditions.push(readCondition(words));
-  const found = select(call, conditions);
-  call.reply.set(found.length);
-  for (const { key } of found) call.reply.bulk(key);
+  const args = new SeriesArguments(call, 1);
+  while (args.hasMore) conditions.push(readCondition(args));
+  const matches = select(call, conditions);
+  call.reply.set(matches.length);
+  for (const { key } of matches) call.reply.bulk(key);
 }
 
 export function getMany(call: Call, host: Host): void {
-  const [{ reply }, words] = [call, new Words(call, 1)];
-  const selection = new Selection(words);
+  const { reply } = call;
+  const args = new SeriesArguments(call, 1);
+  const selection = new Selection(args);
   let hasLatest = false;
-  while (words.hasMore) {
-    if (words.accept('latest')) hasLatest = true;
-    else if (!selection.readOption()) throw words.unexpected();
+  while (args.hasMore) {
+    if (args.accept('latest')) hasLatest = true;
+    else if (!selection.readOption()) throw args.unexpected();
   }
-  const found = selection.find(host);
-  beginEntries(reply, found.length);
-  for (const one of found) {
-    beginEntry(reply, one.key, 2);
-    replyLabels(
-      reply,
-      selection.labels(() => one.series.labels),
-    );
-    replyLast(reply, one, hasLatest);
+  const matches = selection.find(host);
+  beginEntries(reply, matches.length);
+  for (const match of matches) {
+    beginEntry(reply, match.key, 2);
+    const labels = selection.labels(() => match.series.labels);
+    replyLabels(reply, labels);
+    replyLast(reply, match, hasLatest);
   }
 }
 
@@ -111,43 +116,43 @@ interface Grouping {
 }
 
 export function rangeMany(call: Call, host: Host, direction: 1 | -1): void {
-  const [{ reply }, words] = [call, new Words(call, 1)];
-  const selection = new Selection(words);
+  const { reply } = call;
+  const args = new SeriesArguments(call, 1);
+  const selection = new Selection(args);
   let grouping: Grouping | undefined;
-  const query = new RangeQuery(words, direction, () => {
-    if (!words.accept('groupby')) return selection.readOption();
-    grouping = readGrouping(words);
+  const query = new RangeQuery(args, direction, () => {
+    if (!args.accept('groupby')) return selection.readOption();
+    grouping = readGrouping(args);
     return true;
   });
   const { aggregators = [] } = query.aggregation ?? {};
-  if (grouping && aggregators.length > 1)
-    throw failure('GROUPBY is not allowed with multiple aggregators');
-  const found = selection.find(host);
-  query.checkEmptyBuckets(host, found);
-  if (grouping) return replyGroups(call, found, grouping, selection, query);
-  beginEntries(reply, found.length);
-  for (const one of found) {
-    beginEntry(reply, one.key, reply.resp === 3 ? 3 : 2);
-    replyLabels(
-      reply,
-      selection.labels(() => one.series.labels),
-    );
+  if (grouping && aggregators.length > 1) {
+    throw seriesError('GROUPBY is not allowed with multiple aggregators');
+  }
+  const matches = selection.find(host);
+  query.checkEmptyBuckets(host, matches);
+  if (grouping) return replyGroups(call, matches, grouping, selection, query);
+  beginEntries(reply, matches.length);
+  for (const match of matches) {
+    beginEntry(reply, match.key, reply.resp === 3 ? 3 : 2);
+    const labels = selection.labels(() => match.series.labels);
+    replyLabels(reply, labels);
     replyMetadata(reply, 'aggregators', aggregators);
-    query.replyRows(reply, (visit) => query.forEachRow(one, visit));
+    query.replyRows(reply, (visit) => query.forEachRow(match, visit));
   }
 }
 
-function readGrouping(words: Words): Grouping {
-  const otherwise = failure('GROUPBY takes a label, REDUCE and a reducer');
-  const label = words.text(otherwise);
-  words.oneOf(['reduce'], otherwise);
+function readGrouping(args: SeriesArguments): Grouping {
+  const error = seriesError('GROUPBY takes a label, REDUCE and a reducer');
+  const label = args.text(error);
+  args.oneOf(['reduce'], error);
   return {
     label,
-    reducer: words.oneOf(Object.keys(REDUCERS) as Reducer[], failure('Invalid reducer type')),
+    reducer: args.oneOf(Object.keys(REDUCERS) as Reducer[], seriesError('Invalid reducer type')),
   };
 }
 
-/** Only RESP3 has it. */
+/** Writes a map with one list. RESP2 replies omit it. */
 function replyMetadata(reply: ReplyWriter, name: string, texts: readonly string[]): void {
   if (reply.resp === 2) return;
   reply.map(1);
@@ -156,37 +161,35 @@ function replyMetadata(reply: ReplyWriter, name: string, texts: readonly string[
   for (const text of texts) reply.latin1(text);
 }
 
-/** A series without the label is in no group. */
+/** Writes the reply for GROUPBY. Series that do not have the label are skipped. */
 function replyGroups(
   call: Call,
-  found: readonly KeyedSeries[],
+  matches: readonly KeyedSeries[],
   { label, reducer }: Grouping,
   selection: Selection,
   query: RangeQuery,
 ): void {
   const { reply } = call;
   const groups = new Map<string, KeyedSeries[]>();
-  for (const one of found) {
-    const value = one.series.labels.get(label);
+  for (const match of matches) {
+    const value = match.series.labels.get(label);
     if (value === undefined) continue;
     call.heap.reserve(GROUP_ROW_BYTES + value.length);
     if (!groups.has(value)) groups.set(value, []);
-    groups.get(value)?.push(one);
+    groups.get(value)?.push(match);
   }
   beginEntries(reply, groups.size);
-  for (const [value, members] of [...groups].sort(([one], [other]) => (one < other ? -1 : 1))) {
+  for (const [value, members] of [...groups].sort(([a], [b]) => (a < b ? -1 : 1))) {
     call.heap.reserve(members.reduce((sum, { key }) => sum + 50 + 2 * key.length, 0));
     const sources = members.map(({ key }) => textOf(key));
-    const own = new Map([[label, value]]);
-    if (reply.resp === 2) own.set('__reducer__', reducer).set('__source__', sources.join());
+    const groupLabels = new Map([[label, value]]);
+    if (reply.resp === 2) groupLabels.set('__reducer__', reducer).set('__source__', sources.join());
     beginEntry(reply, Buffer.from(`${label}=${value}`, 'latin1'), reply.resp === 3 ? 4 : 2);
-    replyLabels(
-      reply,
-      selection.labels(
-        () => own,
-        () => new Map([...sharedLabels(members), ...own]),
-      ),
+    const labels = selection.labels(
+      () => groupLabels,
+      () => new Map([...sharedLabels(members), ...groupLabels]),
     );
+    replyLabels(reply, labels);
     replyMetadata(reply, 'reducers', [reducer]);
     replyMetadata(reply, 'sources', sources);
     query.replyRows(reply, (visit) => reduce(call, members, reducer, query, visit));
@@ -203,6 +206,7 @@ function sharedLabels(members: readonly KeyedSeries[]): Labels {
   return shared;
 }
 
+/** Combines the rows of a group's members, timestamp by timestamp. */
 function reduce(
   { heap }: Call,
   members: readonly KeyedSeries[],
@@ -211,16 +215,19 @@ function reduce(
   visit: RowVisitor,
 ): void {
   const buckets = new Map<number, Bucket>();
-  for (const one of members) {
-    query.forEachRow(one, (time, [value = NaN]) => {
+  for (const match of members) {
+    query.forEachRow(match, (time, [value = NaN]) => {
       heap.reserve(GROUP_ROW_BYTES);
-      buckets.set(time, (buckets.get(time) ?? new Bucket()).add({ time, value }));
+      const bucket = buckets.get(time) ?? new Bucket();
+      bucket.add({ time, value });
+      buckets.set(time, bucket);
     });
   }
   const times = Float64Array.from(buckets.keys()).sort();
-  for (const time of (query.direction === 1 ? times : times.reverse()).subarray(0, query.count)) {
+  if (query.direction === -1) times.reverse();
+  for (const time of times.subarray(0, query.count)) {
     const bucket = buckets.get(time) as Bucket;
-    // Unlike the sum of an empty bucket, that of a group without numbers is not 0.
+    // The sum of a group that has only NaN values is NaN, whereas the sum of an empty bucket is 0.
     visit(time, [reducer === 'sum' && bucket.count === 0 ? NaN : REDUCERS[reducer](bucket)]);
   }
 }

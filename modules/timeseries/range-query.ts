@@ -1,5 +1,13 @@
-/** The options of TS.RANGE and its like, and their replies. */
+/** Parses the options of the range commands, and writes their rows. */
 import type { ReplyWriter } from '../module.js';
+import {
+  BAD_AGGREGATOR,
+  BAD_DURATION,
+  MAX_TIME,
+  SeriesArguments,
+  seriesError,
+  valueText,
+} from './arguments.js';
 import { AGGREGATOR_NAMES, type Aggregator } from './bucket.js';
 import type { Sample } from './coder.js';
 import { Cursor } from './cursor.js';
@@ -12,10 +20,9 @@ import {
   type RowVisitor,
 } from './range.js';
 import type { Host } from './settings.js';
-import { BAD_AGGREGATOR, BAD_DURATION, failure, MAX_TIME, valueText, Words } from './words.js';
 
 const MAX_AGGREGATORS = 16;
-/** BUCKETTIMESTAMP: where in its bucket the time of a row is. */
+/** For BUCKETTIMESTAMP: the position of a row's timestamp, as a fraction of the bucket's duration. */
 const BUCKET_TIMES = new Map(
   Object.entries({ '-': 0, start: 0, low: 0, '~': 0.5, mid: 0.5, '+': 1, end: 1, high: 1 }),
 );
@@ -26,7 +33,7 @@ export class RangeQuery implements Range {
   readonly direction: 1 | -1;
   count = Infinity;
   aggregation: Aggregation | null = null;
-  private readonly words: Words;
+  private readonly args: SeriesArguments;
   private readonly boundsAt: number;
   private hasLatest = false;
   private times: Set<number> | null = null;
@@ -34,16 +41,17 @@ export class RangeQuery implements Range {
   /** The options that need AGGREGATION, and may come before it. */
   private readonly buckets: { alignment?: number; showsEmpty?: boolean; timeShare?: number } = {};
 
-  /** @param readOther - Reads an option that the command has besides, and returns whether there was one. */
-  constructor(words: Words, direction: 1 | -1, readOther = () => false) {
-    this.words = words;
+  /** @param readOther - Consumes an option that is specific to the command, and returns whether there was one. */
+  constructor(args: SeriesArguments, direction: 1 | -1, readOther = () => false) {
+    this.args = args;
     this.direction = direction;
-    this.boundsAt = words.at;
-    [this.from, this.to] = words.bounds();
-    while (words.hasMore) if (!readOther()) this.readOption();
+    this.boundsAt = args.at;
+    [this.from, this.to] = args.bounds();
+    while (args.hasMore) if (!readOther()) this.readOption();
     if (this.aggregation !== null) this.aggregation = { ...this.aggregation, ...this.buckets };
-    else if (Object.keys(this.buckets).length > 0)
-      throw failure('ALIGN, BUCKETTIMESTAMP and EMPTY can only be used with AGGREGATION');
+    else if (Object.keys(this.buckets).length > 0) {
+      throw seriesError('ALIGN, BUCKETTIMESTAMP and EMPTY can only be used with AGGREGATION');
+    }
   }
 
   readonly passes = ({ time, value }: Sample): boolean => {
@@ -54,22 +62,24 @@ export class RangeQuery implements Range {
     );
   };
 
-  /** Two samples can have any number of buckets between them. Those beyond the number of samples are certainly empty. */
-  checkEmptyBuckets({ settings }: Host, all: readonly KeyedSeries[]): void {
+  /**
+   * Enforces `max-empty-buckets`, because two samples can be any number of buckets apart. The number of buckets minus
+   * the number of samples is a lower bound on the empty ones.
+   */
+  checkEmptyBuckets({ settings }: Host, targets: readonly KeyedSeries[]): void {
     const { aggregation } = this;
     if (!aggregation?.showsEmpty) return;
     let empty = 0;
-    for (const one of all)
-      empty += Math.max(
-        countBuckets(this.cursorOf(one), this, aggregation) - one.series.sampleCount,
-        0,
-      );
+    for (const target of targets) {
+      const bucketCount = countBuckets(this.cursorOf(target), this, aggregation);
+      empty += Math.max(bucketCount - target.series.sampleCount, 0);
+    }
     if (empty * aggregation.aggregators.length <= settings['max-empty-buckets']) return;
-    throw failure('the range has more empty buckets than timeseries.max-empty-buckets allows');
+    throw seriesError('the range has more empty buckets than timeseries.max-empty-buckets allows');
   }
 
-  forEachRow(one: KeyedSeries, visit: RowVisitor): void {
-    forEachRow(this.cursorOf(one), this, visit);
+  forEachRow(target: KeyedSeries, visit: RowVisitor): void {
+    forEachRow(this.cursorOf(target), this, visit);
   }
 
   /** Replies with the rows that `produce` passes to its argument. */
@@ -78,82 +88,81 @@ export class RangeQuery implements Range {
     const array = reply.defer();
     let count = 0;
     produce((time, values) => {
-      replyRow(
-        reply,
-        time + offset > MAX_TIME ? BigInt(time) + BigInt(offset) : Math.max(time + offset, 0),
-        values,
-      );
+      const isSafeInteger = time + offset <= MAX_TIME;
+      const timestamp = isSafeInteger ? Math.max(time + offset, 0) : BigInt(time) + BigInt(offset);
+      replyRow(reply, timestamp, values);
       count++;
     });
     reply.resolveArray(array, count);
   }
 
-  private cursorOf(one: KeyedSeries): Cursor {
-    return new Cursor(one.series, this.hasLatest ? one.latest : null);
+  private cursorOf(target: KeyedSeries): Cursor {
+    return new Cursor(target.series, this.hasLatest ? target.latest : null);
   }
 
   private readOption(): void {
-    const { buckets, words } = this;
-    if (words.accept('latest')) this.hasLatest = true;
-    else if (words.accept('count')) this.count = words.amount(failure('Invalid COUNT value'), 1);
-    else if (words.accept('filter_by_ts')) this.times = readTimes(words);
-    else if (words.accept('filter_by_value')) {
+    const { buckets, args } = this;
+    if (args.accept('latest')) this.hasLatest = true;
+    else if (args.accept('count')) this.count = args.amount(seriesError('Invalid COUNT value'), 1);
+    else if (args.accept('filter_by_ts')) this.times = readTimes(args);
+    else if (args.accept('filter_by_value')) {
       this.values = [
-        words.double(failure("Couldn't parse MIN")),
-        words.double(failure("Couldn't parse MAX")),
+        args.double(seriesError("Couldn't parse MIN")),
+        args.double(seriesError("Couldn't parse MAX")),
       ];
-    } else if (words.accept('aggregation')) {
-      const aggregators = readAggregators(words);
+    } else if (args.accept('aggregation')) {
+      const aggregators = readAggregators(args);
       this.aggregation = {
         aggregators,
-        duration: words.amount(BAD_DURATION, 1),
+        duration: args.amount(BAD_DURATION, 1),
         alignment: 0,
         showsEmpty: false,
       };
-    } else if (words.accept('align')) buckets.alignment = this.readAlignment();
-    else if (words.accept('empty')) buckets.showsEmpty = true;
-    else if (words.accept('buckettimestamp')) {
-      const word = words.oneOf(
+    } else if (args.accept('align')) buckets.alignment = this.readAlignment();
+    else if (args.accept('empty')) buckets.showsEmpty = true;
+    else if (args.accept('buckettimestamp')) {
+      const word = args.oneOf(
         [...BUCKET_TIMES.keys()],
-        failure('unknown BUCKETTIMESTAMP parameter'),
+        seriesError('unknown BUCKETTIMESTAMP parameter'),
       );
       buckets.timeShare = BUCKET_TIMES.get(word) as number;
-    } else throw words.unexpected();
+    } else throw args.unexpected();
   }
 
   private readAlignment(): number {
-    const { words } = this;
-    const isStart = words.accept('-') || words.accept('start');
-    if (!isStart && !words.accept('+') && !words.accept('end'))
-      return words.time(failure('unknown ALIGN parameter'));
+    const { args } = this;
+    const isStart = args.accept('-') || args.accept('start');
+    if (!isStart && !args.accept('+') && !args.accept('end')) {
+      return args.time(seriesError('unknown ALIGN parameter'));
+    }
     const side = isStart ? 'start' : 'end';
-    const bound = new Words(words.call, this.boundsAt + (isStart ? 0 : 1));
+    const bound = new SeriesArguments(args.call, this.boundsAt + (isStart ? 0 : 1));
     return bound.time(
-      failure(`${side} alignment can only be used with explicit ${side} timestamp`),
+      seriesError(`${side} alignment can only be used with explicit ${side} timestamp`),
     );
   }
 }
 
-function readTimes(words: Words): Set<number> {
-  const [times, otherwise] = [
-    new Set<number>(),
-    failure('FILTER_BY_TS takes from 1 to 1000000 timestamps'),
-  ];
+function readTimes(args: SeriesArguments): Set<number> {
+  const times = new Set<number>();
+  const error = seriesError('FILTER_BY_TS takes from 1 to 1000000 timestamps');
   do {
-    words.call.heap.reserve(100);
-    if (times.add(words.time(otherwise)).size > 1_000_000) throw otherwise;
-  } while (/^\d/.test(words.next));
+    args.call.heap.reserve(100);
+    times.add(args.time(error));
+    if (times.size > 1_000_000) throw error;
+  } while (/^\d/.test(args.next));
   return times;
 }
 
-function readAggregators(words: Words): Aggregator[] {
-  const names = words
+function readAggregators(args: SeriesArguments): Aggregator[] {
+  const names = args
     .text(BAD_AGGREGATOR)
     .toLowerCase()
     .split(',', MAX_AGGREGATORS + 1) as Aggregator[];
   if (!names.every((name) => AGGREGATOR_NAMES.includes(name))) throw BAD_AGGREGATOR;
-  if (names.length > MAX_AGGREGATORS)
-    throw failure(`a range has at most ${MAX_AGGREGATORS} aggregators`);
+  if (names.length > MAX_AGGREGATORS) {
+    throw seriesError(`a range has at most ${MAX_AGGREGATORS} aggregators`);
+  }
   return names;
 }
 

@@ -1,4 +1,4 @@
-/** Goes through the samples or the buckets of a range. */
+/** Iterates over the samples or the buckets of a range. */
 import {
   AGGREGATORS,
   type Aggregator,
@@ -16,31 +16,30 @@ export interface Aggregation extends Grid {
 }
 
 export interface Range {
-  /** Both are included. */
+  /** Both bounds are inclusive. */
   readonly from: number;
   readonly to: number;
   readonly direction: 1 | -1;
-  /** The most rows. */
+  /** The maximum number of rows. */
   readonly count: number;
   readonly passes: (sample: Sample) => boolean;
   readonly aggregation: Aggregation | null;
 }
 
-/** Gets a sample, or the start of a bucket and a value for each aggregator. */
+/** Receives a sample, or the start of a bucket with one value per aggregator. */
 export type RowVisitor = (time: number, values: readonly number[]) => void;
 
 export function forEachRow(cursor: Cursor, range: Range, visit: RowVisitor): void {
   const { aggregation, direction, from, passes, to } = range;
   if (aggregation !== null) return forEachBucket(cursor, range, aggregation, visit);
-  let has = cursor.seek(direction === 1 ? from : to, direction);
-  for (
-    let left = range.count;
-    has && left > 0 && cursor.time >= from && cursor.time <= to;
-    has = cursor.step(direction)
-  ) {
-    if (!passes(cursor)) continue;
-    visit(cursor.time, [cursor.value]);
-    left--;
+  let hasSample = cursor.seek(direction === 1 ? from : to, direction);
+  let left = range.count;
+  while (hasSample && left > 0 && cursor.time >= from && cursor.time <= to) {
+    if (passes(cursor)) {
+      visit(cursor.time, [cursor.value]);
+      left--;
+    }
+    hasSample = cursor.step(direction);
   }
 }
 
@@ -62,7 +61,7 @@ function coveredPart(cursor: Cursor, { from, to }: Range): [first: number, last:
   ];
 }
 
-/** A bucket is read forwards in both directions, so that its sums are rounded alike. */
+/** Each bucket is read forwards even in a reverse range, so that its sums are rounded the same way. */
 function forEachBucket(
   cursor: Cursor,
   range: Range,
@@ -71,16 +70,24 @@ function forEachBucket(
 ): void {
   const { direction, from, passes, to } = range;
   const { aggregators, duration, showsEmpty } = aggregation;
-  const neighbors = new Neighbors(cursor.another(), passes);
+  const neighbors = new Neighbors(cursor.clone(), passes);
   const [first, last] = showsEmpty ? coveredPart(cursor, range) : [from, to];
-  const nextFrom = (time: number) =>
-    showsEmpty ? time : cursor.seek(time, direction) ? cursor.time : NaN;
+  const nextFrom = (time: number) => {
+    if (showsEmpty) return time;
+    return cursor.seek(time, direction) ? cursor.time : NaN;
+  };
   let time = nextFrom(direction === 1 ? first : last);
-  for (let left = range.count; left > 0 && time >= first && time <= last; ) {
+  let left = range.count;
+  while (left > 0 && time >= first && time <= last) {
     const start = bucketStart(aggregation, time);
-    const [low, high] = [Math.max(start, from), Math.min(start + duration - 1, to)];
+    const low = Math.max(start, from);
+    const high = Math.min(start + duration - 1, to);
     const bucket = new Bucket();
-    for (let has = cursor.seek(low); has && cursor.time <= high; has = cursor.step()) {
+    for (
+      let hasSample = cursor.seek(low);
+      hasSample && cursor.time <= high;
+      hasSample = cursor.step()
+    ) {
       if (passes(cursor)) bucket.add(cursor);
     }
     if (showsEmpty || !aggregators.every((name) => isEmptyFor(name, bucket))) {
@@ -90,10 +97,8 @@ function forEachBucket(
         before: () => neighbors.around(low).before,
         after: () => neighbors.around(high + 1).after,
       };
-      visit(
-        start,
-        aggregators.map((name) => AGGREGATORS[name](bucket, frame)),
-      );
+      const values = aggregators.map((name) => AGGREGATORS[name](bucket, frame));
+      visit(start, values);
       left--;
     }
     time = nextFrom(direction === 1 ? start + duration : start - 1);

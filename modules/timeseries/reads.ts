@@ -1,26 +1,28 @@
 /** The commands that read one series. */
 import { type Call, type ReplyWriter, readKey, readValue } from '../module.js';
+import { NO_KEY, SeriesArguments } from './arguments.js';
 import { Cursor } from './cursor.js';
 import { SERIES_TYPE } from './format.js';
 import { KeyedSeries } from './links.js';
 import { RangeQuery, replyRow } from './range-query.js';
 import { ENCODINGS, type Series } from './series.js';
 import type { Host } from './settings.js';
-import { NO_KEY, Words } from './words.js';
 
 export function get(call: Call): void {
-  replyLast(call.reply, existing(call), hasFlag(call, 'latest'));
+  replyLast(call.reply, requireSeries(call), hasFlag(call, 'latest'));
 }
 
 export function range(call: Call, host: Host, direction: 1 | -1): void {
-  const [one, query] = [existing(call), new RangeQuery(new Words(call, 2), direction)];
-  query.checkEmptyBuckets(host, [one]);
-  query.replyRows(call.reply, (visit) => query.forEachRow(one, visit));
+  const target = requireSeries(call);
+  const query = new RangeQuery(new SeriesArguments(call, 2), direction);
+  query.checkEmptyBuckets(host, [target]);
+  query.replyRows(call.reply, (visit) => query.forEachRow(target, visit));
 }
 
 export function info(call: Call): void {
   const { reply } = call;
-  const [{ incoming, key, rules, series }, hasChunks] = [existing(call), hasFlag(call, 'debug')];
+  const { incoming, key, rules, series } = requireSeries(call);
+  const hasChunks = hasFlag(call, 'debug');
   const first = new Cursor(series);
   reply.map(hasChunks ? 16 : 14);
   replyFields(reply, {
@@ -53,17 +55,17 @@ export function info(call: Call): void {
   });
 }
 
-function existing(call: Call): KeyedSeries {
+function requireSeries(call: Call): KeyedSeries {
   const series = readValue(call, 1, SERIES_TYPE);
   if (series === null) throw NO_KEY;
   return new KeyedSeries(call, call.bytes(1), series, readKey);
 }
 
-/** Whether the key is followed by this word, the only option of its command. */
+/** Parses the arguments of a command whose only option is this keyword, and returns whether it is present. */
 function hasFlag(call: Call, word: string): boolean {
-  const words = new Words(call, 2);
-  const isGiven = words.accept(word);
-  if (words.hasMore) throw words.unexpected();
+  const args = new SeriesArguments(call, 2);
+  const isGiven = args.accept(word);
+  if (args.hasMore) throw args.unexpected();
   return isGiven;
 }
 
@@ -91,13 +93,14 @@ function replyChunks(reply: ReplyWriter, series: Series): void {
   }
 }
 
-export function replyLast(reply: ReplyWriter, one: KeyedSeries, hasLatest: boolean): void {
-  const { time, value } = (hasLatest && one.latest) || one.series.last;
+export function replyLast(reply: ReplyWriter, target: KeyedSeries, hasLatest: boolean): void {
+  const latest = hasLatest ? target.latest : null;
+  const { time, value } = latest ?? target.series.last;
   if (Number.isNaN(time)) reply.array(0);
   else replyRow(reply, time, [value]);
 }
 
-/** Entries are a map in RESP3. In RESP2 each is an array that begins with its name. */
+/** Begins a list of named entries: a map in RESP3, and in RESP2 an array of arrays that start with the name. */
 export function beginEntries(reply: ReplyWriter, count: number): void {
   if (reply.resp === 3) reply.map(count);
   else reply.array(count);

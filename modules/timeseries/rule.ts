@@ -1,4 +1,6 @@
-/** A compaction rule, as its source stores it: a block of `RULE_NUMBERS` doubles, and the key of the destination. */
+/** A compaction rule. Its source stores it in one block: `RULE_NUMBERS` doubles, followed by the destination's key. */
+
+import { isTimestamp } from './arguments.js';
 import {
   AGGREGATOR_NAMES,
   AGGREGATORS,
@@ -10,9 +12,8 @@ import {
 } from './bucket.js';
 import type { Sample } from './coder.js';
 import type { Series } from './series.js';
-import { isTime } from './words.js';
 
-/** Of one source. Each costs time for every sample. */
+/** Maximum rules per source series. Every insert updates every rule. */
 export const MAX_RULES = 256;
 export const RULE_NUMBERS = 19;
 const KEY_AT = 8 * RULE_NUMBERS;
@@ -26,18 +27,21 @@ export interface RuleShape extends Grid {
   readonly aggregator: Aggregator;
 }
 
-/** A copy of the numbers of a rule, which `save` writes back. */
+/** A decoded copy of a rule. Changes take effect when `save` writes them back. */
 export class Rule implements RuleShape {
   readonly aggregator: Aggregator;
   readonly duration: number;
   readonly alignment: number;
-  /** Whether a sample has come since the rule was made. The bucket of the source's last sample is then the open one. */
+  /** Whether the rule has seen a sample. If so, the bucket that contains the source's last sample is open. */
   isOpen: boolean;
-  /** The start of the first bucket that found no destination; else infinite. */
+  /** The start of the first bucket that was not written because the destination was missing, or Infinity. */
   missedFrom: number;
-  /** The last number before the open bucket. */
+  /** The last sample before the open bucket that is not NaN. */
   before: Sample | null;
-  /** The open bucket, which may outlast its samples. It lacks the source's last one, so that is cheap to change. */
+  /**
+   * The statistics of the open bucket, including samples that have since expired. They exclude the source's last
+   * sample, so that replacing that sample is cheap.
+   */
   settled = new Bucket();
   readonly source: Series;
   private readonly index: number;
@@ -65,17 +69,8 @@ export class Rule implements RuleShape {
   }
 
   static add(source: Series, key: Uint8Array, shape: RuleShape): void {
-    Rule.restore(
-      source,
-      key,
-      numbersOf({
-        ...shape,
-        isOpen: false,
-        missedFrom: Infinity,
-        before: null,
-        settled: new Bucket(),
-      }),
-    );
+    const state = { isOpen: false, missedFrom: Infinity, before: null, settled: new Bucket() };
+    Rule.restore(source, key, numbersOf({ ...shape, ...state }));
   }
 
   static restore(source: Series, key: Uint8Array, numbers: readonly number[]): void {
@@ -102,7 +97,7 @@ export class Rule implements RuleShape {
   get isValid(): boolean {
     const { aggregator, alignment, duration, isOpen, missedFrom, source } = this;
     const hasShape =
-      aggregator !== undefined && isTime(duration) && duration > 0 && isTime(alignment);
+      aggregator !== undefined && isTimestamp(duration) && duration > 0 && isTimestamp(alignment);
     return (
       hasShape &&
       (missedFrom === Infinity || Number.isSafeInteger(missedFrom)) &&
@@ -110,9 +105,10 @@ export class Rule implements RuleShape {
     );
   }
 
-  /** Settles the last sample of the open bucket, and returns the bucket's own; null if it is empty. */
+  /** Adds the last sample to the open bucket, and returns the aggregated sample, or null if the bucket is empty. */
   close(last: Sample, after: Sample | null): Sample | null {
-    const [bucket, start] = [this.settled.add(last), bucketStart(this, last.time)];
+    const bucket = this.settled.add(last);
+    const start = bucketStart(this, last.time);
     if (isEmptyFor(this.aggregator, bucket)) return null;
     const frame = {
       start,
@@ -127,7 +123,7 @@ export class Rule implements RuleShape {
     this.source.write(this.block, Float64Array).set(numbersOf(this));
   }
 
-  /** The objects of the source's later rules are no longer valid afterwards. */
+  /** Removes the rule. This invalidates the `Rule` objects for the source's later rules. */
   remove(): void {
     this.source.removeRules(this.index, 1);
   }

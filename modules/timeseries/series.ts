@@ -1,12 +1,12 @@
 /**
- * A time series in the arena. Its blocks are its labels as JSON, the key of its source, its rules (see rule.ts), and the
- * chunks of its samples in the order of time.
+ * A time series in the arena. Its blocks hold its labels, the key of its source, its rules (see rule.ts), and its
+ * chunks of samples in timestamp order.
  *
- * A chunk is a header of doubles, and samples as coder.ts writes them. Its last sample is in the header only, as a counter
- * changes that one again and again. Any other change writes the chunk anew.
+ * A chunk is a header of doubles, followed by samples encoded by coder.ts. Its last sample is stored only in the
+ * header, because counters replace that sample repeatedly. Other changes, apart from appends, encode the chunk again.
  *
- * Retention frees whole chunks. Expired samples of the first chunk stay there unseen, so no result depends on where chunks
- * end, in which replicas differ.
+ * Retention frees whole chunks. Expired samples in the first chunk are hidden, so that no result depends on chunk
+ * boundaries, which can differ between a primary and its replicas.
  */
 import { BlockValue, type Keyspace } from '../module.js';
 import {
@@ -29,7 +29,7 @@ const Option = {
 } as const;
 const Field = { samples: 6, rules: 7, hasSource: 8, lowBits: 9, highBits: 10 } as const;
 const Block = { labels: 0, source: 1, rules: 2 } as const;
-/** `end` to `value` are the state of the chunk's coder. */
+/** The fields from `end` to `value` save the coder's state for the next append. */
 const Header = {
   count: 0,
   firstTime: 1,
@@ -42,11 +42,11 @@ const Header = {
 } as const;
 const HEADER_BYTES = 64;
 
-/** Bounds the work for one sample in the middle of a chunk, whatever CHUNK_SIZE is. */
+/** Limits the cost of reading or changing a sample in the middle of a chunk, regardless of CHUNK_SIZE. */
 export const MAX_CHUNK_SAMPLES = 512;
 const SCRATCH = new Uint8Array(HEADER_BYTES + MAX_CHUNK_SAMPLES * MAX_SAMPLE_BYTES);
 
-/** A series stores the indexes of these. */
+/** A series stores indexes into these lists, so their order must not change. */
 export const ENCODINGS = ['compressed', 'uncompressed'] as const;
 export const POLICIES = ['block', 'first', 'last', 'min', 'max', 'sum'] as const;
 export type Policy = (typeof POLICIES)[number];
@@ -62,7 +62,7 @@ export function textOf({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-/** A Bloom filter of labels, in which each sets one bit of both words. */
+/** A Bloom filter of labels, in which each sets one bit of both args. */
 interface Signature {
   low: number;
   high: number;
@@ -73,8 +73,9 @@ export function signatureOf(labels: Iterable<readonly [name: string, value: stri
   for (const label of labels) {
     let hash = 0;
     for (const text of label) {
-      for (let i = Math.max(text.length - 64, 0); i < text.length; i++)
+      for (let i = Math.max(text.length - 64, 0); i < text.length; i++) {
         hash = Math.imul(hash ^ text.charCodeAt(i), 0x9e37_79b1);
+      }
     }
     signature.low |= 1 << (hash >>> 27);
     signature.high |= 1 << ((hash >>> 22) & 31);
@@ -96,8 +97,9 @@ export class Series extends BlockValue {
   configure(options: Partial<SeriesOptions>): void {
     this.dropExpired();
     if (options.labels !== undefined) this.labels = options.labels;
-    for (const name of OPTION_NAMES)
+    for (const name of OPTION_NAMES) {
       this.setNumber(Option[name], options[name] ?? this.option(name));
+    }
     this.dropExpired();
   }
 
@@ -125,7 +127,7 @@ export class Series extends BlockValue {
     return (this.number(Field.lowBits) & low) !== 0 && (this.number(Field.highBits) & high) !== 0;
   }
 
-  /** The key of the series that had a rule for this one, and may still have. */
+  /** The key of this series' compaction source. The rule may have ended since: see links.ts. */
   get source(): Uint8Array | null {
     return this.number(Field.hasSource) === 0 ? null : this.read(Block.source, Uint8Array);
   }
@@ -153,7 +155,7 @@ export class Series extends BlockValue {
     this.setNumber(Field.rules, this.ruleCount - count);
   }
 
-  /** For COPY. A destination has one source, so a copy is part of no rule. */
+  /** COPY does not copy compaction rules, because a destination can have only one source. */
   override duplicate(): this {
     const copy = this.freeze();
     copy.removeRules(0, copy.ruleCount);
@@ -161,11 +163,12 @@ export class Series extends BlockValue {
     return copy;
   }
 
+  /** An exact copy for a snapshot, including the rules. */
   freeze(): this {
     return super.duplicate();
   }
 
-  /** Saving takes time for each sample. */
+  /** Includes the number of samples, because saving encodes each of them. */
   override get size(): number {
     return super.size + Math.floor(this.number(Field.samples) / 64);
   }
@@ -174,7 +177,7 @@ export class Series extends BlockValue {
     return this.blockCount - this.chunkBlock(0);
   }
 
-  /** The time and the value are NaN in an empty series. */
+  /** The newest sample. Its timestamp and value are NaN if the series is empty. */
   get last(): Sample {
     const chunk = this.chunkCount - 1;
     if (chunk < 0) return { time: NaN, value: NaN };
@@ -191,12 +194,11 @@ export class Series extends BlockValue {
   }
 
   get sampleCount(): number {
-    return (
-      this.number(Field.samples) - (this.hasExpired ? indexIn(this.decode(0), this.horizon) : 0)
-    );
+    const expired = this.hasExpired ? indexIn(this.decode(0), this.horizon) : 0;
+    return this.number(Field.samples) - expired;
   }
 
-  /** The first chunk with a sample at or after a time; else `chunkCount`. */
+  /** The first chunk with a sample at or after `time`, or `chunkCount` if there is none. */
   chunkAt(time: number): number {
     return lowerBound(this.chunkCount, (chunk) => this.header(chunk, Header.lastTime), time);
   }
@@ -209,7 +211,7 @@ export class Series extends BlockValue {
     return run;
   }
 
-  /** In the words of TS.INFO. */
+  /** The statistics of a chunk, with the field names of TS.INFO. */
   describe(chunk: number): Record<'startTimestamp' | 'endTimestamp' | 'samples' | 'size', number> {
     return {
       startTimestamp: this.header(chunk, Header.firstTime),
@@ -219,26 +221,26 @@ export class Series extends BlockValue {
     };
   }
 
-  /** Adds a sample, or replaces that of its time. One that has expired already is dropped. */
+  /** Adds a sample, or replaces the one with the same timestamp. Ignores a sample that has already expired. */
   put(time: number, value: number): void {
     const last = this.last.time;
     if (time === last) this.write(this.blockCount - 1, Float64Array)[Header.lastValue] = value;
-    else if (!(time < last)) this.append(time, value);
+    else if (time > last || Number.isNaN(last)) this.append(time, value);
     else if (time >= this.horizon) this.splice(this.chunkAt(time), time, time, value);
     this.dropExpiredChunks();
   }
 
-  /** Appends at most `MAX_CHUNK_SAMPLES`, which are later than all others. */
+  /** Appends up to `MAX_CHUNK_SAMPLES` samples, which must be newer than all existing ones. */
   appendRun(run: Run): void {
     this.insertChunks(this.chunkCount, run, 0, run.times.length);
     this.dropExpiredChunks();
   }
 
-  /** Deletes the samples from one time to another, both included. Returns their number. */
+  /** Deletes the samples in an inclusive range, and returns their number. */
   delete(from: number, to: number): number {
     this.dropExpired();
     const before = this.number(Field.samples);
-    this.cut(from, to);
+    this.removeRange(from, to);
     return before - this.number(Field.samples);
   }
 
@@ -246,19 +248,21 @@ export class Series extends BlockValue {
     return this.chunkCount > 0 && this.header(0, Header.firstTime) < this.horizon;
   }
 
-  /** Must precede whatever moves the horizon back, or expired samples would return. */
+  /** Must be called before the horizon moves backwards, or hidden samples would reappear. */
   private dropExpired(): void {
-    if (this.hasExpired) this.cut(0, this.horizon - 1);
+    if (this.hasExpired) this.removeRange(0, this.horizon - 1);
   }
 
   private dropExpiredChunks(): void {
     const { horizon } = this;
-    if (horizon > 0 && this.header(0, Header.lastTime) < horizon)
+    if (horizon > 0 && this.header(0, Header.lastTime) < horizon) {
       this.removeChunks(0, this.chunkAt(horizon));
+    }
   }
 
-  private cut(from: number, to: number): void {
-    const [first, last] = [this.chunkAt(from), Math.min(this.chunkAt(to), this.chunkCount - 1)];
+  private removeRange(from: number, to: number): void {
+    const first = this.chunkAt(from);
+    const last = Math.min(this.chunkAt(to), this.chunkCount - 1);
     if (from > to || first > last) return;
     this.splice(last, from, to);
     if (first === last) return;
@@ -266,7 +270,7 @@ export class Series extends BlockValue {
     this.splice(first, from, to);
   }
 
-  /** Removes the samples of a chunk from one time to another. With `value`, a sample at `from` takes their place. */
+  /** Removes a chunk's samples in an inclusive range. If `value` is given, inserts it at the timestamp `from`. */
   private splice(chunk: number, from: number, to: number, ...value: [] | [number]): void {
     const run = this.decode(chunk);
     const start = indexIn(run, from);
@@ -279,8 +283,9 @@ export class Series extends BlockValue {
 
   private append(time: number, value: number): void {
     const chunk = this.chunkCount - 1;
-    if (chunk < 0 || !this.makeRoom(chunk))
+    if (chunk < 0 || !this.makeRoom(chunk)) {
       return this.appendRun({ times: [time], values: [value] });
+    }
     const block = this.chunkBlock(chunk);
     const header = this.write(block, Float64Array);
     const coder = new SampleCoder(this.write(block, Uint8Array), header[Header.end]);
@@ -295,26 +300,31 @@ export class Series extends BlockValue {
     this.extendHeader(header, 1, coder, { time, value });
   }
 
-  /** Grows a chunk for one more sample. If it is full, it gives up its unused room instead, and returns false. */
+  /** Makes room for one more sample. If the chunk is full, releases its unused space and returns false. */
   private makeRoom(chunk: number): boolean {
-    const [block, end] = [this.chunkBlock(chunk), this.header(chunk, Header.end)];
+    const block = this.chunkBlock(chunk);
+    const end = this.header(chunk, Header.end);
     const { maxChunkBytes } = this;
     const isFull =
       end + MAX_SAMPLE_BYTES > maxChunkBytes ||
       this.header(chunk, Header.count) === MAX_CHUNK_SAMPLES;
     if (isFull) this.resize(block, end);
-    else if (end + MAX_SAMPLE_BYTES > this.lengthOf(block))
+    else if (end + MAX_SAMPLE_BYTES > this.lengthOf(block)) {
       this.resize(block, Math.min(2 * end, maxChunkBytes));
+    }
     return !isFull;
   }
 
   /** Inserts a part of a run. One that is too large is halved, so that both chunks have room for further late samples. */
   private insertChunks(chunk: number, run: Run, start: number, end: number): void {
     if (start === end) return;
-    const [{ times, values }, { isCompressed }, last] = [run, this, end - 1];
+    const { times, values } = run;
+    const { isCompressed } = this;
+    const last = end - 1;
     const coder = new SampleCoder(SCRATCH, HEADER_BYTES);
-    for (let i = start; i < last; i++)
+    for (let i = start; i < last; i++) {
       coder.write(times[i] as number, values[i] as number, isCompressed);
+    }
     if (end - start > MAX_CHUNK_SAMPLES || coder.at > this.maxChunkBytes) {
       const middle = (start + end) >>> 1;
       this.insertChunks(chunk, run, middle, end);

@@ -1,10 +1,10 @@
 /** The parameters of the module. */
 import type { Module, ModuleHost } from '../module.js';
+import { isTimestamp, MAX_TIME } from './arguments.js';
 import { AGGREGATOR_NAMES } from './bucket.js';
-import { isChunkSize, isDistance } from './options.js';
+import { isChunkSize, isValueDifference } from './options.js';
 import { MAX_RULES, type RuleShape } from './rule.js';
 import { ENCODINGS, POLICIES, type SeriesOptions } from './series.js';
-import { isTime, MAX_TIME } from './words.js';
 
 export interface SeriesSettings {
   readonly 'chunk-size-bytes': string;
@@ -19,32 +19,38 @@ export interface SeriesSettings {
 
 export type Host = ModuleHost<SeriesSettings>;
 
-const text = (initial: string, what: string, fits: (value: string) => boolean) =>
+const stringParameter = (initial: string, expected: string, isValid: (value: string) => boolean) =>
   ({
     type: 'string',
     default: initial,
-    check: (value: string) => (fits(value) ? undefined : `argument must be ${what}`),
+    check: (value: string) => (isValid(value) ? undefined : `argument must be ${expected}`),
   }) as const;
-const indexOf = (words: readonly string[], value: string) => words.indexOf(value.toLowerCase());
-const oneOf = (words: readonly [string, ...string[]]) =>
-  text(words[0], `one of ${words.join(', ')}`, (value) => indexOf(words, value) >= 0);
+const indexOf = (choices: readonly string[], value: string) => choices.indexOf(value.toLowerCase());
+const enumParameter = (choices: readonly [string, ...string[]]) =>
+  stringParameter(
+    choices[0],
+    `one of ${choices.join(', ')}`,
+    (value) => indexOf(choices, value) >= 0,
+  );
 
-/** The range is Redis'. No two timestamps are more than `MAX_TIME` apart, so that stands in for longer durations. */
+/** Accepts the same range as Redis. Longer durations than `MAX_TIME` are equivalent to it, and are clamped on use. */
 const DURATION = { type: 'integer', default: 0, min: 0, max: 2n ** 63n - 1n } as const;
 
 export const PARAMETERS: NonNullable<Module<SeriesSettings>['parameters']> = {
-  'chunk-size-bytes': text('4096', 'a multiple of 8 from 48 to 1048576', (value) =>
+  'chunk-size-bytes': stringParameter('4096', 'a multiple of 8 from 48 to 1048576', (value) =>
     isChunkSize(Number(value)),
   ),
-  'compaction-policy': text(
+  'compaction-policy': stringParameter(
     '',
     'rules such as max:1M:1h;avg:1h:30d',
-    (value) => compactionsIn(value) !== null,
+    (value) => parseCompactionPolicy(value) !== null,
   ),
-  'duplicate-policy': oneOf(POLICIES),
-  encoding: oneOf(ENCODINGS),
+  'duplicate-policy': enumParameter(POLICIES),
+  encoding: enumParameter(ENCODINGS),
   'ignore-max-time-diff': DURATION,
-  'ignore-max-val-diff': text('0', 'a number from 0 on', (value) => isDistance(Number(value))),
+  'ignore-max-val-diff': stringParameter('0', 'a number from 0 on', (value) =>
+    isValueDifference(Number(value)),
+  ),
   'retention-policy': DURATION,
   'max-empty-buckets': { type: 'integer', default: 1_000_000, min: 0, max: 100_000_000 },
 };
@@ -78,21 +84,17 @@ function millisecondsOf(span: string): number {
   return Number(count) * (UNIT_MS[unit] ?? NaN);
 }
 
-/** Parses `aggregator:duration:retention[:alignment];…` into rules, by the suffixes of their keys. Null if it is invalid. */
-export function compactionsIn(policy: string): Map<string, Compaction> | null {
+/** Parses `aggregator:duration:retention[:alignment];…` into rules by destination key suffix. Returns null if invalid. */
+export function parseCompactionPolicy(policy: string): Map<string, Compaction> | null {
   const compactions = new Map<string, Compaction>();
   const rules = policy.split(';', MAX_RULES + 1);
-  for (const rule of rules.filter((one) => one !== '')) {
+  for (const rule of rules) {
+    if (rule === '') continue;
     const [name = '', ...spans] = rule.split(':', 5);
     const aggregator = AGGREGATOR_NAMES[indexOf(AGGREGATOR_NAMES, name)];
     const [duration = 0, retention = NaN, alignment = 0] = spans.map(millisecondsOf);
-    if (
-      !aggregator ||
-      duration === 0 ||
-      spans.length > 3 ||
-      ![duration, retention, alignment].every(isTime)
-    )
-      return null;
+    if (!aggregator || duration === 0 || spans.length > 3) return null;
+    if (![duration, retention, alignment].every(isTimestamp)) return null;
     const suffix = `_${name.toUpperCase()}_${duration}${alignment === 0 ? '' : `_${alignment}`}`;
     compactions.set(suffix, { aggregator, duration, retention, alignment });
   }

@@ -1,8 +1,8 @@
 /**
- * The commands that change series.
+ * The commands that modify series.
  *
- * A replica has another clock, and may have other settings. So a new series is propagated as TS.CREATE with all options, and
- * each sample that was stored as TS.ADD with its time.
+ * A replica has its own clock, and may have different settings. A new series is therefore propagated as TS.CREATE with
+ * all options, and each stored sample as TS.ADD with an explicit timestamp.
  */
 import {
   addKey,
@@ -13,66 +13,71 @@ import {
   writeValue,
   wrongArity,
 } from '../module.js';
+import {
+  BAD_AGGREGATOR,
+  BAD_DURATION,
+  BAD_VALUE,
+  NO_KEY,
+  SeriesArguments,
+  seriesError,
+  valueText,
+} from './arguments.js';
 import { AGGREGATOR_NAMES } from './bucket.js';
 import type { Sample } from './coder.js';
 import { deleteSamples, putSample } from './compaction.js';
 import { Cursor } from './cursor.js';
 import { SERIES_TYPE } from './format.js';
 import { KeyedSeries } from './links.js';
-import { areLabels, BAD_LABELS, readOption, readPolicy, wordsOf } from './options.js';
+import { areValidLabels, BAD_LABELS, optionArguments, readOption, readPolicy } from './options.js';
 import { type Policy, Series, type SeriesOptions } from './series.js';
-import { compactionsIn, defaultOptions, type Host } from './settings.js';
-import {
-  BAD_AGGREGATOR,
-  BAD_DURATION,
-  BAD_VALUE,
-  failure,
-  NO_KEY,
-  valueText,
-  Words,
-} from './words.js';
+import { defaultOptions, type Host, parseCompactionPolicy } from './settings.js';
 
-const TOO_OLD = failure('Timestamp is older than retention');
-const BLOCKED = failure(
+const TOO_OLD = seriesError('Timestamp is older than retention');
+const BLOCKED = seriesError(
   'Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode',
 );
 
 export function create(call: Call, host: Host): void {
   const options = defaultOptions(host);
-  for (const words = new Words(call, 2); words.hasMore; ) readOption(words, options);
-  if (exists(call, call.bytes(1))) throw failure('key already exists');
+  const args = new SeriesArguments(call, 2);
+  while (args.hasMore) readOption(args, options);
+  if (exists(call, call.bytes(1))) throw seriesError('key already exists');
   newSeries(call, call.bytes(1), options).changed('ts.create');
   call.reply.ok();
 }
 
 export function alter(call: Call): void {
   const options: Partial<SeriesOptions> = {};
-  for (const words = new Words(call, 2); words.hasMore; ) readOption(words, options);
-  const target = existing(call, 1);
+  const args = new SeriesArguments(call, 2);
+  while (args.hasMore) readOption(args, options);
+  const target = requireSeries(call, 1);
   target.series.configure(options);
   target.changed('ts.alter');
   call.reply.ok();
 }
 
 export function add(call: Call, host: Host): void {
-  const words = new Words(call, 2);
-  const sample = { time: words.sampleTime(), value: words.value() };
+  const args = new SeriesArguments(call, 2);
+  const sample = { time: args.sampleTime(), value: args.value() };
   const options: Partial<SeriesOptions> = {};
   let policy: Policy | undefined;
-  while (words.hasMore) {
-    if (words.accept('on_duplicate')) policy = readPolicy(words);
-    else readOption(words, options);
+  while (args.hasMore) {
+    if (args.accept('on_duplicate')) policy = readPolicy(args);
+    else readOption(args, options);
   }
-  store(call, found(call, 1) ?? createForSample(call, host, options), sample, 'ts.add', policy);
+  const target = findSeries(call, 1) ?? createForSample(call, host, options);
+  store(call, target, sample, 'ts.add', policy);
 }
 
 export function addMany(call: Call): void {
   if (call.argc % 3 !== 1) throw wrongArity('ts.madd');
   call.reply.array((call.argc - 1) / 3);
   for (let i = 1; i < call.argc; i += 3) {
-    const words = new Words(call, i + 1);
+    const args = new SeriesArguments(call, i + 1);
     try {
-      store(call, existing(call, i), { time: words.sampleTime(), value: words.value() }, 'ts.add');
+      const target = requireSeries(call, i);
+      const sample = { time: args.sampleTime(), value: args.value() };
+      store(call, target, sample, 'ts.add');
     } catch (error) {
       if (!isRefusal(error)) throw error;
       call.reply.error(error);
@@ -81,28 +86,31 @@ export function addMany(call: Call): void {
 }
 
 export function increment(call: Call, host: Host, sign: 1 | -1): void {
-  const words = new Words(call, 2);
-  const amount = sign * words.value();
+  const args = new SeriesArguments(call, 2);
+  const amount = sign * args.value();
   const options: Partial<SeriesOptions> = {};
   let time: number | undefined;
-  while (words.hasMore) {
-    if (words.accept('timestamp')) time = words.sampleTime();
-    else readOption(words, options);
+  while (args.hasMore) {
+    if (args.accept('timestamp')) time = args.sampleTime();
+    else readOption(args, options);
   }
-  time ??= words.now();
-  const target = found(call, 1);
+  time ??= args.now();
+  const target = findSeries(call, 1);
   const last = target?.series.chunkCount ? target.series.last : { time, value: 0 };
-  if (time < last.time)
-    throw failure('timestamp must be equal to or higher than the maximum existing timestamp');
+  if (time < last.time) {
+    throw seriesError('timestamp must be equal to or higher than the maximum existing timestamp');
+  }
   const value = last.value + amount;
-  if (!Number.isFinite(value)) throw failure('cannot increment or decrement to NaN or infinity');
+  if (!Number.isFinite(value)) {
+    throw seriesError('cannot increment or decrement to NaN or infinity');
+  }
   const event = sign === 1 ? 'ts.incrby' : 'ts.decrby';
   store(call, target ?? createForSample(call, host, options), { time, value }, event, 'last');
 }
 
 export function deleteRange(call: Call): void {
-  const bounds = new Words(call, 2).bounds();
-  const target = existing(call, 1);
+  const bounds = new SeriesArguments(call, 2).bounds();
+  const target = requireSeries(call, 1);
   const count = deleteSamples(target, ...bounds);
   if (count > 0) target.changed('ts.del');
   call.reply.integer(count);
@@ -110,33 +118,34 @@ export function deleteRange(call: Call): void {
 
 export function createRule(call: Call): void {
   if (call.argc > 7) throw wrongArity('ts.createrule');
-  const words = new Words(call, 3);
-  if (!words.accept('aggregation')) throw words.unexpected();
+  const args = new SeriesArguments(call, 3);
+  if (!args.accept('aggregation')) throw args.unexpected();
   const shape = {
-    aggregator: words.oneOf(AGGREGATOR_NAMES, BAD_AGGREGATOR),
-    duration: words.amount(BAD_DURATION, 1),
-    alignment: words.hasMore ? words.time(failure("Couldn't parse alignTimestamp")) : 0,
+    aggregator: args.oneOf(AGGREGATOR_NAMES, BAD_AGGREGATOR),
+    duration: args.amount(BAD_DURATION, 1),
+    alignment: args.hasMore ? args.time(seriesError("Couldn't parse alignTimestamp")) : 0,
   };
-  existing(call, 1).link(existing(call, 2), shape);
+  requireSeries(call, 1).link(requireSeries(call, 2), shape);
   call.reply.ok();
 }
 
 export function deleteRule(call: Call): void {
-  existing(call, 1).unlink(call.bytes(2));
+  requireSeries(call, 1).unlink(call.bytes(2));
   call.reply.ok();
 }
 
 export function renamed(call: Call): void {
-  new KeyedSeries(call, call.bytes(1), existing(call, 2).series).renamedTo(call.bytes(2));
+  const { series } = requireSeries(call, 2);
+  new KeyedSeries(call, call.bytes(1), series).renamedTo(call.bytes(2));
 }
 
-function found(call: Call, i: number): KeyedSeries | null {
+function findSeries(call: Call, i: number): KeyedSeries | null {
   const series = writeValue(call, i, SERIES_TYPE);
   return series && new KeyedSeries(call, call.bytes(i), series);
 }
 
-function existing(call: Call, i: number): KeyedSeries {
-  const target = found(call, i);
+function requireSeries(call: Call, i: number): KeyedSeries {
+  const target = findSeries(call, i);
   if (target === null) throw NO_KEY;
   return target;
 }
@@ -149,28 +158,31 @@ function newSeries(call: Call, key: Uint8Array, options: SeriesOptions): KeyedSe
   const series = filled(new Series(call.keyspace).create(), (empty) => empty.begin(options));
   addKey(call, key, SERIES_TYPE, series);
   call.effects.usedNewerSyntax('verbatim');
-  if (call.effects.propagates) call.effects.propagateAs(['TS.CREATE', key, ...wordsOf(options)]);
+  if (call.effects.propagates) {
+    call.effects.propagateAs(['TS.CREATE', key, ...optionArguments(options)]);
+  }
   return new KeyedSeries(call, key, series);
 }
 
-/** Creates the series of argument 1, with the rules of `compaction-policy`. All are checked before any is made. */
+/** Creates the series in argument 1 with the rules of `compaction-policy`. Validates every rule before any change. */
 function createForSample(call: Call, host: Host, given: Partial<SeriesOptions>): KeyedSeries {
   const options = { ...defaultOptions(host), ...given };
-  const compactions = [...(compactionsIn(host.settings['compaction-policy']) ?? [])].map(
-    ([suffix, rule]) => {
-      const key = Buffer.concat([call.bytes(1), Buffer.from(suffix)]);
-      call.heap.reserve(100 * options.labels.size);
-      const labels = new Map(options.labels)
-        .set('aggregation', rule.aggregator.toUpperCase())
-        .set('time_bucket', `${rule.duration}`);
-      if (!areLabels(labels)) throw BAD_LABELS;
-      return { key, labels, rule, kept: keptDestination(call, key) };
-    },
-  );
+  const rules = parseCompactionPolicy(host.settings['compaction-policy']) ?? [];
+  const compactions = [...rules].map(([suffix, rule]) => {
+    const key = Buffer.concat([call.bytes(1), Buffer.from(suffix)]);
+    call.heap.reserve(100 * options.labels.size);
+    const labels = new Map(options.labels)
+      .set('aggregation', rule.aggregator.toUpperCase())
+      .set('time_bucket', `${rule.duration}`);
+    if (!areValidLabels(labels)) throw BAD_LABELS;
+    return { key, labels, rule, existing: existingDestination(call, key) };
+  });
   const source = newSeries(call, call.bytes(1), options);
-  for (const { kept, key, labels, rule } of compactions) {
+  for (const { existing, key, labels, rule } of compactions) {
     const { aggregator, alignment, duration, retention } = rule;
-    source.link(kept ?? newSeries(call, key, { ...defaultOptions(host), labels, retention }), rule);
+    const destination =
+      existing ?? newSeries(call, key, { ...defaultOptions(host), labels, retention });
+    source.link(destination, rule);
     call.effects.propagateAs([
       'TS.CREATERULE',
       source.key,
@@ -184,22 +196,23 @@ function createForSample(call: Call, host: Host, given: Partial<SeriesOptions>):
   return source;
 }
 
-/** The series at a key of `compaction-policy`, which may have outlasted its source. Throws if the key cannot be used. */
-function keptDestination(call: Call, key: Uint8Array): KeyedSeries | null {
+/** Finds a `compaction-policy` destination that already exists. Throws if its key cannot be used. */
+function existingDestination(call: Call, key: Uint8Array): KeyedSeries | null {
   const { keyspace } = call;
   const slotOf = (bytes: Uint8Array) => keyspace.keySlot(bytes, 0, bytes.length);
   if (keyspace.settings.clusterEnabled && slotOf(key) !== slotOf(call.bytes(1))) {
-    throw failure('with a compaction policy, the key of a new series needs a hash tag');
+    throw seriesError('with a compaction policy, the key of a new series needs a hash tag');
   }
   const series = writeKey(call, key, SERIES_TYPE);
-  if (series === null && exists(call, key))
-    throw failure('a key of the compaction policy holds another type');
-  const kept = series && new KeyedSeries(call, key, series);
-  kept?.checkUnlinked();
-  return kept;
+  if (series === null && exists(call, key)) {
+    throw seriesError('a key of the compaction policy holds another type');
+  }
+  const existing = series && new KeyedSeries(call, key, series);
+  existing?.checkUnlinked();
+  return existing;
 }
 
-/** Stores a sample, and replies with its time. */
+/** Stores a sample, and replies with its timestamp. */
 function store(
   call: Call,
   target: KeyedSeries,
@@ -207,49 +220,47 @@ function store(
   event: string,
   policy = target.series.policy,
 ): void {
-  const [{ series }, { time, value }] = [target, sample];
-  const { last } = series;
-  if (policy === 'last' && isIgnored(target, sample)) return call.reply.integer(last.time);
-  const old =
-    time === last.time ? last.value : time < last.time ? lateValue(series, time) : undefined;
-  putSample(
-    target,
-    old === undefined ? sample : { time, value: resolve(policy, old, value) },
-    old === undefined,
-  );
+  const { series } = target;
+  const { time, value } = sample;
+  if (policy === 'last' && isIgnored(target, sample)) return call.reply.integer(series.last.time);
+  const old = existingValue(series, time);
+  if (old === undefined) putSample(target, sample, true);
+  else putSample(target, { time, value: resolveDuplicate(policy, old, value) }, false);
   target.changed(event);
   if (call.effects.propagates) {
-    const words = ['TS.ADD', target.key, `${time}`, valueText(value)];
-    call.effects.propagateAs(policy === series.policy ? words : [...words, 'ON_DUPLICATE', policy]);
+    const args = ['TS.ADD', target.key, `${time}`, valueText(value)];
+    call.effects.propagateAs(policy === series.policy ? args : [...args, 'ON_DUPLICATE', policy]);
   }
   call.reply.integer(time);
 }
 
-/** The value at a time before the last, if there is one. */
-function lateValue(series: Series, time: number): number | undefined {
+/** The value stored at a timestamp, if any. Throws if the timestamp is before the retention period. */
+function existingValue(series: Series, time: number): number | undefined {
+  const { last } = series;
+  if (time === last.time) return last.value;
+  if (time > last.time) return undefined;
   if (time < series.horizon) throw TOO_OLD;
   const cursor = new Cursor(series);
   return cursor.seek(time) && cursor.time === time ? cursor.value : undefined;
 }
 
-/** Whether the option IGNORE drops a sample, as too near to the last one. */
+/** Whether the IGNORE option drops a sample because it is too close to the last one. */
 function isIgnored(target: KeyedSeries, { time, value }: Sample): boolean {
   const { series } = target;
   if (series.policy !== 'last') return false;
   const { last } = series;
   const isSoon = time >= last.time && time - last.time <= series.option('ignoredTime');
-  return (
-    isSoon && Math.abs(value - last.value) <= series.option('ignoredValue') && !target.incoming
-  );
+  const isSimilar = Math.abs(value - last.value) <= series.option('ignoredValue');
+  return isSoon && isSimilar && !target.incoming;
 }
 
-/** The value of a time that was given two. */
-function resolve(policy: Policy, old: number, value: number): number {
+/** Applies the duplicate policy to two samples with the same timestamp. */
+function resolveDuplicate(policy: Policy, old: number, value: number): number {
   if (policy === 'block') throw BLOCKED;
   if (policy === 'first') return old;
   if (policy === 'last') return value;
   if (Number.isNaN(old) !== Number.isNaN(value)) {
-    throw failure(
+    throw seriesError(
       `Error at upsert, the policy ${policy.toUpperCase()} cannot combine NaN with a number`,
     );
   }
