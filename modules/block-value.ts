@@ -1,12 +1,12 @@
 /**
- * A value of some numbers and a list of blocks of bytes, for a module that changes large values in place. Copying, freeing,
- * measuring and defragmenting follow from that.
+ * A base class for large values that a module modifies in place. A value has a fixed number of doubles and a list of
+ * byte blocks. The class implements copying, freeing, memory accounting and defragmentation.
  *
- *   head    word 1 number of blocks; 2 their table; from byte 16 on doubles: the memory of the blocks, then the numbers
- *   table   from word 1 on the blocks
- *   block   word 1 length; from byte 8 on its bytes
+ *   head    word 1: block count; word 2: the table; from byte 16, doubles: the blocks' memory usage, then the numbers
+ *   table   from word 1: references to the blocks
+ *   block   word 1: length; from byte 8: contents
  *
- * A copy or a snapshot shares the blocks, and a shared block is copied before it changes.
+ * Copies and snapshots share blocks, which are copied on write.
  */
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
@@ -26,7 +26,7 @@ interface ArrayClass<T> {
   readonly BYTES_PER_ELEMENT: number;
 }
 
-/** The constructor of a subclass takes the keyspace alone. An array over a block is valid until that block next changes. */
+/** A subclass constructor must take only the keyspace. A view of a block is valid until that block next changes. */
 export abstract class BlockValue extends Collection {
   readonly numberCount: number;
   protected readonly keyspace: Keyspace;
@@ -37,7 +37,7 @@ export abstract class BlockValue extends Collection {
     this.numberCount = numberCount;
   }
 
-  /** A double; 0 in a new value. */
+  /** Returns the double at index `i`. All doubles are initially 0. */
   number(i: number): number {
     return this.double(this.head, Head.numbers + 8 * i);
   }
@@ -50,12 +50,12 @@ export abstract class BlockValue extends Collection {
     return this.word(this.head, Head.count);
   }
 
-  /** In bytes. */
+  /** Returns the length of a block in bytes. */
   lengthOf(block: number): number {
     return this.word(this.refOf(block), Block.length);
   }
 
-  /** A block as an array that must not be changed: `read(0, Uint8Array)`. */
+  /** Returns a view of a block that must not be modified, for example `read(0, Uint8Array)`. */
   read<T>(block: number, as: ArrayClass<T>): T {
     const ref = this.refOf(block);
     const { buffer, byteOffset } = this.viewOf(ref);
@@ -63,18 +63,18 @@ export abstract class BlockValue extends Collection {
     return new as(buffer as ArrayBuffer, byteOffset + startOf(ref) + Block.bytes, length);
   }
 
-  /** A block as an array to change it by. */
+  /** Returns a writable view of a block. A shared block is copied first. */
   write<T>(block: number, as: ArrayClass<T>): T {
     if (this.arena.references(this.refOf(block)) > 1) this.resize(block, this.lengthOf(block));
     return this.read(block, as);
   }
 
-  /** As `read(block, Float64Array)[i]`, without making an array. `i` is not checked. */
+  /** Equivalent to `read(block, Float64Array)[i]`, but creates no view. `i` is not bounds-checked. */
   numberIn(block: number, i: number): number {
     return this.double(this.refOf(block), Block.bytes + 8 * i);
   }
 
-  /** Inserts a block with these bytes, or with so many zeros. */
+  /** Inserts a block. `contents` is either its bytes, or the length of a zero-filled block. */
   insert(block: number, contents: Uint8Array | number): void {
     const count = this.blockCount;
     this.checkRange(block, block);
@@ -90,7 +90,7 @@ export abstract class BlockValue extends Collection {
     this.remove(block);
   }
 
-  /** Cuts a block, or adds zeros to it. */
+  /** Truncates a block, or extends it with zeros. */
   resize(block: number, length: number): void {
     const [old, kept] = [this.refOf(block), this.read(block, Uint8Array).subarray(0, length)];
     this.refs[block] = this.allocate(length);
@@ -107,7 +107,7 @@ export abstract class BlockValue extends Collection {
     this.setWord(this.head, Head.count, blockCount - count);
   }
 
-  /** Blocks and kilobytes. */
+  /** Estimates the work of freeing or saving the value: one unit per block and per kilobyte. */
   get size(): number {
     return this.blockCount + Math.floor(this.bytes() / 1024);
   }
@@ -152,7 +152,7 @@ export abstract class BlockValue extends Collection {
     return true;
   }
 
-  /** The table, with its unused room. */
+  /** The table of blocks, including its spare capacity. */
   private get refs(): Int32Array {
     const table = this.word(this.head, Head.table);
     if (table === NONE) return new Int32Array(0);
@@ -174,7 +174,7 @@ export abstract class BlockValue extends Collection {
     return this.word(this.word(this.head, Head.table), 4 + 4 * block);
   }
 
-  /** A wrong index would reach the memory of other keys. */
+  /** An invalid index would access the memory of other keys. */
   private checkRange(first: number, end: number): void {
     if (first >>> 0 === first && first <= end && end <= this.blockCount) return;
     throw new RangeError(`the value has no block ${first}`);
@@ -219,9 +219,9 @@ export abstract class BlockValue extends Collection {
 }
 
 /**
- * Declares a type that is saved as it lies in memory: its numbers as doubles, then its blocks as strings.
+ * Declares a type that is saved in its in-memory layout: the numbers as doubles, then the blocks as strings.
  *
- * @param collection - Its `isValid` is asked after each load, as RESTORE lets clients choose all numbers and bytes.
+ * @param collection - Its `isValid` is called after each load, because clients can send arbitrary data with RESTORE.
  */
 export function blockType<Value extends BlockValue & { isValid(): boolean }>(
   name: string,

@@ -1,6 +1,6 @@
 /**
- * A data type for a module that knows nothing of the arena: a value is stored as the bytes that the module encodes it
- * to. Saving, replication, COPY, eviction and defragmentation follow from that.
+ * A data type whose values are stored as encoded bytes, so that the module does not have to manage arena memory.
+ * Saving, replication, COPY, eviction and defragmentation work automatically.
  */
 
 import type { Call } from '../datatypes/command/call.js';
@@ -13,18 +13,21 @@ import { Misuse, withoutPromise } from '../protocol/misuse.js';
 import { addValue, readValue, typeCode } from './values.js';
 
 export interface EncodedTypeOptions<T> {
-  /** Nine of `A-Z a-z 0-9 - _`. */
+  /** Exactly nine characters from `A-Z a-z 0-9 - _`. */
   readonly name: string;
   /** The version of the encoding, 0 to 1023. Default: 0. */
   readonly version?: number;
   /** Text is stored as UTF-8. */
   encode(value: T): Uint8Array | string;
-  /** Throws if the bytes are invalid: RESTORE lets clients choose them. `version` is that of the file that is loaded. */
+  /**
+   * Must throw if the bytes are invalid, because clients can send arbitrary bytes with RESTORE. `version` is the
+   * version that the value was saved with.
+   */
   decode(bytes: Buffer, version: number): T;
 }
 
 export interface EncodedType<T> extends ValueType {
-  /** The value of the key in argument `i`; undefined if there is none. @throws {Refusal} WRONGTYPE. */
+  /** Returns the value of the key in argument `i`, or undefined if it does not exist. @throws {Refusal} WRONGTYPE. */
   get(call: Call, i: number): T | undefined;
   /** Sets the key in argument `i`. A key of this type keeps its TTL. Report the change with `call.changed`. */
   set(call: Call, i: number, value: T): void;
@@ -49,7 +52,7 @@ class EncodedValue extends Collection {
     return (this.arena.bytes[this.head >>> 16] as Uint8Array).subarray(start, start + this.length);
   }
 
-  /** Turns to a new value with these bytes. */
+  /** Allocates a value with these bytes, and opens it. */
   fill(bytes: Uint8Array): this {
     const head = this.arena.allocate(CONTENTS_AT + bytes.length);
     (this.arena.words[head >>> 16] as Int32Array)[((head & 0xffff) << 2) + 1] = bytes.length;

@@ -1,8 +1,8 @@
 /**
- * The interface of modules, which the package exports as `valkey-ts/module`. docs/writing-modules.md explains it.
+ * The module API, exported as `valkey-ts/module`. See docs/writing-modules.md.
  *
- * A module may bring its own copy of this file. So the server recognizes what a module throws
- * by its shape, never by its class, and nothing here keeps state.
+ * A module may bundle its own copy of this file. The server therefore recognizes thrown values by their shape rather
+ * than their class, and nothing here keeps state.
  */
 import type { Call } from '../datatypes/command/call.js';
 import type { CommandExtras } from '../datatypes/command/command.js';
@@ -48,17 +48,17 @@ export {
 } from './values.js';
 export type { Caller, Pause, Steps, TimeLimit, Wait } from './work.js';
 
-/** Commands, data types and settings that a server has besides its own. */
+/** Commands, data types and settings that extend a server. */
 export interface Module<Settings = ModuleSettings, State extends ModuleState = ModuleState> {
-  /** In MODULE LIST, and before the names of its parameters and INFO fields. */
+  /** Appears in MODULE LIST, and prefixes the module's parameters and INFO fields. */
   readonly name: string;
-  /** A whole number: 1.0.2 is 10002 by convention. */
+  /** An integer. By convention, version 1.0.2 is 10002. */
   readonly version: number;
-  /** An ACL category with all its commands: `json` for `+@json`. */
+  /** An ACL category that contains all of the module's commands, such as `json` for `+@json`. */
   readonly aclCategory?: string;
-  /** Further ACL categories, for the commands that name them in `acl`. */
+  /** Additional ACL categories, which commands can list in `acl`. */
   readonly aclCategories?: readonly string[];
-  /** By name, without the module's: `max-path-limit` of the module `json` is `json.max-path-limit` in CONFIG. */
+  /** Parameters by unprefixed name. CONFIG shows `max-path-limit` of the module `json` as `json.max-path-limit`. */
   readonly parameters?: { readonly [Name in keyof Settings]: ModuleParameter<Settings[Name]> };
   readonly commands: readonly ModuleCommand<Settings, State>[];
   readonly types?: readonly ValueType[];
@@ -72,7 +72,7 @@ export type Emulated = 'valkey' | 'redis';
 export type ModuleSettings = Readonly<Record<string, number | boolean | string>>;
 
 export type ModuleParameter<Value = number | boolean | string> = ParameterOf<Value> & {
-  /** Whether the parameter exists only so that a configuration loads. To set it logs a warning. */
+  /** Whether the parameter exists only for compatibility with configuration files. Setting it logs a warning. */
   readonly hasNoEffect?: boolean;
   /** The only value of `emulate` under which the parameter exists. @internal */
   readonly only?: Emulated;
@@ -91,7 +91,7 @@ type ParameterOf<Value> = Value extends number
     : {
         readonly type: 'string';
         readonly default: string;
-        /** Returns why a value is refused; undefined to accept it. */
+        /** Returns the reason for rejecting a value, or undefined to accept it. */
         check?(value: string): string | undefined;
       };
 
@@ -99,39 +99,41 @@ type ParameterOf<Value> = Value extends number
 export interface ModuleCommandSpec
   extends Pick<CommandSpec, 'name' | 'arity' | 'flags'>,
     Partial<Omit<CommandSpec, 'name' | 'arity' | 'flags' | 'group' | 'module'>> {
-  /** All its ACL categories. Default: those that follow from its flags, and the module's. */
+  /**
+   * The complete list of ACL categories. Default: the categories that the flags imply, and the module's `aclCategory`.
+   */
   readonly acl?: readonly string[];
 }
 
 export interface ModuleCommand<Settings = ModuleSettings, State = ModuleState> {
   readonly spec: ModuleCommandSpec;
   /**
-   * Returns its reply as an `Answer`, writes it to `call.reply`, or throws a `refusal` before it has changed anything.
-   * It is synchronous, and `call` ends with it.
+   * Runs the command. It must return an `Answer`, write a reply to `call.reply`, or throw a `refusal` before changing
+   * anything. It must be synchronous, and `call` is invalid after it returns.
    */
   run(call: Call, host: ModuleHost<Settings>, state: State): NoPromise;
   readonly extras?: CommandExtras;
-  /** Clients have it only under this `emulate`. A primary and an AOF always have it. @internal */
+  /** Offers the command to clients only in this `emulate` mode. A primary or an AOF can always use it. @internal */
   readonly only?: Emulated;
-  /** Makes it a container, which never runs itself. Their names are `CONTAINER|SUBCOMMAND`. */
+  /** Makes this command a container, whose own `run` is never called. Subcommands are named `CONTAINER|SUBCOMMAND`. */
   readonly subcommands?: readonly ModuleCommand<Settings, State>[];
 }
 
-/** What a server gives a module. */
+/** The services that a server provides to a module. */
 export interface ModuleHost<Settings = ModuleSettings> {
   /** The current values of the module's parameters. */
   readonly settings: Settings;
-  /** The words after the path in `loadmodule` or MODULE LOAD. */
+  /** The arguments after the path in `loadmodule` or MODULE LOAD. */
   readonly args: readonly string[];
   /** The databases, the arena, the clock and the random generator. */
   readonly keyspace: Keyspace;
   log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void;
-  /** Random bytes that clients cannot guess. They repeat only in a server that has a seed. */
+  /** Returns random bytes that clients cannot predict. They are reproducible only if the server has a seed. */
   secretBytes(count: number): Uint8Array;
   /**
-   * Answers a command that takes long and changes nothing. Other clients are served between its steps, so it must not
-   * keep `call` or anything in the arena. In a transaction or script it runs at once. Its `finally` blocks also run if
-   * the client goes, the time is over or the server closes.
+   * Runs a slow, read-only command in steps. Other clients are served between steps, so the generator must not keep
+   * `call` or references into the arena. In a transaction or script, all steps run synchronously. The generator's
+   * `finally` blocks also run if the client disconnects, the time limit expires or the server closes.
    *
    * @param steps - Returns the reply, or a function that writes it.
    */
@@ -140,23 +142,28 @@ export interface ModuleHost<Settings = ModuleSettings> {
     steps: Steps<Answer | ((reply: ReplyWriter) => NoPromise)>,
     limit?: TimeLimit,
   ): void;
-  /** Calls `keyChanged` now for what the running transaction or script has changed so far. */
+  /** Immediately calls `keyChanged` for the keys that the current transaction or script has changed so far. */
   reportKeyChanges(): void;
-  /** The user of a command, for one that reaches keys which are not among its arguments. */
+  /** Returns the calling user, to check permissions for keys that are not among the command's arguments. */
   callerOf(call: Call): Caller;
-  /** The DUMP payload of the key in argument `i`; null if there is none. @throws {Refusal} If it is not of this type. */
+  /**
+   * Returns the DUMP payload of the key in argument `i`, or null if the key does not exist.
+   *
+   * @throws {Refusal} If the key has a different type.
+   */
   dump(call: Call, i: number, type: string): Uint8Array | null;
   /**
-   * Sets the key in argument `i` to a DUMP payload, and propagates that as RESTORE. Report it with `call.changed`.
+   * Restores the key in argument `i` from a DUMP payload, and propagates the change as RESTORE. The caller must report
+   * the change with `call.changed`.
    *
-   * @throws {Refusal} If the payload is invalid, or if it or the key's value is not of this type of a module.
+   * @throws {Refusal} If the payload is invalid, or if the payload or the existing value is not of this module type.
    */
   restore(call: Call, i: number, type: string, payload: Uint8Array): void;
-  /** The client's `LIB-NAME` and `LIB-VER`, with a blank between them. @internal */
+  /** The client's `LIB-NAME` and `LIB-VER`, separated by a space. @internal */
   libraryOf(call: Call): string;
   /** The parameter `emulate`, which never changes. @internal */
   readonly emulate: Emulated;
-  /** Tells the operator of `emulate redis`, once. @param sign - What a client did: `sent SCORER`. @internal */
+  /** Suggests `emulate redis` in the log, once. @param sign - What a client did, such as `sent SCORER`. @internal */
   expectsRedis(sign: string): void;
   /** For steps that change data. @internal */
   readonly writer: BackgroundWriter;
@@ -164,29 +171,33 @@ export interface ModuleHost<Settings = ModuleSettings> {
   readonly cluster: ModuleCluster | null;
 }
 
-/** What a module keeps for one server, and the events that it wants. */
+/** A module's per-server state and event handlers. */
 export interface ModuleState {
-  /** Fields by section of INFO. The module's name is put before the names of both. */
+  /** Returns INFO fields, grouped by section. Section and field names are prefixed with the module's name. */
   info?(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
   /**
-   * Called once for each key that was changed, created or deleted, when the command, transaction or script has ended.
-   * Expiry and eviction count; loading a file does not, except with DEBUG RELOAD NOFLUSH. It must not change keys.
+   * Called once for each key that was changed, created or deleted, after the command, transaction or script ends.
+   * Expiration and eviction count as changes. Loading a file does not, except with DEBUG RELOAD NOFLUSH. The handler
+   * must not modify keys.
    */
   keyChanged?(database: Database, key: Uint8Array): NoPromise;
-  /** All keys of these databases are about to be deleted. */
+  /** Called before these databases are flushed. */
   flushed?(databases: readonly Database[]): NoPromise;
-  /** SWAPDB has exchanged the keys of two databases. */
+  /** Called after SWAPDB. */
   swapped?(one: Database, other: Database): NoPromise;
   readonly aux?: AuxiliaryData;
-  /** Background work of at most `budgetMs`, `hz` times a second, except during a load. Returns false to be called again sooner. */
+  /**
+   * Does background work for at most `budgetMs`. Called `hz` times per second, except while data is loading. Return
+   * false to be called again sooner.
+   */
   slice?(budgetMs: number): boolean;
-  /** A file or a full sync has been loaded. @internal */
+  /** Called after a file or a full sync has been loaded. @internal */
   loaded?(): void;
   /** Gauges for /metrics. @internal */
   metrics?(): readonly ModuleMetric[];
   /** Makes the module known to other nodes, and answers them. @internal */
   readonly peer?: ModulePeer;
-  /** The module is unloaded, or the server closes. Must free the blocks that belong to no key. */
+  /** Called when the module is unloaded or the server closes. Must free any blocks that do not belong to a key. */
   close?(): NoPromise;
 }
 

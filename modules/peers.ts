@@ -1,6 +1,4 @@
-/**
- * What a module needs to work across a cluster. The search module uses it; it is no part of the public interface.
- */
+/** The internal API for modules that work across a cluster. The search module uses it. */
 import type { ClusterNode } from '../cluster/node.js';
 import type { ClusterState } from '../cluster/state.js';
 import type { Refusal } from '../protocol/refusals/refusal.js';
@@ -9,12 +7,12 @@ import type { Caller, Steps } from './work.js';
 /** @internal */
 export interface PeerRequest {
   readonly body: string;
-  /** The other node checks that it has this user, with one of the same passwords, and gives its module their rights. */
+  /** The other node verifies that it has this user with a matching password, and applies that user's permissions. */
   readonly caller?: Caller;
   readonly timeoutMs: number;
 }
 
-/** The parts of an answer, the other module's error, or why there is neither. @internal */
+/** The parts of a response, the remote module's error, or the reason why no response arrived. @internal */
 export type PeerOutcome =
   | { readonly parts: readonly string[] }
   | { readonly refusal: Refusal }
@@ -22,31 +20,33 @@ export type PeerOutcome =
 
 /** The cluster, as a module sees it. @internal */
 export interface ModuleCluster {
-  /** Only to be read. */
+  /** Must not be modified. */
   readonly state: ClusterState;
   /** Whether the node is in its cluster, and has loaded its data. */
   readonly isServing: boolean;
   /** Whether it also is a primary whose writes are not paused. */
   readonly mayWrite: boolean;
-  /** Stands for the connection to a node that has the module: another one after it restarts. Null while there is none. */
+  /**
+   * Identifies the connection to a node that has the module, and changes when the node restarts. Null if disconnected.
+   */
   sessionWith(node: ClusterNode): object | null;
-  /** Calls `done` once, and perhaps before it returns. */
+  /** Calls `done` exactly once, possibly synchronously. */
   ask(node: ClusterNode, request: PeerRequest, done: (outcome: PeerOutcome) => void): void;
-  /** Runs `work` after `ms`, also on a clock that stands still. Returns the function that cancels it. */
+  /** Runs `work` after `ms`, even if the server's clock is frozen. Returns a function that cancels it. */
   after(ms: number, work: () => void): () => void;
   /** Runs `work` in the next iteration of the event loop, outside any command. */
   soon(work: () => void): void;
-  /** Reads the module's file beside `nodes.conf`; empty if there is none. Only once the node is in its cluster. */
+  /** Reads the module's file next to `nodes.conf`, or returns '' if it is missing. The node must be in its cluster. */
   load(): string;
   /** Saves in the background. `done` is also called after a failure, which is logged. */
   save(text: () => string, done: () => void): void;
 }
 
 /**
- * The rights that the caller of a request has at this node.
+ * Returns the permissions that a request's caller has on this node.
  *
  * @param command - In lower case.
- * @throws {Refusal} When the request has no caller, or none that could log in here.
+ * @throws {Refusal} If the request has no caller, or the caller cannot authenticate on this node.
  * @internal
  */
 export type CallerFor = (command: string, database: number) => Caller;
@@ -57,8 +57,8 @@ export interface ModulePeer {
   answer(body: string, callerFor: CallerFor): Steps<readonly string[]>;
   /** Nodes, slots, roles or sessions may have changed. Also called ten times a second. */
   changed(): void;
-  /** Equal on nodes that agree; null while this one has yet to carry something out. A test waits for that. */
+  /** Equal on nodes that agree, and null while this node has pending changes. Tests use it to wait for convergence. */
   digest(): string | null;
-  /** A test resets all nodes. */
+  /** Called when a test resets all nodes. */
   reset(): void;
 }

@@ -1,4 +1,4 @@
-/** Finds and stores the values of a module's type under the keys of a request, and under others. */
+/** Looks up and stores values of a module's type. */
 import type { Call } from '../datatypes/command/call.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
@@ -15,7 +15,7 @@ export function typeCode(keyspace: Keyspace, { name }: Pick<ValueType, 'name'>):
   return code as Type;
 }
 
-/** The value of the key in argument `i`, or null if there is none. @throws {Refusal} WRONGTYPE. */
+/** Returns the value of the key in argument `i`, or null if the key does not exist. @throws {Refusal} WRONGTYPE. */
 export function readValue<T extends Collection>(
   call: Call,
   i: number,
@@ -24,7 +24,7 @@ export function readValue<T extends Collection>(
   return valueIn(call.keyspace, call.read(i), type);
 }
 
-/** As `readValue`, for a command that will change the value. A snapshot in progress takes the old one first. */
+/** Like `readValue`, for a command that modifies the value. A snapshot in progress captures the old value first. */
 export function writeValue<T extends Collection>(
   call: Call,
   i: number,
@@ -48,7 +48,7 @@ function valueIfOfType<T extends Collection>(
   return new type.collection(keyspace).open(keyspace.entries.value(ref));
 }
 
-/** Sets the key in argument `i` to a new value, which the key owns from now on. The old value and TTL are dropped. */
+/** Stores a new value at the key in argument `i`, which takes ownership of it. Discards any old value and TTL. */
 export function addValue<T extends Collection>(
   call: Call,
   i: number,
@@ -58,7 +58,7 @@ export function addValue<T extends Collection>(
   addKey(call, call.bytes(i), type, value);
 }
 
-/** As `addValue`, for a key of the client's database that need not be an argument. */
+/** Like `addValue`, for any key in the client's database. */
 export function addKey<T extends Collection>(
   call: Call,
   key: Uint8Array,
@@ -71,7 +71,7 @@ export function addKey<T extends Collection>(
   db.addCollection(key, 0, key.length, code, Encoding.module, value.head, previous);
 }
 
-/** As `readValue`, for a key that need not be an argument. A value of another type gives null too. */
+/** Like `readValue`, for any key in the client's database. Also returns null if the key has a different type. */
 export function readKey<T extends Collection>(
   call: Call,
   key: Uint8Array,
@@ -84,7 +84,7 @@ export function readKey<T extends Collection>(
   );
 }
 
-/** As `readKey`, for a command that writes. */
+/** Like `readKey`, for a command that modifies the value. */
 export function writeKey<T extends Collection>(
   call: Call,
   key: Uint8Array,
@@ -98,8 +98,9 @@ export function writeKey<T extends Collection>(
 }
 
 /**
- * Visits the values of a type with `isListed` in the client's database. The visitor must not look up or change keys, nor
- * keep its arguments. The bytes that `key` returns are valid until that key changes or the command ends.
+ * Visits every value of a type in the client's database. The type must set `isListed`. The visitor must not look up or
+ * modify keys, or keep its arguments. The bytes that `key` returns are valid until that key changes or the command
+ * ends.
  */
 export function forEachValue<T extends Collection>(
   { db, keyspace }: Call,
