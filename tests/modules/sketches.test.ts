@@ -185,6 +185,7 @@ t.test('bad input gets an error, and changes nothing', async (t) => {
     'CF.RESERVE n 3': /at least/,
     'CF.RESERVE n 999 BUCKETSIZE 256': /from 1 to 255/,
     'CF.INSERT n NOCREATE ITEMS a': /not found/,
+    'CF.INSERT n CAPACITY 8 ITEMS': /wrong number of arguments/,
     'CF.ADD c a': /^WRONGTYPE/,
     'TOPK.RESERVE n 4000000000': /invalid k/,
     'TOPK.RESERVE n 1 4000000000 1 0.9': /max-size/,

@@ -172,6 +172,21 @@ t.test(
   },
 );
 
+t.test(
+  'a late sample updates the previous `twa` bucket only if that is fully retained',
+  async (t) => {
+    const { run } = await startWithSeries(t);
+    for (const [retention, expected] of [
+      [25, '10,2.5 20,5'],
+      [24, '10,0 20,5'],
+    ]) {
+      await run(`FLUSHALL; TS.CREATE s RETENTION ${retention}; TS.CREATE d`);
+      await run('TS.CREATERULE s d AGGREGATION twa 10; TS.MADD s 10 0 s 15 0 s 30 0 s 35 0');
+      t.equal((await run('TS.ADD s 20 10; TS.RANGE d - +')).join(' '), expected);
+    }
+  },
+);
+
 t.test('the compaction policy gives rules to a series that a sample creates', async (t) => {
   const config = { 'ts-compaction-policy': 'max:1s:1h;avg:10m:0m:3m' };
   const { run, server } = await startWithSeries(t, { emulate: 'redis', config });
