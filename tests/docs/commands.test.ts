@@ -5,6 +5,13 @@ import type { ArgumentSpec, CommandGroup, CommandSpec } from '../../protocol/spe
 import { aclCategories } from '../../server/command-table/facts.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { sentinel } from '../../server/commands/sentinel/commands.js';
+import { builtInModule } from '../../server/modules/code.js';
+import { commandOf } from '../../server/modules/declaration.js';
+import { BUILT_IN_MODULES, type BuiltInModuleName } from '../../server/modules/names.js';
+import { xnack } from '../../server/redis/commands/stream-claims.js';
+import { STRING_COMMANDS } from '../../server/redis/commands/strings.js';
+import { startServer } from '../helpers/server.js';
+import { DESCRIPTIONS, UNSUPPORTED } from './module-commands.js';
 
 const PAGE = new URL('../../../docs/commands.md', import.meta.url);
 const UPDATE = 'UPDATE_DOCS=1 npm run test:file -- tests/docs/commands.test.ts';
@@ -30,15 +37,30 @@ const TITLES: Partial<Record<CommandGroup, string>> = {
   sentinel: 'Sentinel',
 };
 
+const MODULE_SECTIONS: Record<BuiltInModuleName, { title: string; guide: string }> = {
+  json: { title: 'JSON', guide: 'modules.md#json' },
+  bloom: { title: 'Bloom filters', guide: 'modules.md#bloom' },
+  search: { title: 'Search', guide: 'search.md' },
+  timeseries: { title: 'Time series', guide: 'timeseries.md' },
+  sketches: { title: 'Sketches', guide: 'sketches.md' },
+};
+
 const INTRODUCTION = `# Commands
 
-Every built-in command, with its syntax, cost and ACL categories. Modules add their own. \`COMMAND DOCS <name>\` has the
-same facts and each command's history; [compatibility.md](compatibility.md) lists where a command differs from Valkey's.
+This page lists the core commands and the commands of the built-in modules. For a core command, \`COMMAND DOCS <name>\`
+returns the same syntax, description and complexity. [compatibility.md](compatibility.md) lists the differences from
+Valkey, and [redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds.
 
-Words in capitals are literal. \`[x]\` is optional, \`<x | y>\` a choice, and \`...\` repeats. "Since" is the version of Redis
-or Valkey that introduced the command.
+Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. "Since" is the version
+of Redis or Valkey that introduced the command.
 
-This page is generated: change the command's spec, and run \`${UPDATE}\`.`;
+This page is generated. To change it, edit the command's spec or \`tests/docs/module-commands.ts\`, then run
+\`${UPDATE}\`.`;
+
+const REDIS_ONLY_NOTE = 'Requires `emulate redis`.';
+const REDIS_ONLY = [...STRING_COMMANDS, xnack].filter(
+  ({ spec }) => !COMMANDS.some((core) => core.spec.name === spec.name),
+);
 
 function syntaxOf(argument: ArgumentSpec): string {
   const {
@@ -61,35 +83,76 @@ function syntaxOf(argument: ArgumentSpec): string {
   return optional ? `[${all}]` : all;
 }
 
-const cell = (text: string) => text.replaceAll('|', '\\|');
+const code = (text: string) => `\`${text}\``;
+const row = (cells: string[]) =>
+  `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+const nameOf = ({ name }: { name: string }) => name.toUpperCase().replace('|', ' ');
+const byName = (one: CommandSpec, other: CommandSpec) => (nameOf(one) < nameOf(other) ? -1 : 1);
+const categoriesOf = (spec: CommandSpec) =>
+  aclCategories(spec)
+    .map((name) => `@${name}`)
+    .join(' ');
 
 function rowOf(spec: CommandSpec): string {
-  const syntax = [spec.name.toUpperCase().replace('|', ' '), ...(spec.args ?? []).map(syntaxOf)];
+  const syntax = [nameOf(spec), ...(spec.args ?? []).map(syntaxOf)].join(' ');
   const notes = [spec.summary];
   if (spec.internal) notes.push('Internal.');
   if (spec.deprecatedSince)
     notes.push(spec.replacedBy ? `Deprecated: use ${spec.replacedBy}.` : 'Deprecated.');
-  const categories = aclCategories(spec).map((name) => `@${name}`);
-  const cells = [
-    `\`${syntax.join(' ')}\``,
-    notes.join(' '),
-    spec.complexity,
-    categories.join(' '),
-    spec.since,
-  ];
-  return `| ${cells.map(cell).join(' | ')} |`;
+  if (REDIS_ONLY.some((one) => one.spec === spec)) notes.push(REDIS_ONLY_NOTE);
+  return row([code(syntax), notes.join(' '), spec.complexity, categoriesOf(spec), spec.since]);
 }
 
 /** A container is listed only if it runs by itself, as COMMAND does. */
-const SPECS = [...COMMANDS, sentinel]
+const SPECS = [...COMMANDS, ...REDIS_ONLY, sentinel]
   .flatMap(({ spec, subcommands = [] }) => [
     ...(subcommands.length === 0 || spec.arity === -1 ? [spec] : []),
     ...subcommands.map((one) => one.spec),
   ])
-  .sort((one, other) => (one.name.replace('|', ' ') < other.name.replace('|', ' ') ? -1 : 1));
+  .sort(byName);
+
+function moduleCommands(name: BuiltInModuleName) {
+  const module = builtInModule(name);
+  return module.commands
+    .flatMap((declared) => declared.subcommands ?? [declared])
+    .map((declared) => {
+      const { spec } = commandOf(module, declared, () => {});
+      const syntax = Object.keys(DESCRIPTIONS).find((one) =>
+        `${one} `.startsWith(`${nameOf(spec)} `),
+      );
+      return { spec, syntax, isRedisOnly: declared.only === 'redis' };
+    })
+    .sort((one, other) => byName(one.spec, other.spec));
+}
+
+function moduleSection(name: BuiltInModuleName): string {
+  const { guide, title } = MODULE_SECTIONS[name];
+  const lines = [
+    `## ${title}\n`,
+    `These commands require the ${code(name)} module. [Its guide](${guide}) explains the options and replies.\n`,
+    '| syntax | description | ACL |',
+    '|---|---|---|',
+  ];
+  const unsupported: string[] = [];
+  for (const { isRedisOnly, spec, syntax } of moduleCommands(name)) {
+    const note = isRedisOnly ? ` ${REDIS_ONLY_NOTE}` : '';
+    if (syntax === undefined) unsupported.push(code(nameOf(spec)));
+    else lines.push(row([code(syntax), DESCRIPTIONS[syntax] + note, categoriesOf(spec)]));
+  }
+  if (unsupported.length > 0) lines.push(`\nUnsupported: ${unsupported.join(', ')}.`);
+  return lines.join('\n');
+}
+
+/** The number of words in the shortest request that a syntax allows. */
+function requiredWords(syntax: string): number {
+  const shorter = syntax.replace(/ \[[^[\]]*\]| \.\.\./g, '');
+  if (shorter !== syntax) return requiredWords(shorter);
+  return syntax.replace(/<.*?>/g, 'choice').split(' ').length;
+}
 
 function page(): string {
-  const links = Object.values(TITLES).map(
+  const moduleTitles = Object.values(MODULE_SECTIONS).map(({ title }) => title);
+  const links = [...Object.values(TITLES), ...moduleTitles].map(
     (title) => `[${title}](#${title.toLowerCase().replace('/', '').replace(' ', '-')})`,
   );
   const sections = Object.entries(TITLES).map(([group, title]) =>
@@ -100,7 +163,7 @@ function page(): string {
       ...SPECS.filter((spec) => spec.group === group).map(rowOf),
     ].join('\n'),
   );
-  return `${[INTRODUCTION, links.join(' ·\n'), ...sections].join('\n\n')}\n`;
+  return `${[INTRODUCTION, links.join(' ·\n'), ...sections, ...BUILT_IN_MODULES.map(moduleSection)].join('\n\n')}\n`;
 }
 
 t.test('docs/commands.md is current', async (t) => {
@@ -122,4 +185,28 @@ t.test('the syntax shows options, choices and repetition', async (t) => {
   t.match(page(), '`EXPIRE key seconds [NX \\| XX \\| GT \\| LT]`');
   t.match(page(), '`LINSERT key <BEFORE \\| AFTER> pivot element`');
   t.match(page(), '[GET pattern [GET pattern ...]]');
+});
+
+t.test('each module command has a syntax that fits its arity, or is unsupported', async (t) => {
+  const commands = BUILT_IN_MODULES.flatMap(moduleCommands);
+  t.strictSame(
+    commands.map(({ spec, syntax }) => syntax ?? nameOf(spec)).sort(),
+    [...Object.keys(DESCRIPTIONS), ...UNSUPPORTED].sort(),
+  );
+  for (const { spec, syntax } of commands) {
+    if (syntax === undefined) continue;
+    const words = requiredWords(syntax);
+    t.ok(spec.arity < 0 ? words >= -spec.arity : words === spec.arity, syntax);
+  }
+});
+
+t.test('the page names every command of a server with all modules', async (t) => {
+  const { call } = await startServer(t, { emulate: 'redis' });
+  const names = (await call('COMMAND', 'LIST')) as string[];
+  const text = page();
+  t.ok(names.includes('TS.ADD'));
+  t.strictSame(
+    names.filter((name) => !new RegExp(`\`${nameOf({ name })}[ \`]`).test(text)),
+    [],
+  );
 });
