@@ -1,13 +1,13 @@
-# An image with the executable of valkey-ts. The build context is a clone: see docs/running.md.
+# An image with the valkey-ts executable. Build it from a clone of the repository: see docs/running.md.
 FROM node:26-slim AS build
 WORKDIR /source
 COPY . .
 RUN npm run executable
 
 FROM debian:trixie-slim
-# The user of Valkey's image. It comes first, because valkey-tools would create it with another ID.
+# The same user as in Valkey's image. Create it first, or valkey-tools would create it with a different ID.
 RUN groupadd --system --gid 999 valkey && useradd --system --uid 999 --gid valkey valkey
-# Node is linked to libatomic since version 25. valkey-tools has valkey-cli and valkey-benchmark.
+# Node 25 and later need libatomic. valkey-tools provides valkey-cli and valkey-benchmark.
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends libatomic1 tzdata valkey-tools \
     && rm -r /var/lib/apt/lists
@@ -29,6 +29,6 @@ EXPOSE 6379
 
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s CMD ["valkey-ts", "--ping"]
 
-# It starts as root, to take over the volume, and runs the server as a plain user.
+# The entry point starts as root to take ownership of the volume, then runs the server as an unprivileged user.
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["valkey-server"]

@@ -14,19 +14,19 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is not ready: /readyz tells why."
+          summary: "{{ $labels.instance }} is not ready: see /readyz for the reason."
 
       - alert: ValkeySaveFailed
         expr: redis_rdb_last_bgsave_status == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} cannot write its RDB file, and may refuse writes."
+          summary: "{{ $labels.instance }} cannot write its RDB file, and may reject writes."
       - alert: ValkeyAofWriteFailed
         expr: redis_aof_last_write_status == 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} cannot write its AOF, and refuses writes."
+          summary: "{{ $labels.instance }} cannot write its AOF, and is rejecting writes."
       - alert: ValkeyAofRewriteFailed
         expr: redis_aof_last_bgrewrite_status == 0
         for: 10m
@@ -49,18 +49,18 @@ groups:
           or (redis_errors_total{err="OOM"} unless redis_errors_total{err="OOM"} offset 5m)
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} refuses writes for lack of memory."
+          summary: "{{ $labels.instance }} is out of memory, and is rejecting writes."
       - alert: ValkeyClientsNearLimit
         expr: redis_connected_clients / redis_max_clients > 0.9
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of maxclients."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxclients."
       - alert: ValkeyConnectionsRejected
         expr: increase(redis_rejected_connections_total[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} rejects connections: maxclients, or protected mode."
+          summary: "{{ $labels.instance }} is rejecting connections because of maxclients or protected mode."
 
       - alert: ValkeyReplicaLinkDown
         expr: redis_master_link_up == 0
@@ -73,12 +73,12 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The replica {{ $labels.slave_ip }} of {{ $labels.instance }} does not acknowledge."
+          summary: "The replica {{ $labels.slave_ip }} of {{ $labels.instance }} has stopped acknowledging writes."
       - alert: ValkeyRepeatedFullSyncs
         expr: increase(redis_replica_resyncs_full[30m]) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} sends full syncs again and again: check repl-backlog-size."
+          summary: "{{ $labels.instance }} is sending repeated full syncs: check repl-backlog-size."
 
       - alert: ValkeyClusterDown
         expr: redis_cluster_state == 0

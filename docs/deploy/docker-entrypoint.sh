@@ -1,5 +1,5 @@
 #!/bin/sh
-# The entry point of the image. Its arguments are a command, or those of the server.
+# The image's entry point. It accepts either a command to run, or arguments for the server.
 set -euf
 
 is_command() {
@@ -25,7 +25,7 @@ esac
 set -- "$@" ${VALKEY_EXTRA_FLAGS-}
 [ "$(id -u)" = 0 ] || exec "$@"
 
-# A volume that one of the two has used stays with that user.
+# If either user already owns the volume's data, keep running as that user.
 if [ "$(stat -c %u .)" = 1000 ]; then
   user=1000
 elif [ -n "$(find . -mindepth 1 -maxdepth 1 -uid 999)" ]; then
@@ -33,7 +33,7 @@ elif [ -n "$(find . -mindepth 1 -maxdepth 1 -uid 999)" ]; then
 fi
 [ "$user" = 1000 ] || umask 077
 
-# Groups that the container was given may grant access to secrets.
+# Keep the container's supplementary groups, which may grant access to secrets.
 groups=$user
 for group in $(id -G); do
   [ "$group" = 0 ] || groups=$groups,$group

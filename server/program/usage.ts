@@ -11,40 +11,40 @@ import { versionLine } from '../context/version.js';
 import { ping } from './ping.js';
 
 const SETTINGS_AND_EXAMPLES = `
-Common settings (valkey.conf explains all; each is also a line of the file):
-  --port number       the TCP port; default 6379
-  --dir folder        where the data is kept; default: the working directory
-  --appendonly yes    logs each write, so that a crash loses about a second at most
-  --save ''           writes no snapshots: the data ends with the process
-  --requirepass text  the password of clients
-  --maxmemory size    a limit for the data, such as 256mb
-  --bundle            loads Valkey's modules: JSON, Bloom and Search
-  --emulate redis     loads them too, and answers as Redis 8 does
-  --http-port number  serves the web console, probes and Prometheus metrics
-  --rest-token text   serves Upstash's REST API on that port
-  -                   reads further settings from standard input
+Common settings (also valid in the configuration file; see valkey.conf for all):
+  --port number       TCP port (default: 6379)
+  --dir path          data directory (default: the working directory)
+  --appendonly yes    log every write, so that a crash loses at most about a second
+  --save ''           disable automatic snapshots; without an AOF, data is lost on exit
+  --requirepass text  password that clients must authenticate with
+  --maxmemory size    memory limit for the data, such as 256mb
+  --bundle            load the JSON, Bloom and Search modules
+  --emulate redis     behave like Redis 8, with all built-in modules
+  --http-port number  serve the web console, health probes and Prometheus metrics
+  --rest-token text   serve Upstash's REST API on the HTTP port
+  -                   read more settings from standard input
 
-A cluster on this machine (also as lines of the file):
-  --shards count     primaries, one process each, at the ports from --port up
-  --replicas count   replicas of each primary, at the next ports
-  --join host:port   adds the nodes to the cluster of that node, without slots
+Run a cluster on this machine (also valid in the configuration file):
+  --shards count     number of primaries, one process each, on ports starting at --port
+  --replicas count   number of replicas per primary, on the following ports
+  --join host:port   add the nodes to that node's cluster, without assigning slots
 
 Check and repair files (see docs/persistence.md):
-  --check-rdb file                                  checks an RDB file
-  --check-aof manifest                              checks an append-only file
-  --check-aof --fix manifest                        cuts it before the first damage
+  --check-rdb file                                  check an RDB file
+  --check-aof manifest                              check an append-only file (AOF)
+  --check-aof --fix manifest                        truncate an AOF at the first corruption
   --check-aof --truncate-to-timestamp seconds manifest
-                                                    cuts it after that Unix time
+                                                    drop the writes after that Unix timestamp
 
 Examples:
-  valkey-ts                                        port 6379, everything by default
+  valkey-ts                                        default settings, on port 6379
   valkey-ts /etc/valkey/6379.conf                  settings from a file
   valkey-ts --port 7777 --maxmemory 128mb          settings from the command line
   valkey-ts /etc/valkey/6379.conf --loglevel verbose
-                                                   the command line wins over the file
+                                                   the command line overrides the file
   echo 'maxmemory 128mb' | valkey-ts -             settings from standard input
-  valkey-ts /etc/valkey/sentinel.conf --sentinel   runs a Sentinel: see docs/sentinel.md
-  valkey-ts --port 7000 --shards 4                 a cluster, for 4 cores: see docs/cluster.md
+  valkey-ts /etc/valkey/sentinel.conf --sentinel   a Sentinel: see docs/sentinel.md
+  valkey-ts --port 7000 --shards 4                 a cluster for 4 cores: see docs/cluster.md
 `;
 
 const NOT_SUPPORTED = 'is not supported: it examines nothing that this server depends on';
@@ -54,19 +54,19 @@ export function answerSwitch(args: readonly string[]): void {
   const program = new Command('valkey-ts');
   program
     .usage('[/path/to/valkey.conf] [--parameter value ...] [-]')
-    .description('A Valkey-compatible server in TypeScript, for any client of Valkey or Redis.')
+    .description('A Valkey-compatible server in TypeScript, for any Valkey or Redis client.')
     .argument('[file]', 'configuration file')
     .version(
       versionLine(IS_EXECUTABLE ? process.versions.node : undefined),
       '-v, --version',
       'print the version and exit',
     )
-    .option('--licenses', 'print the licenses of all that is in the program')
+    .option('--licenses', 'print the licenses of all bundled software')
     .option(
       '--ping [port]',
-      'exit with 0 if the local server at this port or TLS port is ready; default: $VALKEY_PORT or 6379',
+      'exit with code 0 if the local server on this TCP or TLS port is ready (default: $VALKEY_PORT or 6379)',
     )
-    .helpOption('-h, --help', 'print this text and exit')
+    .helpOption('-h, --help', 'print this help and exit')
     .addHelpText('after', SETTINGS_AND_EXAMPLES)
     .allowUnknownOption()
     .allowExcessArguments()

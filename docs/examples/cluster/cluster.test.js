@@ -17,7 +17,7 @@ test('an order is still there after its node has failed', async () => {
   const [replica] = cluster.replicasOf(primary);
   await replica.inSync(); // without this, the last writes are lost, as in production
   await primary.close();
-  await cluster.clock.advance(25_000); // the other nodes notice it, and elect the replica
+  await cluster.clock.advance(25_000); // the other nodes detect the failure, and elect the replica
   assert.equal(await redis.get('order:42'), 'open');
 });
 

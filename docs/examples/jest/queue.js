@@ -4,7 +4,7 @@ const redis = new Redis({ host: 'queue.example' });
 
 exports.add = (job) => redis.rpush('jobs', JSON.stringify(job));
 
-/** The next job; null when none comes in time. */
+/** Returns the next job, or null if none arrives before the timeout. */
 exports.next = async (seconds) => {
   const popped = await redis.blpop('jobs', seconds);
   return popped && JSON.parse(popped[1]);

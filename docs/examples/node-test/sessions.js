@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 
-/** Sessions that end by themselves after an hour. */
+/** Sessions that expire after an hour. */
 export class Sessions {
-  /** @param {import('ioredis').Redis} redis - Where they are kept. */
+  /** @param {import('ioredis').Redis} redis - The client that stores the sessions. */
   constructor(redis = new Redis(process.env.REDIS_URL)) {
     this.redis = redis;
   }

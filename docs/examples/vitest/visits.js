@@ -2,7 +2,7 @@ import Redis from 'ioredis';
 
 const redis = new Redis(process.env.REDIS_URL);
 
-/** Counts a visit; returns how many there were in this minute. */
+/** Counts a visit, and returns the number of visits in the current minute. */
 export async function visit(page) {
   const [[, count]] = await redis
     .multi()
