@@ -31,7 +31,10 @@ export interface Clock {
   nowMicros(): number;
   /** Milliseconds, with fractions, since an arbitrary start. Never goes back: use it for durations. */
   elapsedMs(): number;
-  /** Runs `task` once, after `delayMs`. In real time that is at least a millisecond, unless it is one of the negative ones below. */
+  /**
+   * Runs `task` once, after `delayMs`. In real time that is at least a millisecond, unless `delayMs` is one of the
+   * special negative values.
+   */
   after(delayMs: number, task: () => void): Timer;
   /** Runs `task` repeatedly. `periodMs()` is called before each run and returns the time until it. */
   every(periodMs: () => number, task: () => void): Timer;
@@ -39,11 +42,11 @@ export interface Clock {
    * Whether a key set with `PX 10` has expired after 10 ms. By default it has expired after 11 ms, as in Valkey.
    */
   readonly expiresOnTime?: boolean;
-  /** Whether time only advances when a test says so, and never while a command runs. */
+  /** Whether time only advances under a test's control, and never while a command runs. */
   readonly isMovedByHand?: boolean;
-  /** Whether servers that send each other messages have this clock. */
+  /** Whether the clock is shared by servers that communicate with each other. */
   isShared?: boolean;
-  /** While a test advances the time: recurring timers have at least this period. */
+  /** The minimum period of recurring timers while a test advances the time. */
   readonly minPeriodMs?: number;
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
@@ -277,10 +280,10 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Sets the date. A later date is reached as by `advance`. An earlier date runs no timers and leaves their remaining
+   * Sets the date. A later date works like `advance`. An earlier date runs no timers and leaves their remaining
    * time as it is.
    *
-   * @param date - A Date, or ms since 1970.
+   * @param date - A Date, or a Unix timestamp in milliseconds.
    */
   set(date: Date | number): Promise<void> {
     check('set the clock', 'the date', A_DATE, date);
@@ -293,7 +296,7 @@ export class ManualClock implements Clock {
     });
   }
 
-  /** Sets the date to the one at which the clock started. */
+  /** Restores the date at which the clock started. */
   reset(): void {
     this.resetTo(this.startMs);
   }

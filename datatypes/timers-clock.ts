@@ -81,7 +81,7 @@ export class TimersClock implements Clock {
     return this.isFake ? this.fakeMs * 1000 : this.system.nowMicros();
   }
 
-  /** Advances with the date, but never goes back with it. */
+  /** Advances with the date, but does not decrease when the date is set back. */
   elapsedMs(): number {
     return this.pass(this.isFake ? this.fakeMs : this.system.elapsedMs());
   }

@@ -4,7 +4,7 @@ import { refusal } from './refusals/refusal.js';
 import type { ReplyWriter } from './reply.js';
 import { isError } from './thrown.js';
 
-/** The reply of a custom command, or of a module's. A plain object becomes a map, undefined becomes `OK`. */
+/** The reply of a custom command or module command. A plain object becomes a map, undefined becomes `OK`. */
 export type Answer =
   | string
   | number

@@ -19,7 +19,7 @@ export function internalErrorOf(thrown: unknown): Refusal {
   return refusal('ERR', `internal error: ${thrown.message}`);
 }
 
-/** What a function may return where a promise is refused. A compiler's error quotes the type of `then`. */
+/** Any return value except a promise. The compiler's error message quotes the type of `then`. */
 export type NoPromise =
   | ReturnType<() => void>
   | null

@@ -14,7 +14,7 @@ export class ReplyError extends Error {
   }
 }
 
-/** A decoded reply. Of a verbatim string only the text is given, without its format. */
+/** A decoded reply. A verbatim string is returned as its text, without the format. */
 export type ReplyValue =
   | string
   | number

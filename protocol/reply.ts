@@ -15,7 +15,7 @@ export class ReplyWriter extends ReplyValueWriter {
     this.header(Mark.array, count);
   }
 
-  /** The header of a map; `pairs` keys and values follow. */
+  /** Writes a map header. Write `pairs` key-value pairs after it. */
   map(pairs: number): void {
     if (this.resp === 3) this.header(Mark.map, pairs);
     else this.header(Mark.array, pairs * 2);
@@ -29,7 +29,7 @@ export class ReplyWriter extends ReplyValueWriter {
     this.header(this.resp === 3 ? Mark.push : Mark.array, count);
   }
 
-  /** The header of an attribute. Only for RESP3. */
+  /** Writes an attribute header. Only for RESP3. */
   attribute(pairs: number): void {
     this.header(Mark.attribute, pairs);
   }
@@ -47,7 +47,7 @@ export class ReplyWriter extends ReplyValueWriter {
     this.insertHeader(deferred, this.resp === 3 ? Mark.set : Mark.array, count);
   }
 
-  /** The reply of a SCAN that found nothing and is complete. */
+  /** Writes the reply of a completed SCAN with no results. */
   emptyScan(): void {
     this.resolveScan(this.defer(), 0, 0);
   }

@@ -66,7 +66,7 @@ type BeginSearch =
   | { readonly keyword: string; readonly from: number }
   | 'unknown';
 
-/** Which arguments are keys from there on: a range, or as many as the argument at `countAt` says. */
+/** Which of the following arguments are keys: a range, or the number given by the argument at `countAt`. */
 export type FindKeys =
   | { readonly last: number; readonly step: number; readonly limit: number }
   | { readonly countAt: number; readonly first: number; readonly step: number }
@@ -106,16 +106,18 @@ export interface ArgumentSpec {
 }
 
 export interface CommandSpec {
-  /** In lower case, but for a module's; of a subcommand `container|subcommand`, such as `client|list`. */
+  /**
+   * The name, in lower case except for module commands. A subcommand is `container|subcommand`, such as `client|list`.
+   */
   readonly name: string;
   readonly group: CommandGroup;
-  /** The module that has added it. `acl` then lists all its categories. */
+  /** The module that added the command. If set, `acl` lists all of its categories. */
   readonly module?: string;
   readonly since: string;
-  /** Number of arguments, the command's name included. Negative: at least that many. */
+  /** The number of arguments, including the command name. A negative value means at least that many. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
-  /** Categories beyond those that follow from group and flags, such as `keyspace` or `dangerous`. */
+  /** ACL categories in addition to those implied by the group and flags, such as `keyspace` or `dangerous`. */
   readonly acl?: readonly string[];
   readonly tips?: readonly string[];
   readonly keys?: readonly KeySpec[];

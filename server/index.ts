@@ -134,7 +134,7 @@ export async function createServer(options: ServerOptions = {}): Promise<ValkeyS
 
 export interface StartedServer {
   readonly server: ValkeyServer;
-  /** Resolves when data from files is loaded. Rejects when the server cannot start; it is closed then. */
+  /** Resolves when the data files are loaded. If startup fails, it rejects and the server is closed. */
   readonly ready: Promise<void>;
 }
 
@@ -166,7 +166,7 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
 }
 
 /**
- * Starts a cluster in this process. It is ready at once: its nodes know each other, and replicas are in sync.
+ * Starts a cluster in this process. It is ready immediately: its nodes know each other, and replicas are in sync.
  *
  * @throws {TypeError | RangeError} When an option or parameter is unknown, or its value is invalid.
  * @throws {Error} When a port is not available.
@@ -192,9 +192,9 @@ export function startCluster(options: ClusterOptions = {}): StartedCluster {
 }
 
 /**
- * Starts a Sentinel in this process: clients ask it where a primary is, and it replaces one that is down by a replica.
- * It has the clock and the network of the servers that it watches. When the promise resolves, it knows their replicas
- * and their other Sentinels.
+ * Starts a Sentinel in this process. It tells clients the address of a primary, and promotes a replica if the primary
+ * fails. It shares the clock and network of the servers that it monitors. The promise resolves once it has discovered
+ * their replicas and their other Sentinels.
  *
  * @throws {TypeError | RangeError} When an option is invalid.
  * @throws {Error} When it cannot log in to a server.
@@ -227,11 +227,11 @@ export async function createSentinel<C extends Clock = Clock>(
 }
 
 /**
- * Lets new connections to these addresses use the network again, whichever server or test file has claimed them. Open
- * connections stay open.
+ * Lets new connections to these addresses use the network again, regardless of which server or test file has claimed
+ * them. Open connections stay open.
  *
- * @param addresses - Each is a `host`, `host:port` or URL, as in the option `addresses`.
- * @throws {TypeError} When an address is invalid. Nothing changes then.
+ * @param addresses - Each is a `host`, `host:port` or URL, as in the `addresses` option.
+ * @throws {TypeError} When an address is invalid. Nothing is changed.
  */
 export function releaseAddresses(...addresses: readonly string[]): void {
   // A call without an address must not pass for a release of all.

@@ -33,7 +33,10 @@ export const EventClass = {
 } as const;
 export type EventClass = (typeof EventClass)[keyof typeof EventClass];
 
-/** The reports of a command: changed keys, keyspace events, and requests for replicas and the append-only file. */
+/**
+ * How a command reports its side effects: changed keys, keyspace events, and requests for replicas and the append-only
+ * file.
+ */
 export interface Effects {
   /** The dirty counter: number of changes since the last save. */
   dirty: number;
@@ -52,7 +55,7 @@ export interface Effects {
    */
   propagateAs(request: Words, database?: Database): void;
   /**
-   * Reports that Valkey 9.1 would refuse the client's request, so that no such replica is sent it.
+   * Reports that Valkey 9.1 would reject the client's request, so that it is never sent to such a replica.
    *
    * @param how - `translated` if older commands are propagated in its place. That does not help the replicas of a
    *   replica, which get the primary's bytes.
@@ -67,8 +70,8 @@ export interface Effects {
   /** Reports that two databases have exchanged their keys. */
   swapped(one: Database, other: Database): void;
   /**
-   * Propagates what follows `propagateBefore` in this command request by request, not within MULTI and EXEC: for
-   * expired keys that SCAN or RANDOMKEY meets, which have nothing to do with each other.
+   * Propagates this command's later `propagateBefore` requests individually, without MULTI and EXEC. Used for the
+   * unrelated expired keys that SCAN or RANDOMKEY encounters.
    */
   propagateSeparately(): void;
   /** Does not propagate the client's request. */
@@ -103,28 +106,31 @@ export abstract class Call extends RequestArguments {
   abstract reply: ReplyWriter;
   abstract readonly keyspace: Keyspace;
   abstract readonly effects: Effects;
-  /** Whether lookups update the access word of keys. CLIENT NO-TOUCH turns it off. */
+  /** Whether lookups update the LRU or LFU data of keys. CLIENT NO-TOUCH turns it off. */
   abstract readonly touchesKeys: boolean;
 
-  /** `proto-max-bulk-len`, which does not bind the primary or the AOF. */
+  /** The maximum string size: `proto-max-bulk-len`, except for requests from the primary or the AOF. */
   get maxStringBytes(): number {
     return this.mustObey ? Number.POSITIVE_INFINITY : this.keyspace.settings.protoMaxBulkLen;
   }
 
-  /** Whether the request came by the REST API, where Upstash's additions to the syntax are accepted. */
+  /** Whether the request came through the REST API, where Upstash's additions to the syntax are accepted. */
   get isRest(): boolean {
     return false;
   }
 
   /**
-   * Whether the request means what it means in Redis, where that differs: it comes from a client under `emulate redis`,
-   * or from a primary that is a Redis. Any other primary and the AOF speak as Valkey does, in both modes.
+   * Whether the request has Redis' semantics: it comes from a client under `emulate redis`, or from a Redis primary.
+   * Other primaries and the AOF have Valkey's semantics in both modes.
    */
   get speaksRedis(): boolean {
     return false;
   }
 
-  /** Whether the client's user may read every key. SORT asks: it finds keys by patterns, not by its arguments. */
+  /**
+   * Whether the client's user may read every key. SORT checks this because it finds keys by patterns, not by its
+   * arguments.
+   */
   get mayReadAllKeys(): boolean {
     return true;
   }
@@ -138,7 +144,9 @@ export abstract class Call extends RequestArguments {
     return this.keyspace.clock;
   }
 
-  /** Must be asked before a command gathers objects whose number grows with the data or with its arguments. */
+  /**
+   * The heap guard. Reserve memory with it before allocating objects whose number grows with the data or the arguments.
+   */
   get heap(): Heap {
     return this.keyspace.heap;
   }
@@ -157,12 +165,12 @@ export abstract class Call extends RequestArguments {
     return this.db.findForRead(this.buffer, this.start(i), this.end(i), this.touchesKeys);
   }
 
-  /** As `read`, but never updates the access word. For TTL, TYPE and EXISTS. */
+  /** Like `read`, but never updates the key's LRU or LFU data. For TTL, TYPE and EXISTS. */
   inspect(i: number): Ref {
     return this.db.findForRead(this.buffer, this.start(i), this.end(i), false);
   }
 
-  /** As `read`, for a command that counts as a read but changes the value, e.g. PFCOUNT, which caches its result. */
+  /** Like `read`, for a command that counts as a read but changes the value, e.g. PFCOUNT, which caches its result. */
   readToChange(i: number): Ref {
     const ref = this.read(i);
     if (ref !== NONE) this.db.beforeChange(ref);
@@ -174,12 +182,12 @@ export abstract class Call extends RequestArguments {
     return database.findForWrite(this.buffer, this.start(i), this.end(i), this.touchesKeys);
   }
 
-  /** As `read`. @throws {Refusal} WRONG_TYPE if the value has another type. */
+  /** Like `read`. @throws {Refusal} WRONG_TYPE if the value has another type. */
   readAs(i: number, type: Type): Ref {
     return this.checked(this.read(i), type);
   }
 
-  /** As `write`. @throws {Refusal} WRONG_TYPE if the value has another type. */
+  /** Like `write`. @throws {Refusal} WRONG_TYPE if the value has another type. */
   writeAs(i: number, type: Type): Ref {
     return this.checked(this.write(i), type);
   }
@@ -215,7 +223,7 @@ export abstract class Call extends RequestArguments {
     else effects.dirty += changes;
   }
 
-  /** As `changed`, for the groups or the last ID of a stream. Redis hides such a change from WATCH and tracking. */
+  /** Like `changed`, for the groups or the last ID of a stream. Redis hides such a change from WATCH and tracking. */
   changedMetadata(i: number, event: string | null, changes = 1): void {
     const { effects } = this;
     if (this.speaksRedis) effects.dirty += changes;
@@ -224,7 +232,7 @@ export abstract class Call extends RequestArguments {
       effects.notify(this.db, EventClass.stream, event, this.bytes(i));
   }
 
-  /** As `changed`, for a write without lasting effect. Valkey hides that from WATCH and tracking. */
+  /** Like `changed`, for a write without lasting effect. Valkey hides that from WATCH and tracking. */
   countAndNotify(i: number, eventClass: EventClass, event: string, changes = 1): void {
     if (this.speaksRedis) return this.changed(i, eventClass, event, changes);
     const { effects } = this;

@@ -26,14 +26,17 @@ type KeyFinder = (call: RequestArguments) => Iterable<number | FoundKey> | null;
 /** Returns the indexes of the arguments that are numbers of databases; none if the request is malformed. */
 type DatabaseFinder = (call: RequestArguments) => Iterable<number>;
 
-/** What the server must know of a command beyond its spec. Clients see none of it. */
+/** Information that the server needs in addition to a command's spec. It is not visible to clients. */
 export interface CommandExtras {
   /** Finds the keys of a request when the key specs cannot describe their positions. */
   readonly findKeys?: KeyFinder;
-  /** The databases that a request names: `all`, or those in some arguments. Left out when it is only the client's. */
+  /**
+   * The databases that a request accesses: `all`, or the ones named in its arguments. Omit it for the selected
+   * database.
+   */
   readonly databases?: 'all' | DatabaseFinder;
   /**
-   * Whether the command may skip the gate when nothing could refuse it. Only for a command that never blocks, runs no
+   * Whether the command may skip the gate when nothing could reject it. Only for a command that never blocks, runs no
    * other command, and changes no state that `Gate.allowsFastPath` checks.
    */
   readonly takesFastPath?: boolean;
@@ -43,13 +46,16 @@ export interface CommandExtras {
    * server/execution/timing.ts.
    */
   readonly hasBoundedTime?: boolean;
-  /** Whether the command can be propagated although it has no flag `write`, and so waits while writes are paused. */
+  /** Whether the command can be propagated although it has no `write` flag, and so waits while writes are paused. */
   readonly mayReplicate?: boolean;
   /** Whether the command runs a script or function, which may declare flags of its own. */
   readonly runsScript?: boolean;
-  /** A RESP2 client with subscriptions may call it. */
+  /** Whether a RESP2 client may call the command while it has subscriptions. */
   readonly runsWhileSubscribed?: boolean;
-  /** After MULTI it runs at once instead of being queued, because it ends the transaction or the connection. */
+  /**
+   * Whether the command runs immediately after MULTI instead of being queued, because it ends the transaction or
+   * connection.
+   */
   readonly runsInMulti?: boolean;
   /** Set for a command that can harm the process: `enable-debug-command` or `enable-module-command` must allow it. */
   readonly guard?: 'debug' | 'module';

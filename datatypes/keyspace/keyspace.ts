@@ -117,7 +117,7 @@ export class Keyspace {
     this.activeExpiry = new ActiveExpiry(this, parts.activeExpireEffort ?? (() => 1));
   }
 
-  /** Returns a new object that shows the collection of an entry. `kind` is the class for the entry's type. */
+  /** Returns a new view of the collection of an entry. `kind` is the class for the entry's type. */
   collection<T extends Collection>(ref: Ref, kind: CollectionClass<T>): T {
     return new kind(this).open(this.entries.value(ref));
   }
@@ -131,7 +131,7 @@ export class Keyspace {
 
   /**
    * Memory of an entry and its value in bytes, without the tables that refer to it. For a large value it is estimated
-   * from so many of its elements, or exact when `samples` is 0.
+   * from `samples` elements, or exact when `samples` is 0.
    */
   entryBytes(ref: Ref, samples: number): number {
     const { arena, entries } = this;
@@ -168,7 +168,10 @@ export class Keyspace {
     return this.databases.reduce((sum, database) => sum + database.keys.size, 0);
   }
 
-  /** This keyspace's only instance of class `maker`, made at first use: for scratch buffers that commands share. */
+  /**
+   * This keyspace's only instance of class `maker`, created on first use. It is meant for scratch buffers that commands
+   * share.
+   */
   singleton<T extends object>(maker: new () => T): T {
     // Most requests need the same one as the request before.
     if (maker === this.lastOwned.maker) return this.lastOwned.instance as T;
@@ -199,7 +202,7 @@ export class Keyspace {
     this.hash.known.forget();
   }
 
-  /** Whether clients must not see the key of this entry, as its slot is on the move. */
+  /** Whether clients must not see the key of this entry, because its slot is being migrated. */
   isHidden(ref: Ref): boolean {
     const { hiddenSlots } = this;
     return hiddenSlots !== null && !hiddenSlots.isEmpty && hiddenSlots.has(this.slotOf(ref));

@@ -4,8 +4,8 @@
  * All of a collection is in the arena. Its first block, the head, has the state: sizes, and references to further
  * blocks. An entry refers to the head, which has the reference count of the whole collection.
  *
- * A `Collection` object shows one collection, and can turn to another one of the same class. So a command that works on
- * a million hashes, one after the other, needs a single object.
+ * A `Collection` object is a view of one collection, and can be pointed at another one of the same class. So a command
+ * that works on a million hashes, one after the other, needs a single object.
  */
 import { type Arena, NONE, type Ref } from './arena.js';
 import type { Dict } from './dict.js';
@@ -35,14 +35,14 @@ export abstract class Collection {
     this.stateWords = stateWords;
   }
 
-  /** Turns to the collection with this head. */
+  /** Points this view at the collection with this head. */
   open(head: Ref): this {
     this.head = head;
     this.openState(this.arena.words[head >>> 16]!, ((head & 0xffff) << 2) + 1);
     return this;
   }
 
-  /** Turns to a new, empty collection. It has one owner. */
+  /** Allocates an empty collection with one owner, and points this view at it. */
   create(): this {
     const head = this.arena.allocate((1 + this.stateWords) * 4);
     const at = ((head & 0xffff) << 2) + 1;
@@ -50,24 +50,24 @@ export abstract class Collection {
     return this.open(head);
   }
 
-  /** Frees about a thousand elements, and after the last one the head. Returns whether all is free. */
+  /** Frees about a thousand elements, and after the last one the head. Returns whether everything is freed. */
   freeSome(): boolean {
     if (!this.freeElements()) return false;
     this.arena.release(this.head);
     return true;
   }
 
-  /** Frees the whole collection at once. */
+  /** Frees the whole collection synchronously. */
   free(): void {
     while (!this.freeSome());
   }
 
-  /** Notes where the state is: from `words[at]` on. A new collection's is all 0. */
+  /** Records that the state starts at `words[at]`. A new collection's state is all zeros. */
   protected abstract openState(words: Int32Array, at: number): void;
   /** Frees about a thousand elements. Returns whether none is left. Once begun, no other method may be called. */
   protected abstract freeElements(): boolean;
 
-  /** Elements, or nodes of a list: the work of freeing or copying the collection. */
+  /** The number of elements, or of nodes for a list. It estimates the cost of freeing or copying the collection. */
   abstract readonly size: number;
   /** Whether it is a hash with fields that expire. */
   get hasVolatileFields(): boolean {
@@ -86,7 +86,7 @@ export abstract class Collection {
    * @param count - How many elements of a table one step looks at.
    */
   abstract relocate(count: number): Iterator<void>;
-  /** Returns an object that shows an independent copy. */
+  /** Returns a view of an independent copy. */
   abstract duplicate(): Collection;
   /** Bytes in use besides the head, estimated from `samples` elements; 0 looks at all of them. */
   abstract bytes(samples: number): number;
@@ -94,7 +94,7 @@ export abstract class Collection {
 
 export type CollectionClass<T extends Collection> = new (memory: CollectionMemory) => T;
 
-/** Fills a new collection by `fill`, and returns it. When there is no memory for an element, all of it is freed. */
+/** Calls `fill` on a new collection, and returns the collection. If memory runs out, the whole collection is freed. */
 export function filled<T extends Collection>(collection: T, fill: (collection: T) => void): T {
   try {
     fill(collection);

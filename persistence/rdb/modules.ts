@@ -51,13 +51,13 @@ export class ModuleWriter {
     this.out = out;
   }
 
-  /** An integer from 0 to 2^64 - 1. */
+  /** Writes an integer from 0 to 2^64 - 1. */
   unsigned(value: number | bigint): void {
     this.out.length(Part.unsigned);
     this.out.length(value);
   }
 
-  /** An integer of 64 bits. */
+  /** Writes a signed 64-bit integer. */
   signed(value: number | bigint): void {
     this.out.length(Part.signed);
     this.out.length(value);
@@ -80,7 +80,7 @@ export class ModuleWriter {
     this.out.string(bytes);
   }
 
-  /** Begins a long string, which is not compressed. Calls of `append` must follow, with `length` bytes in all. */
+  /** Begins a long string, which is not compressed. Calls to `append` must follow, with `length` bytes in total. */
   beginString(length: number): void {
     this.out.length(Part.string);
     this.out.length(length);
@@ -133,12 +133,12 @@ export class ModuleReader {
     return this.kinds.length - this.next;
   }
 
-  /** A BigInt only above 2^53. */
+  /** Reads an unsigned integer. Returns a bigint only for values above 2^53. */
   unsigned(): number | bigint {
     return this.read(Part.unsigned) as Count;
   }
 
-  /** A BigInt only beyond 2^53. */
+  /** Reads a signed integer. Returns a bigint only if its magnitude is above 2^53. */
   signed(): number | bigint {
     return this.read(Part.signed) as Count;
   }
@@ -151,7 +151,7 @@ export class ModuleReader {
     return this.read(Part.double) as number;
   }
 
-  /** The bytes are valid only while the value is being read. */
+  /** Reads a string. The bytes are valid only while the value is being read. */
   string(): Uint8Array {
     return this.read(Part.string) as Uint8Array;
   }

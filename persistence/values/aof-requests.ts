@@ -24,12 +24,12 @@ export class AofRequests {
     for (const word of words) this.word(word);
   }
 
-  /** Writes the header of a request of `count` words. */
+  /** Writes the header of a request with `count` arguments. */
   begin(count: number): void {
     this.line(STAR, count);
   }
 
-  /** Writes one word of a request. */
+  /** Writes one argument of a request. */
   word(word: Word): void {
     this.beginWord(word.length);
     if (typeof word === 'string') this.out.text(word);
@@ -37,19 +37,19 @@ export class AofRequests {
     this.endWord();
   }
 
-  /** Writes the word `bytes[start, end)`. */
+  /** Writes the argument `bytes[start, end)`. */
   wordOf(bytes: Uint8Array, start: number, end: number): void {
     this.beginWord(end - start);
     this.out.range(bytes, start, end);
     this.endWord();
   }
 
-  /** Writes the header of a word of `length` bytes, which the caller writes next. */
+  /** Writes the header of an argument of `length` bytes, which the caller writes next. */
   beginWord(length: number): void {
     this.line(DOLLAR, length);
   }
 
-  /** Writes a part of the word that `beginWord` began. */
+  /** Writes a part of the argument that `beginWord` began. */
   append(bytes: Uint8Array): void {
     this.out.raw(bytes);
   }

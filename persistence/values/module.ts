@@ -29,17 +29,23 @@ import type { KeyMetadata, ValueFormat } from './format.js';
 
 /** A data type that a module adds. Its values are collections, so the engine can free, copy and defragment them. */
 export interface ValueType<Value extends Collection = Collection> {
-  /** Nine of `A-Z a-z 0-9 - _`: the reply of TYPE, and with `version` the id in RDB. */
+  /**
+   * Exactly nine characters from `A-Z a-z 0-9 - _`. TYPE returns it, and together with `version` it identifies the type
+   * in RDB files.
+   */
   readonly name: string;
   /** The version of the format that `save` writes, 0 to 1023. */
   readonly version: number;
   readonly collection: new (keyspace: Keyspace) => Value;
   /**
-   * Writes a value for RDB and DUMP, and yields after each part of some tens of kilobytes. While a snapshot writes a
+   * Writes a value for RDB and DUMP, and yields after each part of a few tens of kilobytes. While a snapshot writes a
    * large value in parts, `value` is a duplicate that no command changes.
    */
   save(value: Value, out: ModuleWriter): Generator<void, void>;
-  /** Reads what `save` of this `version` wrote. Throws if that is invalid, and leaves no memory allocated then. */
+  /**
+   * Reads a value that `save` wrote in the given `version`. If the data is invalid, it must free its allocations and
+   * throw.
+   */
   load(keyspace: Keyspace, reader: ModuleReader, version: number): Value;
   /**
    * Writes the requests that create a value, for an AOF without RDB preamble and for slot migration. Default: RESTORE.
@@ -47,24 +53,30 @@ export interface ValueType<Value extends Collection = Collection> {
   rewrite?(value: Value, key: Uint8Array, out: AofRequests): Generator<void, void>;
   /** For DEBUG DIGEST. Default: what `save` writes. */
   digest?(value: Value, into: ModuleDigest): NoPromise;
-  /** The duplicate for a snapshot, if that differs from the one for COPY. */
+  /** Creates the copy for a snapshot, if it differs from the copy for COPY. */
   freeze?(value: Value): Value;
   /** Whether each database keeps a table of the keys of this type, for `forEachValue`. */
   readonly isListed?: boolean;
-  /** RENAME or RENAMENX has moved a value from the key in argument 1 to that in argument 2. It may change other keys. */
+  /**
+   * Called after RENAME or RENAMENX has moved a value from the key in argument 1 to the key in argument 2. It may
+   * change other keys.
+   */
   renamed?(call: Call): NoPromise;
 }
 
-/** Data of a module that belongs to no key, in RDB files. */
+/** Module data that is stored in RDB files but does not belong to a key. */
 export interface AuxiliaryData {
-  /** As those of a `ValueType`. */
+  /** `name` and `version` follow the same rules as in `ValueType`. */
   readonly name: string;
   readonly version: number;
-  /** Called when a snapshot begins. If it writes nothing, the file has no section of the module. */
+  /** Called when a snapshot begins. If it writes nothing, the file has no section for the module. */
   save(out: ModuleWriter): NoPromise;
   /** Called after the keys of the file are loaded. Throws if the data is invalid. */
   load(reader: ModuleReader, version: number): NoPromise;
-  /** The requests that make the data anew, before any key: for an AOF without RDB preamble, and `server.snapshot`. */
+  /**
+   * Returns the requests that recreate the data, which run before any key is loaded. Used for an AOF without an RDB
+   * preamble, and for `server.snapshot`.
+   */
   rewrite?(): readonly AuxiliaryRequest[];
 }
 

@@ -31,12 +31,12 @@ export class Refusal {
   }
 }
 
-/** Makes an error reply. Line ends at the end of the text are left out. */
+/** Creates an error reply to throw. Trailing line endings are removed from the text. */
 export function refusal(code: string, text: string): Refusal {
   return new Refusal(code, text.replace(/[\r\n]+$/, ''));
 }
 
-/** Whether a thrown value is an error reply, also one of another copy of this file. */
+/** Whether a thrown value is an error reply, including one created by another copy of this file. */
 export function isRefusal(thrown: unknown): thrown is Refusal {
   return (thrown as Partial<Refusal> | null | undefined)?.name === 'Refusal';
 }

@@ -3,9 +3,9 @@ import { checkOptions } from '../../protocol/checks.js';
 import { type CommandMatch, MATCH, matches, type SentRequest } from './match.js';
 
 export interface SentCommand {
-  /** The name in COMMAND, such as `get` or `client|list`; for an unknown command, the first word in lower case. */
+  /** The name in COMMAND, such as `get` or `client|list`; for an unknown command, the first argument in lower case. */
   readonly name: string;
-  /** All words of the request. The name is spelled as it was sent. */
+  /** All arguments, including the command name as it was sent. */
   readonly args: readonly string[];
   readonly keys: readonly string[];
   /** The client's ID, as in CLIENT ID. */
@@ -13,14 +13,14 @@ export interface SentCommand {
   readonly clientName: string;
   /** The number of the database that the client had selected. */
   readonly db: number;
-  /** ms since 1970, by the server's clock. */
+  /** A Unix timestamp in milliseconds, from the server's clock. */
   readonly atMs: number;
 }
 
 /** Older commands are removed. */
 const MAX_KEPT = 10_000;
 
-/** The last 10,000 commands that clients sent, the oldest first. Those of `server.call` are not recorded. */
+/** The last 10,000 commands that clients sent, oldest first. `server.call` is not recorded. */
 export class CommandHistory {
   private sent: { readonly command: SentCommand; readonly request: SentRequest }[] = [];
 

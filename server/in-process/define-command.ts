@@ -26,7 +26,7 @@ import type { Server, ServerCall } from '../server.js';
 
 /** The spec of a custom command. Only the name is required. */
 export interface CommandDefinition extends Partial<Omit<CommandSpec, 'name' | 'module'>> {
-  /** In lower case. */
+  /** The command name, in lower case. */
   readonly name: string;
 }
 

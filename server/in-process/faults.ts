@@ -36,7 +36,7 @@ import { type CommandMatch, MATCH, matches, type SentRequest } from './match.js'
 
 /** Which requests a fault applies to, and how many of them. */
 export interface FaultMatch extends CommandMatch {
-  /** The fault ends after this many requests: 1 is only the next one. Default: no limit. */
+  /** The fault ends after this many requests, so 1 affects only the next one. Default: no limit. */
   readonly times?: number;
 }
 
@@ -62,7 +62,7 @@ type ChooseAction = (sent: SentRequest, entry: CommandEntry | undefined) => Faul
 
 /** The handle of a fault. The fault ends when it is removed, or has applied to `times` requests. */
 export class Fault {
-  /** Number of requests or connections that it applied to. */
+  /** How many requests or connections the fault has affected. */
   hits = 0;
   private readonly end: () => void;
   private ended = false;
@@ -175,28 +175,31 @@ export class Faults {
     return this.rule(match, () => ({ kind: 'delay', ms }));
   }
 
-  /** Closes the connection of a request: `before` it is run, or `after`, so that only the reply is lost. */
+  /**
+   * Closes the connection that sends a matching request: `before` the request runs, or `after`, so that only the reply
+   * is lost.
+   */
   drop(match: FaultMatch & { readonly when?: 'before' | 'after' } = {}): Fault {
     checkOptions('make a fault', match, { ...FAULT_MATCH, when: oneOf('before', 'after') });
     const { when = 'before', ...requests } = match;
     return this.rule(requests, () => ({ kind: 'drop', when }));
   }
 
-  /** Refuses commands with `LOADING`, as if the server were loading its data. Some, such as PING, still run then. */
+  /** Rejects commands with `LOADING`, as if the server were loading its data. Some, such as PING, still run. */
   loading(match: FaultMatch = {}): Fault {
     return this.rule(match, (_, entry) =>
       entry?.command.spec.flags.includes('loading') ? null : { kind: 'refuse', error: LOADING },
     );
   }
 
-  /** Refuses writes with `READONLY`, as if the server were a replica. */
+  /** Rejects writes with `READONLY`, as if the server were a replica. */
   readonly(match: FaultMatch = {}): Fault {
     return this.rule(match, (_, entry) =>
       entry?.isWrite ? { kind: 'refuse', error: READ_ONLY_REPLICA } : null,
     );
   }
 
-  /** Refuses commands that may need more memory with `OOM`, as if `maxmemory` were reached. */
+  /** Rejects commands that may need more memory with `OOM`, as if `maxmemory` were reached. */
   outOfMemory(match: FaultMatch = {}): Fault {
     return this.rule(match, (_, entry) =>
       entry?.isDenyOom ? { kind: 'refuse', error: OUT_OF_MEMORY } : null,
@@ -204,7 +207,7 @@ export class Faults {
   }
 
   /**
-   * Refuses commands on keys with `MOVED`, as if another node of a cluster had their slot.
+   * Rejects commands on keys with `MOVED`, as if another cluster node owned their slot.
    *
    * @param address - `host:port` of the other node.
    */
@@ -228,8 +231,8 @@ export class Faults {
   /**
    * Refuses new connections, on the port and inside the process. Existing ones stay open.
    *
-   * With an `address`, only sockets of this process to that address are refused, whether it leads to this server or to
-   * any other host.
+   * With an `address`, only this process's connections to that address are refused, whether it leads to this server or
+   * to any other host.
    */
   refuseConnections(match: RefusalMatch = {}): Fault {
     checkOptions('make a fault', match, REFUSAL_MATCH);

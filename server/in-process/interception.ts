@@ -18,7 +18,7 @@ import { RequestInspector, type SentRequest, textOf } from './match.js';
 import type { LocalNetwork } from './network/local-network.js';
 import { Recorder } from './report/recorder.js';
 
-/** The client in the events `client` and `disconnect`. */
+/** The argument of the `client` and `disconnect` events. */
 export interface ClientFacts {
   /** The client's ID, as in CLIENT ID. */
   readonly id: number;

@@ -14,9 +14,9 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { Server, ServerCall } from '../server.js';
 import { createInternalClient } from './internal-client.js';
 
-/** All given properties must match; one that is left out matches every request. */
+/** All given properties must match; an omitted property matches every request. */
 export interface CommandMatch {
-  /** One or more command names, in any case. `client` also matches its subcommands, such as `client|list`. */
+  /** One or more case-insensitive command names. `client` also matches its subcommands, such as `client|list`. */
   readonly command?: string | readonly string[];
   /** A key, or a glob pattern as in KEYS. Matches requests with at least one such key. */
   readonly key?: string;

@@ -43,17 +43,17 @@ export class JsonValue {
   }
 }
 
-/** Makes a JSON document. */
+/** Creates a JSON document. */
 export function json(value: unknown): JsonValue {
   check('make a JSON document', 'the value', A_JSON_VALUE, value);
   return new JsonValue(value);
 }
 
-/** As in BF.RESERVE. The defaults are the server's `bf.*` settings. */
+/** The options of BF.RESERVE. The defaults are the server's `bf.*` settings. */
 export interface BloomOptions {
   readonly capacity?: number;
   readonly errorRate?: number;
-  /** By which factor each further filter is larger; 0 for NONSCALING. */
+  /** The factor by which each additional filter grows, or 0 for NONSCALING. */
   readonly expansion?: number;
 }
 
@@ -67,7 +67,7 @@ const BLOOM_OPTIONS: Requirements<BloomOptions> = {
   expansion: wholeNumber(0, 2 ** 32 - 1),
 };
 
-/** A filter of the Bloom module. `dump` cannot tell its items, and returns a `Serialized`. */
+/** A Bloom filter. Its items cannot be read back, so `dump` returns it as a `Serialized` value. */
 export class BloomValue {
   readonly items: readonly RequestArgument[];
   readonly options: BloomOptions;
@@ -92,18 +92,18 @@ export class BloomValue {
   }
 }
 
-/** Makes a Bloom filter that has these items. */
+/** Creates a Bloom filter that contains these items. */
 export function bloom(items: readonly RequestArgument[], options: BloomOptions = {}): BloomValue {
   check('make a Bloom filter', 'its items', AN_ARRAY, items);
   checkOptions('make a Bloom filter', options, BLOOM_OPTIONS);
   return new BloomValue(items, options);
 }
 
-/** A value of any other type of a module. */
+/** A module value that has no plain form. */
 export class Serialized {
-  /** The reply of TYPE, as Valkey gives it. */
+  /** The type name, as Valkey's TYPE command returns it. */
   readonly type: string;
-  /** The reply of DUMP. */
+  /** The DUMP payload. */
   readonly payload: Uint8Array;
 
   constructor(type: string, payload: Uint8Array) {

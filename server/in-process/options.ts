@@ -27,75 +27,75 @@ export interface ServerOptions {
   /** Whether to listen on a port. Default: true. */
   readonly listen?: boolean;
   /**
-   * Whether to listen for TLS too, on the parameter `tls-port` or else a free port: see `server.tlsUrl`. Certificates
-   * are given in `config`. Default: whether `tls-port` is set.
+   * Whether to also listen for TLS, on `tls-port` or a free port: see `server.tlsUrl`. Set the certificates in
+   * `config`. Default: true if `tls-port` is set.
    */
   readonly tls?: boolean;
   /**
-   * Addresses such as `cache.example:6379` that are redirected to this server: sockets that this process opens to them
-   * reach the server without the network. See `server.listenAt`.
+   * Addresses to claim, such as `cache.example:6379`. This process's connections to them reach the server instead of
+   * the network. See `server.listenAt`.
    */
   readonly addresses?: string | readonly string[];
   /**
-   * The source of time and timers. `manual`: time only advances by `server.clock.advance(ms)`. `timers`: the global
+   * The source of time and timers. `manual`: time only advances with `server.clock.advance(ms)`. `timers`: the global
    * `Date` and timers, which jest, vitest and `node:test` can fake. Default: `system`. A Clock object may be shared by
    * several servers.
    */
   readonly clock?: 'system' | 'manual' | 'timers' | Clock;
   /**
-   * The network through which the server reaches others of this process, e.g. its primary: `other.network`. Default:
-   * one of its own, in which there are no others.
+   * The in-memory network to join, such as `other.network`, so that the server can reach other servers in this process.
+   * Default: a new network.
    */
   readonly network?: LocalNetwork;
   /**
-   * Makes the server a replica of this one, with the same data from the start. They share the network, and the clock
-   * unless another one is given. Without `primaryauth` it logs in by the primary's `requirepass` or `users`.
+   * The server to replicate. The replica starts with its data, and shares its network and, unless `clock` is set, its
+   * clock. Without `primaryauth`, it takes its credentials from the primary's `requirepass` or `users`.
    */
   readonly replicaOf?: ValkeyServer;
-  /** Seed of all random numbers, for reproducible tests. Default: a random seed. */
+  /** The seed for the random number generator, for reproducible tests. Default: a random seed. */
   readonly seed?: number;
   /**
-   * Parameters of `valkey.conf`, by name. A value is text, a number, or true and false for `yes` and `no`.
+   * Parameters of `valkey.conf`, by name. A value is a string, a number, or true and false for `yes` and `no`.
    *
-   * Without `save` there are no automatic snapshots. Without `dir` or `appendonly`, no data is loaded at the start.
+   * Without `save` there are no automatic snapshots. Without `dir` or `appendonly`, no data is loaded at startup.
    */
   readonly config?: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Users and their rules, as ACL SETUSER takes them: `{ ada: 'on >secret ~app:* +@all' }`. Log in with AUTH, or by
+   * ACL rules by username, in the syntax of ACL SETUSER: `{ ada: 'on >secret ~app:* +@all' }`. Log in with AUTH, or use
    * `server.client({ user: 'ada' })`.
    */
   readonly users?: Readonly<Record<string, string>>;
   /**
    * The modules to load: `json`, `bloom`, `search`, `timeseries`, `sketches`, or one made with `valkey-ts/module`.
-   * Their settings go into `config`, as `json.max-path-limit`. Default: none, or those of `replicaOf`.
+   * Their settings go into `config`, such as `json.max-path-limit`. Default: none, or the primary's modules.
    */
   readonly modules?: readonly ('json' | 'bloom' | 'search' | 'timeseries' | 'sketches' | object)[];
   /**
-   * `redis`: the server answers as Redis 8 does, and has all built-in modules. Default: `valkey`, or that of
-   * `replicaOf`.
+   * With `redis`, the server behaves like Redis 8 and loads all built-in modules. Default: `valkey`, or the primary's
+   * mode.
    */
   readonly emulate?: 'valkey' | 'redis';
   /**
-   * Serves Upstash's REST API on a port of its own, and loads `json`: see `server.rest`. Default: whether `addresses` has
-   * a URL with `http` or `https`.
+   * Serves Upstash's REST API on a separate port, and loads the `json` module: see `server.rest`. Default: true if
+   * `addresses` contains an `http` or `https` URL.
    */
   readonly rest?: boolean | RestOptions;
   /** The initial data of database 0, as plain values: see `server.load`. */
   readonly data?: PlainData;
-  /** Whether to record `server.commands` from the start. By default, recording begins when it is first used. */
+  /** Whether to record `server.commands` from startup. By default, recording begins when it is first used. */
   readonly recordCommands?: boolean;
 }
 
 export interface RestOptions {
   /** TCP port on 127.0.0.1. Default: a free one. */
   readonly port?: number;
-  /** The token of the user `default`. Default: a random one. The parameter `rest-token` adds others. */
+  /** The token for the `default` user. Default: a random token. Add more with the `rest-token` parameter. */
   readonly token?: string;
 }
 
 type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | 'recordCommands'>;
 
-/** Each node gets the options of a server. A `tls-port` in `config` is that of the first node. */
+/** Server options apply to every node. A `tls-port` in `config` is the first node's TLS port. */
 export interface ClusterOptions
   extends SharedOptions,
     Pick<ServerOptions, 'clock' | 'data' | 'emulate' | 'modules'> {
@@ -103,30 +103,32 @@ export interface ClusterOptions
   readonly shards?: number;
   /** How many replicas each primary has. Default: 0. */
   readonly replicas?: number;
-  /** The TCP port of the first node on 127.0.0.1; the others have the next ones. Default: free ports. */
+  /** The TCP port of the first node on 127.0.0.1; the others use consecutive ports. Default: free ports. */
   readonly port?: number;
   /**
-   * Addresses such as `cache.example:7000` that are redirected to the first node that is not closed: clients learn of
-   * the others from it. See `server.listenAt`.
+   * Addresses such as `cache.example:7000` that are redirected to the first running node, from which clients discover
+   * the others. See `server.listenAt`.
    */
   readonly addresses?: string | readonly string[];
 }
 
-/** `config`, `users`, `tls`, `port` and `addresses` are those of the Sentinel itself. */
+/** `config`, `users`, `tls`, `port` and `addresses` apply to the Sentinel itself. */
 export interface SentinelOptions<C extends Clock = Clock>
   extends SharedOptions,
     Pick<ServerOptions, 'port' | 'addresses'> {
-  /** The primaries to watch, by the names under which clients ask for them. They are all in one network. */
+  /** The primaries to monitor, by the names that clients ask for. They must be on the same network. */
   readonly primaries: Readonly<Record<string, ValkeyServer<C>>>;
-  /** How many Sentinels must find a primary down. Each is started by a call of its own. Default: 1. */
+  /** How many Sentinels must agree that a primary is down. Call `createSentinel` once for each. Default: 1. */
   readonly quorum?: number;
-  /** After how many ms without a reply a server is down. Default: 30,000. */
+  /** A server is considered down after this many milliseconds without a reply. Default: 30,000. */
   readonly downAfterMs?: number;
-  /** `failover-timeout`: a failover that has failed is tried again after twice this time. Default: 180,000. */
+  /** `failover-timeout`: a failed failover is retried after twice this time. Default: 180,000. */
   readonly failoverTimeoutMs?: number;
-  /** `auth-user`: the user as which the Sentinel logs in with `authPass`. */
+  /** `auth-user`: the username for the monitored servers, used with `authPass`. */
   readonly authUser?: string;
-  /** `auth-pass`. Default: the Sentinel logs in by the primary's `requirepass` or `users`. */
+  /**
+   * `auth-pass`: the password for the monitored servers. Default: taken from the primary's `requirepass` or `users`.
+   */
   readonly authPass?: string;
   /** Plain values that are loaded into the primary, if there is only one. */
   readonly data?: PlainData;

@@ -25,7 +25,7 @@ import {
 import type { ModuleValue } from './module-values.js';
 import type { SeriesValue } from './series-value.js';
 
-/** Text or bytes. A number is written in digits. */
+/** A string or bytes. A number is stored as its decimal string. */
 export type PlainText = string | number | bigint | Uint8Array;
 
 export type PlainValue =
@@ -71,7 +71,7 @@ export function expiring<T>(value: T, afterMs: number): Expiring<T> {
 }
 
 export interface StreamEntry {
-  /** `ms-sequence`. */
+  /** The entry ID, in the form `milliseconds-sequence`. */
   readonly id: string;
   /** An object, or pairs of name and value if a name occurs more than once. */
   readonly fields:
@@ -83,20 +83,20 @@ export interface StreamEntry {
 export interface PendingEntry {
   readonly id: string;
   readonly consumer: string;
-  /** ms since 1970. */
+  /** The time of delivery, as a Unix timestamp in milliseconds. */
   readonly deliveredAtMs: number;
   readonly deliveries: number;
 }
 
 export interface StreamGroup {
   readonly lastDeliveredId: string;
-  /** Null when the server does not know it. */
+  /** How many entries the group has read, or null if unknown. */
   readonly entriesRead: number | null;
   readonly consumers: readonly string[];
   readonly pending: readonly PendingEntry[];
 }
 
-/** The state of a stream besides its entries. Properties that are left out are derived from the entries. */
+/** A stream's metadata. Omitted properties are derived from its entries. */
 export interface StreamState {
   readonly lastId?: string;
   readonly entriesAdded?: number;
@@ -114,7 +114,7 @@ export class Stream {
   }
 }
 
-/** Makes the value of a stream. */
+/** Creates a stream value. */
 export function stream(entries: readonly StreamEntry[], state: StreamState = {}): Stream {
   check('make a stream', 'what it holds', AN_ARRAY, entries);
   return new Stream(entries, state);
@@ -137,7 +137,7 @@ const PATHS: Requirement = {
   fits: (value) => isPlainObject(value) || isMap(value),
 };
 
-/** Makes the value of a path hash. A Map can also have paths that are not text. */
+/** Creates a path hash value. Use a Map for binary paths. */
 export function pathHash(
   paths: { readonly [path: string]: PathFields } | ReadonlyMap<PlainText, PathFields>,
 ): PathHash {

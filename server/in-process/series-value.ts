@@ -13,7 +13,7 @@ import type { RequestArgument } from '../../protocol/request-writer.js';
 
 export type SeriesSample = readonly [timeMs: number, value: number];
 
-/** As in TS.CREATERULE. */
+/** A compaction rule, as in TS.CREATERULE. */
 export interface SeriesRule {
   /** In lower case: `avg`, `max`, `std.p`. */
   readonly aggregator: string;
@@ -21,17 +21,23 @@ export interface SeriesRule {
   readonly alignMs?: number;
 }
 
-/** As in TS.CREATE. `dump` leaves out those that have their default, which no setting of the server changes. */
+/**
+ * The options of TS.CREATE. `dump` omits options that have their default value. Server settings do not affect these
+ * defaults.
+ */
 export interface SeriesOptions {
   readonly labels?: Readonly<Record<string, string>>;
-  /** Default: 0, for ever. */
+  /** How long samples are kept. Default: 0, which keeps them forever. */
   readonly retentionMs?: number;
   readonly duplicatePolicy?: 'block' | 'first' | 'last' | 'min' | 'max' | 'sum';
   readonly encoding?: 'compressed' | 'uncompressed';
   readonly chunkSize?: number;
   readonly ignoreMaxTimeDiff?: number;
   readonly ignoreMaxValDiff?: number;
-  /** By the key of the destination, which must be a series of the same data. They apply from the last sample's bucket on. */
+  /**
+   * Compaction rules by destination key. Each destination must be a series in the same data. Rules apply starting with
+   * the last sample's bucket.
+   */
   readonly rules?: Readonly<Record<string, SeriesRule>>;
 }
 
@@ -101,9 +107,9 @@ const RULE: Requirements<SeriesRule> = {
 
 const wordsOf = ([time, value]: SeriesSample) => [time, Object.is(value, -0) ? '-0' : `${value}`];
 
-/** A series of the module `timeseries`. */
+/** A value of the `timeseries` module. */
 export class SeriesValue {
-  /** In the order of time. */
+  /** The samples, in timestamp order. */
   readonly samples: readonly SeriesSample[];
   readonly options: SeriesOptions;
 
@@ -143,7 +149,7 @@ export class SeriesValue {
   }
 }
 
-/** Makes a time series. @param samples - In the order of time. */
+/** Creates a time series. @param samples - The samples, in timestamp order. */
 export function series(
   samples: readonly SeriesSample[] = [],
   options: SeriesOptions = {},

@@ -58,12 +58,12 @@ import { type OpenConsole, TestConsole } from './test-console.js';
 import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
 
 export interface DataOptions {
-  /** The number of the database. Default: 0. */
+  /** The database index. Default: 0. */
   readonly db?: number;
 }
 
 export interface ClientOptions {
-  /** The name of a user that the option `users` or ACL SETUSER has made. */
+  /** The name of a user that was created with the `users` option or ACL SETUSER. */
   readonly user?: string;
 }
 
@@ -73,7 +73,7 @@ export interface RestartOptions {
 }
 
 export interface SyncOptions {
-  /** How long the replica may make no progress, in real time. Default: 10,000, and the delay before a full sync. */
+  /** How long to wait without progress, in real milliseconds. Default: 10,000 plus the delay before a full sync. */
   readonly timeoutMs?: number;
 }
 
@@ -102,7 +102,7 @@ interface Run {
 /** A running server. */
 export class ValkeyServer<C extends Clock = Clock> {
   readonly clock: C;
-  /** The network between this server and others in the process: a test can delay and cut it. */
+  /** The in-memory network between this server and others. A test can delay or cut its links. */
   readonly network: LocalNetwork;
   /** @internal */
   readonly setup: ServerSetup<C>;
@@ -228,12 +228,12 @@ export class ValkeyServer<C extends Clock = Clock> {
    * Runs one command for the test itself, without a socket. The caller does not count as a client: CLIENT LIST, CLIENT
    * KILL, CLIENT PAUSE and client limits ignore it, and it needs no password. `reset` also resets its connection.
    *
-   * While one command blocks, like BLPOP, later calls wait. Use `client` for commands that run meanwhile. Like those of
-   * a client, writes wait while a failover or a migration hands keys to another server.
+   * While a command such as BLPOP blocks, later calls wait. Use `client` to run commands concurrently. As for any
+   * client, writes wait while a failover or migration moves keys to another server.
    *
    * @returns The reply as a value: strings, numbers, null, arrays (and maps, sets, booleans after HELLO 3).
    * @throws {ReplyError} When the reply is an error.
-   * @throws {TypeError} When an argument is neither text, a number nor bytes. Nothing is run then.
+   * @throws {TypeError} When an argument is not a string, a number or bytes. The command does not run.
    */
   call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
     return this.run.testConnection.call(args);
@@ -242,7 +242,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   /**
    * Connects another client inside the process, with its own selected database and transaction.
    *
-   * @param options - `user` is who it is logged in as, without a password. Default: `default`.
+   * @param options - `user` is the ACL user to act as, without a password. Default: `default`.
    * @throws {RangeError} When there is no such user.
    */
   client(options: ClientOptions = {}): LocalClient {
@@ -257,8 +257,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Opens a connection without a socket: a Duplex to which requests are written and from which replies are read, as
-   * bytes. Client libraries that accept a stream can use it like a socket.
+   * Opens a connection without a socket, as a Duplex stream: write RESP requests to it, and read the replies from it.
+   * Client libraries that accept a stream can use it like a socket.
    */
   connect(): EngineStream {
     const address = { host: LOOPBACK_ADDRESS, port: this.port || DEFAULT_PORT };
@@ -266,13 +266,13 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Redirects sockets that this process opens to these addresses: they reach this server, without the network. Other
+   * Claims addresses, so that this process's connections to them reach this server instead of the network. Other
    * sockets are not affected. If several servers use the same address, sockets reach the latest one. Once all of them
    * have closed, connections to the address are refused, until `leaveAddresses` or `releaseAddresses`.
    *
-   * @param addresses - Each is a `host`, `host:port` or URL. The default port is 6379. At a URL with `http` or `https`
-   *   there is the REST API, which needs the option `rest`.
-   * @throws {TypeError} When an address is invalid. Nothing changes then.
+   * @param addresses - Each is a `host`, `host:port` or URL. The default port is 6379. An `http` or `https` URL serves
+   *   the REST API, which needs the `rest` option.
+   * @throws {TypeError} When an address is invalid. Nothing is changed.
    */
   listenAt(...addresses: readonly string[]): void {
     const plain = addresses.filter((one) => !isHttpUrl(one)).map(readAddress);
@@ -290,15 +290,15 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Ends `listenAt`, also after `close`: new sockets to its addresses use the network again, unless another server has
-   * them too. Open connections stay open.
+   * Releases this server's addresses, even after `close`. New connections to them use the network again, unless another
+   * server has also claimed them. Open connections stay open.
    */
   leaveAddresses(): void {
     const left = [...this.ports.leaveClaims(), ...this.web.restAddresses.leave()];
     for (const address of left) leaveAddress(address);
   }
 
-  /** The error of a new connection to this server under an address; null when connections are accepted. */
+  /** Returns the error that a new connection to this server at `address` would get, or null if it would be accepted. */
   refusalAt(address: Address): Error | null {
     if (this.isClosed || this.isStarting) return connectError('ECONNREFUSED', address);
     return this.installed?.faults.refusalAt(address) ?? null;
@@ -309,7 +309,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     return this.ports.portFor(false);
   }
 
-  /** The port for clients with TLS; 0 when there is none. */
+  /** The TLS port, or 0 if there is none. */
   get tlsPort(): number {
     return this.ports.portFor(true);
   }
@@ -320,8 +320,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Listens on a TCP port of 127.0.0.1; 0 chooses a free one. `createServer` calls it unless `listen` is false. If the
-   * parameter `tls-port` is set, the server also listens there, for clients with TLS.
+   * Listens on a TCP port on 127.0.0.1; 0 chooses a free one. `createServer` calls it unless `listen` is false. If the
+   * parameter `tls-port` is set, the server also listens there for TLS connections.
    *
    * @throws {Error} When a port is not available, or TLS is not configured.
    */
@@ -331,11 +331,11 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * For a replica: resolves when it has applied all that its primary has written so far. It does not move the clock:
-   * what is delayed by a manual clock comes with `clock.advance`.
+   * Resolves when this replica has applied all of its primary's writes so far. It does not advance the clock, so with a
+   * manual clock, call `clock.advance` to deliver delayed writes.
    *
-   * @throws {Error} When the server is no replica of a running server in its network, its login is refused, or it makes
-   *   no progress for `timeoutMs`.
+   * @throws {Error} When the server is not a replica of a running server in its network, authentication fails, or it
+   *   makes no progress for `timeoutMs`.
    */
   async inSync(options: SyncOptions = {}): Promise<void> {
     checkOptions('wait for the replica', options, { timeoutMs: A_DURATION });
@@ -343,7 +343,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * The URL for clients: `redis://127.0.0.1:port`, with the password in `requirepass`.
+   * The URL for clients: `redis://127.0.0.1:port`, including the `requirepass` password.
    *
    * @throws {Error} When the server does not listen.
    */
@@ -355,7 +355,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * As `url`, for clients with TLS: `rediss://127.0.0.1:port`.
+   * Like `url`, but for TLS connections: `rediss://127.0.0.1:port`.
    *
    * @throws {Error} When the server does not listen with TLS.
    */
@@ -367,7 +367,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   /**
    * The URL and the token of Upstash's REST API: `new Redis(server.rest)`.
    *
-   * @throws {Error} Without the option `rest`.
+   * @throws {Error} Without the `rest` option.
    */
   get rest(): RestAccess {
     const { rest } = this.setup;
@@ -385,10 +385,10 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /**
    * Resets the server to its initial state, for the next test: data, scripts, functions, settings, statistics, faults,
-   * the command history, and the time of a manual clock. Custom commands and event listeners stay. Cuts and delays of
-   * its network end. A server that was made as a replica follows its primary again.
+   * the command history, and the time of a manual clock. Custom commands and event listeners are kept. Network cuts and
+   * delays are removed. A server that was created as a replica replicates from its primary again.
    *
-   * @throws {Error} When the server is a node of a cluster: use `cluster.reset`.
+   * @throws {Error} When the server is a cluster node: use `cluster.reset`.
    */
   reset(options: ResetOptions = {}): void {
     checkOptions('reset the server', options, RESET_OPTIONS);
@@ -418,14 +418,14 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Stops the server and starts it again at the same ports and addresses, also after `close`. As with a new process,
-   * clients lose their connections, cached scripts are gone, and settings and users are those of the options again.
-   * Faults end. The role, the command history, custom commands and event listeners stay.
+   * Restarts the server on the same ports and addresses, even after `close`. As with a new process, clients are
+   * disconnected, cached scripts are lost, and settings and users revert to the options. Injected faults are removed.
+   * The role, command history, custom commands and event listeners are kept.
    *
-   * Resolves when the server is back in its topology: in sync with its primary and its replicas, and agreed with its
-   * cluster. Servers that are closed or cut off are not waited for. A manual clock is moved if that needs time.
+   * Resolves when the server has rejoined its topology: it is in sync with its primary and replicas, and agrees with
+   * its cluster. It does not wait for closed or unreachable servers. A manual clock is advanced as needed.
    *
-   * @throws {Error} When a port has been taken meanwhile, or the server is closed before it is back.
+   * @throws {Error} When a port is now in use, or the server is closed before the restart completes.
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     checkOptions('restart the server', options, { keepData: TRUE_OR_FALSE });
@@ -531,7 +531,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     checkpoint.addTo(this.engine, this.internalClient);
   }
 
-  /** Replaces all data and functions by those of a snapshot, which may be from another server. */
+  /** Replaces all data and functions with the contents of a snapshot, which may be from another server. */
   restore(snapshot: Snapshot): void {
     check('restore data', 'it', A_SNAPSHOT, snapshot);
     snapshot.restoreTo(this.internalClient);
@@ -543,9 +543,9 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Replaces the values of these keys by plain values. Other keys stay as they are.
+   * Stores plain values, replacing keys with the same names. Other keys are unchanged.
    *
-   * @throws {TypeError} When a value is invalid. No key changes then.
+   * @throws {TypeError} When a value is invalid. No key is changed.
    */
   load(data: PlainData, options: DataOptions = {}): void {
     checkOptions('load data', options, { db: this.databaseNumber });
@@ -553,7 +553,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Reads the data as plain values, in the form that `load` takes.
+   * Reads the data as plain values, in the form that `load` accepts.
    *
    * @param options - `match` is a glob pattern for keys, as in KEYS.
    */
@@ -565,8 +565,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * The commands that clients sent, without those of `server.call`. Recording begins with the first use of this
-   * property, or at the start with the option `recordCommands`.
+   * The commands that clients sent, excluding `server.call`. Recording begins with the first use of this property, or
+   * at startup with the `recordCommands` option.
    */
   get commands(): CommandHistory {
     const { interception } = this;
@@ -576,8 +576,9 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Opens the console on a free port of 127.0.0.1, to look at the server in the middle of a test. Its clients are left
-   * out of `commands`, of events and of faults. It keeps the process alive until `closed` resolves.
+   * Serves the web console on a free port on 127.0.0.1, so that you can inspect the server during a test. Its
+   * connections are excluded from `commands`, events and injected faults. It keeps the process alive until `closed`
+   * resolves.
    *
    * @throws {Error} When the server is closed.
    */
@@ -586,8 +587,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * Writes one HTML file with the data, and with the commands and replies since the last reset. Commands are recorded
-   * when `commands` are: see the option `recordCommands`. Passwords are left out.
+   * Writes an HTML report with the data, and the commands and replies since the last reset. It includes commands only
+   * if they were recorded: see the `recordCommands` option. Passwords are redacted.
    *
    * @returns The absolute path.
    * @throws {Error} When the file cannot be written.
@@ -608,7 +609,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     };
   }
 
-  /** Starts and ends faults, such as delays and lost connections. */
+  /** Injects faults, such as errors, delays and lost connections. */
   get faults(): Faults {
     return this.interception.faults;
   }
@@ -630,7 +631,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   /**
    * Adds a custom command. COMMAND, COMMAND GETKEYS and INFO commandstats treat it like a built-in one.
    *
-   * @throws {RangeError} When the server already has a command of this name.
+   * @throws {RangeError} When the server already has a command with this name.
    */
   defineCommand(definition: CommandDefinition, answer: CommandFunction): void {
     defineCommand(this.engine, definition, answer);
@@ -678,7 +679,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /**
-   * As `close`, after the end of the test file. Its clients are not told: they would reconnect or emit errors, and
+   * Like `close`, after the end of the test file. Its clients are not told: they would reconnect or emit errors, and
    * nothing handles those any more. A socket stays open until its client closes it.
    */
   private closeUnnoticed(): void {

@@ -9,7 +9,7 @@ import type { LocalServer } from './connection/route.js';
 import { RestAddresses } from './rest-addresses.js';
 import type { TestConsole } from './test-console.js';
 
-/** What `new Redis()` of `@upstash/redis` takes. */
+/** The connection options for `new Redis()` from `@upstash/redis`. */
 export interface RestAccess {
   readonly url: string;
   readonly token: string;

@@ -31,7 +31,9 @@ export class ClusterForTests<C extends Clock = Clock> {
     this.options = this.suite.configure(options);
   }
 
-  /** The cluster. Its `url` can be used while the file is loaded; it serves keys from the first hook on. */
+  /**
+   * The cluster. Its `url` is available while the test file is loading, and it serves keys once the first hook runs.
+   */
   get cluster(): ValkeyCluster<C> {
     return this.create().cluster as unknown as ValkeyCluster<C>;
   }

@@ -21,7 +21,7 @@ export type OnFailure = (report: (failure: Failure) => void, unknown: () => void
 export interface UseServer {
   /**
    * Starts a server for the tests of a file or suite. By default it is reset before each test. Clients connect to it
-   * through `valkey-ts/register`, `valkey-ts/ioredis`, the option `addresses` or `server.url`.
+   * through `valkey-ts/register`, `valkey-ts/ioredis`, the `addresses` option or `server.url`.
    */
   (options: UseServerOptions & { readonly clock: 'manual' }): ServerForTests<ManualClock>;
   (options?: UseServerOptions): ServerForTests;
@@ -30,8 +30,8 @@ export interface UseServer {
 /** The type of `useCluster` for each test runner. */
 export interface UseCluster {
   /**
-   * Starts a cluster for the tests of a file or suite. By default it is reset before each test. `Cluster` of
-   * `valkey-ts/ioredis` connects to it by itself; other clients need the option `addresses` or `cluster.url`.
+   * Starts a cluster for the tests of a file or suite. By default it is reset before each test. `Cluster` from
+   * `valkey-ts/ioredis` connects to it automatically; other clients need the `addresses` option or `cluster.url`.
    */
   (options: UseClusterOptions & { readonly clock: 'manual' }): ClusterForTests<ManualClock>;
   (options?: UseClusterOptions): ClusterForTests;

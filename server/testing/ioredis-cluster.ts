@@ -18,8 +18,8 @@ import { isOwnHost, routeToNode, waitForCluster } from './server-in-use.js';
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
 
 /**
- * The class of ioredis. It reaches nodes in this process without sockets, but ioredis always opens one for
- * subscriptions. Other addresses lead to the cluster of `useCluster`, or without one to the network.
+ * The ioredis `Cluster` class. It connects to in-process nodes without sockets, except for subscriptions. Other
+ * addresses go to the `useCluster` cluster if there is one, otherwise to the network.
  */
 export const Cluster = class extends IORedisCluster {
   constructor(startupNodes: ClusterNode[], options: ClusterOptions = {}) {

@@ -10,9 +10,11 @@ import type { PlainData } from '../in-process/plain-values.js';
 import type { ValkeyServer } from '../index.js';
 import { isOwnAddress, type PendingRoute, routeTo } from './server-in-use.js';
 
-/** The options of ioredis, and two for tests. */
+/** The ioredis options, plus `server` and `data`. */
 export interface InProcessOptions extends RedisOptions {
-  /** The server to connect to. Default: the one at the address, or of `useServer`, or else a new one. */
+  /**
+   * The server to connect to. Default: the server at the client's address, then the `useServer` server, then a new one.
+   */
   readonly server?: ValkeyServer;
   /** Plain values that are loaded into the database `db`, under `keyPrefix`, when the client is created: see `server.load`. */
   readonly data?: PlainData;

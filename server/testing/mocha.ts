@@ -55,7 +55,7 @@ const addHooks: AddHooks = (suite) => {
 
 const helpers = helpersFor(addHooks, onFailure);
 
-/** Starts a server for the tests of this suite. Outside of `describe`, mocha gives it to the tests of all files. */
+/** Starts a server for the tests of this suite. Outside of `describe`, mocha shares it with the tests of all files. */
 export const useServer: UseServer = helpers.useServer;
 /** Starts a cluster for the tests of this suite. */
 export const useCluster: UseCluster = helpers.useCluster;

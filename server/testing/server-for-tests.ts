@@ -30,7 +30,7 @@ export class ServerForTests<C extends Clock = Clock> {
   }
 
   /**
-   * The server. It can be used in tests and hooks, and while the file is loaded.
+   * The current server. It is available in tests and hooks, and while the test file is loading.
    *
    * @throws {Error} After `stop`, until the next `start` or test.
    */
@@ -40,11 +40,11 @@ export class ServerForTests<C extends Clock = Clock> {
   }
 
   /**
-   * Creates the server, unless it exists. The result has the server at once, and resolves when it is ready and the
-   * clients of this process connect to it.
+   * Creates the server if there is none. The result exposes the server synchronously, and resolves once it is ready and
+   * is the default for clients in this process.
    */
   start(): StartedServer & Promise<StartedServer>;
-  /** Replaces the server by a new one with these options. Without `reset`, that option stays as it was. */
+  /** Replaces the server with a new one that has these options. `reset` keeps its value unless you pass it. */
   start(options: UseServerOptions): Promise<void>;
   start(options?: UseServerOptions): Promise<unknown> {
     if (options !== undefined) {
@@ -67,14 +67,14 @@ export class ServerForTests<C extends Clock = Clock> {
     await closed;
   }
 
-  /** Resolves when the server is ready, and the clients of this process connect to it. */
+  /** Resolves once the server is ready and is the default for clients in this process. */
   async begin(): Promise<void> {
     const { server, ready } = this.create();
     await ready;
     await setServer(server);
   }
 
-  /** Call it after the tests: stops the server as soon as no client uses it. */
+  /** Stops the server as soon as no client is using it. Call this after the last test. */
   leave(): void {
     this.suite.leave();
   }

@@ -231,8 +231,8 @@ function keyOf(address: Address): string {
 export const serversInUse = new ServersInUse();
 
 /**
- * Makes ioredis clients connect to `server`, unless another server has their address, until `unsetServer`. Clients that
- * are connected to a server that was created for their address lose that connection and reconnect to `server`.
+ * Makes `server` the default for ioredis clients until `unsetServer` is called. A server that has claimed a client's
+ * address takes precedence. Clients of an automatically created server are disconnected, and reconnect to `server`.
  */
 export function setServer(server: ValkeyServer): Promise<void> {
   return serversInUse.choose(server);

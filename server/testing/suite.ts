@@ -15,8 +15,8 @@ import { type Stage, type SuiteInUse, serversInUse } from './server-in-use.js';
 
 export interface ResetOption {
   /**
-   * What happens before each test. `true`: the server returns to the state of its options. `'snapshot'`: it returns to
-   * the state that the `beforeAll` hooks have left. `false`: nothing. Default: true.
+   * How to reset the server before each test. `true` restores the state given by its options, `'snapshot'` restores the
+   * state after the `beforeAll` hooks, and `false` does not reset it. Default: true.
    */
   readonly reset?: boolean | 'snapshot';
 }

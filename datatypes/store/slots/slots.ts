@@ -2,7 +2,7 @@
 
 export const SLOT_COUNT = 16_384;
 
-/** Neighbouring slots, with both ends. */
+/** A range of slots, including both ends. */
 export type SlotRange = readonly [first: number, last: number];
 
 const OPEN_BRACE = 123;

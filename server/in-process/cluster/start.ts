@@ -14,7 +14,7 @@ const FIRST_BUS_PORT = 10_001;
 
 export interface StartedCluster {
   readonly cluster: ValkeyCluster;
-  /** Resolves when all nodes know each other. Rejects when the cluster cannot start; it is closed then. */
+  /** Resolves when all nodes know each other. If startup fails, it rejects and the cluster is closed. */
   readonly ready: Promise<void>;
 }
 

@@ -44,9 +44,12 @@ const A_RANGE: Requirement = {
   fits: Array.isArray,
 };
 
-/** The nodes of a cluster, as `createCluster` returns them. */
+/** A running cluster, as returned by `createCluster`. */
 export class ValkeyCluster<C extends Clock = Clock> {
-  /** At first the primaries in the order of their slots, then a replica of each, then the next replica of each. */
+  /**
+   * All nodes, ordered by their initial roles: the primaries in slot order, then their first replicas, then their
+   * second replicas, and so on.
+   */
   readonly nodes: readonly ValkeyServer<C>[];
   readonly clock: C;
   /** The network between the nodes: a test can delay and cut it. Clients are not affected. */
@@ -91,12 +94,12 @@ export class ValkeyCluster<C extends Clock = Clock> {
     await Promise.all(this.nodes.slice(this.setup.shards).map((replica) => replica.inSync()));
   }
 
-  /** The URL of the first node that is not closed. Clients learn of the others from it. */
+  /** The URL of the first running node, from which clients discover the others. */
   get url(): string {
     return this.entrance.url;
   }
 
-  /** As `url`, for clients with TLS. */
+  /** Like `url`, but for TLS connections. */
   get tlsUrl(): string {
     return this.entrance.tlsUrl;
   }
@@ -106,21 +109,21 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Runs one command for the test itself, at the node that serves its keys: see `ValkeyServer.call`. Commands about all
-   * keys or all nodes (FLUSHALL, KEYS, SCAN, DBSIZE, SCRIPT LOAD, CONFIG SET) cover the whole cluster, as their tips in
-   * COMMAND INFO say. Others without keys run at one node.
+   * Runs one command for the test itself, on the node that serves its keys: see `ValkeyServer.call`. Commands about all
+   * keys or all nodes (FLUSHALL, KEYS, SCAN, DBSIZE, SCRIPT LOAD, CONFIG SET) cover the whole cluster, according to
+   * their tips in COMMAND INFO. Other commands without keys run on one node.
    *
-   * @throws {ReplyError} When the reply is an error, also when the cluster is down.
-   * @throws {Error} When a primary that is needed is closed.
+   * @throws {ReplyError} When the reply is an error, including when the cluster is down.
+   * @throws {Error} When a required primary is closed.
    */
   call(...args: readonly RequestArgument[]): Promise<ReplyValue> {
     return this.router.call(args);
   }
 
   /**
-   * Replaces the values of these keys by plain values, each at its primary. Other keys stay as they are.
+   * Stores each plain value on the primary that owns its key, replacing any existing value. Other keys are unchanged.
    *
-   * @throws {TypeError} When a value is invalid. No key changes then.
+   * @throws {TypeError} When a value is invalid. No key is changed.
    */
   load(data: PlainData, options: DataOptions = {}): void {
     for (const { engine } of this.nodes.slice(0, 1)) checkData(engine.context.keyspace, data);
@@ -131,7 +134,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Reads the data of all shards as plain values, in the form that `load` takes.
+   * Reads the data of all shards as plain values, in the form that `load` accepts.
    *
    * @param options - `match` is a glob pattern for keys, as in KEYS.
    */
@@ -143,8 +146,8 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Resets the cluster to its initial state, for the next test: each node as by `ValkeyServer.reset`. If roles or slots
-   * have changed, or a node is closed, all nodes start anew at their ports, and clients have to reconnect.
+   * Resets the cluster to its initial state, for the next test. Each node is reset as in `ValkeyServer.reset`. If roles
+   * or slots have changed, or a node is closed, all nodes restart on the same ports, and clients have to reconnect.
    */
   async reset(options: ResetOptions = {}): Promise<void> {
     checkOptions('reset the cluster', options, RESET_OPTIONS);
@@ -201,7 +204,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
     return found;
   }
 
-  /** The replicas of a primary, without those that are closed. */
+  /** Returns a primary's running replicas. */
   replicasOf(primary: ValkeyServer): readonly ValkeyServer<C>[] {
     check('find replicas', 'the primary', this.aNode, primary);
     const id = idOf(primary);
@@ -211,12 +214,12 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Has a replica take over from its primary, as CLUSTER FAILOVER does: no write is lost. A manual clock is moved until
-   * that is done.
+   * Promotes a replica without losing writes, like CLUSTER FAILOVER. A manual clock is advanced until the failover is
+   * complete.
    *
-   * @param node - The replica, or a primary: then it is one of its replicas.
+   * @param node - The replica to promote, or a primary to replace with one of its replicas.
    * @returns The new primary.
-   * @throws {Error} When it cannot take over.
+   * @throws {Error} When the replica cannot take over.
    */
   async failover(node: ValkeyServer): Promise<ValkeyServer<C>> {
     check('fail over', 'the node', this.aNode, node);
@@ -238,10 +241,10 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Moves slots with their keys to a primary, as `valkey-cli --cluster reshard` does. Clients can go on meanwhile. A
-   * manual clock is moved if the nodes need time.
+   * Moves slots with their keys to a primary, as `valkey-cli --cluster reshard` does. Clients can keep running. A
+   * manual clock is advanced as needed.
    *
-   * @param slots - Pairs of a first and a last slot, and keys, which stand for their slots: `[[0, 99], 'user:1']`.
+   * @param slots - Inclusive slot ranges, or keys whose slots should move: `[[0, 99], 'user:1']`.
    */
   async moveSlots(slots: readonly (SlotRange | string)[], to: ValkeyServer): Promise<void> {
     check('move slots', 'the target', this.aNode, to);
@@ -267,10 +270,10 @@ export class ValkeyCluster<C extends Clock = Clock> {
   }
 
   /**
-   * Resolves when all nodes agree on who serves which slots, and all replicas are in sync. A manual clock is moved
-   * until then.
+   * Resolves when all nodes agree on who serves which slots, and all replicas are in sync. A manual clock is advanced
+   * as needed.
    *
-   * @param nodes - Those that have to agree. Default: all that are not closed. In the eyes of these, others have failed.
+   * @param nodes - The nodes that must agree, and see all other nodes as failed. Default: all running nodes.
    * @throws {Error} When it takes too long. The message says why.
    */
   async settled(nodes: readonly ValkeyServer[] = this.router.open): Promise<void> {

@@ -27,7 +27,7 @@ export interface ServerInNetwork {
 }
 
 export interface RouteOptions {
-  /** Whether only what the first server sends to the second is affected. Default: false. */
+  /** Whether to affect only traffic from the first server to the second. Default: false. */
   readonly oneWay?: boolean;
 }
 
@@ -49,14 +49,14 @@ export class LocalNetwork {
   private readonly systemLinks = new Set<net.Socket>();
   private connections = 0;
 
-  /** @param clock - Delays are measured by it. */
+  /** @param clock - The clock that measures delays. */
   constructor(clock: Clock) {
     this.clock = clock;
   }
 
   /**
-   * Has everything that two servers send each other arrive `ms` later, also what is under way. With a manual clock it
-   * arrives during `clock.advance`.
+   * Delays all traffic between two servers by `ms`, including messages in flight. With a manual clock, they arrive
+   * during `clock.advance`.
    */
   delay(from: ServerInNetwork, to: ServerInNetwork, ms: number, options: RouteOptions = {}): void {
     check('delay messages', 'ms', A_DURATION, ms);
@@ -65,8 +65,8 @@ export class LocalNetwork {
   }
 
   /**
-   * Cuts two servers off from each other. As in a real network, neither of them is told: connections stay open and
-   * silent until one side gives up. What was sent meanwhile arrives after `heal`.
+   * Cuts the link between two servers. As in a real network, neither is notified: connections stay open but silent
+   * until one side times out. Data sent in the meantime arrives after `heal`.
    */
   cut(from: ServerInNetwork, to: ServerInNetwork, options: CutOptions = {}): void {
     checkOptions('cut the network', options, {
@@ -77,7 +77,7 @@ export class LocalNetwork {
     for (const route of this.between(from, to, options)) route.cutAfter(afterBytes);
   }
 
-  /** Cuts servers of different groups off from each other. */
+  /** Cuts all links between servers in different groups. */
   partition(...groups: readonly (readonly ServerInNetwork[])[]): void {
     for (const group of groups) check('cut the network', 'each group', AN_ARRAY, group);
     for (const group of groups) {
@@ -86,7 +86,7 @@ export class LocalNetwork {
     }
   }
 
-  /** Ends all cuts and delays. */
+  /** Removes all cuts and delays. */
   heal(): void {
     for (const member of this.members) member.heal();
   }
@@ -121,7 +121,7 @@ export class LocalNetwork {
     return member;
   }
 
-  /** Marks a server as no longer running in this network. Closing it does that by itself. */
+  /** Marks a server as no longer running in this network. Closing it does that automatically. */
   leave(server: ServerInNetwork): void {
     const member = this.members.find((one) => one.server === server);
     if (member !== undefined) member.engine = null;
@@ -132,7 +132,7 @@ export class LocalNetwork {
     return isOwnHost(address.host) || this.memberAt(address) !== undefined;
   }
 
-  /** Where the others find a server: the words for REPLICAOF. */
+  /** Returns the host and port at which other servers reach this one, for example for REPLICAOF. */
   addressOf(server: ServerInNetwork): Address {
     return this.memberOf(server).address;
   }

@@ -14,7 +14,7 @@ import { withoutEchoedPasswords, withoutSecrets } from './secrets.js';
 export interface ReportOptions {
   /** The heading, such as the name of the test. Default: `Report`. */
   readonly title?: string;
-  /** Why the test failed: an error, or a text. */
+  /** Why the test failed: an error or a message. */
   readonly error?: unknown;
 }
 

@@ -19,7 +19,7 @@ import { failoverObstacle, unknownInstance } from './knowledge.js';
 /** A Sentinel turns a former primary into a replica within this time, by its periods for INFO and hellos. */
 const RECONFIGURATION_MS = 30_000;
 
-/** A Sentinel, as `createSentinel` returns it. It has no data: `load` and `dump` go to the primary that it names. */
+/** A Sentinel, as returned by `createSentinel`. It stores no data: `load` and `dump` use the current primary. */
 export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   private readonly watched: WatchOptions;
 
@@ -83,9 +83,9 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /**
-   * The server that this Sentinel names as the primary now.
+   * Returns the server that this Sentinel currently considers the primary.
    *
-   * @param name - May be left out if the Sentinel watches one primary.
+   * @param name - Optional if the Sentinel monitors only one primary.
    */
   primaryOf(name?: string): ValkeyServer<C> {
     const { ip, port } = this.primaryNamed(name).currentAddress;
@@ -107,8 +107,8 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /**
-   * Has a replica take over, as SENTINEL FAILOVER COORDINATED does: no write is lost. A manual clock is moved until that
-   * is done.
+   * Promotes a replica without losing writes, like SENTINEL FAILOVER COORDINATED. A manual clock is advanced until the
+   * failover is complete.
    *
    * @returns The new primary.
    * @throws {Error} When no replica can take over.
@@ -125,8 +125,8 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /**
-   * Resolves when each primary that the Sentinel names is up, and the other servers are its replicas and in sync: after
-   * a primary was closed, that is when the failover is over. A manual clock is moved until then.
+   * Resolves when each monitored primary is up, and the other servers are its replicas and in sync. After you close a
+   * primary, this waits for the failover. A manual clock is advanced as needed.
    *
    * @throws {Error} When no replica can take over, or it takes too long. The message says why.
    */
@@ -141,19 +141,19 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
     await Promise.all(this.peers.map((sentinel) => sentinel.discover()));
   }
 
-  /** As `ValkeyServer.load`, at the current primary. */
+  /** Like `ValkeyServer.load`, on the current primary. */
   override load(data: PlainData, options: DataOptions = {}): void {
     this.primaryOf().load(data, options);
   }
 
-  /** As `ValkeyServer.dump`, at the current primary. */
+  /** Like `ValkeyServer.dump`, on the current primary. */
   override dump(options: DataOptions & { readonly match?: string } = {}): PlainData {
     return this.primaryOf().dump(options);
   }
 
   /**
-   * Resets the whole deployment for the next test: the primaries, their replicas, and all Sentinels that watch them.
-   * Closed servers start again, and each has the role that it was made with.
+   * Resets the whole deployment for the next test: the primaries, their replicas, and all Sentinels that monitor them.
+   * Closed servers restart, and all return to their original roles.
    */
   override async reset(options: ResetOptions = {}): Promise<void> {
     checkOptions('reset the Sentinel', options, RESET_OPTIONS);

@@ -101,8 +101,9 @@ if (!(REGISTERED in globalThis)) {
 }
 
 /**
- * The server behind the addresses of `valkey-ts/register`: that of the running `useServer`, or else one for this test
- * file, which is started if necessary. That one follows fake timers, and has a `url` for clients in other processes.
+ * Returns the server that `valkey-ts/register` redirects connections to. This is the active `useServer` server if there
+ * is one. Otherwise it is this test file's own server, which starts on demand, follows fake timers, and has a `url` for
+ * clients in other processes.
  *
  * @throws {Error} After `tests.stop()`.
  */
