@@ -34,7 +34,7 @@ export function CommandLine(props: { session: Session; terminal: Terminal; store
     else terminal.run(words);
   };
   const onEscape = () => (terminal.question === null ? setOpen(false) : terminal.answer(false));
-  const state = isCutOff ? ' (cut off)' : queued === null ? '' : ' (MULTI)';
+  const state = isCutOff ? ' (interrupted)' : queued === null ? '' : ' (MULTI)';
   const db = session.mode === 'sentinel' ? '' : ` db${terminal.nextDb}`;
   const place = session.addressOf(node) + db + state;
   return (
@@ -74,7 +74,7 @@ function Output({ terminal: { cutReply, lines } }: { terminal: Terminal }) {
   const log = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => log.current?.parentElement?.scrollTo(0, log.current.scrollHeight), [lines]);
   return (
-    <Scroller label="Output of commands" class="output">
+    <Scroller label="Command output" class="output">
       <div role="log" ref={log}>
         {lines.map(({ id, kind, text }) => (
           <pre key={id} class={kind}>
@@ -136,7 +136,7 @@ function Prompt({ children, history, node, onEscape, onRun, place }: PromptProps
           type="text"
           aria-label="Command"
           aria-describedby="place"
-          placeholder="Run a command. Press ` to get here."
+          placeholder="Run a command. Press ` to focus."
           value={line}
           spellcheck={false}
           autocomplete="off"

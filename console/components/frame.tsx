@@ -32,7 +32,11 @@ export function TopBar({ tabs, children }: { tabs?: Children; children?: Childre
       {tabs}
       <div class="tools">
         {children}
-        <IconButton icon="theme" label="Switch between light and dark" onClick={switchTheme} />
+        <IconButton
+          icon="theme"
+          label="Switch between light and dark themes"
+          onClick={switchTheme}
+        />
       </div>
     </header>
   );

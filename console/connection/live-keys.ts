@@ -74,7 +74,7 @@ export class LiveKeys implements LiveSource {
       }
     }
     this.missing = missing;
-    const gap = `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. A node must be up, and its console in http-origins.`;
+    const gap = `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. A node must be up, and its console must be listed in http-origins.`;
     return { sizes, gap: missing.length > 0 ? gap : '' };
   }
 

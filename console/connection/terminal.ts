@@ -95,7 +95,7 @@ export class Terminal {
     const isEnded = isBusy || (node !== this.node && this.isStreaming);
     this.answer(false);
     Object.assign(this, { db, node });
-    if (isEnded) this.interrupt('note', 'Stopped for another database or node.');
+    if (isEnded) this.interrupt('note', 'Stopped because another database or node was selected.');
     this.listener.changed();
   }
 

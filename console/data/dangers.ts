@@ -11,12 +11,9 @@ interface Aim {
 type Consequence = (aim: Aim, args: readonly string[]) => string;
 
 const DANGERS: readonly (readonly [start: RegExp, Consequence])[] = [
-  [/^flushdb /, (aim) => `deletes all keys of db${aim.db}${aim.keysIn(aim.db)} on ${aim.address}`],
-  [/^flushall /, (aim) => `deletes all keys of all databases${aim.keysIn()} on ${aim.address}`],
-  [
-    /^swapdb /,
-    ({ address }, [a, b]) => `exchanges db${a} and db${b} for all clients of ${address}`,
-  ],
+  [/^flushdb /, (aim) => `deletes all keys in db${aim.db}${aim.keysIn(aim.db)} on ${aim.address}`],
+  [/^flushall /, (aim) => `deletes all keys in all databases${aim.keysIn()} on ${aim.address}`],
+  [/^swapdb /, ({ address }, [a, b]) => `swaps db${a} and db${b} for all clients of ${address}`],
   [/^shutdown (?!abort )/, ({ address }) => `stops the server ${address}`],
   [/^(replicaof|slaveof) no one /, ({ address }) => `makes ${address} a primary`],
   [
@@ -25,11 +22,11 @@ const DANGERS: readonly (readonly [start: RegExp, Consequence])[] = [
   ],
   [
     /^((cluster|sentinel) )?failover (?!abort )/,
-    ({ address }) => `has ${address} start a failover`,
+    ({ address }) => `starts a failover on ${address}`,
   ],
   [
     /^cluster flushslot /,
-    ({ address }, [, slot]) => `deletes the keys of slot ${slot} on ${address}`,
+    ({ address }, [, slot]) => `deletes the keys in slot ${slot} on ${address}`,
   ],
   [
     /^cluster (reset|forget|flushslots|delslots|delslotsrange) /,
@@ -38,17 +35,20 @@ const DANGERS: readonly (readonly [start: RegExp, Consequence])[] = [
   [/^sentinel (remove|reset) /, ({ address }, [, name]) => `makes ${address} forget ${name}`],
   [/^script flush /, ({ address }) => `deletes all cached scripts on ${address}`],
   [/^function (flush|restore .* flush) /, ({ address }) => `deletes all functions on ${address}`],
-  [/^acl (deluser|load) /, ({ address }) => `removes users of ${address}, and their connections`],
-  [/^client pause /, ({ address }) => `holds up all clients of ${address}`],
+  [
+    /^acl (deluser|load) /,
+    ({ address }) => `deletes users on ${address}, and closes their connections`,
+  ],
+  [/^client pause /, ({ address }) => `pauses all clients of ${address}`],
   [
     /^debug (reload|loadaof|flushall|restart|segfault|panic|oom|assert|crash-and-recover|sleep) /,
     ({ address }) => `stops ${address}, or replaces its data`,
   ],
   [
     /^ft\.dropindex \S+ dd /,
-    ({ db }, [name]) => `drops the index ${name} of db${db}, and deletes all its documents`,
+    ({ db }, [name]) => `drops the index ${name} in db${db}, and deletes all its documents`,
   ],
-  [/^ft\.dropindex /, ({ db }, [name]) => `drops the index ${name} of db${db}`],
+  [/^ft\.dropindex /, ({ db }, [name]) => `drops the index ${name} in db${db}`],
 ];
 
 /** Null for a request that needs no question. */

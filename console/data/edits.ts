@@ -190,7 +190,7 @@ const SERIES: KeyKind = {
   label: 'series',
   unit: 'sample',
   columns: ['Time', 'Value'],
-  inputs: ['Time in ms, or * for now', 'Value'],
+  inputs: ['Timestamp in ms, or * for now', 'Value'],
   add: (key, inputs) => one(key, 'TS.ADD', key, ...inputs),
   remove: (key, { cells: [time = ''] }) => one(key, 'TS.DEL', key, time, time),
 };

@@ -277,13 +277,13 @@ function* readSeries(key: string, cursor: string): Reading<Partial<Value>> {
   const [length, last] = [Number(info.totalSamples), Number(info.lastTimestamp)];
   const rules = stringsOf(listOf(info.rules).flat());
   const notes: Value['notes'] = [
-    ['Retention', info.retentionTime ? `${info.retentionTime} ms` : 'for ever'],
-    ['Duplicates', `${info.duplicatePolicy}`],
+    ['Retention', info.retentionTime ? `${info.retentionTime} ms` : 'unlimited'],
+    ['Duplicate policy', `${info.duplicatePolicy}`],
     ...pairsOf(stringsOf(listOf(info.labels).flat())).map(
       ([name, value]) => [`Label ${name}`, value] as const,
     ),
     ...pairsOf(pairsOf(rules)).map(
-      ([[to, ms], [how]]) => [`Rule to ${to}`, `${how} of ${ms} ms`] as const,
+      ([[to, ms], [how]]) => [`Rule to ${to}`, `${how} per ${ms} ms`] as const,
     ),
     ...(info.sourceKey === null ? [] : [['Source', `${info.sourceKey}`] as const]),
   ];

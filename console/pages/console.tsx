@@ -122,7 +122,7 @@ function State({ error, node: { samples } }: { error: Error | undefined; node: S
   if (samples.info === null) return null;
   if (samples.info.get('loading') === '1') return <Badge tone="warn">loading</Badge>;
   return warningsOf(samples.info).length > 0 ? (
-    <Badge tone="warn">needs a look</Badge>
+    <Badge tone="warn">needs attention</Badge>
   ) : (
     <Badge tone="good">ready</Badge>
   );

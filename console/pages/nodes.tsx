@@ -25,7 +25,7 @@ export function Nodes({
       {groups && isCluster && <Slots groups={groups} />}
       {groups?.length === 0 && (
         <div class="card">
-          <Empty title="No primary is watched">Add one with SENTINEL MONITOR.</Empty>
+          <Empty title="No monitored primaries">Add one with SENTINEL MONITOR.</Empty>
         </div>
       )}
       <div class={isCluster ? 'groups' : 'groups single'}>

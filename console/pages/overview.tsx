@@ -49,7 +49,7 @@ function Charts({ info, points }: { info: InfoFields; points: readonly Point[] }
       {hasData && (
         <>
           <Chart
-            title="Time per command, at most"
+            title="Command latency (upper bound)"
             points={points}
             series={[
               ['p50', 'p50'],
@@ -102,7 +102,7 @@ function downPrimaries(info: InfoFields): string[] {
 function factsOfSentinel(info: InfoFields): [string, string][] {
   const primaries = infoRecords(info, /^master(\d+)$/);
   const down = downPrimaries(info).length;
-  return [...commonFacts(info), ['Primaries', `${primaries.length} watched, ${down} down`]];
+  return [...commonFacts(info), ['Primaries', `${primaries.length} monitored, ${down} down`]];
 }
 
 function factsOf(info: InfoFields): [string, string][] {
@@ -137,19 +137,23 @@ function factsOf(info: InfoFields): [string, string][] {
 /** A field of INFO, the value that is a reason to look, and what it means. */
 const WARNINGS = [
   ['loading', '1', 'The server is loading its data.'],
-  ['rdb_last_bgsave_status', 'err', 'The last snapshot could not be saved. The log tells why.'],
-  ['aof_last_write_status', 'err', 'The AOF cannot be written, so writes are refused.'],
-  ['aof_last_bgrewrite_status', 'err', 'The last rewrite of the AOF failed.'],
+  [
+    'rdb_last_bgsave_status',
+    'err',
+    'The last snapshot could not be saved. See the log for the reason.',
+  ],
+  ['aof_last_write_status', 'err', 'The AOF cannot be written, so writes are rejected.'],
+  ['aof_last_bgrewrite_status', 'err', 'The last AOF rewrite failed.'],
   ['master_link_status', 'down', 'The link to the primary is down.'],
   ['cluster_state', 'fail', 'The cluster is down: see Nodes.'],
-  ['sentinel_tilt', '1', 'This Sentinel is in TILT mode, and starts no failover.'],
+  ['sentinel_tilt', '1', 'This Sentinel is in TILT mode, and will not start a failover.'],
 ] as const;
 
 export function warningsOf(info: InfoFields): string[] {
   const found = WARNINGS.filter(([field, value]) => info.get(field) === value);
   const share = Number(info.get('used_memory')) / (Number(info.get('maxmemory')) || Number.NaN);
   const isFull = share > 0.9 && info.get('maxmemory_policy') === 'noeviction';
-  const full = `Memory is at ${percent(share)} of maxmemory. At the limit, writes are refused.`;
+  const full = `Memory is at ${percent(share)} of maxmemory. At the limit, writes are rejected.`;
   const down = downPrimaries(info).map((name) => `The primary ${name} is down: see Nodes.`);
   return [...found.map(([, , text]) => text), ...(isFull ? [full] : []), ...down];
 }
@@ -167,13 +171,13 @@ function Commands({ rows }: { rows: readonly CommandRow[] }) {
   return (
     <Card
       title="Commands"
-      note="The last 10 seconds; calls and errors since the start"
+      note="The last 10 seconds; calls and errors since startup"
       tools={toggle}
     >
       {rows.length === 0 ? (
         <Empty title="No commands yet" />
       ) : (
-        <Table label="Statistics of commands" columns={COLUMNS}>
+        <Table label="Command statistics" columns={COLUMNS}>
           {rows.slice(0, showsAll ? undefined : FIRST_COMMANDS).map((row) => (
             <tr key={row.name}>
               <td class="code">{textOf(row.name).replace('|', ' ').toUpperCase()}</td>

@@ -38,7 +38,7 @@ t.test('it has the database of the pages, also after Stop or a loss', WITH_BROWS
   await cut(page, call);
 
   await enter(page, 'flushdb');
-  await shows(page, '.question', /^FLUSHDB deletes all keys of db3 \(1 key\) on 127/);
+  await shows(page, '.question', /^FLUSHDB deletes all keys in db3 \(1 key\) on 127/);
   await page.keyboard.press('Escape');
   await shows(page, LOG, /It was not run.$/);
   t.strictSame(server.dump({ db: 3 }), { scratch: 'one,two' });
@@ -67,7 +67,7 @@ t.test('a transaction that was cut off does not run in pieces', WITH_BROWSER, as
     for (const line of before) await enter(page, line);
     await shows(page, LOG, reply);
     await interrupt();
-    await shows(page, '#place', /cut off/);
+    await shows(page, '#place', /interrupted/);
     for (const line of [...after, 'exec']) await enter(page, line);
     await shows(page, LOG, /Not sent[^›]* exec The transaction was cut off. None of it has run.$/);
   }

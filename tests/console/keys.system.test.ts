@@ -45,7 +45,7 @@ const TYPES = [
   ['pathhash', ['/a', 'f', 'old'], 'new', /1 path.* \/a f new/],
   ['stream', ['name "Ada L"'], null, /1 entry.* name Ada L/],
   ['bloom', ['item'], null, /1 item.*Capacity 100/],
-  ['series', ['5', '1.5'], null, /1 sample.*Retention for ever.* 5 1.5/],
+  ['series', ['5', '1.5'], null, /1 sample.*Retention unlimited.* 5 1.5/],
 ];
 
 t.test('keys of each type are created, edited and removed', WITH_BROWSER, async (t) => {
@@ -156,7 +156,7 @@ t.test('a huge value is read in parts, or refused', LONG_WITH_BROWSER, async (t)
   await shows(
     page,
     '.value-tools',
-    /^Text Hex Save as file The first 64 KiB of \d+ MiB. Only a whole/,
+    /^Text Hex Save as file The first 64 KiB of \d+ MiB. Only a fully loaded/,
   );
   await press(page, 'Load more');
   await shows(page, '.value-tools', /The first 128 KiB/);
@@ -182,6 +182,6 @@ t.test('a time series is drawn, above its newest samples', WITH_BROWSER, async (
   await page.locator('.chart canvas').waitFor();
   t.match(
     await textIn(page, 'main'),
-    /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX of 3600000 ms.*1700001999000 ?2023-11-14/,
+    /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX per 3600000 ms.*1700001999000 ?2023-11-14/,
   );
 });

@@ -176,7 +176,7 @@ t.test('a Sentinel has Overview and Nodes', LONG_WITH_BROWSER, async (t) => {
   const replica = await startServer(t, { listen: true, replicaOf: server });
   const sentinel = await startSentinel(t, { primaries: { main: server } });
   const page = await openPage(t, (await sentinel.console()).url);
-  await shows(page, 'main', /1 watched, 0 down/);
+  await shows(page, 'main', /1 monitored, 0 down/);
   t.equal(await textIn(page, 'nav'), 'Overview Nodes');
   await goTo(page, '#nodes');
   await shows(

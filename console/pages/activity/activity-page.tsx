@@ -27,7 +27,7 @@ export function ActivityPage(props: {
   return (
     <main class="page">
       <h1 class="unseen">Activity</h1>
-      <Tabs label="Kinds of activity" tabs={TABS} current={tab} base={['activity']} />
+      <Tabs label="Activity views" tabs={TABS} current={tab} base={['activity']} />
       {tab === 'hot' && <HotKeys node={node} />}
       {tab === 'largest' && <LargestKeys source={keys} />}
       {tab === 'slow' && <CommandLog node={node} />}

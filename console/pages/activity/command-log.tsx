@@ -51,7 +51,7 @@ export function CommandLog({ node }: { node: ServerNode }) {
             <Card
               key={kind}
               title={title}
-              note={least < 0 ? 'Off' : least >= 0 && `From ${format(least)}`}
+              note={least < 0 ? 'Off' : least >= 0 && `Threshold: ${format(least)}`}
             >
               {entries.length === 0 ? (
                 <p class="nothing">None so far.</p>

@@ -25,7 +25,7 @@ export function HotKeys({ node }: { node: ServerNode }) {
   const isOff = settings['hotkeys-top-k'] === '0';
   const sampled = settings['hotkeys-sampling-percentage'];
   const isOn = sampled !== undefined && !isOff;
-  const note = `Estimated from ${sampled} % of the requests of ${settings['hotkeys-window-seconds']} s`;
+  const note = `Estimated from ${sampled} % of requests over ${settings['hotkeys-window-seconds']} s`;
   const turnOff = (
     <button type="button" onClick={() => setTopK(0)}>
       Turn off

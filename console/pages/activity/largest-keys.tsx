@@ -101,7 +101,7 @@ export function LargestKeys({ source }: { source: LiveKeys }) {
       <Problem error={error} />
       {gap && <p class="notice warn">{gap}</p>}
       {state === 'new' && (
-        <Empty title="Find the keys that take the most memory">
+        <Empty title="Find the keys that use the most memory">
           This runs MEMORY USAGE for every key, with pauses while the server is busy.
           {button}
         </Empty>

@@ -49,7 +49,7 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
   return (
     <dialog ref={dialog} onClose={() => onClose(hasDeleted.current)} aria-labelledby="dialog-title">
       <form onSubmit={onSubmit}>
-        <h2 id="dialog-title">Delete keys by a pattern</h2>
+        <h2 id="dialog-title">Delete keys by pattern</h2>
         <p class="muted">
           Keys of {type === '' ? 'all types' : `the type ${KINDS.get(type)?.label}`} in db{db}, on{' '}
           {live.place}. They are counted first.
@@ -110,12 +110,12 @@ function Progress({ deletion }: { deletion: Deletion }) {
   const text = {
     counting: `${matches} so far.`,
     counted: isPartial
-      ? `${matches} so far. The scan has not ended, so there may be more.`
+      ? `${matches} so far. The scan has not finished, so there may be more.`
       : `${matches}.`,
     deleting: progress,
     ended: [
       done < found.size ? `Stopped. ${progress}` : progress,
-      gone > 0 ? ` Gone already: ${count(gone)}.` : '',
+      gone > 0 ? ` Already deleted: ${count(gone)}.` : '',
       refused > 0 ? ` Refused: ${count(refused)}.` : '',
     ].join(''),
   }[state];

@@ -59,7 +59,7 @@ export const expiryForm = (key: string, { expiresAtMs, ttlMs }: KeyFacts): KeyFo
   title: 'Time to live',
   inputs: [
     {
-      label: 'Seconds, or nothing for no expiry',
+      label: 'Seconds, or empty for no expiry',
       value: ttlMs < 0 ? '' : `${Math.ceil(ttlMs / 1000)}`,
       isNumber: true,
     },

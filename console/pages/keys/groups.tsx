@@ -49,7 +49,7 @@ export function Groups(props: GroupsProps) {
             ))}
           </Table>
           <GroupView key={group.name} {...props} group={group} />
-          <h3>Entries, the newest first</h3>
+          <h3>Entries, newest first</h3>
         </>
       )}
     </>
@@ -83,7 +83,7 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
       {consumers.length > 0 && (
         <Table
           label="Consumers"
-          columns={['Consumer', '>Pending', '>Idle', '~>Since its last entry']}
+          columns={['Consumer', '>Pending', '>Idle', '~>Since last delivery']}
         >
           {consumers.map((one) => (
             <tr key={one.name}>
@@ -104,7 +104,7 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
       {pending.length > 0 && (
         <>
           <h3>
-            Pending entries of <Bytes of={consumer ?? group.name} />, the oldest first
+            Pending entries of <Bytes of={consumer ?? group.name} />, oldest first
           </h3>
           <Table label="Pending entries" columns={['ID', 'Consumer', '>Idle', '>Deliveries']}>
             {pending.map((entry) => (

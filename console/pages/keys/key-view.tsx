@@ -70,7 +70,7 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
       </div>
       {name.length > MAX_TITLE_BYTES && (
         <div>
-          <LongBytes of={name} name="The whole name" />
+          <LongBytes of={name} name="Full key name" />
         </div>
       )}
       {facts && type !== 'none' && <KeyLine facts={facts} value={value} />}
@@ -118,7 +118,7 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
               Load all
             </button>
           )}
-          {!live && <span class="muted">The report has only this part.</span>}
+          {!live && <span class="muted">The report includes only this part.</span>}
         </div>
       )}
       {form && <FormDialog form={{ ...form, run }} onClose={() => setForm(null)} />}

@@ -96,7 +96,7 @@ function RowContent(props: { row: TreeRow; type: string | null | undefined; isRu
   const { folder, kind, label } = props.row;
   if (kind === 'more') {
     const more = counted(folder.hidden, 'more key');
-    return <span class="label more">{props.isRunning ? more : `${more}: show some`}</span>;
+    return <span class="label more">{props.isRunning ? more : `${more}: show more`}</span>;
   }
   return (
     <>

@@ -87,7 +87,7 @@ function TextView({ ask, kind, name, rights, text, value, whole }: ValueProps & 
       {!isWhole && (
         <span class="muted">
           The first {size(text.length)} of {size(value.length)}.
-          {rights.has('edit') && ' Only a whole value can be edited.'}
+          {rights.has('edit') && ' Only a fully loaded value can be edited.'}
         </span>
       )}
     </Content>

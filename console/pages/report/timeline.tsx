@@ -111,7 +111,7 @@ function Events({ events, onSelect, report, selected }: EventsProps) {
       {first > 0 && (
         <li class="clock">
           <button type="button" class="link" onClick={() => setLimit(limit + PAGE)}>
-            Show earlier ones, of {count(first)}
+            Show earlier events ({count(first)})
           </button>
         </li>
       )}

@@ -59,7 +59,9 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
         </div>
         <Problem error={names.error} />
         {names.value?.length === 0 && (
-          <Empty title="This database has no index">FT.CREATE in the command line makes one.</Empty>
+          <Empty title="This database has no index">
+            Run FT.CREATE in the command line to create one.
+          </Empty>
         )}
         <nav class="indexes" aria-label="Indexes">
           {names.value?.map((one) => (
