@@ -4,7 +4,7 @@ import { dirname, join, sep } from 'node:path';
 import { bundleLibrary, discardStaleLibrary } from './library.mjs';
 import { bundleProgram, discardStaleProgram } from './program.mjs';
 
-const USES_PROGRAM = /\/bundle\b|\.bin\b|\/program\/io-threads\.js'|\/packed\.js'/;
+const USES_PROGRAM = /\/bundle\b|\/program\/io-threads\.js'|\/packed\.js'/;
 const USES_LIBRARY = /(from |import\(|require\()'valkey-ts['/]|\/package\/|\/packed\.js'/;
 const RELATIVE_IMPORT = /(?:from |import\(?) ?'(\.[^']+)\.js'/g;
 /** Imports that cannot lead to a bundle. Many tests import helpers/program.ts only for a temporary directory. */

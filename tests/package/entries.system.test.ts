@@ -3,17 +3,14 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import type * as Library from '../../server/index.js';
+import { MANIFEST, ROOT } from '../helpers/packed.js';
 
-const ROOT = new URL('../../../', import.meta.url);
-const { bin, exports, typesVersions } = JSON.parse(
-  readFileSync(new URL('package.json', ROOT), 'utf8'),
-);
+const { bin, exports, typesVersions } = MANIFEST;
 // A variable, because the compiler must not resolve this module: it is built later.
 const NAME: string = 'valkey-ts';
-const require = createRequire(new URL('package.json', ROOT));
+const require = createRequire(join(ROOT, 'package.json'));
 /** A time limit that even slow machines keep. */
 const HANGS_AFTER_MS = 300_000;
 
@@ -24,13 +21,13 @@ function filesOf(target: string | Record<string, unknown>): string[] {
 }
 
 t.test('The program in the package starts the server', async (t) => {
-  const program = fileURLToPath(new URL(bin['valkey-ts'], ROOT));
+  const program = join(ROOT, bin['valkey-ts']);
   const said = execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' });
   t.match(said, /^Valkey server v=9\.1\.2 /);
 });
 
 t.test('All files in `exports` exist', async (t) => {
-  const missing = filesOf(exports).filter((file) => !existsSync(new URL(file, ROOT)));
+  const missing = filesOf(exports).filter((file) => !existsSync(join(ROOT, file)));
   t.strictSame(missing, []);
 });
 
@@ -43,7 +40,7 @@ t.test('Compilers without support for `exports` find the types of each entry poi
 });
 
 t.test('The types do not depend on `esModuleInterop`', async (t) => {
-  const folder = fileURLToPath(new URL('dist/types', ROOT));
+  const folder = join(ROOT, 'dist/types');
   const files = readdirSync(folder, { encoding: 'utf8', recursive: true }).filter((path) =>
     path.endsWith('.d.ts'),
   );
@@ -119,7 +116,7 @@ t.test('The library works with built-in classes of another realm, as with jsdom'
       await server.close();
     });
   `;
-  const options = { encoding: 'utf8', cwd: fileURLToPath(ROOT), timeout: 20_000 } as const;
+  const options = { encoding: 'utf8', cwd: ROOT, timeout: 20_000 } as const;
   t.strictSame(JSON.parse(execFileSync(process.execPath, ['-e', script], options)), [
     [['message', 'news', 'hello']],
     { bytes: 'd', set: {}, text: 'abc' },
@@ -134,7 +131,7 @@ t.test('A process ends by itself even if its server was not closed', async (t) =
     createServer({ listen: false });
     new Redis().ping().then(console.log);
   `;
-  const options = { encoding: 'utf8', cwd: fileURLToPath(ROOT), timeout: HANGS_AFTER_MS } as const;
+  const options = { encoding: 'utf8', cwd: ROOT, timeout: HANGS_AFTER_MS } as const;
   t.equal(execFileSync(process.execPath, ['-e', script], options), 'PONG\n');
 });
 
@@ -148,6 +145,6 @@ t.test('A process ends by itself after close', async (t) => {
       await server.close();
     });
   `;
-  const options = { encoding: 'utf8', cwd: fileURLToPath(ROOT), timeout: HANGS_AFTER_MS } as const;
+  const options = { encoding: 'utf8', cwd: ROOT, timeout: HANGS_AFTER_MS } as const;
   t.equal(execFileSync(process.execPath, ['-e', script], options), 'closed\n');
 });

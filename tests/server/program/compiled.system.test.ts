@@ -4,14 +4,14 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { closing } from '../../helpers/closing.js';
+import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
-const BUILT = fileURLToPath(new URL('../../../', import.meta.url));
+const BUILT = join(ROOT, 'dist');
 
 t.test('The first start keeps compiled code, and a damaged copy of it does no harm', async (t) => {
   // Beside the original, where it finds the packages that it needs.
