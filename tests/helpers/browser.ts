@@ -29,7 +29,7 @@ tap.teardown(async () => (await launched.browser)?.close());
  * @param options - Those of Playwright's `newContext`.
  */
 export async function openPage(t: Test, url: string, options = {}): Promise<Page> {
-  launched.browser ??= chromium.launch({ executablePath: CHROMIUM, env: USER_ENV });
+  launched.browser ??= chromium.launch({ executablePath: CHROMIUM as string, env: USER_ENV });
   const context = await (await launched.browser).newContext(options);
   context.setDefaultTimeout(60_000);
   const page = await context.newPage();
@@ -84,7 +84,9 @@ export async function enter(page: Page, line: string): Promise<void> {
 /** What axe finds wrong with the page as it is, and whether it is wider than its window. */
 export async function findings(page: Page): Promise<string[]> {
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
-  const { violations } = await page.evaluate("axe.run({ resultTypes: ['violations'] })");
+  const { violations } = await page.evaluate<axe.AxeResults>(
+    "axe.run({ resultTypes: ['violations'] })",
+  );
   const isWide = await page.evaluate(
     "[document.documentElement, document.querySelector('main')].some((one) => one.scrollWidth > innerWidth)",
   );

@@ -3,6 +3,7 @@
  * times of keys and fields, what has expired but is still there, consumer groups, function libraries and indexes.
  */
 
+import assert from 'node:assert/strict';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { OnExpiry } from '../../datatypes/keyspace/expired-keys.js';
 import { Type } from '../../datatypes/store/entry.js';
@@ -32,7 +33,9 @@ export function peek(server: Server, database: number, ...words: readonly (strin
   keyspace.onExpiry = OnExpiry.ignore;
   keyspace.forgetHashes();
   try {
-    server.commands.resolve(call.request).command.run(call);
+    const entry = server.commands.resolve(call.request);
+    assert.ok(entry);
+    entry.command.run(call);
   } finally {
     keyspace.onExpiry = onExpiry;
   }

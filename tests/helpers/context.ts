@@ -41,10 +41,9 @@ export function startContext(
       seed: 1,
       ...parts,
     },
-    new Proxy(
-      { beforeReply: () => true, ...events },
-      { get: (known, name) => known[name] ?? (() => {}) },
-    ),
+    new Proxy({ beforeReply: () => true, ...events } as Lifecycle, {
+      get: (known, name) => known[name] ?? (() => {}),
+    }),
   );
   context.dataset.started();
   t.teardown(() => {

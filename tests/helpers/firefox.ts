@@ -27,7 +27,7 @@ async function launch(t: Test): Promise<WebSocket> {
   endWithParent(child);
   const exited = once(child, 'exit');
   t.teardown(async () => {
-    process.kill(-child.pid, 'SIGKILL');
+    process.kill(-(child.pid as number), 'SIGKILL');
     await exited;
     child.stderr.destroy();
     rmSync(profile, { recursive: true, force: true, maxRetries: 10 });
@@ -37,7 +37,7 @@ async function launch(t: Test): Promise<WebSocket> {
     said += text;
   });
   await untilReply(async () => said, /listening on ws:\S+\n/);
-  const socket = new WebSocket(`${/listening on (ws:\S+)/.exec(said)[1]}/session`);
+  const socket = new WebSocket(`${/listening on (ws:\S+)/.exec(said)?.[1]}/session`);
   await once(socket, 'open');
   return socket.on('error', () => {});
 }
@@ -45,7 +45,8 @@ async function launch(t: Test): Promise<WebSocket> {
 /** Opens a tab. `problems` gets the errors of its pages. */
 export async function openFirefox(t: Test) {
   const socket = await launch(t);
-  const [answers, problems] = [new Map(), []];
+  const answers = new Map();
+  const problems: string[] = [];
   socket.on('message', (text) => {
     const message = JSON.parse(`${text}`);
     if (message.type !== 'event') answers.set(message.id, message);

@@ -38,7 +38,8 @@ export function isNewerCommand(name: string): boolean {
 }
 
 export function isNewerParameter(name: string): boolean {
-  return PARAMETERS.get(parameterNamed(name))?.since !== undefined;
+  const parameter = parameterNamed(name);
+  return parameter !== undefined && PARAMETERS.get(parameter)?.since !== undefined;
 }
 
 /** Parameters that take more values than the reference's, so that their errors differ too. */

@@ -1,5 +1,6 @@
 /** How `emulate redis` differs from Redis 8.8, as far as random requests find it. docs/redis.md has the same list. */
 import { Redis } from 'ioredis';
+import type { ReplyValue } from '../../server/index.js';
 import { commandFacts } from './command-facts.js';
 import { needRedis } from './reference.js';
 import type { Words } from './request-generator.js';
@@ -93,7 +94,8 @@ export const REDIS = {
   start: (t, args) => needRedis(t, '8.8', args),
   async facts(port: number) {
     const client = new Redis({ port, host: '127.0.0.1', protocol: 2 });
-    const facts = commandFacts(await client.call('COMMAND'), await client.call('COMMAND', 'DOCS'));
+    const command = (...args: string[]) => client.call('COMMAND', ...args) as Promise<ReplyValue>;
+    const facts = commandFacts(await command(), await command('DOCS'));
     client.disconnect();
     return facts;
   },

@@ -102,15 +102,16 @@ export class Replayer {
 
   constructor(original: Server) {
     const { clock, config: settings } = original.context;
-    const config = new settings.constructor();
+    const config = new (settings.constructor as new () => typeof settings)();
     config.restore(settings.settings());
     const own = { appendonly: 'no', save: '', maxmemory: '0', replicaof: '127.1.255.255 1' };
-    for (const [name, value] of Object.entries(own)) config.override(name, value);
+    for (const [name, value] of Object.entries(own))
+      config.override(name as keyof typeof own, value);
     // What is propagated must not depend on the mode.
     const changesMode = original instanceof Server && settings.values.emulate === 'redis';
     if (changesMode) config.override('emulate', 'valkey');
     // The copy is of the source or of the bundle, as the original is.
-    const copy = new original.constructor({
+    const copy = new (original.constructor as typeof Server)({
       config,
       clock: new ManualClock(clock.now() + YEAR_MS),
       log: { debug() {}, verbose() {}, notice() {}, warning: (line) => this.warnings.push(line) },

@@ -29,7 +29,7 @@ export interface ModelQuery {
   matches(document: Document, rules?: 'redis'): boolean;
 }
 
-const some = (random: Random, max: number, make) =>
+const some = <T>(random: Random, max: number, make: () => T) =>
   Array.from({ length: 1 + random.int(max) }, make);
 
 /** Some of the fields. The number is at times none, and `rare` words come and go. */
@@ -55,7 +55,7 @@ const wordsIn = (text = '') =>
     .filter((word) => word !== 'the' && word !== '');
 
 function editDistance(a: string, b: string, hasSwaps: boolean): number {
-  const rows = [];
+  const rows: number[][] = [];
   for (let i = 0; i <= a.length; i++) {
     rows[i] = [i];
     for (let j = 1; j <= b.length; j++) {
@@ -88,7 +88,7 @@ function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
   const isNear = (one, _field, _following, rules) =>
     near.get(one) ?? near.set(one, editDistance(one, word, rules !== 'redis') <= distance).get(one);
   const stop = oneOf(random, [' ', ' ', ' the ', ', of the ']);
-  const [text, fits] = oneOf(random, [
+  const choices = [
     [word, (one, field) => (field === 'a' ? family.includes(one) : one === word)],
     [`${start}*`, (one) => one.startsWith(start)],
     [marks + word + marks, isNear],
@@ -101,7 +101,8 @@ function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
           ],
         ]
       : []),
-  ]);
+  ] as [string, typeof isNear][];
+  const [text, fits] = oneOf(random, choices);
   const isIn = (document, field, rules) =>
     wordsIn(document[field]).some((one, i, all) => fits(one, field, all[i + 1], rules));
   return {

@@ -8,7 +8,7 @@ const ITEMS = ['kettle', 'grinder', 'scale', 'filter', 'carafe', 'tamper'];
 
 /** Fills a server that has the modules JSON and Bloom. */
 export async function stockShop(call: Call, users = 200): Promise<void> {
-  const calls = [];
+  const calls: Promise<unknown>[] = [];
   const send = (...words) => calls.push(call(...words));
   for (let i = 1; i <= users; i++) {
     const name = NAMES[i % NAMES.length];

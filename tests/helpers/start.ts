@@ -31,7 +31,12 @@ export function starterFor(create: typeof createServer) {
     { replays = true, ...options }: StartOptions = {},
   ): Promise<StartedServer> => {
     const clock = options.clock ?? options.replicaOf?.clock ?? 'manual';
-    const server = await create({ listen: false, seed: 1, ...options, clock });
+    const server = (await create({
+      listen: false,
+      seed: 1,
+      ...options,
+      clock,
+    })) as StartedServer['server'];
     const replay = replays ? recordPropagation(server.engine) : () => null;
     t.teardown(async () => {
       const difference = await replay();
