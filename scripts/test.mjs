@@ -1,7 +1,7 @@
 // Runs tests, after compiling and bundling what has changed. A file's name says its tier.
 //
 //   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
-//   test.mjs --system        the system tier, NAME.system.test.ts: each file has a process of its own
+//   test.mjs --system        the system tier: NAME.system.test.ts, each in its own process, and the files that use `slowTest`
 //   test.mjs --long          the system tier, and the quick files that have seeds or sizes, with new seeds and at full size
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
 //   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
@@ -35,6 +35,7 @@ function readArguments() {
 }
 
 const { long: isLong, system: isSystemOnly, grep, paths } = readArguments();
+const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
@@ -48,9 +49,10 @@ const grows = (file) => imports(file, 'long-run');
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
 function isSelected(file) {
+  const hasSystemTests = isSystem(file) || imports(file, 'slow');
   if (isLong)
-    return isSystem(file) || grows(file) || imports(file, 'seeded') || imports(file, 'properties');
-  if (isSystemOnly) return isSystem(file);
+    return hasSystemTests || grows(file) || imports(file, 'seeded') || imports(file, 'properties');
+  if (isSystemOnly) return hasSystemTests;
   return paths.length > 0 || !isSystem(file);
 }
 
@@ -72,6 +74,7 @@ function start(args, stdio, files = 1) {
       ...process.env,
       TAP_TIMEOUT: `${TIMEOUT_S * files}`,
       ...(isLong && { LONG_RUN: '1' }),
+      ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
       ...(grep && { TAP_GREP: grep }),
     },
     stdio,

@@ -13,6 +13,7 @@ import type { Random } from '../../datatypes/random.js';
 import { type BitOperation, BitopsWasm, PIECE_BYTES } from '../../datatypes/store/bitops-wasm.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 /** `length` random bytes, many of them 0 or 255, somewhere in a page. */
 function randomBytes(random: Random, length: number) {
@@ -33,7 +34,7 @@ function bitText(bytes: Uint8Array, start: number, length: number): string {
 
 const ones = (text: string): number => text.replaceAll('0', '').length;
 
-t.test('BitopsWasm counts the set bits of any range of bytes', (t) => {
+slowTest('BitopsWasm counts the set bits of any range of bytes', (t) => {
   const random = seeded(t);
   const wasm = new BitopsWasm();
   const wrong: string[] = [];
@@ -200,7 +201,7 @@ t.test('sumOf and valueToSet handle overflow of every type', (t) => {
   t.end();
 });
 
-t.test('SETBIT in random order gives the same string as a list of bits', async (t) => {
+slowTest('SETBIT in random order gives the same string as a list of bits', async (t) => {
   const random = seeded(t);
   const { call, server } = await startServer(t);
   const bits = new Uint8Array(60_000);
@@ -271,7 +272,7 @@ t.test('BITOP writes a long result in place of the old value', async (t) => {
   t.equal(await call('GET', 'copy'), 'b'.repeat(70_000));
 });
 
-t.test(
+slowTest(
   'BITPOS and BITCOUNT read the last bit of a string of 512 MB, and SETBIT refuses the next',
   async (t) => {
     const { call } = await startServer(t);

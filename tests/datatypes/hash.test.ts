@@ -3,6 +3,7 @@ import { dumpPayload } from '../helpers/dump-payload.js';
 import { propagatedBy } from '../helpers/modules.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 t.test('HSET counts only new fields', async (t) => {
   const { call } = await startServer(t);
@@ -130,7 +131,7 @@ t.test('COPY, RENAME and MOVE keep the expire times of fields, also past ones', 
   t.match(String(await call('INFO', 'keyspace')), /db1:.*keys_with_volatile_items=0/);
 });
 
-t.test('RESTORE refuses or repairs corrupt hashes', async (t) => {
+slowTest('RESTORE refuses or repairs corrupt hashes', async (t) => {
   const { call } = await startServer(t);
   const random = seeded(t);
   const odd = [
@@ -197,7 +198,7 @@ t.test('HRANDFIELD returns different fields, which may repeat with a negative co
   }
 });
 
-t.test('hashes agree with a Map over random changes', async (t) => {
+slowTest('hashes agree with a Map over random changes', async (t) => {
   const { call, clock } = await startServer(t);
   const random = seeded(t);
   await call('CONFIG', 'SET', 'hash-max-listpack-entries', '20');

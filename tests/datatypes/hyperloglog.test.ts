@@ -6,6 +6,7 @@ import type { Random } from '../../datatypes/random.js';
 import { BitopsWasm } from '../../datatypes/store/bitops-wasm.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const MULTIPLIER = 0xc6a4a7935bd1e995n;
 const product = (value: bigint): bigint => BigInt.asUintN(64, value * MULTIPLIER);
@@ -99,7 +100,7 @@ t.test('joinRuns joins up to four registers of a value, among five runs', (t) =>
   t.end();
 });
 
-t.test(
+slowTest(
   'PFADD raises the registers that the hash determines, in both forms and when converting',
   async (t) => {
     const random = seeded(t);
@@ -126,7 +127,7 @@ t.test(
   },
 );
 
-t.test('PFMERGE and PFCOUNT of several keys take the maximum of each register', async (t) => {
+slowTest('PFMERGE and PFCOUNT of several keys take the maximum of each register', async (t) => {
   const random = seeded(t);
   const { call } = await startServer(t);
   const add = async (key: string, count: number) => {

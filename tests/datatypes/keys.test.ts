@@ -3,6 +3,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 type CallOnly = StartedServer['call'];
 
@@ -219,7 +220,7 @@ async function scanAll(call: CallOnly, count: number, between: () => Promise<voi
   return met;
 }
 
-t.test(
+slowTest(
   'SCAN returns a key that exists throughout exactly once, however the keyspace changes',
   async (t) => {
     const { call } = await startServer(t);
@@ -372,7 +373,7 @@ t.test('In import mode reads hide expired keys, and writes delete them', async (
   t.matchStrict(reported.slice(3), ['> PEXPIREAT c 0', '0 expire c']);
 });
 
-t.test('Keys, fields and members with equal hashes are found, scanned and deleted', async (t) => {
+slowTest('Keys, fields and members with equal hashes are found, scanned and deleted', async (t) => {
   const { call, server } = await startServer(t);
   server.engine.context.keyspace.hash.hash = () => 0xffff_ffff;
   const names = Array.from({ length: 2000 }, (_, i) => `name ${i}`);

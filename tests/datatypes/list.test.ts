@@ -1,6 +1,7 @@
 import t from 'tap';
 import { requestLines } from '../helpers/request-lines.js';
 import { startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 import { runOnBoth, type Words } from '../helpers/twins.js';
 
 const SCRIPT: Words[] = requestLines(`
@@ -200,7 +201,7 @@ for (const resp of [2, 3] as const) {
   });
 }
 
-t.test('compressed nodes take less memory and read as before', async (t) => {
+slowTest('compressed nodes take less memory and read as before', async (t) => {
   const { call, server } = await startServer(t, { config: { 'list-compress-depth': '1' } });
   const element = 'compress me '.repeat(40);
   for (let i = 0; i < 1000; i++) await call('RPUSH', 'list', `${element}${i}`);

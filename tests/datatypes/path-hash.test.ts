@@ -8,6 +8,7 @@ import { runSize } from '../helpers/long-run.js';
 import { beginSnapshot, loadBytes, MemorySink } from '../helpers/rdb.js';
 import { oneOf } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const SYNTAX = 'ERR syntax error';
 const atLeast = (least: number) =>
@@ -152,7 +153,7 @@ t.test('load() and dump() know path hashes', async (t) => {
 
 const SEED = Number(process.env.SEED ?? 92);
 
-t.test(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t) => {
+slowTest(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t) => {
   const { call, server } = await startServer(t);
   const random = new Random(SEED);
   const models = new Map<string, Map<string, Map<string, string>>>([
@@ -265,7 +266,7 @@ t.test(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t
   );
 });
 
-t.test('a snapshot has a large path hash as it was, whatever changes meanwhile', async (t) => {
+slowTest('a snapshot has a large path hash as it was, whatever changes meanwhile', async (t) => {
   const config = { 'enable-debug-command': 'yes' };
   const [{ call, server }, copy] = [
     await startServer(t, { config }),

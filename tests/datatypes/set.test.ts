@@ -1,6 +1,7 @@
 import t from 'tap';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 type Call = StartedServer['call'];
 
@@ -162,7 +163,7 @@ const INTERSECT = ([first = new Set<string>(), ...others]: Set<string>[]) =>
 const SUBTRACT = ([first = new Set<string>(), ...others]: Set<string>[]) =>
   new Set([...first].filter((one) => !others.some((other) => other.has(one))));
 
-t.test('sets agree with a model of sets', async (t) => {
+slowTest('sets agree with a model of sets', async (t) => {
   const random = seeded(t);
   const { call } = await startServer(t);
   const model = new Map(KEYS.map((key) => [key, new Set<string>()]));

@@ -4,6 +4,7 @@ import { LargeSortedSet } from '../../datatypes/sorted-set/large.js';
 import { Type } from '../../datatypes/store/entry.js';
 import { beginSnapshot, MemorySink } from '../helpers/rdb.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 type Pair = [member: string, score: number];
 
@@ -86,7 +87,7 @@ async function compare(t: Test, { call }: StartedServer, model: Model, random: R
   t.equal(await call('ZREVRANK', 'z', members[at] as string), members.length - 1 - at);
 }
 
-t.test('sorted sets of both encodings agree with a sorted list of pairs', async (t) => {
+slowTest('sorted sets of both encodings agree with a sorted list of pairs', async (t) => {
   for (const [entries, encoding] of [
     [1000, 'listpack'],
     [0, 'skiplist'],

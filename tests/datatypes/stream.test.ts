@@ -5,6 +5,7 @@ import { createServer } from '../../server/index.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 type Entry = readonly [id: string, fields: readonly string[]];
 
@@ -96,7 +97,7 @@ t.test('XREAD + reads the last entry only while the last ID is its own', async (
   t.equal(await call('XREAD', 'STREAMS', 'set', '+'), null);
 });
 
-t.test('streams agree with a list of entries over random changes', async (t) => {
+slowTest('streams agree with a list of entries over random changes', async (t) => {
   const { call } = await startServer(t);
   const random = seeded(t);
   await call('CONFIG', 'SET', 'stream-node-max-entries', '7');

@@ -5,12 +5,13 @@ import { runSize } from '../helpers/long-run.js';
 import { ExactClient, startWithModules } from '../helpers/modules.js';
 import { moverOf } from '../helpers/mover.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 const itemsFrom = (start: number, count: number) =>
   Array.from({ length: count }, (_, i) => `item${start + i}`);
 const ones = (reply: unknown) => (reply as number[]).filter((one) => one === 1).length;
 
-t.test('a filter has all that was added, whatever is copied, moved or reloaded', async (t) => {
+slowTest('a filter has all that was added, whatever is copied, moved or reloaded', async (t) => {
   const random = seeded(t);
   const { call, server } = await startWithModules(t);
   const move = moverOf(server.engine);

@@ -6,6 +6,7 @@ import { workspaceOf } from '../../modules/json/workspace.js';
 import { randomJson } from '../helpers/module-requests.js';
 import { propagatedBy, startWithModules } from '../helpers/modules.js';
 import { seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 const members = (count: number, value: (i: number) => unknown = (i) => i) =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, value(i)]));
@@ -54,7 +55,7 @@ t.test('a path that cannot be parsed is an error in every command', async (t) =>
   }
 });
 
-t.test(
+slowTest(
   '`!= null` selects what is not null, and such a write is propagated as its effects',
   async (t) => {
     const { call, server } = await startWithModules(t);
@@ -77,7 +78,7 @@ t.test(
   },
 );
 
-t.test('a result over a limit is refused before it is built', async (t) => {
+slowTest('a result over a limit is refused before it is built', async (t) => {
   const { call, server } = await startWithModules(t);
   const { blocks, writer } = workspaceOf(server.engine.context.keyspace);
   const megabyte = 'x'.repeat(2 ** 20);

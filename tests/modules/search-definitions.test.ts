@@ -16,8 +16,9 @@ import { folder } from '../helpers/replicas.js';
 import { startWithSearch } from '../helpers/search.js';
 import { definitionRequest, REDIS_TYPES, randomDefinition } from '../helpers/search-definitions.js';
 import { seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
-t.test('a schema reads back from its words and from its RDB message', async (t) => {
+slowTest('a schema reads back from its words and from its RDB message', async (t) => {
   const random = seeded(t);
   let accepted = 0;
   for (let i = 0; i < runSize(1000, 100_000); i++) {

@@ -7,6 +7,7 @@ import { ExactClient, propagatedBy } from '../helpers/modules.js';
 import { folder } from '../helpers/replicas.js';
 import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const SHOP = [
   'FT.CREATE i SCHEMA title TEXT WEIGHT 5 SORTABLE body TEXT kind TAG price NUMERIC at GEO note TEXT NOINDEX',
@@ -293,7 +294,7 @@ t.test('SLOP counts through the text fields of a document, and a phrase does not
   t.equal(await keys('"kettle copper"'), '');
 });
 
-t.test('a prefix finds all of its words, and a field with NOINDEX nothing', async (t) => {
+slowTest('a prefix finds all of its words, and a field with NOINDEX nothing', async (t) => {
   const { call, run } = await start(t, [
     'FT.CREATE i SCHEMA name TEXT note TEXT NOINDEX n NUMERIC SORTABLE NOINDEX tag TAG NOINDEX',
   ]);
@@ -349,7 +350,7 @@ t.test('the scores of the older BM25, and of `*` by TFIDF', async (t) => {
 });
 
 for (const algorithm of ['FLAT', 'HNSW']) {
-  t.test(`${algorithm}: a document is as near as the nearest of its vectors`, async (t) => {
+  slowTest(`${algorithm}: a document is as near as the nearest of its vectors`, async (t) => {
     const { call, run } = await start(t, [
       `FT.CREATE i ON JSON SCHEMA $.v[*] AS v VECTOR ${algorithm} 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 $.n AS n NUMERIC`,
     ]);

@@ -7,6 +7,7 @@ import { ExactClient } from '../helpers/modules.js';
 import { folder } from '../helpers/replicas.js';
 import { startWithSearch, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 import { until } from '../helpers/until.js';
 
 const realTime = () => new SystemClock({ keepsAlive: false });
@@ -107,7 +108,7 @@ t.test('FT.EXPLAIN shows the tree, and FT.PROFILE the counts', async (t) => {
   ]);
 });
 
-t.test('requests past a limit are refused', async (t) => {
+slowTest('requests past a limit are refused', async (t) => {
   const { call, keys, run } = await startShop(t);
   const nested = (depth: number, inner: string, open = '(') =>
     open.repeat(depth) + inner + ')'.repeat(depth);
@@ -303,7 +304,7 @@ for (const load of ['disabled', 'swapdb', 'flush-before-load']) {
   );
 }
 
-t.test('a backfill runs in the background, and queries wait for it', async (t) => {
+slowTest('a backfill runs in the background, and queries wait for it', async (t) => {
   const { keys, run, server } = await start(t, {
     clock: realTime(),
     config: { 'search.backfill-batch-size': 100 },

@@ -18,6 +18,7 @@ import { dumpPayload } from '../helpers/dump-payload.js';
 import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 import { startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 import { connect } from '../helpers/wire.js';
 
 const compressor = new LzfCompressor();
@@ -91,7 +92,7 @@ t.test('LZF restores compressed strings, with one table for many inputs', async 
   );
 });
 
-t.test('the result of a compressor does not depend on earlier inputs', async (t) => {
+slowTest('the result of a compressor does not depend on earlier inputs', async (t) => {
   const used = new LzfCompressor();
   const input = mixedBytes(250_000, 60);
   const compress = (by: LzfCompressor) => {

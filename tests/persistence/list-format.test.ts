@@ -7,6 +7,7 @@ import { rdbString, ZIPLIST_ELEMENTS, ziplist } from '../helpers/old-values.js';
 import { needReference } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const latin1 = (text: string) => Buffer.from(text, 'latin1');
@@ -65,7 +66,7 @@ t.test('RESTORE refuses lists without elements', async (t) => {
   t.equal(await call('EXISTS', 'key'), 0);
 });
 
-t.test('RESTORE of a damaged list is refused or gives a usable list', async (t) => {
+slowTest('RESTORE of a damaged list is refused or gives a usable list', async (t) => {
   const { call } = await startServer(t);
   const random = seeded(t);
   const payloads = Object.values(PAYLOADS);

@@ -8,6 +8,7 @@ import t from 'tap';
 import { protectedEngine } from '../helpers/lua-engine.js';
 import { evaluate, withoutAddresses } from '../helpers/lua-replies.js';
 import { readCorpus } from '../helpers/record-corpus.js';
+import { slowTest } from '../helpers/slow.js';
 
 const FOLDER = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
 
@@ -24,7 +25,7 @@ for (const file of [...FILES, 'insecure-api']) {
   });
 }
 
-t.test(
+slowTest(
   'Snippets get the same reply when they are paused at every call and loop iteration',
   async (t) => {
     const engine = protectedEngine({ ticks: Number.POSITIVE_INFINITY, leaveEvery: 1 });

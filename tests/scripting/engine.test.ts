@@ -13,6 +13,7 @@ import { protectedEngine } from '../helpers/lua-engine.js';
 import { randomProgram, tableProgram } from '../helpers/lua-programs.js';
 import { readCorpus } from '../helpers/record-corpus.js';
 import { seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 /** An engine that pauses its script at every tick, at most `pauses` times. */
 function pausingEngine(pauses: number): LuaEngine {
@@ -83,7 +84,7 @@ t.test('A script can be paused within calls, pcall, metamethods and coroutines',
   }
 });
 
-t.test('Every kind of endless loop can be killed', async (t) => {
+slowTest('Every kind of endless loop can be killed', async (t) => {
   const loops = [
     'while true do end',
     'repeat until false',
@@ -243,26 +244,29 @@ t.test('a function that occurs in several chunks is compiled once', async (t) =>
 const runnable = (code: Code): string =>
   JSON.stringify(code, (key, value) => (key === 'raw' || key === 'constants' ? null : value));
 
-t.test('a chunk gives the same code when it is compiled quickly and token by token', async (t) => {
-  const compiler = new Compiler();
-  const corpus = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
-  const seed = seeded(t);
-  const random = () => seed.int(2 ** 30) / 2 ** 30;
-  const programs = ['lexer', 'operators', 'tables'].flatMap((file) =>
-    readCorpus(`${corpus}${file}.jsonl`).map(({ script }) => script),
-  );
-  for (let i = 0; i < 200; i++) programs.push(randomProgram(random), tableProgram(random));
-  let compared = 0;
-  for (const program of programs) {
-    let apart: Code;
-    try {
-      apart = compiler.compileUnshared(program, 'c');
-    } catch {
-      continue;
+slowTest(
+  'a chunk gives the same code when it is compiled quickly and token by token',
+  async (t) => {
+    const compiler = new Compiler();
+    const corpus = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
+    const seed = seeded(t);
+    const random = () => seed.int(2 ** 30) / 2 ** 30;
+    const programs = ['lexer', 'operators', 'tables'].flatMap((file) =>
+      readCorpus(`${corpus}${file}.jsonl`).map(({ script }) => script),
+    );
+    for (let i = 0; i < 200; i++) programs.push(randomProgram(random), tableProgram(random));
+    let compared = 0;
+    for (const program of programs) {
+      let apart: Code;
+      try {
+        apart = compiler.compileUnshared(program, 'c');
+      } catch {
+        continue;
+      }
+      compared++;
+      const code = compiler.compile(program, 'c');
+      if (runnable(code) !== runnable(apart)) t.equal(runnable(code), runnable(apart), program);
     }
-    compared++;
-    const code = compiler.compile(program, 'c');
-    if (runnable(code) !== runnable(apart)) t.equal(runnable(code), runnable(apart), program);
-  }
-  t.ok(compared > 400, `${compared} programs`);
-});
+    t.ok(compared > 400, `${compared} programs`);
+  },
+);

@@ -2,6 +2,7 @@ import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { Arena, BLOCK_HEADER_BYTES, type Ref } from '../../../datatypes/store/arena.js';
 import { blockBytesFor } from '../../../datatypes/store/size-classes.js';
+import { slowTest } from '../../helpers/slow.js';
 
 /** The expected state of a live block. */
 interface Model {
@@ -67,7 +68,7 @@ function exercise(arena: Arena, random: Random): { live: Model[]; damaged: numbe
 }
 
 for (const seed of [1, 2, 3]) {
-  t.test(`Arena keeps each block whole through random operations (seed ${seed})`, async (t) => {
+  slowTest(`Arena keeps each block whole through random operations (seed ${seed})`, async (t) => {
     const arena = new Arena();
     const { live, damaged } = exercise(arena, new Random(seed));
     t.equal(damaged, 0);
@@ -133,7 +134,7 @@ t.test('Arena.classes adds up to all blocks and pages', async (t) => {
   for (const ref of refs) arena.release(ref);
 });
 
-t.test('Arena empties pages with few blocks, and moves none with several owners', async (t) => {
+slowTest('Arena empties pages with few blocks, and moves none with several owners', async (t) => {
   const arena = new Arena();
   const random = new Random(5);
   const blocks = Array.from({ length: 400_000 }, () => make(arena, random, 60));

@@ -6,6 +6,7 @@ import { PrefetchBatch } from '../../../datatypes/store/dict-prefetch.js';
 import { Entries } from '../../../datatypes/store/entries.js';
 import { ENTRY_KEY_LAYOUT, Encoding, NEVER, Type } from '../../../datatypes/store/entry.js';
 import { OutOfMemoryError } from '../../../datatypes/store/page-reserve.js';
+import { slowTest } from '../../helpers/slow.js';
 import {
   exercise,
   insertWithLittleMemory,
@@ -31,7 +32,7 @@ for (const { names, mask, set, seed } of [
   { names: 20_000, mask: 0xc000_0001, seed: 14 },
   { names: 3000, mask: 0xff, set: 0xffff_ff00, seed: 15 },
 ]) {
-  t.test(`Dict agrees with a Map of up to ${names} names (seed ${seed})`, async (t) => {
+  slowTest(`Dict agrees with a Map of up to ${names} names (seed ${seed})`, async (t) => {
     const random = new Random(seed);
     const pair = new Pair(random, mask, set);
     t.equal(exercise(pair, random, names), 0);
@@ -197,7 +198,7 @@ t.test('Dict.takeSegment ends at once for an empty table', async (t) => {
   t.strictSame(taken, []);
 });
 
-t.test(
+slowTest(
   'Dict.reserve makes room for elements that are added in the order of their hashes',
   async (t) => {
     for (const count of [1, 5, 700, 900, 20_000]) {

@@ -5,6 +5,7 @@ import { Arena, NONE } from '../../../datatypes/store/arena.js';
 import { FieldTable } from '../../../datatypes/store/encodings/field-table.js';
 import { NEVER, ValueView } from '../../../datatypes/store/entry.js';
 import { HashFunction } from '../../../datatypes/store/hash-function.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const NOW_MS = 1000;
 
@@ -72,7 +73,7 @@ function checkTwin(t: Test, { table, fields, memory }: Twin): void {
   t.equal(memory.arena.usedBytes, memory.arena.capacity(table.head) + table.bytes(0));
 }
 
-t.test('FieldTable agrees with a Map over random changes', async (t) => {
+slowTest('FieldTable agrees with a Map over random changes', async (t) => {
   const random = new Random(5);
   const twin = new Twin();
   const values = ['', 'v', 'x'.repeat(70), 'y'.repeat(3000)];

@@ -3,6 +3,7 @@ import { Random } from '../../../datatypes/random.js';
 import { Arena } from '../../../datatypes/store/arena.js';
 import { Listpack } from '../../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../../datatypes/store/encodings/listpack-format.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const latin1 = (text: string) => Buffer.from(text, 'latin1');
 
@@ -142,7 +143,7 @@ for (const seed of [1, 2, 3]) {
     t.equal(arena.usedBytes, 0);
   });
 
-  t.test(`checkListpack accepts only bytes that can be read safely (seed ${seed})`, async (t) => {
+  slowTest(`checkListpack accepts only bytes that can be read safely (seed ${seed})`, async (t) => {
     const random = new Random(seed);
     const arena = new Arena();
     const listpack = new Listpack(arena).create();

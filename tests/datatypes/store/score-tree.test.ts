@@ -5,6 +5,7 @@ import { orderByScore } from '../../../datatypes/store/encodings/score-order.js'
 import { ScoreTree } from '../../../datatypes/store/encodings/score-tree.js';
 import { SCORE_TREE_STATE_WORDS } from '../../../datatypes/store/encodings/score-tree-nodes.js';
 import { ScoredElements } from '../../../datatypes/store/encodings/scored-elements.js';
+import { slowTest } from '../../helpers/slow.js';
 
 interface Row {
   score: number;
@@ -45,7 +46,7 @@ class Twin {
 
 const SCORES = [0, -0, 1, 1.5, -2, 1e300, -1e300, Infinity, -Infinity];
 
-t.test('ScoreTree agrees with a sorted array over random changes', async (t) => {
+slowTest('ScoreTree agrees with a sorted array over random changes', async (t) => {
   const random = new Random(11);
   const twin = new Twin();
   for (let step = 0; step < 12_000; step++) {

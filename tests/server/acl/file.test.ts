@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
 
 t.test('ACL SAVE writes what ACL LOAD reads', async (t) => {
   const dir = t.testdir({ 'users.acl': 'user ada on nopass ~a +get\n\n' });
@@ -92,7 +93,7 @@ t.test(
 );
 
 // In quadratic time the file takes many minutes, and the test times out.
-t.test('long lists of rules are applied or refused in linear time', async (t) => {
+slowTest('long lists of rules are applied or refused in linear time', async (t) => {
   const many = (rule: (i: number) => string) => Array.from({ length: 50_000 }, (_, i) => rule(i));
   const kinds = [(i) => `~k${i}`, (i) => `&c${i}`, (i) => `>p${i}`, (i) => `+select|${i}`];
   const rules = kinds.flatMap(many);

@@ -2,6 +2,7 @@ import t from 'tap';
 import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 type Tap = Parameters<typeof startServer>[0];
@@ -468,7 +469,7 @@ t.test('a blocked command gets an error when maxmemory is exceeded at its turn',
   t.match(await refused, /^OOM/);
 });
 
-t.test('thousands of clients can block on one key, and are served in order', async (t) => {
+slowTest('thousands of clients can block on one key, and are served in order', async (t) => {
   const { call, client, engine, field } = await startWith(t);
   const clients = Array.from({ length: 2000 }, client);
   const waits = clients.map((one) => one.call('BLPOP', 'k', 'other', '0').catch(() => null));

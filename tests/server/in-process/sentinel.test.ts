@@ -4,6 +4,7 @@ import t from 'tap';
 import { createSentinel } from 'valkey-ts';
 import { Redis } from 'valkey-ts/ioredis';
 import { kept, startSentinel, startServer } from '../../helpers/library.js';
+import { slowTest } from '../../helpers/slow.js';
 
 async function startPair(t, options = {}) {
   const { server: primary } = await startServer(t, { listen: true, ...options });
@@ -45,7 +46,7 @@ for (const listen of [true, false]) {
   });
 }
 
-t.test('A Sentinel learns of a later replica at once, and keeps it over a restart', async (t) => {
+slowTest('A Sentinel learns of a later replica at once, and keeps it over a restart', async (t) => {
   const { server: primary } = await startServer(t);
   const sentinel = await startSentinel(t, { primaries: { mymaster: primary } });
   await t.rejects(sentinel.failover(), /^NOGOODSLAVE/);
@@ -64,7 +65,7 @@ t.test('A Sentinel learns of a later replica at once, and keeps it over a restar
   await t.rejects(sentinel.settled(), /mymaster is down, and has no replica/);
 });
 
-t.test('A failover needs the quorum', async (t) => {
+slowTest('A failover needs the quorum', async (t) => {
   const { primaries, primary, replica } = await startPair(t);
   const options = { primaries, quorum: 2, downAfterMs: 1000, failoverTimeoutMs: 3000 };
   const all = [];

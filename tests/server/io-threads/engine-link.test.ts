@@ -13,6 +13,7 @@ import { RingReader, RingWriter } from '../../../server/io-threads/ring.js';
 import type { ThreadTransport } from '../../../server/io-threads/thread-transport.js';
 import type { Turns } from '../../../server/network/turns.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const CONNECTIONS = 12;
 const STEPS = 6000;
@@ -114,7 +115,7 @@ function send(random: Random, transport: ThreadTransport, held: { count: number 
   return sent;
 }
 
-t.test('slow threads and slow clients get all replies in order', async (t) => {
+slowTest('slow threads and slow clients get all replies in order', async (t) => {
   const random = seeded(t);
   const thread = new PlayedThread();
   const held = { count: 0 };

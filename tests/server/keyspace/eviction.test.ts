@@ -2,6 +2,7 @@ import type { Test } from 'tap';
 import t from 'tap';
 import { Eviction } from '../../../server/keyspace/eviction.js';
 import { setString, startKeyspace } from '../../helpers/keyspace.js';
+import { slowTest } from '../../helpers/slow.js';
 
 function startEviction(t: Test, maxmemoryPolicy: string, maxmemorySamples = 10) {
   const started = startKeyspace(t);
@@ -94,7 +95,7 @@ t.test('allkeys-random evicts from all databases in turn', async (t) => {
   );
 });
 
-t.test('with five samples LRU comes close to the exact order', async (t) => {
+slowTest('with five samples LRU comes close to the exact order', async (t) => {
   const { eviction, evicted, clock, set } = startEviction(t, 'allkeys-lru', 5);
   for (let i = 0; i < 2000; i++) {
     set(`${i}`, 'v');

@@ -9,6 +9,7 @@ import { BytesClient } from '../../helpers/bytes-client.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
 import { seeded } from '../../helpers/seeded.js';
 import { startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
 import { until } from '../../helpers/until.js';
 
 interface Outcome {
@@ -166,7 +167,7 @@ t.test('invalid frames get the same reply whole and in pieces of any size', asyn
   }
 });
 
-t.test('random streams get the same replies whole and in pieces', async (t) => {
+slowTest('random streams get the same replies whole and in pieces', async (t) => {
   const random = seeded(t);
   const { server, call } = await startServer(t, { replays: false });
   for (let i = 0; i < 3000; i++) {
@@ -217,7 +218,7 @@ t.test('clients that disconnect in the middle of a reply leak no memory', async 
   t.equal(await call('STRLEN', 'k'), 4_000_000);
 });
 
-t.test('thousands of idle connections keep no read buffer', async (t) => {
+slowTest('thousands of idle connections keep no read buffer', async (t) => {
   const { port, call, server } = await startServer(t, { listen: true });
   // Both ends of each connection take a file descriptor of this process.
   const count = Math.min(3000, Math.floor((openFileLimit() - 200) / 2));

@@ -5,6 +5,7 @@ import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
 import { needReference } from '../../helpers/reference.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
+import { slowTest } from '../../helpers/slow.js';
 import { connect } from '../../helpers/wire.js';
 
 const CLIENTS = 3;
@@ -83,7 +84,7 @@ for (const [name, steps] of [
   });
 }
 
-t.test('PUBLISH reaches a thousand clients in order, with RESP2 and RESP3', async (t) => {
+slowTest('PUBLISH reaches a thousand clients in order, with RESP2 and RESP3', async (t) => {
   const server = closing(t, await createServer());
   const listeners = await Promise.all(Array.from({ length: 1000 }, () => connect(server.port)));
   for (const [i, listener] of listeners.entries()) {

@@ -11,6 +11,7 @@ import {
   startPrimary,
   startReplica,
 } from '../../helpers/replicas.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const CONFIG = { 'client-output-buffer-limit': 'replica 8mb 0 0', 'repl-backlog-size': '1mb' };
 const MAX_URGENCY = 40;
@@ -63,7 +64,7 @@ for (const command of ['BGSAVE', 'BGREWRITEAOF']) {
   });
 }
 
-t.test('a full sync is urgent, but slows no client while its replica is stalled', async (t) => {
+slowTest('a full sync is urgent, but slows no client while its replica is stalled', async (t) => {
   const primary = await startPrimary(t, { ...CONFIG, rdbcompression: 'no' });
   const replica = await startBeside(t, primary);
   const { server } = primary;
@@ -80,7 +81,7 @@ t.test('a full sync is urgent, but slows no client while its replica is stalled'
   t.equal(snapshotUrgency(server), MAX_URGENCY);
 });
 
-t.test('the end of a snapshot stays urgent until the replica has read it', async (t) => {
+slowTest('the end of a snapshot stays urgent until the replica has read it', async (t) => {
   const primary = await startPrimary(t, { ...CONFIG, rdbcompression: 'no' });
   const replica = await startBeside(t, primary);
   const { clock, server } = primary;

@@ -8,6 +8,7 @@ import { closing } from '../../helpers/closing.js';
 import { dumpPayload } from '../../helpers/dump-payload.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const BUSY =
   'BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.';
@@ -167,7 +168,7 @@ const MOVES: Record<string, readonly (readonly string[])[]> = {
 };
 
 for (const [name, requests] of Object.entries(MOVES)) {
-  t.test(`after a signal during ${name} the server saves when that has ended`, async (t) => {
+  slowTest(`after a signal during ${name} the server saves when that has ended`, async (t) => {
     const dir = temporaryFolder(t);
     const { call, other, server } = await startBusy(t, { dir, save: '900 1' });
     const { shutdown } = server.engine.context;
@@ -189,7 +190,7 @@ for (const [name, requests] of Object.entries(MOVES)) {
   });
 }
 
-t.test(
+slowTest(
   'a rewrite requested before a script does not begin while the script is suspended',
   async (t) => {
     const dir = temporaryFolder(t);

@@ -8,6 +8,7 @@ import { RestBatch } from '../../../../server/http/rest/batch.js';
 import { createServer } from '../../../../server/index.js';
 import { startWithRest } from '../../../helpers/rest.js';
 import { refusalOf } from '../../../helpers/server.js';
+import { slowTest } from '../../../helpers/slow.js';
 import { until, untilReply } from '../../../helpers/until.js';
 import { closingOf } from '../../../helpers/wire.js';
 
@@ -46,7 +47,7 @@ for (const limit of [
   });
 }
 
-t.test('requests on one connection run in turn, and all end with it', async (t) => {
+slowTest('requests on one connection run in turn, and all end with it', async (t) => {
   const { call, server } = await startWithRest(t);
   const ordered = pipelined(t, server.rest, ['/blpop/jobs/0', '/incr/n', '/incr/n']);
   await untilReply(() => call('INFO', 'clients'), /\nblocked_clients:1/);

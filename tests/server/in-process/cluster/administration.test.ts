@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import type { ClusterOptions, ValkeyServer } from 'valkey-ts';
 import { clusterOf } from '../../../../server/in-process/cluster/agreement.js';
 import { startCluster } from '../../../helpers/library.js';
+import { slowTest } from '../../../helpers/slow.js';
 
 /** The slot of the key `a`, which the last primary has. The first one has `b`. */
 const SLOT_OF_A = 15_495;
@@ -53,7 +54,7 @@ t.test('A replica that leaves its shard treats its RDB file as FLUSHALL does', a
   }
 });
 
-t.test('Keys that are imported stay, even if their slot was still being emptied', async (t) => {
+slowTest('Keys that are imported stay, even if their slot was still being emptied', async (t) => {
   const { clock, first, second } = await startTwo(t);
   await leaveKeys(first, second, 12_000);
   clusterOf(first).cleaner.clean([SLOT_OF_A]);
@@ -66,7 +67,7 @@ t.test('Keys that are imported stay, even if their slot was still being emptied'
   t.strictSame(await first.call('KEYS', '*'), ['a']);
 });
 
-t.test('Keys that are being deleted are no reason to refuse CLUSTER RESET', async (t) => {
+slowTest('Keys that are being deleted are no reason to refuse CLUSTER RESET', async (t) => {
   const { clock, first, second } = await startTwo(t);
   await leaveKeys(first, second, 12_000);
   clusterOf(first).cleaner.clean([SLOT_OF_A]);
@@ -88,7 +89,7 @@ t.test('A spare replica moves to a new primary that has got its first slot', asy
   t.equal(cluster.replicasOf(newcomer).length, 1);
 });
 
-t.test(
+slowTest(
   'A spare replica stays if only it cannot reach the last replica of another primary',
   async (t) => {
     const { cluster, clock, first, second } = await startTwo(t, { replicas: 2 });

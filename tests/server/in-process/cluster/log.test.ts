@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import type { ValkeyServer } from 'valkey-ts';
 import { clusterOf } from '../../../../server/in-process/cluster/agreement.js';
 import { startCluster } from '../../../helpers/library.js';
+import { slowTest } from '../../../helpers/slow.js';
 
 /** Three shards with a replica each. In the lines, nodes are `A`, `B`, `C`, `a`, `b`, `c`, and all ids are `id`. */
 async function startLogged(t: Test) {
@@ -31,7 +32,7 @@ function watch(server: ValkeyServer, name: string) {
   };
 }
 
-t.test('A failover is logged by the replica, the voters and the former primary', async (t) => {
+slowTest('A failover is logged by the replica, the voters and the former primary', async (t) => {
   const { cluster, first, replica, second, third } = await startLogged(t);
   cluster.network.partition([first.server], cluster.nodes.slice(1));
   await cluster.clock.advance(25_000);

@@ -6,6 +6,7 @@ import { runSession } from '../../../helpers/debugger-session.js';
 import { DEBUGGER_SESSIONS } from '../../../helpers/debugger-sessions.js';
 import { needReference } from '../../../helpers/reference.js';
 import { startServer } from '../../../helpers/server.js';
+import { slowTest } from '../../../helpers/slow.js';
 
 const RECORDING = new URL(
   '../../../../../tests/server/scripting/debugger/sessions.json',
@@ -16,7 +17,7 @@ function recorded(): Record<string, string[]> {
   return JSON.parse(readFileSync(fileURLToPath(RECORDING), 'utf8'));
 }
 
-t.test('The debugger has the same output as recorded from Valkey', async (t) => {
+slowTest('The debugger has the same output as recorded from Valkey', async (t) => {
   const { port } = await startServer(t, {
     listen: true,
     config: { 'enable-debug-command': 'yes' },
