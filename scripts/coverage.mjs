@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { ENTRIES } from './library.mjs';
 
 const moduleOf = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
-// The library's tests import its bundle, which has no source map: here they get the compiled sources.
+// The library's tests import its bundle, whose source maps Node does not load: here they get the compiled sources.
 const sources = Object.entries(ENTRIES).map(([name, source]) => [
   name === 'index' ? 'valkey-ts' : `valkey-ts/${name}`,
   pathToFileURL(`dist/${source}.js`).href,

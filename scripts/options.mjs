@@ -51,5 +51,8 @@ export const CHUNK = {
   // The text stays in memory. Names are kept, for stack traces and profiles.
   minifyWhitespace: true,
   lineLimit: 200,
+  // For trace.mjs. Generated sources contain absolute paths, which would make the hash differ between clones.
+  sourcemap: 'external',
+  sourcesContent: false,
   metafile: true,
 };
