@@ -502,3 +502,18 @@ t.test('of two primaries without slots in a shard, the older follows the newer',
   change(older, (state) => receiveClaim(state, { claimant, epoch: myself.epoch + 1, slots }));
   t.equal(myself.primary?.id, claimant.id);
 });
+
+t.test('a node learns its IP from any MEET, but from a PING only if it has none', async (t) => {
+  const [first, second] = new World(1, { primaries: 3, replicas: 0 }).nodes;
+  // The model has no connection for these links.
+  first.process.send = () => {};
+  const ipAfter = (type: 'meet' | 'ping', ip: string) => {
+    first.state.myself.ip = ip;
+    const packet = { type, sender: second.state.sender(), gossip: [], extensions: NO_EXTENSIONS };
+    first.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+    return first.state.myself.ip;
+  };
+  t.equal(ipAfter('meet', '10.9.9.9'), first.ip);
+  t.equal(ipAfter('ping', '10.9.9.9'), '10.9.9.9');
+  t.equal(ipAfter('ping', ''), first.ip);
+});

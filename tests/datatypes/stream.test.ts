@@ -173,3 +173,14 @@ t.test('LIMIT does not apply to requests from the append-only file', async (t) =
   t.teardown(() => server.close());
   t.equal(await server.call('XLEN', 's'), 0);
 });
+
+t.test('XCLAIM rejects an option whose value is missing', async (t) => {
+  const { call } = await startServer(t);
+  await call('XGROUP', 'CREATE', 's', 'g', 0, 'MKSTREAM');
+  for (const option of ['IDLE', 'TIME', 'RETRYCOUNT', 'LASTID']) {
+    t.equal(
+      await refusalOf(call('XCLAIM', 's', 'g', 'c', 0, '1-1', option)),
+      `ERR Unrecognized XCLAIM option '${option}'`,
+    );
+  }
+});

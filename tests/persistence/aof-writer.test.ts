@@ -3,6 +3,7 @@ import t from 'tap';
 import { ManualClock } from '../../datatypes/clock.js';
 import type { AppendFile } from '../../persistence/aof/append-file.js';
 import { AofWriter, type AofWriterSettings } from '../../persistence/aof/writer.js';
+import { slowTest } from '../helpers/slow.js';
 
 /** A disk in memory with a given capacity. */
 class SmallDisk implements AppendFile {
@@ -256,3 +257,68 @@ t.test(
     t.equal(state.wakes, 2);
   },
 );
+
+t.test('an fsync that began before a truncation does not cover later writes', async (t) => {
+  const { append, disk, writer } = makeWriter();
+  // A request without a database opens a transaction.
+  append(-1);
+  writer.flush();
+  const syncing = writer.syncSoon();
+  writer.discardTransaction();
+  t.equal(disk.bytes.length, 0);
+  append(-1);
+  writer.flush();
+  disk.waiting.shift()(null);
+  await syncing;
+  t.strictSame([writer.isSynced, writer.syncedOffset], [false, 0]);
+  t.strictSame([writer.seal(), disk.syncs], [true, 1]);
+});
+
+t.test('an fsync of the previous file does not cover the next file', async (t) => {
+  const { append, disk, writer } = makeWriter();
+  append();
+  writer.flush();
+  const syncing = writer.syncSoon();
+  writer.seal();
+  writer.open(new SmallDisk(), 0);
+  append();
+  writer.flush();
+  disk.waiting.shift()(null);
+  await syncing;
+  t.strictSame([writer.isSynced, writer.syncedOffset], [false, SET.length]);
+});
+
+t.test('a partial write that cannot be truncated is completed later', async (t) => {
+  const { append, disk, log, writer } = makeWriter();
+  disk.room = 10;
+  disk.truncate = () => {
+    throw new Error('Input/output error');
+  };
+  append();
+  writer.flush();
+  t.match(log.at(-1), /^Could not remove short write/);
+  disk.room = Infinity;
+  writer.flush();
+  t.equal(disk.bytes.toString(), `${SELECT_0}${SET}`);
+  t.strictSame([writer.fileBytes, writer.writeError], [disk.bytes.length, null]);
+});
+
+slowTest('a huge transaction that was partly written can be completed or discarded', async (t) => {
+  // Two of these make the writer write before the flush. The disk fills up during the first.
+  const large = Buffer.alloc(32 * 2 ** 20, 'abcdefg');
+  for (const isDiscarded of [false, true]) {
+    const { append, disk, writer } = makeWriter();
+    disk.room = 1000;
+    append();
+    append(-1);
+    writer.write(0, large, 0, large.length);
+    writer.write(0, large, 0, large.length);
+    t.equal(disk.bytes.length, 1000);
+    disk.room = Infinity;
+    if (isDiscarded) writer.discardTransaction();
+    else append(-1);
+    writer.flush();
+    const transaction = isDiscarded ? [] : [SET, large, large, SET];
+    t.ok(disk.bytes.equals(Buffer.concat([Buffer.from(SELECT_0), SET, ...transaction])));
+  }
+});

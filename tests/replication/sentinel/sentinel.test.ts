@@ -106,12 +106,14 @@ t.test(
     add('10.0.0.2', { priority: 0, offset: 1000 });
     t.equal(bestReplica(state, primary), undefined, 'priority 0 is never promoted');
     const replicas = [
+      // A replica whose run ID is unknown comes last.
+      add('10.0.0.7', { offset: 10, runId: '' }),
       add('10.0.0.3', { offset: 10, runId: 'b' }),
       add('10.0.0.4', { offset: 10, runId: 'a' }),
       add('10.0.0.5', { offset: 11, runId: 'c' }),
       add('10.0.0.6', { priority: 50 }),
     ];
-    for (const replica of replicas.reverse().slice(0, 3)) {
+    for (const replica of replicas.reverse().slice(0, -1)) {
       t.equal(bestReplica(state, primary), replica);
       replica.isSdown = true;
     }

@@ -1,5 +1,13 @@
 /** The ACL file, and users in the configuration file. */
-import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createServer } from '../../../server/index.js';
@@ -102,4 +110,28 @@ slowTest('long lists of rules are applied or refused in linear time', async (t) 
   t.equal(await call('ACL', 'DRYRUN', 'ada', 'SELECT', '15'), 'OK');
   const open = call('ACL', 'SETUSER', 'bob', '(', ...Array(20_000).fill('+get'));
   t.match(await refusalOf(open), /Unmatched parenthesis/);
+});
+
+t.test('an unusable ACL file changes no user and leaves no temporary file', async (t) => {
+  const dir = t.testdir({ 'users.acl': 'user ada on' });
+  const path = join(dir, 'users.acl');
+  const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
+  for (const [text, reason] of [
+    ['role', /:1 should start with role keyword/],
+    ['user a\0b on', /contains invalid characters/],
+    ['user bob "on"', /quotes are read as part of the word/],
+    ['user bob \u2013get', /\(U\+2013\) is read as part of a word/],
+  ] as const) {
+    writeFileSync(path, text);
+    t.matchStrict(await refusalOf(call('ACL', 'LOAD')), reason);
+  }
+  rmSync(path);
+  t.match(await refusalOf(call('ACL', 'LOAD')), /opening file 'users.acl': No such file/);
+  mkdirSync(path);
+  t.match(await refusalOf(call('ACL', 'SAVE')), /^ERR There was an error trying to save the ACLs/);
+  t.strictSame(readdirSync(dir), ['users.acl']);
+  rmSync(path, { recursive: true });
+  t.equal(await call('ACL', 'SAVE'), 'OK');
+  t.equal(await call('ACL', 'LOAD'), 'OK');
+  t.strictSame(await call('ACL', 'USERS'), ['ada', 'default']);
 });

@@ -18,6 +18,7 @@ t.test('ACL LIST shows the rules in one form, however they were given', async (t
     ],
     ['+@all -@dangerous +keys -@dangerous', 'off resetchannels +@all +keys -@dangerous'],
     ['+select|0 +select|1', 'off resetchannels -@all +select|0 +select|1'],
+    ['~f(x)', 'off ~f(x) resetchannels -@all'],
     ['db=3,1,1', 'off resetchannels db=1,3 -@all'],
     ['resetdbs', 'off resetchannels resetdbs -@all'],
     [
@@ -53,6 +54,10 @@ t.test('ACL SETUSER refuses a rule with its reason, and then changes nothing', a
     ['<p', /The password you are trying to remove from the user does not exist$/],
     ['#abc', /must be exactly 64 characters/],
     [`#${HASH.toUpperCase()}`, /must be exactly 64 characters/],
+    ['x+get)', /Syntax error$/],
+    ['(%X~a)', /Syntax error$/],
+    ['("~a b")', /Syntax error$/],
+    ['("&a b")', /Syntax error$/],
     ['db=1,', /Syntax error$/],
     ['db=-1', /The provided database ID is out of range$/],
     ['(+get', /^ERR Unmatched parenthesis in acl selector starting at '\(\+get'\.$/],

@@ -97,3 +97,22 @@ t.test('after a failed fsync under appendfsync no, writes are taken again', asyn
   t.match(await ask(machine, 'set k w'), /^MISCONF/);
   await scene.until(async () => (await ask(machine, 'set k w')) === 'OK', 100);
 });
+
+t.test('with propagation-error-behavior panic, a replica exits on a failed write', async (t) => {
+  const scene = new Scene(t);
+  const primary = await scene.server();
+  const replica = await scene.replicaOf(primary, { 'propagation-error-behavior': 'panic' });
+  await ask(primary, 'set k text', 'debug replicate incr k');
+  await scene.until(() => replica.server === null);
+  t.equal(scene.faults.splice(0).length, 1);
+  t.equal(scene.count('This replica panicked'), 1);
+});
+
+t.test('a writable replica expires its own keys after SWAPDB', async (t) => {
+  const scene = new Scene(t);
+  const primary = await scene.server();
+  const replica = await scene.replicaOf(primary, { 'replica-read-only': 'no' });
+  await ask(replica, 'set a 1 px 100', 'select 1', 'set b 1 px 100', 'swapdb 0 1');
+  await scene.timeline.advance(1000);
+  t.strictSame([await ask(replica, 'dbsize'), await ask(replica, 'select 1', 'dbsize')], [0, 0]);
+});

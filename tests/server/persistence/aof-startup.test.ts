@@ -18,15 +18,15 @@ import { until } from '../../helpers/until.js';
 const requests = (...lines: string[]) =>
   Buffer.concat(lines.map((line) => encodeRequest(line.split(' '))));
 
-/** Starts a server from files whose names end like those of an AOF: `1.base.rdb`, `1.incr.aof`. */
-async function start(t: Test, files: Record<string, Uint8Array>, settings = {}) {
+/** Starts a server from files whose names end like those of an AOF: `1.base.rdb`, `1.incr.aof`. Null is a missing file. */
+async function start(t: Test, files: Record<string, Uint8Array | null>, settings = {}) {
   const dir = temporaryFolder(t);
   const pathOf = (suffix: string) => join(dir, 'appendonlydir', `appendonly.aof.${suffix}`);
   mkdirSync(join(dir, 'appendonlydir'));
   let manifest = '';
   for (const [suffix, bytes] of Object.entries(files)) {
     const [sequence, kind] = suffix.split('.');
-    writeFileSync(pathOf(suffix), bytes);
+    if (bytes !== null) writeFileSync(pathOf(suffix), bytes);
     manifest += `file appendonly.aof.${suffix} seq ${sequence} type ${kind[0]}\n`;
   }
   writeFileSync(pathOf('manifest'), manifest);
@@ -193,4 +193,24 @@ t.test('the idle time of a TEMPORARY index begins when the load ends', async (t)
   t.equal(read('EXISTS cart'), 1);
   await clock.advance(2000);
   t.equal(read('EXISTS cart'), 0);
+});
+
+t.test('startup fails if the manifest is invalid or lists a missing file', async (t) => {
+  const writes = requests('SET a 1');
+  for (const [files, reason] of [
+    [{ '1.base.rdb': null }, /obtain the AOF file appendonly.aof.1.base.rdb length/],
+    [{ '1.base.aof': writes, '2.base.aof': writes }, /duplicate base file/],
+  ] as const) {
+    const { hasStarted, log, pathOf } = await start(t, { ...files, '1.incr.aof': writes });
+    t.equal(hasStarted, false);
+    t.matchStrict(log, reason);
+    t.strictSame(readFileSync(pathOf('1.incr.aof')), writes);
+  }
+});
+
+t.test('a discarded transaction is skipped, and the writes after it are replayed', async (t) => {
+  const { read } = await start(t, {
+    '1.incr.aof': requests('MULTI', 'SET a 1', 'DISCARD', 'SET b 2'),
+  });
+  t.strictSame(read('MGET a b'), [null, '2']);
 });

@@ -1,0 +1,133 @@
+/** No acknowledged write is lost, whichever disk call of an operation fails. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { encodeRequest } from '../../../protocol/request-writer.js';
+import { slowTest } from '../../helpers/slow.js';
+import { type Machine, PORT } from '../../simulation/machine.js';
+import { ask, Scene } from './scene.js';
+
+const AOF = { appendonly: 'yes', save: '' };
+
+/** Returns the machine whose files must contain `k` = `v`. `breakDisk` marks where the operation begins. */
+type Operation = (scene: Scene, breakDisk: (machine: Machine) => void) => Promise<Machine>;
+
+/** Returns whether the server exited. */
+async function shutDown(scene: Scene, machine: Machine, request = 'shutdown'): Promise<boolean> {
+  await scene.awaited(ask(machine, request));
+  return machine.server === null;
+}
+
+const OPERATIONS: Record<string, Operation> = {
+  async 'an AOF rewrite'(scene, breakDisk) {
+    const machine = await scene.server(AOF);
+    breakDisk(machine);
+    await ask(machine, 'bgrewriteaof', 'set k v');
+    await scene.idle(machine);
+    return machine;
+  },
+  async 'the migration of an AOF without a manifest'(scene, breakDisk) {
+    const machine = scene.add(AOF);
+    writeFileSync(join(machine.folder, 'appendonly.aof'), encodeRequest(['append', 'k', 'v']));
+    await machine.start();
+    breakDisk(machine);
+    await scene.until(() => machine.isReady || machine.server === null);
+    return machine;
+  },
+  async 'a full sync'(scene, breakDisk) {
+    const primary = await scene.server();
+    await ask(primary, 'set k v');
+    const replica = await scene.server(AOF);
+    breakDisk(replica);
+    await ask(replica, `replicaof ${primary.host} ${PORT}`);
+    await scene.inSync(primary, replica);
+    await ask(replica, 'replicaof no one');
+    return replica;
+  },
+  async 'the final save'(scene, breakDisk) {
+    const machine = await scene.server();
+    await ask(machine, 'set k v');
+    breakDisk(machine);
+    await shutDown(scene, machine);
+    return machine;
+  },
+  async 'the rewrite of an incomplete AOF at shutdown'(scene, breakDisk) {
+    const machine = await scene.server(AOF);
+    machine.disk.fail(0, Infinity);
+    await ask(machine, 'set k v');
+    // The buffered write is dropped, and the rewrite that would restore it cannot start.
+    await ask(machine, 'config set appendonly no', 'multi', 'config set appendonly yes', 'exec');
+    breakDisk(machine);
+    await shutDown(scene, machine);
+    return machine;
+  },
+};
+
+for (const [name, operation] of Object.entries(OPERATIONS)) {
+  slowTest(`the data survives a disk error at each step of ${name}`, async (t) => {
+    const scene = new Scene(t);
+    for (let step = 0, hasFailed = true; hasFailed; step++) {
+      const machine = await operation(scene, ({ disk }) => {
+        disk.hasFailed = false;
+        disk.fail(step, 1);
+      });
+      hasFailed = machine.disk.hasFailed;
+      if (step === 0) t.equal(hasFailed, true, 'the operation uses the disk');
+      machine.disk.fail(0, 0);
+      await scene.idle(machine);
+      t.equal(await shutDown(scene, machine), true);
+      await scene.start(machine);
+      t.equal(await ask(machine, 'get k'), 'v', `step ${step}`);
+      machine.kill();
+    }
+  });
+}
+
+t.test('with appendfsync always, a failed write is never acknowledged', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server({ ...AOF, appendfsync: 'always' });
+  await ask(machine, 'set k old');
+  machine.disk.fail(0, 1);
+  t.equal(await ask(machine, 'set k new'), null, 'there is no reply');
+  t.equal(machine.server, null);
+  await scene.start(machine);
+  t.equal(await ask(machine, 'get k'), 'old');
+});
+
+t.test('SHUTDOWN needs FORCE when the final save fails', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server();
+  await ask(machine, 'set k old', 'save', 'set k new');
+  machine.disk.fail(1, Infinity);
+  t.equal(await shutDown(scene, machine), false);
+  t.equal(await ask(machine, 'get k'), 'new');
+  t.equal(await shutDown(scene, machine, 'shutdown force'), true);
+  await scene.start(machine);
+  t.equal(await ask(machine, 'get k'), 'old');
+});
+
+t.test('SHUTDOWN needs FORCE while the first AOF is being written', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server({ save: '', 'rdb-key-save-delay': '1000000' });
+  await ask(machine, 'debug populate 10', 'config set appendonly yes');
+  t.equal(await shutDown(scene, machine), false);
+  t.equal(scene.count("Writing initial AOF, can't exit."), 1);
+  t.equal(await shutDown(scene, machine, 'shutdown force'), true);
+});
+
+slowTest('failing AOF rewrites are retried with a delay that doubles', async (t) => {
+  const scene = new Scene(t);
+  const machine = await scene.server({ ...AOF, hz: '1', 'auto-aof-rewrite-min-size': '1' });
+  await ask(machine, `set padding ${'x'.repeat(1000)}`);
+  machine.disk.fail(0, Infinity);
+  const failures = async () =>
+    /consecutive_failures:(\d+)/.exec(`${await ask(machine, 'info persistence')}`)[1];
+  await scene.until(() => scene.count('will retry in 1 minutes'), 1000);
+  t.equal(await failures(), '3');
+  await scene.until(() => scene.count('will retry in 2 minutes'), 1000);
+  machine.disk.fail(0, 0);
+  await scene.timeline.advance(110_000);
+  t.equal(await failures(), '4');
+  await scene.until(() => scene.count('rewrite finished successfully'), 1000);
+  t.equal(await failures(), '0');
+});
