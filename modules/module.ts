@@ -40,6 +40,7 @@ export { type EncodedType, type EncodedTypeOptions, encodedType } from './encode
 export {
   addKey,
   addValue,
+  changeTerms,
   forEachValue,
   readKey,
   readValue,

@@ -6,7 +6,7 @@ import type { Collection } from '../datatypes/store/collection.js';
 import { Encoding, type Type } from '../datatypes/store/entry.js';
 import type { ValueType } from '../persistence/values/module.js';
 import { Misuse } from '../protocol/misuse.js';
-import { WRONG_TYPE } from '../protocol/refusals/common.js';
+import { NO_SUCH_KEY, WRONG_TYPE } from '../protocol/refusals/common.js';
 
 /** The code of a type in this keyspace. It depends on the order in which modules were loaded. */
 export function typeCode(keyspace: Keyspace, { name }: Pick<ValueType, 'name'>): Type {
@@ -101,17 +101,47 @@ export function writeKey<T extends Collection>(
  * Visits every value of a type in the client's database. The type must set `isListed`. The visitor must not look up or
  * modify keys, or keep its arguments. The bytes that `key` returns are valid until that key changes or the command
  * ends.
+ *
+ * @param termGroups - Uses the index of the type's `terms` to visit the values that have at least one term of every
+ * group. Other values may be visited too, so the visitor must check each one.
  */
 export function forEachValue<T extends Collection>(
   { db, keyspace }: Call,
   type: ValueType<T>,
   visit: (value: T, key: () => Uint8Array) => void,
+  termGroups: readonly Iterable<Uint8Array>[] = [],
 ): void {
   if (!type.isListed) throw new Misuse(`forEachValue needs isListed in the type ${type.name}`);
+  if (termGroups.length > 0) requireTerms('forEachValue', type);
   const { entries } = keyspace;
-  const [code, value] = [typeCode(keyspace, type), new type.collection(keyspace)];
-  db.listedKeys.forEach((ref) => {
+  const code = typeCode(keyspace, type);
+  const value = new type.collection(keyspace);
+  db.forEachListed(termGroups, (ref) => {
     if (entries.type(ref) !== code || db.isExpired(ref) || keyspace.isHidden(ref)) return;
     visit(value.open(entries.value(ref)), () => entries.key(ref));
   });
+}
+
+/**
+ * Updates the index for the existing value in argument `i`.
+ *
+ * @param change - Must either modify the value so that it has the new `terms`, or throw and leave its terms unchanged.
+ */
+export function changeTerms<T extends Collection>(
+  call: Call,
+  i: number,
+  type: ValueType<T>,
+  terms: Iterable<Uint8Array>,
+  change: (value: T) => void,
+): void {
+  requireTerms('changeTerms', type);
+  const ref = call.write(i);
+  const value = valueIn(call.keyspace, ref, type);
+  if (value === null) throw NO_SUCH_KEY;
+  call.db.changeTerms(ref, terms, () => change(value));
+}
+
+function requireTerms(caller: string, { isListed, name, terms }: ValueType): void {
+  if (!isListed || !terms)
+    throw new Misuse(`${caller} needs isListed and terms in the type ${name}`);
 }

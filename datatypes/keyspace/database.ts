@@ -22,6 +22,7 @@ import {
   ValueView,
 } from '../store/entry.js';
 import type { PackedContents } from '../store/packed-contents.js';
+import { TermIndex } from '../store/records/term-index.js';
 import type { KeyDict } from '../store/slots/key-dict.js';
 import { SlottedDict } from '../store/slots/slotted-dict.js';
 import { OnExpiry } from './expired-keys.js';
@@ -38,6 +39,8 @@ export class Database {
   keysWithVolatileFields: Dict;
   /** The entries of `keys` whose type is among `Keyspace.listedTypes`. */
   listedKeys: Dict;
+  /** Finds entries of `listedKeys` by the terms of their values. */
+  termIndex: TermIndex;
   /** The number of keys, by the code of their type. */
   keysOfType = new Float64Array(TYPE_CODES);
   readonly keyspace: Keyspace;
@@ -59,6 +62,7 @@ export class Database {
     this.expires = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
     this.keysWithVolatileFields = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
     this.listedKeys = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
+    this.termIndex = new TermIndex(keyspace.arena);
   }
 
   /** The hash of the entry's key. */
@@ -211,6 +215,49 @@ export class Database {
     return ((this.keyspace.listedTypes >>> this.entries.type(ref)) & 1) !== 0;
   }
 
+  private list(hash: number, ref: Ref): void {
+    this.listedKeys.insert(hash, ref);
+    this.termIndex.add(hash, this.termsOf(ref));
+  }
+
+  private unlist(hash: number, ref: Ref): void {
+    this.listedKeys.remove(hash, ref);
+    this.termIndex.remove(hash, this.termsOf(ref));
+  }
+
+  private termsOf(ref: Ref): number[] {
+    const { entries, keyspace } = this;
+    const type = entries.type(ref);
+    const terms = keyspace.termsOfType[type]?.(keyspace.collections.open(type, entries.value(ref)));
+    return keyspace.termHashes(terms ?? []);
+  }
+
+  /** Runs `change`, which must either give the entry's value these terms, or throw and leave its terms unchanged. */
+  changeTerms(ref: Ref, terms: Iterable<Uint8Array>, change: () => void): void {
+    const hash = this.hashOf(ref);
+    const previous = this.termsOf(ref);
+    const next = this.keyspace.termHashes(terms);
+    this.termIndex.add(hash, next);
+    try {
+      change();
+    } catch (error) {
+      this.termIndex.remove(hash, next);
+      throw error;
+    }
+    this.termIndex.remove(hash, previous);
+  }
+
+  /** Visits the listed entries that have a term of every group, and possibly others. */
+  forEachListed(groups: readonly Iterable<Uint8Array>[], visit: (ref: Ref) => void): void {
+    if (groups.length === 0) return this.listedKeys.forEach(visit);
+    const hashed = groups.map((terms) => this.keyspace.termHashes(terms));
+    for (const candidate of this.termIndex.candidates(hashed)) {
+      const visitCandidate = (ref: Ref, hash: number) => hash === candidate && visit(ref);
+      // A cursor is a hash. With an ignored bit, the scan does not stop inside a crowd of colliding keys.
+      this.listedKeys.scan(candidate, 1, visitCandidate, 1);
+    }
+  }
+
   private newKeys(): KeyDict {
     const { keyspace } = this;
     const { arena, hash, settings } = keyspace;
@@ -224,6 +271,7 @@ export class Database {
     this.expires.clear();
     this.keysWithVolatileFields.clear();
     this.listedKeys.clear();
+    this.termIndex.clear();
     this.keys = this.newKeys();
     this.keysOfType.fill(0);
     return keys;
@@ -234,6 +282,7 @@ export class Database {
     [this.keys, other.keys] = [other.keys, this.keys];
     [this.keysOfType, other.keysOfType] = [other.keysOfType, this.keysOfType];
     [this.listedKeys, other.listedKeys] = [other.listedKeys, this.listedKeys];
+    [this.termIndex, other.termIndex] = [other.termIndex, this.termIndex];
     [this.expires, other.expires] = [other.expires, this.expires];
     [this.keysWithVolatileFields, other.keysWithVolatileFields] = [
       other.keysWithVolatileFields,
@@ -418,7 +467,7 @@ export class Database {
     else if (hadExpiry) this.expires.remove(hash, previous);
     if (this.entries.hasVolatileFields(previous))
       this.keysWithVolatileFields.remove(hash, previous);
-    if (this.isListed(previous)) this.listedKeys.remove(hash, previous);
+    if (this.isListed(previous)) this.unlist(hash, previous);
     this.keyspace.releaseEntry(previous);
   }
 
@@ -433,8 +482,9 @@ export class Database {
       if (inKeys) this.keys.insert(hash, next);
       if (inExpires) this.expires.insert(hash, next);
       if (this.entries.hasVolatileFields(next)) this.keysWithVolatileFields.insert(hash, next);
-      if (this.isListed(next)) this.listedKeys.insert(hash, next);
+      if (this.isListed(next)) this.list(hash, next);
     } catch (error) {
+      this.listedKeys.remove(hash, next);
       this.keysWithVolatileFields.remove(hash, next);
       this.expires.remove(hash, next);
       this.keys.remove(hash, next);
@@ -604,7 +654,7 @@ export class Database {
     this.keyspace.observer.removed(this, ref);
     if (this.entries.hasExpiry(ref)) this.expires.remove(hash, ref);
     if (this.entries.hasVolatileFields(ref)) this.keysWithVolatileFields.remove(hash, ref);
-    if (this.isListed(ref)) this.listedKeys.remove(hash, ref);
+    if (this.isListed(ref)) this.unlist(hash, ref);
     this.keys.remove(hash, ref);
     this.countType(ref, -1);
     this.keyspace.releaseEntry(ref, removal);

@@ -64,6 +64,8 @@ export class Keyspace {
   readonly typeNames: string[] = [...TYPE_NAMES];
   /** The types whose keys are in `Database.listedKeys`: a bit for each code. */
   listedTypes = 0;
+  /** By type code, the function that returns a value's terms for `Database.termIndex`. Only listed types have one. */
+  readonly termsOfType: (((value: Collection) => Iterable<Uint8Array>) | undefined)[] = [];
   readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0 };
 
   /** Slots whose keys clients must not see; null without `cluster-enabled`. */
@@ -189,6 +191,11 @@ export class Keyspace {
   keyHash(bytes: Uint8Array, start: number, end: number): number {
     if (this.knownKey.isOf(bytes, start, end)) return this.knownKey.hash;
     return this.hash.hash(bytes, start, end);
+  }
+
+  /** Hashes terms for `Database.termIndex`. */
+  termHashes(terms: Iterable<Uint8Array>): number[] {
+    return Array.from(terms, (term) => this.hash.hash(term, 0, term.length));
   }
 
   /** The hash slot of key `bytes[start, end)`. Only with `cluster-enabled`. */

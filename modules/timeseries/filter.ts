@@ -2,12 +2,14 @@
 import { type Call, forEachValue, readKey } from '../module.js';
 import { type SeriesArguments, seriesError } from './arguments.js';
 import { SERIES_TYPE } from './format.js';
+import { encodeLabels } from './labels.js';
 import { KeyedSeries } from './links.js';
-import { Series, signatureOf } from './series.js';
+import { Series } from './series.js';
 
 const BAD_FILTER = seriesError('failed parsing labels');
-/** The heap of a series that was found, and of a byte in a list of values. */
+/** Estimated heap usage per matching series. */
 const MATCH_BYTES = 600;
+/** Estimated heap usage per byte in a list of values. */
 const LIST_GROWTH = 80;
 
 /** `label=value`, `label=(a,b)` or `label=`, or one of these with `!=`. A missing label has the empty value. */
@@ -21,17 +23,38 @@ const unquoted = (text: string) => /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
 
 export function readCondition(args: SeriesArguments): Condition {
   const text = args.text(BAD_FILTER);
-  const at = text.indexOf('=');
-  const isNegated = text[at - 1] === '!';
-  const name = text.slice(0, isNegated ? at - 1 : at);
-  const value = unquoted(text.slice(at + 1));
-  if (at < 0 || name === '') throw BAD_FILTER;
+  // Quotes delimit a name only if it cannot be written without them. Otherwise they are part of the name.
+  const quotedName = /^(["'])(.*?)\1!?=/s.exec(text)?.[2] ?? '';
+  const isQuoted = /=|!$/.test(quotedName);
+  const equalsAt = text.indexOf('=', isQuoted ? quotedName.length + 2 : 0);
+  const isNegated = text[equalsAt - 1] === '!';
+  const name = isQuoted ? quotedName : text.slice(0, isNegated ? equalsAt - 1 : equalsAt);
+  if (equalsAt < 0 || name === '') throw BAD_FILTER;
+  const value = unquoted(text.slice(equalsAt + 1));
   if (!value.startsWith('(')) return { name, isNegated, values: new Set([value]) };
   if (!value.endsWith(')')) throw BAD_FILTER;
   args.call.heap.reserve(LIST_GROWTH * value.length);
-  const values = value === '()' ? [] : value.slice(1, -1).split(',').map(unquoted);
-  if (values.includes('')) throw BAD_FILTER;
-  return { name, isNegated, values: new Set(values) };
+  const values = new Set(value === '()' ? [] : splitList(value.slice(1, -1)));
+  if (values.has('')) throw BAD_FILTER;
+  return { name, isNegated, values };
+}
+
+/** Splits a list at the commas outside quotes. A quote that is never closed is an ordinary character. */
+function* splitList(list: string): Generator<string> {
+  const text = `${list},`;
+  const lastClosing = new Map(['"', "'"].map((quote) => [quote, text.lastIndexOf(`${quote},`)]));
+  let start = 0;
+  while (start < text.length) {
+    const first = text.charAt(start);
+    const isQuoted = start < (lastClosing.get(first) ?? -1);
+    const end = isQuoted ? text.indexOf(`${first},`, start + 1) + 1 : text.indexOf(',', start);
+    yield unquoted(text.slice(start, end));
+    start = end + 1;
+  }
+}
+
+function* termsOf({ name, values }: Condition): Generator<Uint8Array> {
+  for (const value of values) yield encodeLabels([[name, value]]);
 }
 
 /** The series of the client's database that meet all conditions, in the order of their keys. */
@@ -43,22 +66,14 @@ export function select(call: Call, conditions: readonly Condition[]): KeyedSerie
       'a query by labels is not supported in a cluster, as it would miss the series of other shards',
     );
   }
-  const signatures = required.map(({ name, values }) =>
-    signatureOf([...values].map((value) => [name, value])),
-  );
-  const found: KeyedSeries[] = [];
-  forEachValue(call, SERIES_TYPE, (series, key) => {
-    for (const signature of signatures) if (!series.mayHaveAny(signature)) return;
-    const { labels } = series;
-    if (
-      conditions.some(
-        ({ isNegated, name, values }) => values.has(labels.get(name) ?? '') === isNegated,
-      )
-    ) {
-      return;
+  const matches: KeyedSeries[] = [];
+  const check = ({ head, labels }: Series, key: () => Uint8Array) => {
+    for (const { isNegated, name, values } of conditions) {
+      if (values.has(labels.get(name) ?? '') === isNegated) return;
     }
     call.heap.reserve(MATCH_BYTES);
-    found.push(new KeyedSeries(call, key(), new Series(call.keyspace).open(series.head), readKey));
-  });
-  return found.sort((one, other) => Buffer.compare(one.key, other.key));
+    matches.push(new KeyedSeries(call, key(), new Series(call.keyspace).open(head), readKey));
+  };
+  forEachValue(call, SERIES_TYPE, check, required.map(termsOf));
+  return matches.sort((one, other) => Buffer.compare(one.key, other.key));
 }

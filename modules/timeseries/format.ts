@@ -11,9 +11,10 @@ import { filled, type ModuleReader, type ValueType } from '../module.js';
 import { isTimestamp } from './arguments.js';
 import { MAX_SAMPLE_BYTES, SampleCoder } from './coder.js';
 import { Cursor } from './cursor.js';
+import { textOf } from './labels.js';
 import { areValidOptions, MAX_LABEL_BYTES } from './options.js';
 import { MAX_RULES, RULE_NUMBERS, Rule } from './rule.js';
-import { MAX_CHUNK_SAMPLES, OPTION_NAMES, Series, type SeriesOptions, textOf } from './series.js';
+import { MAX_CHUNK_SAMPLES, OPTION_NAMES, Series, type SeriesOptions } from './series.js';
 
 const VERSION = 1;
 const RUN = new Uint8Array(MAX_CHUNK_SAMPLES * MAX_SAMPLE_BYTES);
@@ -23,6 +24,7 @@ export const SERIES_TYPE: ValueType<Series> = {
   version: VERSION,
   collection: Series,
   isListed: true,
+  terms: (series) => series.terms,
   freeze: (series) => series.freeze(),
 
   *save(series, out) {

@@ -1,7 +1,8 @@
 /** Parses, validates and formats the options of a series. */
 
 import { isTimestamp, type SeriesArguments, seriesError } from './arguments.js';
-import { ENCODINGS, type Labels, POLICIES, type Policy, type SeriesOptions } from './series.js';
+import type { Labels } from './labels.js';
+import { ENCODINGS, POLICIES, type Policy, type SeriesOptions } from './series.js';
 
 /** Maximum total size of a series' label names and values. Queries copy labels to V8's heap. */
 export const MAX_LABEL_BYTES = 64 * 1024;

@@ -3,16 +3,26 @@ import type { Call, ReplyWriter } from '../module.js';
 import { SeriesArguments, seriesError } from './arguments.js';
 import { Bucket, REDUCERS, type Reducer } from './bucket.js';
 import { type Condition, readCondition, select } from './filter.js';
+import { type Labels, textOf } from './labels.js';
 import type { KeyedSeries } from './links.js';
 import type { RowVisitor } from './range.js';
 import { RangeQuery } from './range-query.js';
 import { beginEntries, beginEntry, type Label, replyLabels, replyLast } from './reads.js';
-import { type Labels, textOf } from './series.js';
 import type { Host } from './settings.js';
 
-/** These end the names after SELECTED_LABELS. */
-const KEYWORD =
-  /^(filter|filter_by_ts|filter_by_value|withlabels|latest|count|align|aggregation|groupby)$/;
+const NUMBER = /^([-+.\d]|inf(inity)? )/;
+/** The options that end the names after SELECTED_LABELS, each with a pattern for the two arguments that follow it. */
+const OPTION_PATTERNS = new Map([
+  ['latest', /^/],
+  ['withlabels', /^/],
+  ['filter', /^(?!filter ).*=/s],
+  ['filter_by_ts', NUMBER],
+  ['filter_by_value', NUMBER],
+  ['count', NUMBER],
+  ['align', /^([-+\d]|start |end )/],
+  ['aggregation', /^\S+ [-+.\d]/],
+  ['groupby', / reduce$/],
+]);
 /** Maximum total size of the names after SELECTED_LABELS. The reply repeats them for every series. */
 const MAX_SELECTED_BYTES = 4096;
 /** Estimated heap usage per timestamp of a group. */
@@ -66,13 +76,25 @@ class Selection {
   }
 }
 
+/**
+ * A label can have the name of an option, such as the label `aggregation` that the compaction policy sets. The name
+ * means the option only if it is in upper case, or if suitable arguments follow.
+ */
+function isAtOption({ at, call, next }: SeriesArguments): boolean {
+  const pattern = OPTION_PATTERNS.get(next);
+  if (pattern === undefined) return false;
+  if (call.length(at) === next.length && call.text(at) === next.toUpperCase()) return true;
+  const following = [at + 1, at + 2].map((i) => (i < call.argc ? call.word(i) : ''));
+  return pattern.test(following.join(' '));
+}
+
 function readNames(args: SeriesArguments): string[] {
   const error = seriesError(
     `SELECTED_LABELS takes names of at most ${MAX_SELECTED_BYTES} bytes in all`,
   );
   const names = new Set<string>();
   let bytes = 0;
-  while (names.size === 0 || (args.hasMore && !KEYWORD.test(args.next))) {
+  while (names.size === 0 || (args.hasMore && !isAtOption(args))) {
     const name = args.text(error);
     bytes += name.length;
     if (bytes > MAX_SELECTED_BYTES) throw error;

@@ -17,6 +17,7 @@ import {
   type Sample,
   SampleCoder,
 } from './coder.js';
+import { decodeLabels, encodeLabels, type Labels, labelTerms } from './labels.js';
 
 /** The options are saved in this order. */
 const Option = {
@@ -27,7 +28,7 @@ const Option = {
   ignoredTime: 4,
   ignoredValue: 5,
 } as const;
-const Field = { samples: 6, rules: 7, hasSource: 8, lowBits: 9, highBits: 10 } as const;
+const Field = { samples: 6, rules: 7, hasSource: 8 } as const;
 const Block = { labels: 0, source: 1, rules: 2 } as const;
 /** The fields from `end` to `value` save the coder's state for the next append. */
 const Header = {
@@ -54,38 +55,11 @@ export type Policy = (typeof POLICIES)[number];
 export type OptionName = keyof typeof Option;
 export const OPTION_NAMES = Object.keys(Option) as readonly OptionName[];
 
-/** Names and values, as byte strings. */
-export type Labels = ReadonlyMap<string, string>;
 export type SeriesOptions = Record<OptionName, number> & { labels: Labels };
-
-export function textOf({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
-}
-
-/** A Bloom filter of labels, in which each sets one bit of both args. */
-interface Signature {
-  low: number;
-  high: number;
-}
-
-export function signatureOf(labels: Iterable<readonly [name: string, value: string]>): Signature {
-  const signature = { low: 0, high: 0 };
-  for (const label of labels) {
-    let hash = 0;
-    for (const text of label) {
-      for (let i = Math.max(text.length - 64, 0); i < text.length; i++) {
-        hash = Math.imul(hash ^ text.charCodeAt(i), 0x9e37_79b1);
-      }
-    }
-    signature.low |= 1 << (hash >>> 27);
-    signature.high |= 1 << ((hash >>> 22) & 31);
-  }
-  return signature;
-}
 
 export class Series extends BlockValue {
   constructor(keyspace: Keyspace) {
-    super(keyspace, 11);
+    super(keyspace, 9);
   }
 
   begin(options: SeriesOptions): void {
@@ -94,13 +68,14 @@ export class Series extends BlockValue {
     this.configure(options);
   }
 
+  /** If the series is stored at a key, its labels may change only within `changeTerms`. */
   configure(options: Partial<SeriesOptions>): void {
     this.dropExpired();
-    if (options.labels !== undefined) this.labels = options.labels;
+    if (options.labels !== undefined) this.replace(Block.labels, encodeLabels(options.labels));
     for (const name of OPTION_NAMES) {
       this.setNumber(Option[name], options[name] ?? this.option(name));
     }
-    this.dropExpired();
+    this.dropExpiredChunks();
   }
 
   option(name: OptionName): number {
@@ -112,19 +87,11 @@ export class Series extends BlockValue {
   }
 
   get labels(): Labels {
-    return new Map(JSON.parse(textOf(this.read(Block.labels, Uint8Array))));
+    return decodeLabels(this.read(Block.labels, Uint8Array));
   }
 
-  private set labels(labels: Labels) {
-    const { high, low } = signatureOf(labels);
-    this.replace(Block.labels, Buffer.from(JSON.stringify([...labels]), 'latin1'));
-    this.setNumber(Field.lowBits, low);
-    this.setNumber(Field.highBits, high);
-  }
-
-  /** False if it has none of the labels of a signature. A query so passes over most series without reading theirs. */
-  mayHaveAny({ high, low }: Signature): boolean {
-    return (this.number(Field.lowBits) & low) !== 0 && (this.number(Field.highBits) & high) !== 0;
+  get terms(): Iterable<Uint8Array> {
+    return labelTerms(this.read(Block.labels, Uint8Array));
   }
 
   /** The key of this series' compaction source. The rule may have ended since: see links.ts. */

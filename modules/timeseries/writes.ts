@@ -7,6 +7,7 @@
 import {
   addKey,
   type Call,
+  changeTerms,
   filled,
   isRefusal,
   writeKey,
@@ -27,6 +28,7 @@ import type { Sample } from './coder.js';
 import { deleteSamples, putSample } from './compaction.js';
 import { Cursor } from './cursor.js';
 import { SERIES_TYPE } from './format.js';
+import { encodeLabels, labelTerms } from './labels.js';
 import { KeyedSeries } from './links.js';
 import { areValidLabels, BAD_LABELS, optionArguments, readOption, readPolicy } from './options.js';
 import { type Policy, Series, type SeriesOptions } from './series.js';
@@ -51,7 +53,8 @@ export function alter(call: Call): void {
   const args = new SeriesArguments(call, 2);
   while (args.hasMore) readOption(args, options);
   const target = requireSeries(call, 1);
-  target.series.configure(options);
+  const terms = labelTerms(encodeLabels(options.labels ?? target.series.labels));
+  changeTerms(call, 1, SERIES_TYPE, terms, (series) => series.configure(options));
   target.changed('ts.alter');
   call.reply.ok();
 }

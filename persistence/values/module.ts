@@ -58,6 +58,11 @@ export interface ValueType<Value extends Collection = Collection> {
   /** Whether each database keeps a table of the keys of this type, for `forEachValue`. */
   readonly isListed?: boolean;
   /**
+   * Returns the terms by which `forEachValue` can find a value, such as its tags. Requires `isListed`. The terms of a
+   * stored value may change only within `changeTerms`.
+   */
+  terms?(value: Value): Iterable<Uint8Array>;
+  /**
    * Called after RENAME or RENAMENX has moved a value from the key in argument 1 to the key in argument 2. It may
    * change other keys.
    */
@@ -123,6 +128,7 @@ export class ModuleFormats {
     keyspace.collections.viewer(code, type.collection as CollectionClass<Collection>);
     keyspace.singleton(RenameHooks).byType[code] = type.renamed?.bind(type);
     if (type.isListed) keyspace.listedTypes |= 1 << code;
+    keyspace.termsOfType[code] = type.terms?.bind(type);
     this.types.push(type);
     this.formats.push(formatOfModuleType(type, code));
   }

@@ -57,7 +57,7 @@ const SLICE_STEPS = 4000;
 /** Pages released per step at the end of a pass. */
 const PAGES_AT_ONCE = 256;
 
-const TABLES = ['keys', 'expires', 'keysWithVolatileFields', 'listedKeys'] as const;
+const TABLES = ['keys', 'expires', 'keysWithVolatileFields', 'listedKeys', 'termIndex'] as const;
 
 interface FoundEntry {
   readonly database: Database;

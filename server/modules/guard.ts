@@ -64,12 +64,25 @@ export class Guard {
   }
 
   type(type: ValueType): ValueType {
-    const { collection, digest, freeze, isListed = false, name, renamed, rewrite, version } = type;
+    const {
+      collection,
+      digest,
+      freeze,
+      isListed = false,
+      name,
+      renamed,
+      rewrite,
+      terms,
+      version,
+    } = type;
     return {
       name,
       version,
       collection,
       isListed,
+      ...(terms && {
+        terms: (value) => this.event('terms', () => [...terms.call(type, value)]) ?? [],
+      }),
       ...(renamed && {
         renamed: (call) =>
           this.event('renamed', () =>

@@ -14,6 +14,7 @@ import { Decoder } from '../../protocol/reply-decoder.js';
 import { Request } from '../../protocol/request.js';
 import { createInternalClient } from '../../server/in-process/internal-client.js';
 import type { Server } from '../../server/server.js';
+import { checkTermIndex } from './term-index.js';
 
 /** A description of each value, by database and key. */
 export type Contents = Map<string, string>;
@@ -63,6 +64,8 @@ export function contentsOf(server: Server): Contents {
   const { onExpiry } = keyspace;
   keyspace.onExpiry = OnExpiry.ignore;
   for (const database of keyspace.databases) {
+    // The index is derived from the contents, so comparing two servers would not reveal a mistake in it.
+    checkTermIndex(database);
     const refs: number[] = [];
     database.keys.forEach((ref) => void refs.push(ref));
     for (const ref of refs) {

@@ -48,7 +48,7 @@ export abstract class RecordList {
   /** The size of a record in words. */
   private readonly width: number;
   /** The most records in a chunk. */
-  private readonly most: number;
+  protected readonly most: number;
   /** The owner's word is `state[at]`. */
   private state: Int32Array = NO_WORDS;
   private at = 0;
@@ -229,6 +229,17 @@ export abstract class RecordList {
     this.addToTotal(1);
   }
 
+  /** Merges chunk `index` with the next one if both exist, and together fill at most half of it. Invalidates places. */
+  protected mergeIfSparse(index: number): void {
+    if (index < 0 || index + 1 >= this.chunkCount) return;
+    const chunk = this.chunkAt(index);
+    const next = this.chunkAt(index + 1);
+    const bytes = 4 * (FIRST_RECORD + (this.countOf(chunk) + this.countOf(next)) * this.width);
+    if (bytes > this.arena.capacity(chunk) / 2) return;
+    this.appendRecords(next, 0, this.countOf(next), chunk);
+    this.removeChunk(index + 1);
+  }
+
   /** The index of the first word of the record at `place`, in the words of the page that `place.chunk` is in. */
   protected wordAt(place: RecordPlace): number {
     return this.wordOf(place.chunk, place.slot);
@@ -343,18 +354,18 @@ export abstract class RecordList {
   /** Copies a chunk to a new one with room for `records` records. */
   private copyOf(chunk: Ref, records: number): Ref {
     const next = this.allocate(records);
-    this.copyRecords(chunk, 0, this.countOf(chunk), next);
+    this.appendRecords(chunk, 0, this.countOf(chunk), next);
     return next;
   }
 
-  private copyRecords(from: Ref, start: number, end: number, to: Ref): void {
+  private appendRecords(from: Ref, start: number, end: number, to: Ref): void {
     const source = this.arena.words[from >>> 16]!;
     const target = this.arena.words[to >>> 16]!;
     target.set(
       source.subarray(this.wordOf(from, start), this.wordOf(from, end)),
-      this.wordOf(to, 0),
+      this.wordOf(to, this.countOf(to)),
     );
-    this.setCount(to, end - start);
+    this.setCount(to, this.countOf(to) + end - start);
   }
 
   /** Makes room for one more record at `place`, which may move to another chunk. */
@@ -384,7 +395,7 @@ export abstract class RecordList {
     const half = count >>> 1;
     const upper = this.allocate(this.most);
     this.addChunk(index + 1, upper);
-    this.copyRecords(chunk, half, count, upper);
+    this.appendRecords(chunk, half, count, upper);
     this.setCount(chunk, half);
     if (slot > half) this.enter(place, index + 1, slot - half);
   }

@@ -1,0 +1,118 @@
+/**
+ * An inverted index from terms, such as the labels of time series, to the keys whose values have them.
+ *
+ * A record is the hash of a term and the hash of a key. It holds no reference, so it stays valid when an entry moves.
+ * Hashes can collide: the same record may occur several times, and a lookup returns candidates for the caller to check.
+ */
+import type { Arena } from '../arena.js';
+import { RecordList, RecordPlace } from './record-list.js';
+
+/** With more alternatives than this, checking a candidate's value is cheaper than looking up each of them. */
+const MAX_PROBED_TERMS = 8;
+
+export class TermIndex extends RecordList {
+  private readonly place = new RecordPlace();
+  private soughtTerm = NaN;
+  private soughtKey = NaN;
+
+  constructor(arena: Arena) {
+    super(arena, 2);
+    this.open(new Int32Array(1), 0);
+  }
+
+  /** Adds a record for each term. If memory runs out, it throws and adds none. */
+  add(key: number, terms: readonly number[]): void {
+    const { arena, place } = this;
+    let added = 0;
+    try {
+      for (const term of terms) {
+        this.seek(term, key);
+        this.insertAt(place);
+        const words = arena.words[place.chunk >>> 16]!;
+        words[this.wordAt(place)] = term;
+        words[this.wordAt(place) + 1] = key;
+        added++;
+      }
+    } catch (error) {
+      this.remove(key, terms.slice(0, added));
+      throw error;
+    }
+  }
+
+  /** Removes one record for each term. Allocates no arena memory. */
+  remove(key: number, terms: readonly number[]): void {
+    for (const term of terms) {
+      if (!this.seek(term, key)) continue;
+      const { index } = this.place;
+      this.removeAt(this.place);
+      this.mergeIfSparse(index);
+      this.mergeIfSparse(index - 1);
+    }
+  }
+
+  /**
+   * Returns the distinct keys that may have at least one term of every group. The cost follows the smallest group.
+   *
+   * @param groups - Must not be empty.
+   */
+  candidates(groups: readonly (readonly number[])[]): Uint32Array {
+    const [smallest, ...others] = groups
+      .map((terms) => ({ terms, limit: this.maxRecords(terms) }))
+      .sort((a, b) => a.limit - b.limit);
+    const keys = this.keysWithAny(smallest!.terms, smallest!.limit).sort();
+    const probed = others.filter(({ terms }) => terms.length <= MAX_PROBED_TERMS);
+    let count = 0;
+    for (const key of keys) {
+      if (count > 0 && key === keys[count - 1]) continue;
+      if (probed.every(({ terms }) => this.hasAny(terms, key))) keys[count++] = key;
+    }
+    return keys.subarray(0, count);
+  }
+
+  clear(): void {
+    while (!this.dropLastChunk());
+  }
+
+  /** Moves the index off pages that are being emptied, like `Dict.relocateSegments`. */
+  relocateSegments(): Iterator<unknown> {
+    return this.relocateChunks();
+  }
+
+  protected compareAt(words: Int32Array, at: number): number {
+    return (words[at]! >>> 0) - this.soughtTerm || (words[at + 1]! >>> 0) - this.soughtKey;
+  }
+
+  private seek(term: number, key: number): boolean {
+    this.soughtTerm = term;
+    this.soughtKey = key;
+    return this.search(this.place);
+  }
+
+  private hasAny(terms: readonly number[], key: number): boolean {
+    return terms.some((term) => this.seek(term, key));
+  }
+
+  /** An upper bound on the number of records with these terms, which assumes that all chunks are full. */
+  private maxRecords(terms: readonly number[]): number {
+    const startOf = (term: number) => {
+      this.seek(term, -1);
+      return this.place.index * this.most + this.place.slot;
+    };
+    return terms.reduce((sum, term) => sum + startOf(term + 1) - startOf(term), 0);
+  }
+
+  private keysWithAny(terms: readonly number[], limit: number): Uint32Array {
+    const { arena, place } = this;
+    const keys = new Uint32Array(limit);
+    let count = 0;
+    for (const term of terms) {
+      for (this.seek(term, -1); this.isAt(place); this.next(place)) {
+        const words = arena.words[place.chunk >>> 16]!;
+        const at = this.wordAt(place);
+        if (words[at]! >>> 0 !== term) break;
+        keys[count++] = words[at + 1]!;
+      }
+    }
+    return keys.subarray(0, count);
+  }
+}
