@@ -85,9 +85,12 @@ export abstract class BlockValue extends Collection {
     if (typeof contents !== 'number') this.read(block, Uint8Array).set(contents);
   }
 
+  /** Replaces a block in constant time, apart from copying `contents`. */
   replace(block: number, contents: Uint8Array | number): void {
-    this.insert(block + 1, contents);
-    this.remove(block);
+    const old = this.refOf(block);
+    this.refs[block] = this.allocate(typeof contents === 'number' ? contents : contents.length);
+    if (typeof contents !== 'number') this.read(block, Uint8Array).set(contents);
+    this.release(old);
   }
 
   /** Truncates a block, or extends it with zeros. */

@@ -13,6 +13,8 @@ export function bucketStart({ alignment, duration }: Grid, time: number): number
   return time - (offset < 0 ? offset + duration : offset);
 }
 
+export const BUCKET_NUMBERS = 12;
+
 /** The running statistics from which all aggregators are computed. NaN values count only in `nans`. */
 export class Bucket {
   nans = 0;
@@ -29,6 +31,37 @@ export class Bucket {
   last = NaN;
   /** The area under the line through the samples. It is correct only if they were added in timestamp order. */
   area = 0;
+
+  /** The inverse of `numbers`. */
+  static read(numbers: Float64Array, start: number): Bucket {
+    const bucket = new Bucket();
+    let at = start;
+    const next = () => numbers[at++] as number;
+    bucket.nans = next();
+    bucket.count = next();
+    bucket.sum = next();
+    bucket.mean = next();
+    bucket.squares = next();
+    bucket.min = next();
+    bucket.max = next();
+    bucket.firstTime = next();
+    bucket.first = next();
+    bucket.lastTime = next();
+    bucket.last = next();
+    bucket.area = next();
+    return bucket;
+  }
+
+  /** The fields in the order in which rules save them. */
+  get numbers(): number[] {
+    const { nans, count, sum, mean, squares, min, max } = this;
+    const { firstTime, first, lastTime, last, area } = this;
+    return [nans, count, sum, mean, squares, min, max, firstTime, first, lastTime, last, area];
+  }
+
+  get isEmpty(): boolean {
+    return this.count === 0 && this.nans === 0;
+  }
 
   add({ time, value }: Sample): this {
     if (Number.isNaN(value)) {
@@ -55,6 +88,30 @@ export class Bucket {
       this.last = value;
     }
     return this;
+  }
+
+  /** Adds the statistics of samples that are all later than this bucket's. */
+  append(later: Bucket): void {
+    this.nans += later.nans;
+    if (later.count === 0) return;
+    if (this.count === 0) {
+      Object.assign(this, later, { nans: this.nans });
+      return;
+    }
+    const fraction = later.count / (this.count + later.count);
+    const distance = later.mean - this.mean;
+    this.mean = Number.isFinite(distance)
+      ? this.mean + distance * fraction
+      : this.mean * (1 - fraction) + later.mean * fraction;
+    this.squares += later.squares + distance * fraction * distance * this.count;
+    this.count += later.count;
+    // As in `add`, a sum that has overflowed stays infinite, and never becomes NaN.
+    if (Number.isFinite(this.sum)) this.sum += later.sum;
+    if (later.min < this.min) this.min = later.min;
+    if (later.max > this.max) this.max = later.max;
+    this.area += ((this.last + later.first) / 2) * (later.firstTime - this.lastTime) + later.area;
+    this.lastTime = later.lastTime;
+    this.last = later.last;
   }
 }
 

@@ -4,12 +4,12 @@
  */
 
 import { seriesError } from './arguments.js';
-import { Bucket, bucketStart } from './bucket.js';
+import { AGGREGATORS, Bucket, bucketStart, isEmptyFor } from './bucket.js';
 import type { Sample } from './coder.js';
-import { Cursor, Neighbors } from './cursor.js';
+import { Cursor } from './cursor.js';
 import type { KeyedSeries } from './links.js';
-import { forEachRow } from './range.js';
 import { Rule } from './rule.js';
+import { Summarizer } from './summarizer.js';
 
 /**
  * Adds or replaces a sample, and updates every rule of the series.
@@ -97,7 +97,9 @@ function closeBucket(source: KeyedSeries, rule: Rule, last: Sample): void {
   if (destination === null) return;
   rule.missedFrom = Infinity;
   const firstMissed = Math.max(missedFrom, firstCompleteBucket(rule, horizon));
-  rewrite(destination, rule, firstMissed, start - rule.duration);
+  if (firstMissed <= start - rule.duration) {
+    rewrite(destination, rule, new Summarizer(source.series), firstMissed, start - rule.duration);
+  }
   if (sample === null) return;
   destination.series.put(sample.time, sample.value);
   destination.changed('ts.add:dest');
@@ -122,61 +124,59 @@ function recompute(
   horizon = source.series.horizon,
 ): void {
   const { series } = source;
+  const samples = new Summarizer(series);
   let first = bucketStart(rule, from);
   let last = bucketStart(rule, to);
   if (rule.aggregator === 'twa') {
-    const neighbors = new Neighbors(new Cursor(series));
-    const earlier = bucketStart(rule, neighbors.around(from).before?.time ?? from);
+    // The buckets of the nearest numbers on both sides interpolate across the changed range.
+    const earlier = bucketStart(rule, samples.numberBefore(from)?.time ?? from);
     if (earlier >= firstCompleteBucket(rule, horizon)) first = earlier;
-    last = bucketStart(
-      rule,
-      neighbors.around(to + 1).after?.time ?? Math.max(series.last.time || 0, to),
-    );
+    const laterTime = samples.numberFrom(to + 1)?.time ?? Math.max(series.last.time || 0, to);
+    last = bucketStart(rule, laterTime);
   }
   const open = series.chunkCount === 0 ? first : bucketStart(rule, series.last.time);
-  if (last >= open) reopen(rule, open);
+  if (last >= open) reopen(rule, samples, open);
   first = Math.min(first, open);
   const destination = destinationOrDefer(source, rule, first);
-  if (destination !== null) rewrite(destination, rule, first, last);
+  if (destination !== null) rewrite(destination, rule, samples, first, last);
 }
 
 /** Makes the bucket at `start` the open one, and recomputes its statistics. */
-function reopen(rule: Rule, start: number): void {
-  const cursor = new Cursor(rule.source);
-  const { horizon, last } = rule.source;
-  rule.isOpen = rule.source.chunkCount > 0;
-  rule.settled = new Bucket();
-  for (
-    let hasSample = cursor.seek(start);
-    hasSample && cursor.time < last.time;
-    hasSample = cursor.step()
-  ) {
-    rule.settled.add(cursor);
-  }
+function reopen(rule: Rule, samples: Summarizer, start: number): void {
+  const { chunkCount, horizon } = rule.source;
+  rule.isOpen = chunkCount > 0;
+  rule.settled = samples.summarize(start, start + rule.duration - 1);
   const hasExpired = rule.before !== null && rule.before.time < Math.min(horizon, start);
-  rule.before = new Neighbors(cursor).around(start).before ?? (hasExpired ? rule.before : null);
+  rule.before = samples.numberBefore(start) ?? (hasExpired ? rule.before : null);
 }
 
 /** Rewrites the buckets that start between `first` and `last`, and removes the ones that are empty or open. */
-function rewrite(destination: KeyedSeries, rule: Rule, first: number, last: number): void {
-  if (first > last) return;
-  const { aggregator, alignment, duration, source } = rule;
-  const end = last + duration;
-  const open = bucketStart(rule, source.last.time);
-  const aggregation = { aggregators: [aggregator], alignment, duration, showsEmpty: false };
-  const range = {
-    from: first,
-    to: end,
-    direction: 1,
-    count: Infinity,
-    passes: () => true,
-    aggregation,
-  } as const;
-  let event = destination.series.delete(first, end - 1) > 0 ? 'ts.del:dest' : undefined;
-  forEachRow(new Cursor(source), range, (start, [value = NaN]) => {
-    if (start === end || start === open) return;
-    destination.series.put(Math.max(start, 0), value);
-    event = 'ts.add:dest';
-  });
+function rewrite(
+  destination: KeyedSeries,
+  rule: Rule,
+  samples: Summarizer,
+  first: number,
+  last: number,
+): void {
+  const { aggregator, duration, source } = rule;
+  const limit = Math.min(last + duration, bucketStart(rule, source.last.time));
+  // For a time-weighted average, the range can span any number of buckets that hold only NaN values.
+  const nextTime = (from: number) =>
+    aggregator === 'twa' ? (samples.numberFrom(from)?.time ?? Infinity) : samples.nextTime(from);
+  let event = destination.series.delete(first, last + duration - 1) > 0 ? 'ts.del:dest' : undefined;
+  let time = nextTime(first);
+  while (time < limit) {
+    const start = bucketStart(rule, time);
+    const end = start + duration;
+    const bucket = samples.summarize(start, end - 1);
+    if (!isEmptyFor(aggregator, bucket)) {
+      const before = () => samples.numberBefore(start);
+      const after = () => samples.numberFrom(end);
+      const value = AGGREGATORS[aggregator](bucket, { start, end, before, after });
+      destination.series.put(Math.max(start, 0), value);
+      event = 'ts.add:dest';
+    }
+    time = end < limit ? nextTime(end) : limit;
+  }
   if (event !== undefined) destination.changed(event);
 }

@@ -1,6 +1,8 @@
 /** Iterates over the samples of a series in either direction. The series must not change during the iteration. */
-import { indexIn, type Run, type Sample } from './coder.js';
+import { indexIn, lowerBound, type Run, type Sample } from './coder.js';
 import type { Series } from './series.js';
+
+export type SampleCursor = Pick<Cursor, 'time' | 'value' | 'seek' | 'step'>;
 
 /** `seek` and `step` return whether the cursor is at a sample. */
 export class Cursor implements Sample {
@@ -60,14 +62,50 @@ export class Cursor implements Sample {
   }
 }
 
+/** For FILTER_BY_TS: a cursor that seeks to the listed timestamps instead of reading the samples between them. */
+export class TimestampCursor implements SampleCursor {
+  time = NaN;
+  value = NaN;
+  private readonly cursor: Cursor;
+  private readonly times: Float64Array;
+
+  /** @param times - In ascending order. */
+  constructor(cursor: Cursor, times: Float64Array) {
+    this.cursor = cursor;
+    this.times = times;
+  }
+
+  seek(time: number, direction: 1 | -1 = 1): boolean {
+    const { cursor } = this;
+    let wanted = this.listedFrom(time, direction);
+    while (wanted !== undefined && cursor.seek(wanted, direction)) {
+      this.time = cursor.time;
+      this.value = cursor.value;
+      if (cursor.time === wanted) return true;
+      wanted = this.listedFrom(cursor.time, direction);
+    }
+    return false;
+  }
+
+  step(direction: 1 | -1 = 1): boolean {
+    return this.seek(this.time + direction, direction);
+  }
+
+  private listedFrom(time: number, direction: 1 | -1): number | undefined {
+    const { times } = this;
+    const index = lowerBound(times.length, (i) => times[i] as number, time);
+    return times[direction === 1 || times[index] === time ? index : index - 1];
+  }
+}
+
 /** Finds the nearest samples on both sides of a timestamp that pass a filter and are not NaN. */
 export class Neighbors {
-  private readonly cursor: Cursor;
+  private readonly cursor: SampleCursor;
   private readonly passes: (sample: Sample) => boolean;
   /** The previous result, cached so that the empty buckets in a gap do not each search the whole gap. */
   private gap: { before: Sample | null; after: Sample | null } | null = null;
 
-  constructor(cursor: Cursor, passes: (sample: Sample) => boolean = () => true) {
+  constructor(cursor: SampleCursor, passes: (sample: Sample) => boolean) {
     this.cursor = cursor;
     this.passes = passes;
   }

@@ -32,11 +32,11 @@ export class RangeQuery implements Range {
   readonly to: number;
   readonly direction: 1 | -1;
   count = Infinity;
+  times: Float64Array | null = null;
   aggregation: Aggregation | null = null;
   private readonly args: SeriesArguments;
   private readonly boundsAt: number;
   private hasLatest = false;
-  private times: Set<number> | null = null;
   private values: readonly [min: number, max: number] | null = null;
   /** The options that need AGGREGATION, and may come before it. */
   private readonly buckets: { alignment?: number; showsEmpty?: boolean; timeShare?: number } = {};
@@ -54,12 +54,9 @@ export class RangeQuery implements Range {
     }
   }
 
-  readonly passes = ({ time, value }: Sample): boolean => {
-    const { times, values } = this;
-    return (
-      (times === null || times.has(time)) &&
-      (values === null || (value >= values[0] && value <= values[1]))
-    );
+  readonly passes = ({ value }: Sample): boolean => {
+    const { values } = this;
+    return values === null || (value >= values[0] && value <= values[1]);
   };
 
   /**
@@ -143,7 +140,7 @@ export class RangeQuery implements Range {
   }
 }
 
-function readTimes(args: SeriesArguments): Set<number> {
+function readTimes(args: SeriesArguments): Float64Array {
   const times = new Set<number>();
   const error = seriesError('FILTER_BY_TS takes from 1 to 1000000 timestamps');
   do {
@@ -151,7 +148,7 @@ function readTimes(args: SeriesArguments): Set<number> {
     times.add(args.time(error));
     if (times.size > 1_000_000) throw error;
   } while (/^\d/.test(args.next));
-  return times;
+  return Float64Array.from(times).sort();
 }
 
 function readAggregators(args: SeriesArguments): Aggregator[] {

@@ -8,7 +8,7 @@ import {
   isEmptyFor,
 } from './bucket.js';
 import type { Sample } from './coder.js';
-import { type Cursor, Neighbors } from './cursor.js';
+import { type Cursor, Neighbors, type SampleCursor, TimestampCursor } from './cursor.js';
 
 export interface Aggregation extends Grid {
   readonly aggregators: readonly Aggregator[];
@@ -22,6 +22,9 @@ export interface Range {
   readonly direction: 1 | -1;
   /** The maximum number of rows. */
   readonly count: number;
+  /** The timestamps of FILTER_BY_TS in ascending order, or null without that option. */
+  readonly times: Float64Array | null;
+  /** Applies FILTER_BY_VALUE. */
   readonly passes: (sample: Sample) => boolean;
   readonly aggregation: Aggregation | null;
 }
@@ -29,9 +32,14 @@ export interface Range {
 /** Receives a sample, or the start of a bucket with one value per aggregator. */
 export type RowVisitor = (time: number, values: readonly number[]) => void;
 
-export function forEachRow(cursor: Cursor, range: Range, visit: RowVisitor): void {
+function filteredByTime(all: Cursor, { times }: Range): SampleCursor {
+  return times === null ? all : new TimestampCursor(all, times);
+}
+
+export function forEachRow(all: Cursor, range: Range, visit: RowVisitor): void {
   const { aggregation, direction, from, passes, to } = range;
-  if (aggregation !== null) return forEachBucket(cursor, range, aggregation, visit);
+  if (aggregation !== null) return forEachBucket(all, range, aggregation, visit);
+  const cursor = filteredByTime(all, range);
   let hasSample = cursor.seek(direction === 1 ? from : to, direction);
   let left = range.count;
   while (hasSample && left > 0 && cursor.time >= from && cursor.time <= to) {
@@ -63,15 +71,16 @@ function coveredPart(cursor: Cursor, { from, to }: Range): [first: number, last:
 
 /** Each bucket is read forwards even in a reverse range, so that its sums are rounded the same way. */
 function forEachBucket(
-  cursor: Cursor,
+  all: Cursor,
   range: Range,
   aggregation: Aggregation,
   visit: RowVisitor,
 ): void {
   const { direction, from, passes, to } = range;
   const { aggregators, duration, showsEmpty } = aggregation;
-  const neighbors = new Neighbors(cursor.clone(), passes);
-  const [first, last] = showsEmpty ? coveredPart(cursor, range) : [from, to];
+  const cursor = filteredByTime(all, range);
+  const neighbors = new Neighbors(filteredByTime(all.clone(), range), passes);
+  const [first, last] = showsEmpty ? coveredPart(all, range) : [from, to];
   const nextFrom = (time: number) => {
     if (showsEmpty) return time;
     return cursor.seek(time, direction) ? cursor.time : NaN;

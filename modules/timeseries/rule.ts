@@ -5,6 +5,7 @@ import {
   AGGREGATOR_NAMES,
   AGGREGATORS,
   type Aggregator,
+  BUCKET_NUMBERS,
   Bucket,
   bucketStart,
   type Grid,
@@ -15,13 +16,8 @@ import type { Series } from './series.js';
 
 /** Maximum rules per source series. Every insert updates every rule. */
 export const MAX_RULES = 256;
-export const RULE_NUMBERS = 19;
+export const RULE_NUMBERS = 7 + BUCKET_NUMBERS;
 const KEY_AT = 8 * RULE_NUMBERS;
-
-const BUCKET_FIELDS = [
-  ...(['nans', 'count', 'sum', 'mean', 'squares', 'min', 'max'] as const),
-  ...(['firstTime', 'first', 'lastTime', 'last', 'area'] as const),
-];
 
 export interface RuleShape extends Grid {
   readonly aggregator: Aggregator;
@@ -42,7 +38,7 @@ export class Rule implements RuleShape {
    * The statistics of the open bucket, including samples that have since expired. They exclude the source's last
    * sample, so that replacing that sample is cheap.
    */
-  settled = new Bucket();
+  settled: Bucket;
   readonly source: Series;
   private readonly index: number;
 
@@ -59,7 +55,7 @@ export class Rule implements RuleShape {
     this.missedFrom = next();
     const before = { time: next(), value: next() };
     this.before = before.time < 0 ? null : before;
-    for (const field of BUCKET_FIELDS) this.settled[field] = next();
+    this.settled = Bucket.read(numbers, at);
   }
 
   static allOf(source: Series): Rule[] {
@@ -139,6 +135,6 @@ function numbersOf(
   const { aggregator, alignment, before, duration, isOpen, missedFrom, settled } = rule;
   const numbers = [AGGREGATOR_NAMES.indexOf(aggregator), duration, alignment];
   numbers.push(Number(isOpen), missedFrom, before?.time ?? -1, before?.value ?? 0);
-  for (const field of BUCKET_FIELDS) numbers.push(settled[field]);
+  numbers.push(...settled.numbers);
   return numbers;
 }

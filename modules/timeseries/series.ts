@@ -1,6 +1,6 @@
 /**
- * A time series in the arena. Its blocks hold its labels, the key of its source, its rules (see rule.ts), and its
- * chunks of samples in timestamp order.
+ * A time series in the arena. Its blocks hold its labels, the key of its source, its rules (see rule.ts), its chunks
+ * of samples in timestamp order, and cached statistics (see summary-cache.ts).
  *
  * A chunk is a header of doubles, followed by samples encoded by coder.ts. Its last sample is stored only in the
  * header, because counters replace that sample repeatedly. Other changes, apart from appends, encode the chunk again.
@@ -18,6 +18,7 @@ import {
   SampleCoder,
 } from './coder.js';
 import { decodeLabels, encodeLabels, type Labels, labelTerms } from './labels.js';
+import { SummaryCache } from './summary-cache.js';
 
 /** The options are saved in this order. */
 const Option = {
@@ -28,7 +29,7 @@ const Option = {
   ignoredTime: 4,
   ignoredValue: 5,
 } as const;
-const Field = { samples: 6, rules: 7, hasSource: 8 } as const;
+const Field = { samples: 6, rules: 7, hasSource: 8, summaries: 9 } as const;
 const Block = { labels: 0, source: 1, rules: 2 } as const;
 /** The fields from `end` to `value` save the coder's state for the next append. */
 const Header = {
@@ -59,7 +60,7 @@ export type SeriesOptions = Record<OptionName, number> & { labels: Labels };
 
 export class Series extends BlockValue {
   constructor(keyspace: Keyspace) {
-    super(keyspace, 9);
+    super(keyspace, 10);
   }
 
   begin(options: SeriesOptions): void {
@@ -120,6 +121,12 @@ export class Series extends BlockValue {
   removeRules(first: number, count: number): void {
     this.remove(this.ruleBlock(first), count);
     this.setNumber(Field.rules, this.ruleCount - count);
+    this.summaries.remove(0, Infinity);
+  }
+
+  /** Its entries are valid only for ranges between the horizon and the last sample, excluding that sample. */
+  get summaries(): SummaryCache {
+    return new SummaryCache(this, Field.summaries);
   }
 
   /** COPY does not copy compaction rules, because a destination can have only one source. */
@@ -141,7 +148,7 @@ export class Series extends BlockValue {
   }
 
   get chunkCount(): number {
-    return this.blockCount - this.chunkBlock(0);
+    return this.blockCount - this.chunkBlock(0) - this.number(Field.summaries);
   }
 
   /** The newest sample. Its timestamp and value are NaN if the series is empty. */
@@ -170,6 +177,10 @@ export class Series extends BlockValue {
     return lowerBound(this.chunkCount, (chunk) => this.header(chunk, Header.lastTime), time);
   }
 
+  samplesIn(chunk: number): number {
+    return this.header(chunk, Header.count);
+  }
+
   decode(chunk: number): Run {
     const coder = new SampleCoder(this.read(this.chunkBlock(chunk), Uint8Array), HEADER_BYTES);
     const run = coder.readRun(this.header(chunk, Header.end));
@@ -183,7 +194,7 @@ export class Series extends BlockValue {
     return {
       startTimestamp: this.header(chunk, Header.firstTime),
       endTimestamp: this.header(chunk, Header.lastTime),
-      samples: this.header(chunk, Header.count),
+      samples: this.samplesIn(chunk),
       size: this.lengthOf(this.chunkBlock(chunk)),
     };
   }
@@ -191,15 +202,21 @@ export class Series extends BlockValue {
   /** Adds a sample, or replaces the one with the same timestamp. Ignores a sample that has already expired. */
   put(time: number, value: number): void {
     const last = this.last.time;
-    if (time === last) this.write(this.blockCount - 1, Float64Array)[Header.lastValue] = value;
-    else if (time > last || Number.isNaN(last)) this.append(time, value);
-    else if (time >= this.horizon) this.splice(this.chunkAt(time), time, time, value);
+    if (time === last) {
+      this.write(this.chunkBlock(this.chunkCount - 1), Float64Array)[Header.lastValue] = value;
+    } else if (time > last || Number.isNaN(last)) {
+      this.append(time, value);
+    } else if (time >= this.horizon) {
+      this.summaries.invalidate(time);
+      this.splice(this.chunkAt(time), time, time, value);
+    }
     this.dropExpiredChunks();
   }
 
   /** Appends up to `MAX_CHUNK_SAMPLES` samples, which must be newer than all existing ones. */
   appendRun(run: Run): void {
-    this.insertChunks(this.chunkCount, run, 0, run.times.length);
+    if (run.times.length === 0) return;
+    this.writeChunks('insert', this.chunkCount, run, 0, run.times.length);
     this.dropExpiredChunks();
   }
 
@@ -208,6 +225,8 @@ export class Series extends BlockValue {
     this.dropExpired();
     const before = this.number(Field.samples);
     this.removeRange(from, to);
+    // If the end of the series was deleted, appends could otherwise land in a cached range.
+    this.summaries.remove(this.last.time || 0, Infinity);
     return before - this.number(Field.samples);
   }
 
@@ -223,6 +242,7 @@ export class Series extends BlockValue {
   private dropExpiredChunks(): void {
     const { horizon } = this;
     if (horizon > 0 && this.header(0, Header.lastTime) < horizon) {
+      this.summaries.remove(0, horizon - 1);
       this.removeChunks(0, this.chunkAt(horizon));
     }
   }
@@ -231,6 +251,7 @@ export class Series extends BlockValue {
     const first = this.chunkAt(from);
     const last = Math.min(this.chunkAt(to), this.chunkCount - 1);
     if (from > to || first > last) return;
+    this.summaries.remove(from, to);
     this.splice(last, from, to);
     if (first === last) return;
     this.removeChunks(first + 1, last - first - 1);
@@ -244,8 +265,8 @@ export class Series extends BlockValue {
     const count = indexIn(run, to + 1) - start;
     run.times.splice(start, count, ...value.map(() => from));
     run.values.splice(start, count, ...value);
-    this.insertChunks(chunk + 1, run, 0, run.times.length);
-    this.removeChunks(chunk, 1);
+    if (run.times.length === 0) this.removeChunks(chunk, 1);
+    else this.writeChunks('replace', chunk, run, 0, run.times.length);
   }
 
   private append(time: number, value: number): void {
@@ -273,8 +294,7 @@ export class Series extends BlockValue {
     const end = this.header(chunk, Header.end);
     const { maxChunkBytes } = this;
     const isFull =
-      end + MAX_SAMPLE_BYTES > maxChunkBytes ||
-      this.header(chunk, Header.count) === MAX_CHUNK_SAMPLES;
+      end + MAX_SAMPLE_BYTES > maxChunkBytes || this.samplesIn(chunk) === MAX_CHUNK_SAMPLES;
     if (isFull) this.resize(block, end);
     else if (end + MAX_SAMPLE_BYTES > this.lengthOf(block)) {
       this.resize(block, Math.min(2 * end, maxChunkBytes));
@@ -282,9 +302,14 @@ export class Series extends BlockValue {
     return !isFull;
   }
 
-  /** Inserts a part of a run. One that is too large is halved, so that both chunks have room for further late samples. */
-  private insertChunks(chunk: number, run: Run, start: number, end: number): void {
-    if (start === end) return;
+  /** Encodes part of a run as a chunk. If it is too large, it is halved, which leaves room for more late samples. */
+  private writeChunks(
+    mode: 'insert' | 'replace',
+    chunk: number,
+    run: Run,
+    start: number,
+    end: number,
+  ): void {
     const { times, values } = run;
     const { isCompressed } = this;
     const last = end - 1;
@@ -294,10 +319,12 @@ export class Series extends BlockValue {
     }
     if (end - start > MAX_CHUNK_SAMPLES || coder.at > this.maxChunkBytes) {
       const middle = (start + end) >>> 1;
-      this.insertChunks(chunk, run, middle, end);
-      return this.insertChunks(chunk, run, start, middle);
+      this.writeChunks('insert', mode === 'replace' ? chunk + 1 : chunk, run, middle, end);
+      return this.writeChunks(mode, chunk, run, start, middle);
     }
-    this.insert(this.chunkBlock(chunk), SCRATCH.subarray(0, coder.at));
+    const replacedSamples = mode === 'replace' ? this.samplesIn(chunk) : 0;
+    this[mode](this.chunkBlock(chunk), SCRATCH.subarray(0, coder.at));
+    this.setNumber(Field.samples, this.number(Field.samples) - replacedSamples);
     const header = this.write(this.chunkBlock(chunk), Float64Array);
     header[Header.firstTime] = times[start] as number;
     this.extendHeader(header, end - start, coder, {
@@ -324,7 +351,7 @@ export class Series extends BlockValue {
 
   private removeChunks(first: number, count: number): void {
     for (let chunk = first; chunk < first + count; chunk++) {
-      this.setNumber(Field.samples, this.number(Field.samples) - this.header(chunk, Header.count));
+      this.setNumber(Field.samples, this.number(Field.samples) - this.samplesIn(chunk));
     }
     this.remove(this.chunkBlock(first), count);
   }

@@ -131,11 +131,14 @@ async function compareRange(random, call, samples) {
   ];
   const [isReverse, isFiltered, isRaw, showsEmpty] = [2, 3, 4, 2].map((n) => random.int(n) === 0);
   const to = from + random.int(300);
-  const passes = ([, value]) => !isFiltered || (value >= 0 && value <= 50);
+  const times = random.int(4) === 0 ? Array.from({ length: 60 }, () => random.int(to + 20)) : null;
+  const passes = ([time, value]) =>
+    (times === null || times.includes(time)) && (!isFiltered || (value >= 0 && value <= 50));
   const rows = isRaw
     ? samples.filter(([time]) => time >= from && time <= to).filter(passes)
     : buckets(samples, { ...grid, from, to, showsEmpty, passes });
   const request = [isReverse ? 'TS.REVRANGE' : 'TS.RANGE', 's', from, to, 'COUNT', count];
+  if (times !== null) request.push('FILTER_BY_TS', ...times);
   if (isFiltered) request.push('FILTER_BY_VALUE', 0, 50);
   if (!isRaw)
     request.push(
