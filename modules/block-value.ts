@@ -225,11 +225,14 @@ export abstract class BlockValue extends Collection {
  * Declares a type that is saved in its in-memory layout: the numbers as doubles, then the blocks as strings.
  *
  * @param collection - Its `isValid` is called after each load, because clients can send arbitrary data with RESTORE.
+ * @param derive - If given, block 0 holds derived data, such as an index, and is not saved. After a load, that block is
+ * empty when `isValid` runs, and `derive` must then rebuild it.
  */
 export function blockType<Value extends BlockValue & { isValid(): boolean }>(
   name: string,
   version: number,
   collection: new (keyspace: Keyspace) => Value,
+  derive?: (value: Value) => void,
 ): ValueType<Value> {
   return {
     name,
@@ -237,7 +240,7 @@ export function blockType<Value extends BlockValue & { isValid(): boolean }>(
     collection,
     *save(value, out) {
       for (let i = 0; i < value.numberCount; i++) out.double(value.number(i));
-      for (let i = 0; i < value.blockCount; i++) {
+      for (let i = derive ? 1 : 0; i < value.blockCount; i++) {
         const length = value.lengthOf(i);
         if (length <= PART_BYTES) out.string(value.read(i, Uint8Array));
         else {
@@ -254,8 +257,10 @@ export function blockType<Value extends BlockValue & { isValid(): boolean }>(
       if (from !== version) throw new RangeError(`its version is ${from}, not ${version}`);
       return filled(new collection(keyspace).create(), (value) => {
         for (let i = 0; i < value.numberCount; i++) value.setNumber(i, reader.double());
+        if (derive) value.insert(0, 0);
         while (reader.remaining > 0) value.insert(value.blockCount, reader.string());
         if (!value.isValid()) throw new RangeError('it is not valid');
+        derive?.(value);
       });
     },
   };

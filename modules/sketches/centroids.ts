@@ -17,9 +17,30 @@ export function totalWeight(centroids: Centroids): number {
   return total;
 }
 
-export function centroidsOf(observations: Float64Array): Centroids {
-  const sorted = observations.toSorted();
-  const centroids = new Float64Array(2 * observations.length).fill(1);
+/**
+ * Returns the observations in ascending order.
+ *
+ * @param prefix - The first observations, already sorted. Only the others need sorting.
+ */
+export function sortObservations(observations: Float64Array, prefix?: Float64Array): Float64Array {
+  if (prefix === undefined) return observations.toSorted();
+  const added = observations.subarray(prefix.length).toSorted();
+  const sorted = new Float64Array(observations.length);
+  let i = 0;
+  let j = 0;
+  while (i + j < sorted.length) {
+    const next = added[j] ?? Infinity;
+    // Unlike `<`, `Math.min` orders -0 before 0, as `toSorted` does.
+    const smallest = Math.min(prefix[i] ?? Infinity, next);
+    sorted[i + j] = smallest;
+    if (Object.is(smallest, next)) j++;
+    else i++;
+  }
+  return sorted;
+}
+
+export function centroidsOf(sorted: Float64Array): Centroids {
+  const centroids = new Float64Array(2 * sorted.length).fill(1);
   for (let i = 0; i < sorted.length; i++) centroids[2 * i] = sorted[i] as number;
   return centroids;
 }
@@ -61,19 +82,20 @@ export function compress(centroids: Centroids, compression: number): Centroids {
     } else {
       before += weightAt(centroids, last);
       last += 2;
-      centroids.copyWithin(last, at, at + 2);
+      centroids[last] = meanAt(centroids, at);
+      centroids[last + 1] = weightAt(centroids, at);
     }
   }
   return centroids.subarray(0, last + 2);
 }
 
-/** Binary search: the length of the prefix whose elements satisfy `holds`. */
-function countWhile(sorted: Float64Array, holds: (element: number) => boolean): number {
+/** Binary search: the number of leading indexes below `length` that satisfy `holds`. */
+function countWhile(length: number, holds: (index: number) => boolean): number {
   let low = 0;
-  let high = sorted.length;
+  let high = length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(sorted[middle] as number)) low = middle + 1;
+    if (holds(middle)) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -89,41 +111,47 @@ export class Distribution {
   readonly max: number;
   private readonly centroids: Centroids;
   private readonly ranks: Float64Array;
-  private readonly values: Float64Array;
 
   constructor(centroids: Centroids) {
     this.centroids = centroids;
     this.ranks = new Float64Array(centroids.length);
-    this.values = centroids.map((_, at) => meanAt(centroids, at & ~1));
     for (let at = 0; at < centroids.length; at += 2) {
       const weight = weightAt(centroids, at);
       this.ranks[at] = this.total + (weight === 1 ? 0 : weight / 2);
       this.ranks[at + 1] = this.total + (weight === 1 ? 1 : weight / 2);
       this.total += weight;
     }
-    this.min = this.values[0] ?? NaN;
-    this.max = this.values.at(-1) ?? NaN;
+    this.min = centroids[0] ?? NaN;
+    this.max = centroids.at(-2) ?? NaN;
+  }
+
+  get bytes(): number {
+    return this.centroids.buffer.byteLength + this.ranks.byteLength;
   }
 
   /** @param rank - From 0 to `total`. */
   valueAt(rank: number): number {
-    const next = countWhile(this.ranks, (point) => point <= rank);
+    const next = countWhile(this.ranks.length, (i) => this.pointRank(i) <= rank);
     if (next === 0) return this.min;
     if (next === this.ranks.length) return this.max;
-    const [from, low] = this.point(next - 1);
-    const [to, high] = this.point(next);
+    const from = this.pointRank(next - 1);
+    const low = this.pointValue(next - 1);
+    const to = this.pointRank(next);
+    const high = this.pointValue(next);
     return interpolate(low, high, (rank - from) / (to - from));
   }
 
   /** The number of observations below a value, and half of those that equal it. */
   rankOf(value: number): number {
-    const below = countWhile(this.values, (point) => point < value);
-    const upTo = countWhile(this.values, (point) => point <= value);
-    if (below < upTo) return (this.point(below)[0] + this.point(upTo - 1)[0]) / 2;
+    const below = countWhile(this.ranks.length, (i) => this.pointValue(i) < value);
+    const upTo = countWhile(this.ranks.length, (i) => this.pointValue(i) <= value);
+    if (below < upTo) return (this.pointRank(below) + this.pointRank(upTo - 1)) / 2;
     if (below === 0) return 0;
-    if (below === this.values.length) return this.total;
-    const [from, low] = this.point(below - 1);
-    const [to, high] = this.point(below);
+    if (below === this.ranks.length) return this.total;
+    const from = this.pointRank(below - 1);
+    const low = this.pointValue(below - 1);
+    const to = this.pointRank(below);
+    const high = this.pointValue(below);
     const scale = Number.isFinite(high - low) ? 1 : 0.5;
     return interpolate(from, to, (value * scale - low * scale) / (high * scale - low * scale));
   }
@@ -143,7 +171,11 @@ export class Distribution {
     return sum / (end - first) / scale;
   }
 
-  private point(i: number): [rank: number, value: number] {
-    return [this.ranks[i] as number, this.values[i] as number];
+  private pointRank(i: number): number {
+    return this.ranks[i] as number;
+  }
+
+  private pointValue(i: number): number {
+    return meanAt(this.centroids, i & ~1);
   }
 }

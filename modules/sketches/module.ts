@@ -4,7 +4,8 @@ import { COUNT_MIN_COMMANDS, COUNT_MIN_TYPE } from './count-min.js';
 import { CUCKOO_LIMITS, CUCKOO_TYPE } from './cuckoo.js';
 import { CUCKOO_COMMANDS } from './cuckoo-commands.js';
 import { MAX_BYTES, type SketchSettings } from './family.js';
-import { T_DIGEST_COMMANDS, T_DIGEST_TYPE } from './t-digest.js';
+import { T_DIGEST_TYPE } from './t-digest.js';
+import { T_DIGEST_COMMANDS } from './t-digest-commands.js';
 import { TOP_K_TYPE } from './top-k.js';
 import { TOP_K_COMMANDS } from './top-k-commands.js';
 

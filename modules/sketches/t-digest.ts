@@ -1,46 +1,30 @@
 /**
- * A t-digest, and TDIGEST.*. Block 0 has its centroids, and block 1 the observations that came since they were made. A
- * read merges the two in a copy: if it changed the digest, that would differ from its replicas.
+ * A t-digest: centroids, and a buffer of the observations that have not been merged into them yet. A query combines the
+ * two in a copy, because merging them in place would make the digest differ from its replicas.
  */
-import {
-  BlockValue,
-  blockType,
-  type Call,
-  type Keyspace,
-  type Refusal,
-  refusal,
-  writeValue,
-  wrongArity,
-} from '../module.js';
+import { BlockValue, blockType, filled, type Keyspace } from '../module.js';
 import {
   type Centroids,
   centroidsOf,
   compress,
   Distribution,
   mergeSorted,
+  sortObservations,
   totalWeight,
 } from './centroids.js';
-import {
-  changed,
-  commandsOf,
-  type Host,
-  maxBytes,
-  readInteger,
-  replyEach,
-  replyInfo,
-  SketchKeys,
-  TOO_LARGE,
-} from './family.js';
+import { DistributionCache } from './distribution-cache.js';
 import { isIntegerIn } from './numbers.js';
 
 const Field = { compression: 0, mergedWeight: 1, unmerged: 2, compressions: 3 } as const;
-const Block = { merged: 0, unmerged: 1 } as const;
-const CENTROID_BYTES = 16;
-/** Each read takes time in proportion to the compression. */
-const MAX_COMPRESSION = 100_000;
+const Block = { derived: 0, merged: 1, unmerged: 2, count: 3 } as const;
+/** The doubles of the derived block: the extremes of the unmerged observations, and an ID in the `DistributionCache`. */
+const Derived = { min: 0, max: 1, cacheId: 2, count: 3 } as const;
+export const CENTROID_BYTES = 16;
+/** The first query after a write takes time proportional to the compression. */
+export const MAX_COMPRESSION = 100_000;
 
 /** The number of centroids and observations at which they are merged. */
-const capacityFor = (compression: number) => 6 * compression + 10;
+export const capacityFor = (compression: number) => 6 * compression + 10;
 
 class TDigest extends BlockValue {
   constructor(keyspace: Keyspace) {
@@ -59,30 +43,74 @@ class TDigest extends BlockValue {
     return this.get('mergedWeight') + this.get('unmerged');
   }
 
-  /** A copy of all that it holds. */
+  /** The smallest observation, or NaN if there is none. */
+  get min(): number {
+    if (this.observations === 0) return NaN;
+    const merged = this.read(Block.merged, Float64Array)[0] ?? Infinity;
+    const unmerged = this.numberIn(Block.derived, Derived.min);
+    // Of 0 and -0, the merged one comes first, as in `mergeSorted`.
+    return merged === unmerged ? merged : Math.min(merged, unmerged);
+  }
+
+  /** The largest observation, or NaN if there is none. */
+  get max(): number {
+    if (this.observations === 0) return NaN;
+    const merged = this.read(Block.merged, Float64Array).at(-2) ?? -Infinity;
+    const unmerged = this.numberIn(Block.derived, Derived.max);
+    return merged === unmerged ? unmerged : Math.max(merged, unmerged);
+  }
+
+  /** A copy of the centroids, with one more for each unmerged observation. */
   get centroids(): Centroids {
-    const unmerged = this.read(Block.unmerged, Float64Array).subarray(0, this.get('unmerged'));
-    return mergeSorted(this.read(Block.merged, Float64Array), centroidsOf(unmerged));
+    return this.centroidsWith(sortObservations(this.buffer));
   }
 
-  /** Unmerged observations between heavy centroids would distort the interpolation, so they are compressed first. */
   get distribution(): Distribution {
-    const { centroids } = this;
-    const isMixed = this.merged > 0 && this.get('unmerged') > 0;
-    return new Distribution(isMixed ? compress(centroids, this.get('compression')) : centroids);
+    const { arena, cache, cacheId } = this;
+    const cached = cache.get(cacheId);
+    // The buffer only grows until `fill` drops the cache entry, so the same length means the same contents.
+    if (cached?.sorted.length === this.get('unmerged')) return cached.distribution;
+    const sorted = sortObservations(this.buffer, cached?.sorted);
+    const centroids = this.centroidsWith(sorted);
+    // Single observations between heavy centroids would distort the interpolation, so they are compressed first.
+    const isMixed = this.merged > 0 && sorted.length > 0;
+    const distribution = new Distribution(
+      isMixed ? compress(centroids, this.get('compression')).slice() : centroids,
+    );
+    cache.delete(arena, cacheId);
+    this.write(Block.derived, Float64Array)[Derived.cacheId] = cache.add(arena, {
+      sorted,
+      distribution,
+    });
+    return distribution;
   }
 
-  /** Replaces all that it holds. */
+  /** Replaces the contents of the digest, or initializes a new one. */
   fill(centroids: Centroids, compression = this.get('compression')): void {
     const kept = compress(centroids, compression);
-    this.insert(Block.merged, new Uint8Array(kept.buffer, 0, kept.byteLength));
-    this.insert(Block.unmerged, 0);
-    this.remove(2, this.blockCount - 2);
+    while (this.blockCount < Block.count) this.insert(this.blockCount, 0);
+    this.replace(Block.merged, new Uint8Array(kept.buffer, 0, kept.byteLength));
+    this.replace(Block.unmerged, 0);
     this.setNumber(Field.compression, compression);
     this.setNumber(Field.mergedWeight, totalWeight(kept));
     this.setNumber(Field.unmerged, 0);
     const compressions = Math.min(this.get('compressions') + 1, Number.MAX_SAFE_INTEGER);
     this.setNumber(Field.compressions, kept.length === 0 ? 0 : compressions);
+    this.rebuildDerived();
+  }
+
+  rebuildDerived(): void {
+    this.cache.delete(this.arena, this.cacheId);
+    this.replace(Block.derived, 8 * Derived.count);
+    this.write(Block.derived, Float64Array).set([Infinity, -Infinity]);
+    for (const value of this.buffer) this.updateExtremes(value);
+  }
+
+  /** A copy can diverge from the original, so it must not share its cache entry. */
+  override duplicate(): this {
+    return filled(super.duplicate(), (copy) => {
+      copy.write(Block.derived, Float64Array)[Derived.cacheId] = 0;
+    });
   }
 
   add(value: number): void {
@@ -95,6 +123,7 @@ class TDigest extends BlockValue {
     }
     this.write(Block.unmerged, Float64Array)[count] = value;
     this.setNumber(Field.unmerged, count + 1);
+    this.updateExtremes(value);
   }
 
   isValid(): boolean {
@@ -103,176 +132,53 @@ class TDigest extends BlockValue {
     const isInOrder = (mean: number, at: number) =>
       Number.isFinite(mean) && mean >= (merged[at - 2] ?? mean);
     return (
-      this.blockCount === 2 &&
+      this.blockCount === Block.count &&
       isIntegerIn(this.get('compression'), 1, MAX_COMPRESSION) &&
       isIntegerIn(this.get('unmerged'), 0, unmerged.length) &&
       [this.merged, this.observations, this.get('compressions')].every((count) =>
         isIntegerIn(count, 0),
       ) &&
-      merged.every((one, at) => (at % 2 === 0 ? isInOrder(one, at) : isIntegerIn(one, 1))) &&
+      merged.every((number, at) =>
+        at % 2 === 0 ? isInOrder(number, at) : isIntegerIn(number, 1),
+      ) &&
       unmerged.every(Number.isFinite) &&
       totalWeight(merged) === this.get('mergedWeight')
     );
   }
+
+  protected override freeElements(): boolean {
+    this.cache.delete(this.arena, this.cacheId);
+    return super.freeElements();
+  }
+
+  private get buffer(): Float64Array {
+    return this.read(Block.unmerged, Float64Array).subarray(0, this.get('unmerged'));
+  }
+
+  private get cache(): DistributionCache {
+    return this.keyspace.singleton(DistributionCache);
+  }
+
+  /** 0 if the digest has not been queried, or is not fully initialized. */
+  private get cacheId(): number {
+    const isInitialized = this.blockCount > 0 && this.lengthOf(Block.derived) > 0;
+    return isInitialized ? this.numberIn(Block.derived, Derived.cacheId) : 0;
+  }
+
+  private centroidsWith(sorted: Float64Array): Centroids {
+    return mergeSorted(this.read(Block.merged, Float64Array), centroidsOf(sorted));
+  }
+
+  private updateExtremes(value: number): void {
+    const min = this.numberIn(Block.derived, Derived.min);
+    const max = this.numberIn(Block.derived, Derived.max);
+    if (min < value && value < max) return;
+    const derived = this.write(Block.derived, Float64Array);
+    derived[Derived.min] = Math.min(min, value);
+    derived[Derived.max] = Math.max(max, value);
+  }
 }
 
-export const T_DIGEST_TYPE = blockType('td-digest', 1, TDigest);
-
-const failure = (text: string) => refusal('ERR', `T-Digest: ${text}`);
-const BAD_VALUE = failure('error parsing val parameter');
-const BAD_QUANTILE = failure('quantile should be in [0,1]');
-const BAD_RANK = failure('rank needs to be non negative');
-const BAD_COMPRESSION = failure(
-  `compression parameter needs to be an integer from 1 to ${MAX_COMPRESSION}`,
+export const T_DIGEST_TYPE = blockType('td-digest', 1, TDigest, (digest) =>
+  digest.rebuildDerived(),
 );
-const WRONG_KEYWORD = failure('wrong keyword');
-const OVERFLOW = failure('overflow detected');
-
-const KEYS = new SketchKeys(
-  T_DIGEST_TYPE,
-  failure('key does not exist'),
-  failure('key already exists'),
-);
-const command = commandsOf('tdigest');
-
-const readObservation = (call: Call, i: number) => call.double(i, BAD_VALUE);
-const readRank = (call: Call, i: number) => readInteger(call, i, BAD_RANK, 0, Infinity);
-const readQuantile = (call: Call, i: number) => readDouble(call, i, BAD_QUANTILE, 0, 1);
-
-export const T_DIGEST_COMMANDS = [
-  command('TDIGEST.CREATE', -2, 'writes', 'slow', (call, host) => {
-    if (call.argc !== 2 && call.argc !== 4) throw wrongArity('tdigest.create');
-    if (call.argc === 4 && !call.is(2, 'compression')) throw WRONG_KEYWORD;
-    const compression =
-      call.argc === 2 ? 100 : readInteger(call, 3, BAD_COMPRESSION, 1, MAX_COMPRESSION);
-    const bytes = CENTROID_BYTES * capacityFor(compression);
-    KEYS.create(call, host, bytes, (digest) => digest.fill(new Float64Array(0), compression));
-    changed(call, 'tdigest.create');
-    call.reply.ok();
-  }),
-
-  command('TDIGEST.RESET', 2, 'removes', 'fast', (call) => {
-    KEYS.write(call).fill(new Float64Array(0));
-    changed(call, 'tdigest.reset');
-    call.reply.ok();
-  }),
-
-  command('TDIGEST.ADD', -3, 'writes', 'slow', (call) => {
-    const digest = KEYS.write(call);
-    for (let i = 2; i < call.argc; i++) {
-      readDouble(call, i, BAD_VALUE, -Number.MAX_VALUE, Number.MAX_VALUE);
-    }
-    if (!isIntegerIn(digest.observations + call.argc, 0)) throw OVERFLOW;
-    for (let i = 2; i < call.argc; i++) digest.add(call.double(i));
-    changed(call, 'tdigest.add');
-    call.reply.ok();
-  }),
-
-  command('TDIGEST.MERGE', -4, 'merges', 'slow', merge),
-  command('TDIGEST.MIN', 2, 'reads', 'fast', (call) =>
-    call.reply.double(KEYS.read(call).distribution.min),
-  ),
-  command('TDIGEST.MAX', 2, 'reads', 'fast', (call) =>
-    call.reply.double(KEYS.read(call).distribution.max),
-  ),
-
-  query('TDIGEST.QUANTILE', readQuantile, 'double', (all, quantile) =>
-    all.valueAt(quantile * all.total),
-  ),
-  query('TDIGEST.CDF', readObservation, 'double', (all, value) => all.rankOf(value) / all.total),
-  query('TDIGEST.BYRANK', readRank, 'double', (all, rank) =>
-    rank < all.total ? all.valueAt(rank + 0.5) : Infinity,
-  ),
-  query('TDIGEST.BYREVRANK', readRank, 'double', (all, rank) =>
-    rank < all.total ? all.valueAt(all.total - rank - 0.5) : -Infinity,
-  ),
-  query('TDIGEST.RANK', readObservation, 'integer', (all, value) =>
-    value < all.min ? -1 : roundRank(all.rankOf(value)),
-  ),
-  query('TDIGEST.REVRANK', readObservation, 'integer', (all, value) =>
-    value > all.max ? -1 : roundRank(all.total - all.rankOf(value)),
-  ),
-
-  command('TDIGEST.TRIMMED_MEAN', 4, 'reads', 'slow', (call) => {
-    const all = KEYS.read(call).distribution;
-    const low = readQuantile(call, 2);
-    const high = readQuantile(call, 3);
-    if (low >= high) throw failure('low_cut_percentile should be lower than high_cut_percentile');
-    call.reply.double(all.meanBetween(Math.floor(low * all.total), Math.ceil(high * all.total)));
-  }),
-
-  command('TDIGEST.INFO', 2, 'reads', 'slow', (call) => {
-    const digest = KEYS.read(call);
-    replyInfo(call, {
-      Compression: digest.get('compression'),
-      Capacity: capacityFor(digest.get('compression')),
-      'Merged nodes': digest.merged,
-      'Unmerged nodes': digest.get('unmerged'),
-      'Merged weight': digest.get('mergedWeight'),
-      'Unmerged weight': digest.get('unmerged'),
-      Observations: digest.observations,
-      'Total compressions': digest.get('compressions'),
-      'Memory usage': digest.bytes(),
-    });
-  }),
-];
-
-/** Rounds halves down, so that the smallest of distinct values has rank 0. */
-function roundRank(rank: number): number {
-  return Math.abs(Math.ceil(rank - 0.5));
-}
-
-function readDouble(call: Call, i: number, error: Refusal, min: number, max: number): number {
-  const value = call.double(i, error);
-  if (value < min || value > max) throw error;
-  return value;
-}
-
-/** Declares a command that returns one estimate per argument. An empty digest gives NaN, or -2 for integer results. */
-function query(
-  name: string,
-  read: (call: Call, i: number) => number,
-  kind: 'double' | 'integer',
-  estimate: (all: Distribution, argument: number) => number,
-) {
-  const emptyResult = kind === 'double' ? NaN : -2;
-  return command(name, -3, 'reads', 'slow', (call) => {
-    const all = KEYS.read(call).distribution;
-    // Validate all arguments before the reply begins.
-    for (let i = 2; i < call.argc; i++) read(call, i);
-    replyEach(call, (i) =>
-      call.reply[kind](all.total === 0 ? emptyResult : estimate(all, read(call, i))),
-    );
-  });
-}
-
-function merge(call: Call, host: Host): void {
-  const end = 3 + readInteger(call, 2, failure('numkeys needs to be a positive integer'), 1);
-  if (end > call.argc) throw wrongArity('tdigest.merge');
-  const target = writeValue(call, 1, T_DIGEST_TYPE);
-  let kept = target;
-  let requestedCompression = 0;
-  let highestCompression = 0;
-  for (let i = end; i < call.argc; i++) {
-    if (call.is(i, 'compression')) {
-      requestedCompression = readInteger(call, ++i, BAD_COMPRESSION, 1, MAX_COMPRESSION);
-    } else if (call.is(i, 'override')) kept = null;
-    else throw WRONG_KEYWORD;
-  }
-  for (let i = 3; i < end; i++) {
-    highestCompression = Math.max(highestCompression, KEYS.read(call, i).get('compression'));
-  }
-  const compression = requestedCompression || (kept?.get('compression') ?? highestCompression);
-  const bytes = CENTROID_BYTES * capacityFor(compression);
-  if (bytes > maxBytes(call, host)) throw TOO_LARGE;
-  let all = kept?.centroids ?? new Float64Array(0);
-  for (let i = 3; i < end; i++) {
-    if (all.byteLength > bytes) all = compress(all, compression);
-    all = mergeSorted(all, KEYS.read(call, i).centroids);
-    if (!isIntegerIn(totalWeight(all), 0)) throw OVERFLOW;
-  }
-  if (target === null) KEYS.create(call, host, bytes, (digest) => digest.fill(all, compression));
-  else target.fill(all, compression);
-  changed(call, 'tdigest.merge');
-  call.reply.ok();
-}

@@ -3,10 +3,11 @@
  *
  * The table has `depth` rows of `width` cells, each with a fingerprint and a count. An item that finds a different
  * fingerprint in its cell decrements the count with probability `decay ^ count`, and takes over the cell at 0. A
- * min-heap holds the `k` items with the highest counts. A heap entry with count 0 is free.
+ * min-heap holds the `k` items with the highest counts.
  *
- *   block 0     the table, as 32-bit words
- *   block 1     the heap, with three words per entry: count, fingerprint, and the item's block
+ *   block 0     the index of the heap, which is not saved
+ *   block 1     the table, as 32-bit words
+ *   block 2     the heap (see top-k-heap.ts)
  *   the others  the items
  *
  * Source: Gong, Yang, Zhang, Li, Uhlig, Chen, Uden, Li, "HeavyKeeper: An Accurate Algorithm for Finding Top-k Elephant
@@ -14,15 +15,16 @@
  */
 import { BlockValue, blockType, type Keyspace } from '../module.js';
 import { cellOf, hashOf, type ItemHash, isIntegerIn, MAX_DEPTH, mix } from './numbers.js';
+import { Entry, FIRST_ITEM, indexBytes, TopKHeap } from './top-k-heap.js';
 
 /** `draws` is the state of the sketch's random generator. It is saved, so that replicas draw the same numbers. */
 const Field = { k: 0, width: 1, depth: 2, decay: 3, draws: 4 } as const;
-const Block = { table: 0, heap: 1, items: 2 } as const;
-const Entry = { fingerprint: 1, item: 2, words: 3 } as const;
+const Block = { index: 0, table: 1, heap: 2, items: 3 } as const;
 const MAX_COUNT = 0xffff_ffff;
 
-/** An item is looked for in the whole heap. */
 export const MAX_K = 100_000;
+
+const blockOf = (itemNumber: number) => Block.items + itemNumber - FIRST_ITEM;
 
 export type TopKShape = Readonly<Record<'k' | 'width' | 'depth' | 'decay', number>>;
 
@@ -51,8 +53,14 @@ class TopK extends BlockValue {
     this.setNumber(Field.width, width);
     this.setNumber(Field.depth, depth);
     this.setNumber(Field.decay, decay);
+    this.insert(Block.index, indexBytes(k));
     this.insert(Block.table, 8 * width * depth);
     this.insert(Block.heap, 4 * Entry.words * k);
+  }
+
+  rebuildIndex(): void {
+    this.replace(Block.index, indexBytes(this.shape.k));
+    this.writeHeap().buildIndex();
   }
 
   get shape(): TopKShape {
@@ -68,32 +76,34 @@ class TopK extends BlockValue {
   add(item: Uint8Array, amount: number): Uint8Array | null {
     const hash = hashOf(item);
     const count = this.addToTable(hash, amount);
-    const heap = this.write(Block.heap, Uint32Array);
-    if (count === 0 || count < (heap[0] as number)) return null;
-    const at = this.findEntry(item, hash);
-    if (at >= 0) {
-      heap[at] = Math.max(heap[at] as number, count);
-      sink(heap, at);
+    const heap = this.writeHeap();
+    const minimum = heap.countAt(0);
+    if (count === 0 || count < minimum) return null;
+    const position = this.findEntry(heap, item, hash);
+    if (position >= 0) {
+      heap.raiseCount(position, count);
       return null;
     }
-    const block = heap[0] === 0 ? this.blockCount : (heap[Entry.item] as number);
-    const expelled = heap[0] === 0 ? null : this.read(block, Uint8Array).slice();
-    if (expelled === null) this.insert(block, item);
-    else this.replace(block, item);
-    heap.set([count, hash.fingerprint, block]);
-    sink(heap, 0);
+    const isFull = minimum > 0;
+    const itemNumber = isFull ? heap.itemAt(0) : FIRST_ITEM + this.listLength;
+    const expelled = isFull ? this.readItem(itemNumber).slice() : null;
+    if (isFull) this.replace(blockOf(itemNumber), item);
+    else this.insert(blockOf(itemNumber), item);
+    heap.replaceMinimum(count, hash.fingerprint, itemNumber);
     return expelled;
   }
 
   has(item: Uint8Array): boolean {
-    return this.findEntry(item, hashOf(item)) >= 0;
+    return this.findEntry(this.readHeap(), item, hashOf(item)) >= 0;
   }
 
   count(item: Uint8Array): number {
     const hash = hashOf(item);
     const table = this.read(Block.table, Uint32Array);
     const { depth, width } = this.shape;
-    let count = this.read(Block.heap, Uint32Array)[this.findEntry(item, hash)] ?? 0;
+    const heap = this.readHeap();
+    const position = this.findEntry(heap, item, hash);
+    let count = position < 0 ? 0 : heap.countAt(position);
     for (let row = 0; row < depth; row++) {
       const at = 2 * cellOf(hash, row, width);
       if (table[at] === hash.fingerprint) count = Math.max(count, table[at + 1] as number);
@@ -107,11 +117,13 @@ class TopK extends BlockValue {
 
   /** The items of the heap, the most frequent first. */
   *list(): Generator<[item: Uint8Array, count: number], void> {
-    const heap = this.read(Block.heap, Uint32Array);
-    const places = new Uint32Array(this.shape.k).map((_, i) => i * Entry.words);
-    places.sort((a, b) => (heap[b] as number) - (heap[a] as number));
-    for (const at of places.subarray(0, this.listLength)) {
-      yield [this.read(heap[at + Entry.item] as number, Uint8Array), heap[at] as number];
+    const heap = this.readHeap();
+    const positions = new Uint32Array(this.listLength).map((_, i) =>
+      heap.positionOf(FIRST_ITEM + i),
+    );
+    positions.sort((a, b) => heap.countAt(b) - heap.countAt(a) || a - b);
+    for (const position of positions) {
+      yield [this.readItem(heap.itemAt(position)), heap.countAt(position)];
     }
   }
 
@@ -126,12 +138,12 @@ class TopK extends BlockValue {
       this.lengthOf(Block.heap) === 4 * Entry.words * k;
     if (!hasShape || !hasDecayState || !hasBlocks) return false;
     const heap = this.read(Block.heap, Uint32Array);
-    const blocks = heap.filter(
+    const itemNumbers = heap.filter(
       (_, at) => at % Entry.words === Entry.item && heap[at - Entry.item] !== 0,
     );
     return (
-      blocks.length === this.listLength &&
-      blocks.sort().every((block, i) => block === Block.items + i)
+      itemNumbers.length === this.listLength &&
+      itemNumbers.sort().every((itemNumber, i) => itemNumber === FIRST_ITEM + i)
     );
   }
 
@@ -171,32 +183,25 @@ class TopK extends BlockValue {
     return count === 0 ? left + 1 : 0;
   }
 
-  /** The index of the first word of the item's place in the heap, or -1. */
-  private findEntry(item: Uint8Array, { fingerprint }: ItemHash): number {
-    const heap = this.read(Block.heap, Uint32Array);
-    for (let at = 0; at < heap.length; at += Entry.words) {
-      if (heap[at + Entry.fingerprint] !== fingerprint || heap[at] === 0) continue;
-      if (Buffer.compare(this.read(heap[at + Entry.item] as number, Uint8Array), item) === 0) {
-        return at;
-      }
-    }
-    return -1;
+  /** The item's position in the heap, or -1. */
+  private findEntry(heap: TopKHeap, item: Uint8Array, { fingerprint }: ItemHash): number {
+    return heap.find(
+      fingerprint,
+      (candidate) => Buffer.compare(this.readItem(candidate), item) === 0,
+    );
+  }
+
+  private readItem(itemNumber: number): Uint8Array {
+    return this.read(blockOf(itemNumber), Uint8Array);
+  }
+
+  private readHeap(): TopKHeap {
+    return new TopKHeap(this.read(Block.heap, Uint32Array), this.read(Block.index, Uint32Array));
+  }
+
+  private writeHeap(): TopKHeap {
+    return new TopKHeap(this.write(Block.heap, Uint32Array), this.write(Block.index, Uint32Array));
   }
 }
 
-/** Restores the heap after a count has risen. It sinks past equal counts too, so the item is not the next to leave. */
-function sink(heap: Uint32Array, from: number): void {
-  const countAt = (at: number) => heap[at] ?? Infinity;
-  const moved = heap.slice(from, from + Entry.words);
-  let at = from;
-  for (;;) {
-    const left = 2 * at + Entry.words;
-    const child = countAt(left + Entry.words) < countAt(left) ? left + Entry.words : left;
-    if (countAt(child) > (moved[0] as number)) break;
-    heap.copyWithin(at, child, child + Entry.words);
-    at = child;
-  }
-  heap.set(moved, at);
-}
-
-export const TOP_K_TYPE = blockType('topk-list', 1, TopK);
+export const TOP_K_TYPE = blockType('topk-list', 1, TopK, (sketch) => sketch.rebuildIndex());

@@ -127,6 +127,58 @@ t.test('a t-digest is near in rank, and nearer at the tails', async (t) => {
   }
 });
 
+t.test('t-digest queries agree with a freshly loaded copy after every change', async (t) => {
+  const random = seeded(t);
+  const { raw, run, server } = await startWithSeries(t);
+  await run('TDIGEST.CREATE a COMPRESSION 2; COPY a b');
+  for (let step = 0; step < runSize(300, 5000); step++) {
+    const [key, other] = oneOf(random, ['ab', 'ba']);
+    const values = times(1 + random.int(4), () => oneOf(random, ['-0', 0, random.int(40) - 9]));
+    const rare = [
+      `COPY ${other} ${key} REPLACE`,
+      `TDIGEST.RESET ${key}`,
+      `TDIGEST.MERGE ${key} 1 ${other}`,
+    ];
+    if (random.int(5) === 0) await run(oneOf(random, rare));
+    if (random.int(5) > 0) raw('TDIGEST.ADD', key, ...values);
+    if (random.int(3) === 0) continue;
+    raw('RESTORE', 'fresh', 0, raw('DUMP', key), 'REPLACE');
+    const quantiles = (name) => raw('TDIGEST.QUANTILE', name, ...times(11, (i) => i / 10));
+    const expected = quantiles('fresh');
+    assert.deepEqual(quantiles(key), expected);
+    for (const name of [key, 'fresh']) {
+      assert.deepEqual(
+        [raw('TDIGEST.MIN', name), raw('TDIGEST.MAX', name)],
+        [expected[0], expected[10]],
+      );
+    }
+  }
+  const cacheBytes = [];
+  for (let i = 0; i < 40; i++) {
+    await run(`TDIGEST.CREATE ${i}; TDIGEST.ADD ${i} 1; TDIGEST.CDF ${i} 1`);
+    cacheBytes.push(server.engine.context.arena.bufferBytes);
+  }
+  t.equal(cacheBytes[39], cacheBytes[35], 'the cache is bounded');
+});
+
+t.test('Top-K finds exactly the items on its list, also after a copy or a reload', async (t) => {
+  const random = seeded(t);
+  const { call, raw, run } = await startWithSeries(t);
+  const items = times(30, String);
+  const listed = new Set();
+  await run('TOPK.RESERVE k 7 50 3 0.9');
+  for (let step = 0; step < runSize(300, 5000); step++) {
+    if (random.int(20) === 0) raw('RESTORE', 'k', 0, raw('DUMP', 'k'), 'REPLACE');
+    if (random.int(20) === 0) await run('COPY k copy REPLACE; TOPK.INCRBY copy new 9999');
+    await call('TOPK.INCRBY', 'k', oneOf(random, items), random.int(1 + step));
+    const list = await run('TOPK.LIST k');
+    const found = raw('TOPK.QUERY', 'k', ...items);
+    assert.deepEqual(items.filter((_, i) => found[i]).sort(), list.sort());
+    for (const item of list) listed.add(item);
+  }
+  t.ok(listed.size > 14, 'items were displaced');
+});
+
 t.test('small sketches give exact replies', async (t) => {
   const client = new ExactClient((await startWithSeries(t, { emulate: 'redis' })).server);
   const ask = (line) =>
