@@ -64,19 +64,17 @@ export class Series extends BlockValue {
   }
 
   begin(options: SeriesOptions): void {
-    this.insert(Block.labels, 0);
+    this.insert(Block.labels, encodeLabels(options.labels));
     this.insert(Block.source, 0);
     this.configure(options);
   }
 
-  /** If the series is stored at a key, its labels may change only within `changeTerms`. */
-  configure(options: Partial<SeriesOptions>): void {
+  configure(options: Partial<Record<OptionName, number>>): void {
     this.dropExpired();
-    if (options.labels !== undefined) this.replace(Block.labels, encodeLabels(options.labels));
     for (const name of OPTION_NAMES) {
       this.setNumber(Option[name], options[name] ?? this.option(name));
     }
-    this.dropExpiredChunks();
+    this.dropExpired();
   }
 
   option(name: OptionName): number {
@@ -89,6 +87,11 @@ export class Series extends BlockValue {
 
   get labels(): Labels {
     return decodeLabels(this.read(Block.labels, Uint8Array));
+  }
+
+  /** Must be called within `changeTerms`, which updates the index. */
+  replaceLabels(encoded: Uint8Array): void {
+    this.replace(Block.labels, encoded);
   }
 
   get terms(): Iterable<Uint8Array> {

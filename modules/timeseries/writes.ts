@@ -53,8 +53,13 @@ export function alter(call: Call): void {
   const args = new SeriesArguments(call, 2);
   while (args.hasMore) readOption(args, options);
   const target = requireSeries(call, 1);
-  const terms = labelTerms(encodeLabels(options.labels ?? target.series.labels));
-  changeTerms(call, 1, SERIES_TYPE, terms, (series) => series.configure(options));
+  if (options.labels !== undefined) {
+    const encoded = encodeLabels(options.labels);
+    changeTerms(call, 1, SERIES_TYPE, labelTerms(encoded), (series) =>
+      series.replaceLabels(encoded),
+    );
+  }
+  target.series.configure(options);
   target.changed('ts.alter');
   call.reply.ok();
 }
