@@ -22,6 +22,7 @@ export type { Database } from '../datatypes/keyspace/database.js';
 export type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 export type { Arena, Ref } from '../datatypes/store/arena.js';
 export { Collection, filled } from '../datatypes/store/collection.js';
+export type { IndexTerm } from '../datatypes/store/records/term-index.js';
 export type { ModuleReader, ModuleWriter } from '../persistence/rdb/modules.js';
 export type { AofRequests } from '../persistence/values/aof-requests.js';
 export type {

@@ -4,6 +4,7 @@ import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import type { Collection } from '../datatypes/store/collection.js';
 import { Encoding, type Type } from '../datatypes/store/entry.js';
+import type { IndexTerm } from '../datatypes/store/records/term-index.js';
 import type { ValueType } from '../persistence/values/module.js';
 import { Misuse } from '../protocol/misuse.js';
 import { NO_SUCH_KEY, WRONG_TYPE } from '../protocol/refusals/common.js';
@@ -109,7 +110,7 @@ export function forEachValue<T extends Collection>(
   { db, keyspace }: Call,
   type: ValueType<T>,
   visit: (value: T, key: () => Uint8Array) => void,
-  termGroups: readonly Iterable<Uint8Array>[] = [],
+  termGroups: readonly Iterable<IndexTerm>[] = [],
 ): void {
   if (!type.isListed) throw new Misuse(`forEachValue needs isListed in the type ${type.name}`);
   if (termGroups.length > 0) requireTerms('forEachValue', type);
@@ -131,7 +132,7 @@ export function changeTerms<T extends Collection>(
   call: Call,
   i: number,
   type: ValueType<T>,
-  terms: Iterable<Uint8Array>,
+  terms: Iterable<IndexTerm>,
   change: (value: T) => void,
 ): void {
   requireTerms('changeTerms', type);

@@ -22,7 +22,7 @@ import {
   ValueView,
 } from '../store/entry.js';
 import type { PackedContents } from '../store/packed-contents.js';
-import { TermIndex } from '../store/records/term-index.js';
+import { hashTerms, type IndexTerm, TermIndex } from '../store/records/term-index.js';
 import type { KeyDict } from '../store/slots/key-dict.js';
 import { SlottedDict } from '../store/slots/slotted-dict.js';
 import { OnExpiry } from './expired-keys.js';
@@ -229,14 +229,14 @@ export class Database {
     const { entries, keyspace } = this;
     const type = entries.type(ref);
     const terms = keyspace.termsOfType[type]?.(keyspace.collections.open(type, entries.value(ref)));
-    return keyspace.termHashes(terms ?? []);
+    return hashTerms(keyspace.hash, terms ?? []);
   }
 
   /** Runs `change`, which must either give the entry's value these terms, or throw and leave its terms unchanged. */
-  changeTerms(ref: Ref, terms: Iterable<Uint8Array>, change: () => void): void {
+  changeTerms(ref: Ref, terms: Iterable<IndexTerm>, change: () => void): void {
     const hash = this.hashOf(ref);
     const previous = this.termsOf(ref);
-    const next = this.keyspace.termHashes(terms);
+    const next = hashTerms(this.keyspace.hash, terms);
     this.termIndex.add(hash, next);
     try {
       change();
@@ -248,9 +248,9 @@ export class Database {
   }
 
   /** Visits the listed entries that have a term of every group, and possibly others. */
-  forEachListed(groups: readonly Iterable<Uint8Array>[], visit: (ref: Ref) => void): void {
+  forEachListed(groups: readonly Iterable<IndexTerm>[], visit: (ref: Ref) => void): void {
     if (groups.length === 0) return this.listedKeys.forEach(visit);
-    const hashed = groups.map((terms) => this.keyspace.termHashes(terms));
+    const hashed = groups.map((terms) => hashTerms(this.keyspace.hash, terms));
     for (const candidate of this.termIndex.candidates(hashed)) {
       const visitCandidate = (ref: Ref, hash: number) => hash === candidate && visit(ref);
       // A cursor is a hash. With an ignored bit, the scan does not stop inside a crowd of colliding keys.

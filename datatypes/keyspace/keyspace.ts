@@ -13,6 +13,7 @@ import {
 import { Entries } from '../store/entries.js';
 import { TYPE_NAMES, type Type } from '../store/entry.js';
 import { type HashFunction, KnownHash } from '../store/hash-function.js';
+import type { IndexTerm } from '../store/records/term-index.js';
 import { keySlot } from '../store/slots/slots.js';
 import { ActiveExpiry } from './active-expiry.js';
 import { Database } from './database.js';
@@ -65,7 +66,7 @@ export class Keyspace {
   /** The types whose keys are in `Database.listedKeys`: a bit for each code. */
   listedTypes = 0;
   /** By type code, the function that returns a value's terms for `Database.termIndex`. Only listed types have one. */
-  readonly termsOfType: (((value: Collection) => Iterable<Uint8Array>) | undefined)[] = [];
+  readonly termsOfType: (((value: Collection) => Iterable<IndexTerm>) | undefined)[] = [];
   readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0 };
 
   /** Slots whose keys clients must not see; null without `cluster-enabled`. */
@@ -191,11 +192,6 @@ export class Keyspace {
   keyHash(bytes: Uint8Array, start: number, end: number): number {
     if (this.knownKey.isOf(bytes, start, end)) return this.knownKey.hash;
     return this.hash.hash(bytes, start, end);
-  }
-
-  /** Hashes terms for `Database.termIndex`. */
-  termHashes(terms: Iterable<Uint8Array>): number[] {
-    return Array.from(terms, (term) => this.hash.hash(term, 0, term.length));
   }
 
   /** The hash slot of key `bytes[start, end)`. Only with `cluster-enabled`. */

@@ -1,8 +1,7 @@
 /** Selects series by their labels. */
-import { type Call, forEachValue, readKey } from '../module.js';
+import { type Call, forEachValue, type IndexTerm, readKey } from '../module.js';
 import { type SeriesArguments, seriesError } from './arguments.js';
 import { SERIES_TYPE } from './format.js';
-import { encodeLabels } from './labels.js';
 import { KeyedSeries } from './links.js';
 import { Series } from './series.js';
 
@@ -53,14 +52,21 @@ function* splitList(list: string): Generator<string> {
   }
 }
 
-function* termsOf({ name, values }: Condition): Generator<Uint8Array> {
-  for (const value of values) yield encodeLabels([[name, value]]);
+/** Whether only a series that has the label can meet the condition. Such a condition can use the index. */
+const requiresLabel = ({ isNegated, values }: Condition) => values.has('') === isNegated;
+
+function* termsOf(condition: Condition): Generator<IndexTerm> {
+  const name = Buffer.from(condition.name, 'latin1');
+  if (condition.isNegated) yield { name };
+  else for (const value of condition.values) yield { name, value: Buffer.from(value, 'latin1') };
 }
 
 /** The series of the client's database that meet all conditions, in the order of their keys. */
 export function select(call: Call, conditions: readonly Condition[]): KeyedSeries[] {
-  const required = conditions.filter(({ isNegated, values }) => !isNegated && !values.has(''));
-  if (required.length === 0) throw seriesError('please provide at least one matcher');
+  const required = conditions.filter(requiresLabel);
+  if (required.every(({ isNegated }) => isNegated)) {
+    throw seriesError('please provide at least one matcher');
+  }
   if (call.keyspace.settings.clusterEnabled) {
     throw seriesError(
       'a query by labels is not supported in a cluster, as it would miss the series of other shards',

@@ -1,7 +1,8 @@
 /**
  * The labels of a series in memory. Each label is the lengths of its name and value, as two bytes each, followed by the
- * name and the value. These bytes are also the label's term in the database's index.
+ * name and the value.
  */
+import type { IndexTerm } from '../module.js';
 
 /** Names and values, as byte strings. */
 export type Labels = ReadonlyMap<string, string>;
@@ -18,7 +19,7 @@ export function textOf({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-export function encodeLabels(labels: Iterable<readonly [name: string, value: string]>): Uint8Array {
+export function encodeLabels(labels: Labels): Uint8Array {
   let text = '';
   for (const [name, value] of labels) {
     text += encodeLength(name) + encodeLength(value) + name + value;
@@ -36,8 +37,14 @@ export function decodeLabels(bytes: Uint8Array): Labels {
   return labels;
 }
 
-export function* labelTerms(bytes: Uint8Array): Generator<Uint8Array> {
+export function labelTerms(bytes: Uint8Array): IndexTerm[] {
+  const terms: IndexTerm[] = [];
   for (let at = 0; at < bytes.length; at = labelEnd(bytes, at)) {
-    yield bytes.subarray(at, labelEnd(bytes, at));
+    const middle = valueStart(bytes, at);
+    terms.push({
+      name: bytes.subarray(at + HEADER_BYTES, middle),
+      value: bytes.subarray(middle, labelEnd(bytes, at)),
+    });
   }
+  return terms;
 }

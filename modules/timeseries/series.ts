@@ -8,7 +8,7 @@
  * Retention frees whole chunks. Expired samples in the first chunk are hidden, so that no result depends on chunk
  * boundaries, which can differ between a primary and its replicas.
  */
-import { BlockValue, type Keyspace } from '../module.js';
+import { BlockValue, type IndexTerm, type Keyspace } from '../module.js';
 import {
   indexIn,
   lowerBound,
@@ -94,7 +94,7 @@ export class Series extends BlockValue {
     this.replace(Block.labels, encoded);
   }
 
-  get terms(): Iterable<Uint8Array> {
+  get terms(): IndexTerm[] {
     return labelTerms(this.read(Block.labels, Uint8Array));
   }
 

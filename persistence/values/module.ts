@@ -7,6 +7,7 @@ import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import type { Collection, CollectionClass } from '../../datatypes/store/collection.js';
 import { Encoding, FIRST_MODULE_TYPE, type Type } from '../../datatypes/store/entry.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
+import type { IndexTerm } from '../../datatypes/store/records/term-index.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { NoPromise } from '../../protocol/misuse.js';
 import { isError } from '../../protocol/thrown.js';
@@ -58,10 +59,10 @@ export interface ValueType<Value extends Collection = Collection> {
   /** Whether each database keeps a table of the keys of this type, for `forEachValue`. */
   readonly isListed?: boolean;
   /**
-   * Returns the terms by which `forEachValue` can find a value, such as its tags. Requires `isListed`. The terms of a
+   * Returns the terms by which `forEachValue` can find a value, such as its labels. Requires `isListed`. The terms of a
    * stored value may change only within `changeTerms`.
    */
-  terms?(value: Value): Iterable<Uint8Array>;
+  terms?(value: Value): Iterable<IndexTerm>;
   /**
    * Called after RENAME or RENAMENX has moved a value from the key in argument 1 to the key in argument 2. It may
    * change other keys.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Database } from '../../datatypes/keyspace/database.js';
+import { hashTerms } from '../../datatypes/store/records/term-index.js';
 
 /** Throws unless the database's term index finds each key by its terms, and has no other records. */
 export function checkTermIndex(database: Database): void {
@@ -8,7 +9,7 @@ export function checkTermIndex(database: Database): void {
   database.keys.forEach((ref) => {
     const type = entries.type(ref);
     const terms = termsOfType[type]?.(collections.open(type, entries.value(ref))) ?? [];
-    const groups = database.keyspace.termHashes(terms).map((term) => [term]);
+    const groups = hashTerms(database.keyspace.hash, terms).map((term) => [term]);
     if (groups.length === 0) return;
     count += groups.length;
     assert.ok(

@@ -16,6 +16,7 @@ const QUERIES = {
   'b=(1,2,3)': ({ b }) => b !== undefined,
   'a=2 b=1': ({ a, b }) => a === '2' && b === '1',
   'a=(1,2) b!=2': ({ a, b }) => a !== undefined && b !== '2',
+  'a=1 b!=': ({ a, b }) => a === '1' && b !== undefined,
   'b=2 a=': ({ a, b }) => b === '2' && a === undefined,
 };
 
@@ -106,9 +107,12 @@ t.test('a query reads only its matches, and the index shrinks with the series', 
   const { raw, server } = await startWithSeries(t, { replays: false });
   const [database] = server.engine.context.keyspace.databases;
   for (let i = 0; i < 2000; i++) raw('TS.CREATE', i, 'LABELS', 'all', 1, 'a', i % 40, 'b', i % 41);
+  raw('TS.CREATE', 'rare', 'LABELS', 'all', 1, 'c', 1);
   const reads = t.capture(Series.prototype, 'read', Series.prototype.read);
   t.equal(texts(raw('TS.QUERYINDEX', 'all=1', 'a=(1,2)', 'b=1')).join(), '1,1641,1682,42');
   t.equal(reads().length, 4);
+  t.strictSame(texts(raw('TS.QUERYINDEX', 'all=1', 'c!=')), ['rare']);
+  t.equal(reads().length, 1);
   reads.restore();
   const { bytes } = database.termIndex;
   for (let i = 50; i < 2000; i++) raw('DEL', i);

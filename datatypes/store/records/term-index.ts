@@ -5,7 +5,31 @@
  * Hashes can collide: the same record may occur several times, and a lookup returns candidates for the caller to check.
  */
 import type { Arena } from '../arena.js';
+import type { HashFunction } from '../hash-function.js';
 import { RecordList, RecordPlace } from './record-list.js';
+
+/** An indexed property of a value. In a query, a term without `value` matches every term with that name. */
+export interface IndexTerm {
+  readonly name: Uint8Array;
+  readonly value?: Uint8Array;
+}
+
+/** The high bits of a term's hash depend only on its name, so all its values are adjacent. Low bits of 0 mean any value. */
+const VALUE_MASK = 0xf_ffff;
+
+export function hashTerms(hash: HashFunction, terms: Iterable<IndexTerm>): number[] {
+  const hashes: number[] = [];
+  for (const { name, value } of terms) {
+    const nameHash = hash.hash(name, 0, name.length);
+    const low = value ? 1 + ((nameHash + hash.hash(value, 0, value.length)) % VALUE_MASK) : 0;
+    hashes.push(((nameHash & ~VALUE_MASK) | low) >>> 0);
+  }
+  return hashes;
+}
+
+const hasValue = (term: number) => (term & VALUE_MASK) !== 0;
+/** The first hash after those that a query term matches. */
+const endOf = (term: number) => term + 1 + (hasValue(term) ? 0 : VALUE_MASK);
 
 /** With more alternatives than this, checking a candidate's value is cheaper than looking up each of them. */
 const MAX_PROBED_TERMS = 8;
@@ -60,7 +84,9 @@ export class TermIndex extends RecordList {
       .map((terms) => ({ terms, limit: this.maxRecords(terms) }))
       .sort((a, b) => a.limit - b.limit);
     const keys = this.keysWithAny(smallest!.terms, smallest!.limit).sort();
-    const probed = others.filter(({ terms }) => terms.length <= MAX_PROBED_TERMS);
+    const probed = others.filter(
+      ({ terms }) => terms.length <= MAX_PROBED_TERMS && terms.every(hasValue),
+    );
     let count = 0;
     for (const key of keys) {
       if (count > 0 && key === keys[count - 1]) continue;
@@ -98,7 +124,7 @@ export class TermIndex extends RecordList {
       this.seek(term, -1);
       return this.place.index * this.most + this.place.slot;
     };
-    return terms.reduce((sum, term) => sum + startOf(term + 1) - startOf(term), 0);
+    return terms.reduce((sum, term) => sum + startOf(endOf(term)) - startOf(term), 0);
   }
 
   private keysWithAny(terms: readonly number[], limit: number): Uint32Array {
@@ -109,7 +135,7 @@ export class TermIndex extends RecordList {
       for (this.seek(term, -1); this.isAt(place); this.next(place)) {
         const words = arena.words[place.chunk >>> 16]!;
         const at = this.wordAt(place);
-        if (words[at]! >>> 0 !== term) break;
+        if (words[at]! >>> 0 >= endOf(term)) break;
         keys[count++] = words[at + 1]!;
       }
     }
