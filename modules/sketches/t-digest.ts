@@ -2,7 +2,7 @@
  * A t-digest: centroids, and a buffer of the observations that have not been merged into them yet. A query combines the
  * two in a copy, because merging them in place would make the digest differ from its replicas.
  */
-import { BlockValue, blockType, filled, type Keyspace } from '../module.js';
+import { BlockValue, blockType, type Keyspace } from '../module.js';
 import {
   type Centroids,
   centroidsOf,
@@ -68,7 +68,8 @@ class TDigest extends BlockValue {
   get distribution(): Distribution {
     const { arena, cache, cacheId } = this;
     const cached = cache.get(cacheId);
-    // The buffer only grows until `fill` drops the cache entry, so the same length means the same contents.
+    // The buffer only grows until `fill` drops the entry, so the entry holds a prefix of it. That is also true for a copy
+    // of the digest that shares the ID, because entries never change.
     if (cached?.sorted.length === this.get('unmerged')) return cached.distribution;
     const sorted = sortObservations(this.buffer, cached?.sorted);
     const centroids = this.centroidsWith(sorted);
@@ -104,13 +105,6 @@ class TDigest extends BlockValue {
     this.replace(Block.derived, 8 * Derived.count);
     this.write(Block.derived, Float64Array).set([Infinity, -Infinity]);
     for (const value of this.buffer) this.updateExtremes(value);
-  }
-
-  /** A copy can diverge from the original, so it must not share its cache entry. */
-  override duplicate(): this {
-    return filled(super.duplicate(), (copy) => {
-      copy.write(Block.derived, Float64Array)[Derived.cacheId] = 0;
-    });
   }
 
   add(value: number): void {

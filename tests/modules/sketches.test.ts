@@ -153,6 +153,9 @@ t.test('t-digest queries agree with a freshly loaded copy after every change', a
       );
     }
   }
+  await run('TDIGEST.RESET a; TDIGEST.ADD a 1; TDIGEST.CDF a 1; COPY a b REPLACE');
+  t.strictSame(await run('TDIGEST.ADD a 2; TDIGEST.ADD b 3; TDIGEST.BYRANK a 1'), ['2']);
+  t.strictSame(await run('TDIGEST.BYRANK b 1'), ['3']);
   const cacheBytes = [];
   for (let i = 0; i < 40; i++) {
     await run(`TDIGEST.CREATE ${i}; TDIGEST.ADD ${i} 1; TDIGEST.CDF ${i} 1`);

@@ -81,6 +81,7 @@ t.test('appends and expiry cannot leave outdated statistics in the cache', async
   for (const [lines, sum] of Object.entries({
     'TS.DEL s 5000 5000; TS.MADD s 2001 1 s 5000 1': '2003',
     'TS.ALTER s RETENTION 4488; TS.ALTER s RETENTION 0': '1490',
+    'TS.ALTER s RETENTION 5000; TS.ADD s 5512 1; TS.ALTER s RETENTION 0': '1491',
     'TS.ALTER s RETENTION 4900': '1902',
   })) {
     create(raw, [...samples, [5000, 1]], ['sum'], 10_000);
