@@ -11,7 +11,11 @@
  *   word 5   entries read, an int64
  *   word 7   its pending entries: an `IdIndex`
  *   word 8   its consumers: see consumers.ts
- *   word 10  length of its name; then the name
+ *   word 10  its `deliveryOrder`, or NONE
+ *   word 11  its `unchecked` IDs, or NONE
+ *   word 12  length of its name; then the name
+ *
+ * Words 10 and 11 are derived indexes for `emulate redis`. They are built on demand, and neither saved nor copied.
  */
 import { type Count, readInt64, writeInt64 } from '../../protocol/bytes/int64.js';
 import { type Arena, NONE, type Ref } from '../store/arena.js';
@@ -20,6 +24,7 @@ import { IdIndex } from '../store/records/id-index.js';
 import { NamedBlock, nameLayout } from '../store/records/named-block.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import { Consumer, Consumers, NEVER_ACTIVE } from './consumers.js';
+import { DeliveryOrder } from './delivery-order.js';
 
 /** The value of `entriesRead` when the number is unknown. */
 export const UNKNOWN_READ = -1;
@@ -28,7 +33,9 @@ const LAST_ID = 1;
 const ENTRIES_READ = 5;
 const PENDING = 7;
 const CONSUMERS = 8;
-export const GROUP_NAME = nameLayout(10);
+const DELIVERY_ORDER = 10;
+const UNCHECKED = 11;
+export const GROUP_NAME = nameLayout(12);
 
 /** The 32-bit words of a pending entry's record. */
 const Word = { consumer: 0, deliveredAt: 1, deliveries: 3 } as const;
@@ -79,6 +86,44 @@ export class ConsumerGroup extends NamedBlock {
     writeInt64(this.words, this.at + ENTRIES_READ, count);
   }
 
+  /** The pending entries by delivery time. A caller may remove entries that have left the stream, up to its last ID. */
+  deliveryOrder(): DeliveryOrder {
+    const { order, pending, place } = this;
+    if (order.size > 0) return order;
+    const id = new StreamId();
+    try {
+      order.begin();
+      for (let more = pending.toFirst(place); more; more = pending.next(place)) {
+        order.add(this.deliveredAtMs(place), pending.readId(place, id));
+      }
+    } catch (error) {
+      order.clear();
+      throw error;
+    }
+    return order;
+  }
+
+  /**
+   * The entries that the next trim with ACKED must check. The last ID is where the previous trim stopped, and stands for
+   * all entries from there on. The other IDs have been acknowledged since. An empty list stands for the whole stream.
+   */
+  get unchecked(): IdIndex {
+    return new IdIndex(this.arena, 0).open(this.words, this.at + UNCHECKED);
+  }
+
+  dropDerivedIndexes(): void {
+    this.order.clear();
+    this.unchecked.clear();
+  }
+
+  private get order(): DeliveryOrder {
+    return new DeliveryOrder(this.arena).open(this.words, this.at + DELIVERY_ORDER);
+  }
+
+  private hasIndex(word: number): boolean {
+    return this.words[this.at + word] !== NONE;
+  }
+
   /** The consumer with this name. The object is valid until the next call of this method or of `addConsumer`. */
   consumer(bytes: Uint8Array, start: number, end: number): Consumer | undefined {
     const block = this.consumers.find(bytes, start, end);
@@ -101,9 +146,9 @@ export class ConsumerGroup extends NamedBlock {
     const { pending } = consumer;
     for (let more = pending.toFirst(place); more; more = pending.next(place)) {
       pending.readId(place, id);
-      if (this.pending.seek(id, this.place)) this.pending.removeAt(this.place);
+      if (this.pending.seek(id, this.place)) this.removePending(this.place, id);
     }
-    while (!pending.dropLastChunk());
+    pending.clear();
     this.consumers.remove(consumer);
   }
 
@@ -130,7 +175,20 @@ export class ConsumerGroup extends NamedBlock {
   drop(place: RecordPlace, id: StreamId): void {
     const owner = this.consumerAt(place);
     if (owner.pending.seek(id, this.place)) owner.pending.removeAt(this.place);
+    this.removePending(place, id);
+  }
+
+  private removePending(place: RecordPlace, id: StreamId): void {
+    if (this.hasIndex(DELIVERY_ORDER)) this.order.remove(this.deliveredAtMs(place), id);
     this.pending.removeAt(place);
+    if (this.hasIndex(UNCHECKED)) this.markUnchecked(id);
+  }
+
+  private markUnchecked(id: StreamId): void {
+    const { place, unchecked } = this;
+    // Acknowledging must work without memory, and an empty list is always correct.
+    if (this.arena.isOutOfMemory) unchecked.clear();
+    else if (!unchecked.seek(id, place) && unchecked.isAt(place)) unchecked.insertSought(id, place);
   }
 
   /** The consumer of the pending entry at `place`. The object is valid until the next call of another method. */
@@ -144,6 +202,12 @@ export class ConsumerGroup extends NamedBlock {
   }
 
   setDeliveredAtMs(place: RecordPlace, atMs: Count): void {
+    if (this.hasIndex(DELIVERY_ORDER)) {
+      const { order } = this;
+      const id = this.pending.readId(place, new StreamId());
+      order.remove(this.deliveredAtMs(place), id);
+      order.add(atMs, id);
+    }
     this.pending.setInt64(place, Word.deliveredAt, atMs);
   }
 
@@ -164,7 +228,9 @@ export class ConsumerGroup extends NamedBlock {
   /** Frees some pending entries and consumers, and after the last one the group. Returns whether all is free. */
   freeSome(): boolean {
     let left = CHUNKS_PER_SLICE;
-    for (; left > 0 && this.pending.size > 0; left--) this.pending.dropLastChunk();
+    for (const list of [this.pending, this.order, this.unchecked]) {
+      for (; left > 0 && list.size > 0; left--) list.dropLastChunk();
+    }
     if (left === 0 || !this.consumers.freeSome(left)) return false;
     this.arena.release(this.block);
     return true;
@@ -174,6 +240,8 @@ export class ConsumerGroup extends NamedBlock {
   *relocate(): Generator<void> {
     yield* this.pending.relocate(false);
     yield* this.consumers.relocate();
+    yield* this.order.relocate();
+    yield* this.unchecked.relocate(false);
   }
 
   /** Copies all but the name of another group to this one, which must be new. */
@@ -186,6 +254,9 @@ export class ConsumerGroup extends NamedBlock {
 
   /** The size of the group with its consumers and pending entries, in bytes. */
   get bytes(): number {
-    return this.arena.capacity(this.block) + this.pending.bytes + this.consumers.bytes;
+    const derivedBytes = this.order.bytes + this.unchecked.bytes;
+    return (
+      this.arena.capacity(this.block) + this.pending.bytes + this.consumers.bytes + derivedBytes
+    );
   }
 }

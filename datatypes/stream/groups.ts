@@ -44,6 +44,8 @@ export class Groups {
   /** Removes a group. The caller must free it with the object that is returned. */
   take({ block }: ConsumerGroup): ConsumerGroup {
     this.byName.remove(block);
+    // Entries that only this group had pending can now be trimmed. One empty list makes the next trim check them all.
+    if (this.size > 0) new ConsumerGroup(this.arena).open(this.byName.last).unchecked.clear();
     return new ConsumerGroup(this.arena).open(block);
   }
 

@@ -130,6 +130,8 @@ export class Stream extends Collection {
    * IDs still increase after the next `append`.
    */
   setLastId(id: StreamId): void {
+    // The derived indexes assume that no entry is ever added at or below the last ID.
+    if (id.compare(this.lastId) < 0) for (const group of this.groups) group.dropDerivedIndexes();
     const { node, nodes, place } = this;
     while (this.openNode(nodes.toLast(place)) && node.last() && node.id.compare(id) > 0) {
       if (node.count === 0) this.dropNode(place);

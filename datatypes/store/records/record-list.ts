@@ -154,6 +154,10 @@ export abstract class RecordList {
     return last === 0;
   }
 
+  clear(): void {
+    while (!this.dropLastChunk());
+  }
+
   /** Bytes of the arena that the list takes. */
   get bytes(): number {
     const { arena, chunkCount, root } = this;
@@ -229,8 +233,16 @@ export abstract class RecordList {
     this.addToTotal(1);
   }
 
-  /** Merges chunk `index` with the next one if both exist, and together fill at most half of it. Invalidates places. */
-  protected mergeIfSparse(index: number): void {
+  /** Like `removeAt`, but also merges sparse chunks, which invalidates `place`. */
+  protected removeAndMerge(place: RecordPlace): void {
+    const { index } = place;
+    this.removeAt(place);
+    this.mergeIfSparse(index);
+    this.mergeIfSparse(index - 1);
+  }
+
+  /** Merges chunk `index` with the next one if both exist, and together fill at most half of it. */
+  private mergeIfSparse(index: number): void {
     if (index < 0 || index + 1 >= this.chunkCount) return;
     const chunk = this.chunkAt(index);
     const next = this.chunkAt(index + 1);

@@ -66,11 +66,7 @@ export class TermIndex extends RecordList {
   /** Removes one record for each term. Allocates no arena memory. */
   remove(key: number, terms: readonly number[]): void {
     for (const term of terms) {
-      if (!this.seek(term, key)) continue;
-      const { index } = this.place;
-      this.removeAt(this.place);
-      this.mergeIfSparse(index);
-      this.mergeIfSparse(index - 1);
+      if (this.seek(term, key)) this.removeAndMerge(this.place);
     }
   }
 
@@ -93,10 +89,6 @@ export class TermIndex extends RecordList {
       if (probed.every(({ terms }) => this.hasAny(terms, key))) keys[count++] = key;
     }
     return keys.subarray(0, count);
-  }
-
-  clear(): void {
-    while (!this.dropLastChunk());
   }
 
   /** Moves the index off pages that are being emptied, like `Dict.relocateSegments`. */

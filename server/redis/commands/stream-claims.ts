@@ -171,11 +171,13 @@ class Claiming implements GroupReading {
   }
 
   reserve(call: Call, group: ConsumerGroup, count: number): void {
-    const { pending } = group;
-    const [latestMs, place] = [call.clock.now() - (this.minIdleMs as number), new RecordPlace()];
+    const order = group.deliveryOrder();
+    const latestMs = call.clock.now() - (this.minIdleMs as number);
+    const place = new RecordPlace();
     let idle = 0;
-    for (let more = pending.toFirst(place); more && idle < 2 * count; more = pending.next(place)) {
-      if (group.deliveredAtMs(place) <= latestMs) idle++;
+    for (let more = order.toOldest(place); more && idle < count; more = order.next(place)) {
+      if (order.deliveredAtMs(place) > latestMs) break;
+      idle++;
     }
     call.heap.reserve(idle * CANDIDATE_BYTES);
   }
@@ -214,28 +216,27 @@ class Claiming implements GroupReading {
 
   /** The `count` entries that have been pending for the longest time, if that is long enough. */
   private idleEntries(call: Call, stream: Stream, group: ConsumerGroup, count: number) {
-    const { pending } = group;
-    const [nowMs, minIdleMs, place] = [
-      call.clock.now(),
-      this.minIdleMs as number,
-      new RecordPlace(),
-    ];
+    const order = group.deliveryOrder();
+    const nowMs = call.clock.now();
+    const minIdleMs = this.minIdleMs as number;
+    const place = new RecordPlace();
     const found: { id: StreamId; atMs: number }[] = [];
-    const keepOldest = () => found.sort((a, b) => a.atMs - b.atMs).splice(count);
     // An entry that another consumer gets from now on is idle no sooner.
     this.nextAtMs = Math.min(this.nextAtMs, nowMs + minIdleMs);
-    let latestMs = Infinity;
-    for (let more = pending.toFirst(place); more; more = pending.next(place)) {
-      const atMs = Number(group.deliveredAtMs(place));
-      if (nowMs - atMs < minIdleMs) this.nextAtMs = Math.min(this.nextAtMs, atMs + minIdleMs);
-      if (nowMs - atMs < minIdleMs || atMs >= latestMs) continue;
-      const id = pending.readId(place, new StreamId());
-      if (!stream.find(id)) continue;
-      if (found.push({ id, atMs }) < 2 * count) continue;
-      keepOldest();
-      latestMs = found.at(-1)?.atMs ?? Infinity;
+    order.toOldest(place);
+    while (order.isAt(place) && found.length < count) {
+      const atMs = order.deliveredAtMs(place);
+      if (nowMs - atMs < minIdleMs) {
+        this.nextAtMs = Math.min(this.nextAtMs, atMs + minIdleMs);
+        break;
+      }
+      const id = order.readId(place, new StreamId());
+      const exists = stream.find(id);
+      if (exists) found.push({ id, atMs });
+      // A deleted entry stays pending but is never claimed, so later requests need not visit it.
+      if (!exists && id.compare(stream.lastId) <= 0) order.removeAt(place);
+      else order.next(place);
     }
-    keepOldest();
     return found;
   }
 }

@@ -36,6 +36,7 @@ import {
   IDS_MISSING,
   NO_IDEMPOTENCE,
 } from './refusals.js';
+import { checkEntries } from './unchecked-entries.js';
 import { argsWith, runAs, usedRedisSyntax, variant, wordsOf } from './variant.js';
 
 const modeAt = (call: Call, i: number) => MODES.find((one) => call.is(i, one));
@@ -95,28 +96,22 @@ class Trim {
   run(mode: Mode, options: TrimOptions): number {
     const { stream } = this;
     const { length } = stream;
-    const isByLength = options.strategy === Strategy.maxLength;
-    const [id, max] = [new StreamId(), new StreamId().toMax()];
-    let left = options.approximate ? this.entriesOfWholeNodes(options) : length;
-    let hasKept = false;
-    const cursor = new StreamCursor(stream.node).begin(stream, id, max, false);
-    while (left-- > 0 && cursor.next()) {
-      id.copy(cursor.node.id);
-      if (
-        isByLength
-          ? stream.length - this.leading <= options.maxLength
-          : id.compare(options.minId) >= 0
-      )
-        break;
+    const end = options.approximate ? this.endOfWholeNodes(options) : null;
+    const isCandidate = (id: StreamId) => {
+      if (end !== null && id.compare(end) >= 0) return false;
+      if (mode === 'acked' && isUnread(stream, id)) return false;
+      if (options.strategy !== Strategy.maxLength) return id.compare(options.minId) < 0;
+      return stream.length - this.leading > options.maxLength;
+    };
+    const id = new StreamId();
+    const cursor = new StreamCursor(stream.node).begin(stream, id, new StreamId().toMax(), false);
+    while (cursor.next() && isCandidate(id.copy(cursor.node.id))) {
       if (mode === 'delref') this.acknowledge(id);
-      else if (isUnread(stream, id)) break;
-      if (mode === 'acked' && this.isPending(id)) hasKept = true;
-      else if (!hasKept) this.leading++;
-      else {
-        deleteEntry(stream, id);
-        this.propagate('XDEL', id.toString());
-        cursor.begin(stream, id, max, false);
+      else if (this.isPending(id)) {
+        this.deleteAcknowledgedAfter(id, isCandidate);
+        break;
       }
+      this.leading++;
     }
     if (this.leading > 0) {
       const maxLength = stream.length - this.leading;
@@ -126,8 +121,20 @@ class Trim {
     return length - stream.length;
   }
 
-  /** How many entries `~` would remove with KEEPREF. Only those are candidates. */
-  private entriesOfWholeNodes({ limit, maxLength, minId, strategy }: TrimOptions): number {
+  /** Entries after a pending one cannot be trimmed from the front, so they are deleted individually. */
+  private deleteAcknowledgedAfter(pending: StreamId, isCandidate: (id: StreamId) => boolean): void {
+    checkEntries(this.stream, pending, (id) => {
+      if (!isCandidate(id)) return false;
+      if (!this.isPending(id)) {
+        deleteEntry(this.stream, id);
+        this.propagate('XDEL', id.toString());
+      }
+      return true;
+    });
+  }
+
+  /** The start of the first node that `~` would keep with KEEPREF, or null if it would keep none. */
+  private endOfWholeNodes({ limit, maxLength, minId, strategy }: TrimOptions): StreamId | null {
     const { length, node, nodes } = this.stream;
     let count = 0;
     for (let more = nodes.toFirst(this.place); more; more = nodes.next(this.place)) {
@@ -138,10 +145,10 @@ class Trim {
         strategy === Strategy.maxLength
           ? length - next >= maxLength
           : node.last() && node.id.compare(minId) < 0;
-      if (!isWhole || (limit !== 0 && next > limit)) break;
+      if (!isWhole || (limit !== 0 && next > limit)) return new StreamId().copy(node.base);
       count = next;
     }
-    return count;
+    return null;
   }
 
   private isPending(id: StreamId): boolean {
