@@ -34,6 +34,19 @@ async function startShop(t, options = {}) {
 
 const ALL = ['p:1', 'p:2', 'p:3'];
 
+t.test('a write reaches every index that has a prefix of its key', async (t) => {
+  const { keys, run } = await start(t);
+  const prefixes = { short: '1 a', nested: '3 ab abc ab', other: '1 ac', dropped: '2 a ab' };
+  for (const [name, list] of Object.entries(prefixes)) {
+    await run(`FT.CREATE ${name} PREFIX ${list} SKIPINITIALSCAN SCHEMA n NUMERIC`);
+  }
+  await run('FT.DROPINDEX dropped');
+  for (const key of ['a', 'abc', 'ac', 'b']) await run(`HSET ${key} n 1`);
+  t.strictSame(await keys('*', 'short'), ['a', 'abc', 'ac']);
+  t.strictSame(await keys('*', 'nested'), ['abc']);
+  t.strictSame(await keys('*', 'other'), ['ac']);
+});
+
 t.test('queries that valkey-search refuses', async (t) => {
   const { keys, run } = await startShop(t);
   t.strictSame(await keys('*'), ALL);

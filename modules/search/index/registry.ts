@@ -5,6 +5,7 @@ import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { MATCHING_RULES } from '../text/matching-rules.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
+import { PrefixTable } from './prefix-table.js';
 import { type Schema, schemaWords } from './schema.js';
 import { noSuchIndex, SearchIndex } from './search-index.js';
 
@@ -25,6 +26,7 @@ export function indexExists(name: string, database: Database) {
 /** The indexes and aliases of one database. */
 class DatabaseIndexes {
   readonly indexes = new Map<string, SearchIndex>();
+  readonly prefixes = new PrefixTable();
   readonly aliases = new Map<string, SearchIndex>();
   /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
   readonly flushed = new Set<string>();
@@ -108,11 +110,13 @@ export class Registry {
       needsBackfill,
     );
     keyspace.arena.outsideBytes += bytes;
+    this.catalog(database).prefixes.add(index);
     return index;
   }
 
   private close(index: SearchIndex, atOnce = false): void {
     index.keyspace.arena.outsideBytes -= bytesOf(index.schema);
+    this.catalog(index.database).prefixes.remove(index);
     index.close(atOnce);
   }
 
@@ -158,12 +162,11 @@ export class Registry {
   }
 
   keyChanged(database: Database, bytes: Uint8Array): void {
-    const indexes = this.catalogs.get(database)?.indexes;
-    if (indexes === undefined || indexes.size === 0) return;
+    const catalog = this.catalogs.get(database);
+    if (catalog === undefined || catalog.indexes.size === 0) return;
     const key = toLatin1(bytes, 0, bytes.length);
-    for (const index of indexes.values()) {
-      if (index.covers(key)) this.attempt(index, () => index.update(key));
-    }
+    for (const index of catalog.prefixes.covering(key))
+      this.attempt(index, () => index.update(key));
   }
 
   /** Indexes a key outside of a query. A failure must not keep it from the other indexes. */
