@@ -12,6 +12,7 @@ import { COLLECTION_ROWS, collections } from './collections.js';
 import { encrypted } from './encrypted.js';
 import { fullSync } from './full-sync.js';
 import { gossip } from './gossip.js';
+import { growthCommands } from './growth-commands.js';
 import { growthCost } from './growth-cost.js';
 import { growthStall } from './growth-stall.js';
 import { inATest } from './in-a-test.js';
@@ -48,6 +49,7 @@ const BENCHMARKS = {
   encrypted,
   'memory-per-key': memoryPerKey,
   'collection-memory': collectionMemory,
+  'growth-commands': growthCommands,
   'growth-cost': growthCost,
   'growth-stall': growthStall,
   snapshot,
