@@ -2,7 +2,7 @@
 import t from 'tap';
 import { OutOfMemoryError } from '../../../datatypes/store/page-reserve.js';
 import { PORT } from '../../simulation/machine.js';
-import { ask, differenceBetween, Scene } from './scene.js';
+import { ask, differenceBetween, idOf, Scene } from './scene.js';
 
 /** Has a method fail once, after `calls` calls. */
 function failOnce(machine, object, method: string, calls = 0): void {
@@ -115,4 +115,19 @@ t.test('a writable replica expires its own keys after SWAPDB', async (t) => {
   await ask(replica, 'set a 1 px 100', 'select 1', 'set b 1 px 100', 'swapdb 0 1');
   await scene.timeline.advance(1000);
   t.strictSame([await ask(replica, 'dbsize'), await ask(replica, 'select 1', 'dbsize')], [0, 0]);
+});
+
+t.test("the target's replica keeps the keys of an import that outlasts repl-timeout", async (t) => {
+  const scene = new Scene(t);
+  const settings = { 'repl-timeout': '3', 'repl-ping-replica-period': '1' };
+  const [target, source, replica] = await scene.cluster(2, 3, settings);
+  const slot = await ask(source, 'set a 1', 'cluster keyslot a');
+  await ask(source, 'debug slotmigration prevent-pause 1');
+  await ask(source, `cluster migrateslots slotsrange ${slot} ${slot} node ${idOf(0)}`);
+  await scene.timeline.advance(5000);
+  t.match(`${await ask(replica, 'cluster getslotmigrations')}`, /occurring-on-primary/);
+  await ask(source, 'debug slotmigration prevent-pause 0');
+  await scene.until(async () => (await ask(target, 'get a')) === '1');
+  await scene.inSync(target, replica);
+  t.equal(differenceBetween(target, replica), null);
 });

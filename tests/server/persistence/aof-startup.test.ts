@@ -13,6 +13,7 @@ import { LoadFailure } from '../../../server/persistence/loading.js';
 import { Server } from '../../../server/server.js';
 import { peek } from '../../helpers/contents.js';
 import { temporaryFolder } from '../../helpers/program.js';
+import { startServer } from '../../helpers/server.js';
 import { until } from '../../helpers/until.js';
 
 const requests = (...lines: string[]) =>
@@ -213,4 +214,12 @@ t.test('a discarded transaction is skipped, and the writes after it are replayed
     '1.incr.aof': requests('MULTI', 'SET a 1', 'DISCARD', 'SET b 2'),
   });
   t.strictSame(read('MGET a b'), [null, '2']);
+});
+
+t.test('MIGRATE in an AOF is rejected without contacting its target', async (t) => {
+  const target = await startServer(t, { listen: true });
+  const writes = requests('SET a 1', `MIGRATE 127.0.0.1 ${target.port} a 0 1000`);
+  const { log } = await start(t, { '1.incr.aof': writes }, { 'hide-user-data-from-log': 'no' });
+  t.match(log, /MIGRATE is not possible/);
+  t.equal(await target.call('DBSIZE'), 0);
 });

@@ -199,3 +199,8 @@ t.test('What cannot be done rejects with the cause', async (t) => {
   const users = { default: 'off', app: 'on >secret ~* +@read' };
   await t.rejects(createCluster({ replicas: 1, users }), /no user .* primaryauth/);
 });
+
+t.test('call sends HELLO to all nodes, but returns only one reply', async (t) => {
+  const cluster = await startCluster(t);
+  t.strictSame(await cluster.call('HELLO', 2), await cluster.nodes[0].call('HELLO', 2));
+});
