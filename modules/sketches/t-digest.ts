@@ -79,10 +79,8 @@ class TDigest extends BlockValue {
       isMixed ? compress(centroids, this.get('compression')).slice() : centroids,
     );
     cache.delete(arena, cacheId);
-    this.write(Block.derived, Float64Array)[Derived.cacheId] = cache.add(arena, {
-      sorted,
-      distribution,
-    });
+    const derived = this.write(Block.derived, Float64Array);
+    derived[Derived.cacheId] = cache.add(arena, { sorted, distribution });
     return distribution;
   }
 

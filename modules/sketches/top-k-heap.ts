@@ -2,7 +2,7 @@
 
 /** The words of a heap entry. An entry with count 0 is free. */
 export const Entry = { count: 0, fingerprint: 1, item: 2, words: 3 } as const;
-/** Items are numbered consecutively from here, in the order of their blocks. */
+/** Saved heaps refer to an item by its position among the saved blocks, which begin with the table and the heap. */
 export const FIRST_ITEM = 2;
 
 /** Row `i` of the index has the first item of hash chain `i`, and the successor and heap position of item `i`. */

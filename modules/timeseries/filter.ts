@@ -8,6 +8,8 @@ import { Series } from './series.js';
 const BAD_FILTER = seriesError('failed parsing labels');
 /** Estimated heap usage per matching series. */
 const MATCH_BYTES = 600;
+/** Estimated heap usage per condition that is looked up in the index. */
+const LOOKUP_BYTES = 500;
 /** Estimated heap usage per byte in a list of values. */
 const LIST_GROWTH = 80;
 
@@ -72,6 +74,7 @@ export function select(call: Call, conditions: readonly Condition[]): KeyedSerie
       'a query by labels is not supported in a cluster, as it would miss the series of other shards',
     );
   }
+  call.heap.reserve(LOOKUP_BYTES * required.length);
   const matches: KeyedSeries[] = [];
   const check = ({ head, labels }: Series, key: () => Uint8Array) => {
     for (const { isNegated, name, values } of conditions) {

@@ -197,7 +197,8 @@ function replyGroups(
     const value = match.series.labels.get(label);
     if (value === undefined) continue;
     call.heap.reserve(GROUP_ROW_BYTES + value.length);
-    if (!groups.has(value)) groups.set(value, []);
+    // Copy the value, because a substring would keep all labels of its series on the heap.
+    if (!groups.has(value)) groups.set(textOf(Buffer.from(value, 'latin1')), []);
     groups.get(value)?.push(match);
   }
   beginEntries(reply, groups.size);

@@ -7,7 +7,7 @@ import {
   type Grid,
   isEmptyFor,
 } from './bucket.js';
-import type { Sample } from './coder.js';
+import { lowerBound, type Sample } from './coder.js';
 import { type Cursor, Neighbors, type SampleCursor, TimestampCursor } from './cursor.js';
 
 export interface Aggregation extends Grid {
@@ -32,14 +32,28 @@ export interface Range {
 /** Receives a sample, or the start of a bucket with one value per aggregator. */
 export type RowVisitor = (time: number, values: readonly number[]) => void;
 
-function filteredByTime(all: Cursor, { times }: Range): SampleCursor {
-  return times === null ? all : new TimestampCursor(all, times);
+/** Applies FILTER_BY_TS. The bounds keep the cursor from searching among timestamps that the caller does not need. */
+function filteredByTime(all: Cursor, { times }: Range, from = 0, to = Infinity): SampleCursor {
+  if (times === null) return all;
+  const indexOf = (time: number) => lowerBound(times.length, (i) => times[i] as number, time);
+  return new TimestampCursor(all, times.subarray(indexOf(from), indexOf(to + 1)));
+}
+
+function readBucket(all: Cursor, range: Range, from: number, to: number): Bucket {
+  const cursor = filteredByTime(all, range, from, to);
+  const bucket = new Bucket();
+  let hasSample = cursor.seek(from);
+  while (hasSample && cursor.time <= to) {
+    if (range.passes(cursor)) bucket.add(cursor);
+    hasSample = cursor.step();
+  }
+  return bucket;
 }
 
 export function forEachRow(all: Cursor, range: Range, visit: RowVisitor): void {
   const { aggregation, direction, from, passes, to } = range;
   if (aggregation !== null) return forEachBucket(all, range, aggregation, visit);
-  const cursor = filteredByTime(all, range);
+  const cursor = filteredByTime(all, range, from, to);
   let hasSample = cursor.seek(direction === 1 ? from : to, direction);
   let left = range.count;
   while (hasSample && left > 0 && cursor.time >= from && cursor.time <= to) {
@@ -78,7 +92,7 @@ function forEachBucket(
 ): void {
   const { direction, from, passes, to } = range;
   const { aggregators, duration, showsEmpty } = aggregation;
-  const cursor = filteredByTime(all, range);
+  const cursor = filteredByTime(all, range, from, to);
   const neighbors = new Neighbors(filteredByTime(all.clone(), range), passes);
   const [first, last] = showsEmpty ? coveredPart(all, range) : [from, to];
   const nextFrom = (time: number) => {
@@ -91,14 +105,7 @@ function forEachBucket(
     const start = bucketStart(aggregation, time);
     const low = Math.max(start, from);
     const high = Math.min(start + duration - 1, to);
-    const bucket = new Bucket();
-    for (
-      let hasSample = cursor.seek(low);
-      hasSample && cursor.time <= high;
-      hasSample = cursor.step()
-    ) {
-      if (passes(cursor)) bucket.add(cursor);
-    }
+    const bucket = readBucket(all, range, low, high);
     if (showsEmpty || !aggregators.every((name) => isEmptyFor(name, bucket))) {
       const frame = {
         start: low,

@@ -110,4 +110,7 @@ t.test('a write decodes a few chunks, whatever the size of its bucket', async (t
   }
   t.equal((await run('TS.RANGE s - + FILTER_BY_TS 2 40000')).length, 2);
   t.equal(decodes().length, 2, 'FILTER_BY_TS skips the other chunks');
+  const misses = Array.from({ length: 40 }, (_, i) => 1000 * i + 1).join(' ');
+  await run(`TS.RANGE s 0 40000 FILTER_BY_TS ${misses} AGGREGATION sum 100 EMPTY`);
+  t.ok(decodes().length < 50, 'an empty bucket does not search the timestamps of later ones');
 });
