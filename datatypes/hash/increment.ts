@@ -1,6 +1,3 @@
-/** HINCRBY and HINCRBYFLOAT. */
-import { scratchBytes } from '../../protocol/bytes/byte-views.js';
-import { latin1 } from '../../protocol/bytes/bytes.js';
 import { addLongDoubleTexts, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import {
   INT64_MAX,
@@ -18,24 +15,16 @@ import { INCREMENT_OVERFLOW, NOT_FINITE } from '../../protocol/refusals/strings.
 import { double, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { NumberText } from '../command/number-text.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
 import { type HashValue, KEEP_TTL, writeHash } from './value.js';
-
-/** Scratch memory for the digits of an integer. */
-class NumberScratch {
-  readonly bytes = scratchBytes(MAX_INTEGER);
-}
-
-const MAX_INTEGER = 20;
 
 /** Sets the field in argument 2, last looked up by `hash.find`, to `digits`. Returns its expire time, which stays. */
 function putNumber(call: Call, hash: HashValue, digits: string, event: string): FieldExpireTime {
   const { buffer } = call;
   const expireTime = hash.found ? hash.foundExpireTime : NEVER;
-  let value = call.keyspace.singleton(NumberScratch).bytes;
-  if (digits.length > MAX_INTEGER) value = latin1(digits);
-  else for (let i = 0; i < digits.length; i++) value[i] = digits.charCodeAt(i);
+  const value = call.keyspace.singleton(NumberText).encode(digits);
   hash.create(call, 1);
   hash.put(buffer, call.start(2), call.end(2), value, 0, digits.length, KEEP_TTL);
   hash.writeBack(call.db);
@@ -136,7 +125,7 @@ const hincrbyfloat = command(
     }
     const expireTime = putNumber(call, hash, digits, 'hincrbyfloat');
     propagateValue(call, digits, expireTime);
-    call.reply.text(digits);
+    call.reply.latin1(digits);
   },
   FAST_PATH,
 );

@@ -21,6 +21,7 @@ import {
 import { double, integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { NumberText } from '../command/number-text.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
 import { asString } from './value.js';
@@ -58,10 +59,10 @@ function addExactly(call: Call, ref: Ref, delta: bigint): void {
 
 /** Sets the key in argument 1 to ASCII text. The key keeps its expiry. */
 function replaceText(call: Call, ref: Ref, digits: string, isInteger: boolean): void {
-  const bytes = Buffer.from(digits, 'latin1');
+  const bytes = call.keyspace.singleton(NumberText).encode(digits);
   const expireAtMs = ref === NONE ? NEVER : call.keyspace.entries.expireAtMs(ref);
   const { buffer, db } = call;
-  db.setString(buffer, call.start(1), call.end(1), bytes, 0, bytes.length, expireAtMs, isInteger);
+  db.setString(buffer, call.start(1), call.end(1), bytes, 0, digits.length, expireAtMs, isInteger);
 }
 
 export const incr = command(
@@ -171,7 +172,7 @@ export const incrbyfloat = command(
     // Never encoded as `int`, not even a whole number: Valkey stores the text.
     replaceText(call, ref, digits, false);
     call.changed(1, EventClass.string, 'incrbyfloat');
-    call.reply.text(digits);
+    call.reply.latin1(digits);
     // Propagates the result, as another machine may add with another precision.
     if (effects.propagates) effects.propagateAs(['SET', call.bytes(1), digits, 'KEEPTTL']);
   },

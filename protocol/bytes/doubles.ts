@@ -253,6 +253,21 @@ function withoutEndZeros(text: string): string {
   return text.slice(0, end);
 }
 
+/** The most decimals that are a small integer to V8, even with a leading 1. */
+const MAX_QUICK_DECIMALS = 8;
+
+/** Like `value.toFixed(decimals)`, but avoids its slow call into C++ for the usual numbers. */
+export function toFixed(value: number, decimals: number): string {
+  const scale = EXACT_TENS[decimals] as number;
+  const scaled = value * scale;
+  const units = Math.round(scaled);
+  const isUsual = decimals > 0 && decimals <= MAX_QUICK_DECIMALS && scaled >= 0 && scaled < 2 ** 52;
+  // The rounding of the product matters only if it has made a tie.
+  if (!isUsual || units - scaled === 0.5) return value.toFixed(decimals);
+  const whole = Math.floor(units / scale);
+  return `${whole}.${String((scale + units - whole * scale) | 0).slice(1)}`;
+}
+
 /** From this size on `toFixed` prints an exponent. */
 const WITH_EXPONENT = 1e21;
 
@@ -262,7 +277,7 @@ export function formatFixed(value: number, decimals: number): string {
   if (Math.abs(value) >= WITH_EXPONENT) return `${BigInt(value)}.${'0'.repeat(decimals)}`;
   const scale = 2 ** (decimals + 1);
   // Only multiples of 1 / `scale` can be ties.
-  if (!Number.isInteger(value * scale)) return value.toFixed(decimals);
+  if (!Number.isInteger(value * scale)) return toFixed(value, decimals);
   const negative = value < 0 || Object.is(value, -0);
   const exact = BigInt(Math.abs(value) * scale) * 10n ** BigInt(decimals);
   const digits = String(halfToEven(exact, BigInt(scale))).padStart(decimals + 1, '0');

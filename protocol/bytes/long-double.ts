@@ -3,9 +3,10 @@
  *
  * A long double is an integer mantissa of up to 64 bits times a power of two. Text is read as the nearest one (ties
  * to even), the sum is rounded in the same way, and the result is printed with 17 decimals but no zeros at the end.
- * BigInt does this exactly; common numbers take a shortcut.
+ * BigInt does this exactly; fixed-point.ts does it faster for plain decimals.
  */
 import { toLatin1 } from './bytes.js';
+import { addInFixedPoint } from './fixed-point.js';
 
 const MANTISSA_BITS = 64;
 /** Exponents of the last mantissa bit: the least one, and the one after the greatest. */
@@ -162,34 +163,6 @@ export function longDoubleToNumber(value: LongDouble): number {
   return Number(value.mantissa) * 2 ** half * 2 ** (value.exponent - half);
 }
 
-const SHORT_SIZE_MAX = 15;
-const SHORT_DECIMALS_MAX = 13;
-/** Below this, the errors of both numbers and of their sum add up to less than half of the 17th decimal. */
-const SHORT_VALUE_END = 32;
-
-const SHORT = /^-?\d+(?:\.(\d+))?$/;
-
-/**
- * Adds short decimals as integers. Null when the result may differ from the exact way.
- *
- * Integers of 15 digits are exact either way. Decimals below 2^5 are each read with an error of at most 2^-60 by Valkey,
- * and their sum adds 2^-59: 2^-58 together, less than 0.5e-17. So 17 decimals show the sum of the texts.
- */
-function addShort(a: string, b: string): string | null {
-  if (a.length > SHORT_SIZE_MAX || b.length > SHORT_SIZE_MAX) return null;
-  const [shortA, shortB] = [SHORT.exec(a), SHORT.exec(b)];
-  if (!shortA || !shortB) return null;
-  const decimals = Math.max(shortA[1]?.length ?? 0, shortB[1]?.length ?? 0);
-  if (decimals === 0) return String(Number(a) + Number(b));
-  if (decimals > SHORT_DECIMALS_MAX) return null;
-  const [valueA, valueB] = [Number(a), Number(b)];
-  if (Math.abs(valueA) >= SHORT_VALUE_END || Math.abs(valueB) >= SHORT_VALUE_END) return null;
-  // The products are below 2^49, so rounding finds the exact integers.
-  const scale = 10 ** decimals;
-  const sum = Math.round(valueA * scale) + Math.round(valueB * scale);
-  return placePoint(sum < 0, String(Math.abs(sum)), decimals);
-}
-
 /**
  * Adds two numbers given as text and prints the sum as INCRBYFLOAT does.
  *
@@ -204,10 +177,8 @@ export function addLongDoubleTexts(
   bStart: number,
   bEnd: number,
 ): string | null {
-  if (aEnd - aStart <= SHORT_SIZE_MAX && bEnd - bStart <= SHORT_SIZE_MAX) {
-    const short = addShort(toLatin1(a, aStart, aEnd), toLatin1(b, bStart, bEnd));
-    if (short !== null) return short;
-  }
+  const usual = addInFixedPoint(a, aStart, aEnd, b, bStart, bEnd);
+  if (usual !== null) return usual;
   const left = parseLongDouble(a, aStart, aEnd);
   const right = left && parseLongDouble(b, bStart, bEnd);
   const sum = left && right && addLongDoubles(left, right);
