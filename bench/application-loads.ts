@@ -1,26 +1,8 @@
-/** The requests of five kinds of application, with keys of Zipf-like popularity, and a queue of BullMQ. */
-import { once } from 'node:events';
-import net from 'node:net';
 import { Queue, Worker } from 'bullmq';
 import type { Random } from '../datatypes/random.js';
-import { encodeRequest } from '../tests/helpers/wire.js';
+import { type ApplicationLoad, CONNECTIONS, pipelines, type Step } from './pipelines.js';
 
-export interface ApplicationLoad {
-  readonly name: string;
-  /** Runs one round against a server. Resolves to the number of requests, or of jobs. */
-  run(port: number): Promise<number>;
-}
-
-type Words = readonly (string | number)[];
-/** Returns the requests of one step of an application, such as a page view. */
-type Step = () => readonly Words[];
-
-const CONNECTIONS = 20;
 const PIPELINE = 16;
-/** Each pipeline ends with a request whose reply no other has, so that the client need not parse replies. */
-const LAST_REQUEST: Words = ['ECHO', 'done'];
-const LAST_REPLY = Buffer.from('$4\r\ndone\r\n');
-const ERROR_MARK = 0x2d;
 
 const JOBS = 3000;
 const JOBS_PER_BULK = 100;
@@ -94,48 +76,6 @@ export function applicationLoads(random: Random): ApplicationLoad[] {
     pipelines('mixed, a step at a time', anyStep, 25_000, 2),
     { name: 'BullMQ, per job', run: runJobs },
   ];
-}
-
-/** A load of `count` pipelines, the same in each round. Each has whole steps, and at least `depth` requests. */
-function pipelines(name: string, step: Step, count: number, depth: number): ApplicationLoad {
-  let requests = 0;
-  const encoded = Array.from({ length: count }, () => {
-    const words: Words[] = [];
-    while (words.length < depth - 1) words.push(...step());
-    words.push(LAST_REQUEST);
-    requests += words.length;
-    return Buffer.concat(words.map((each) => encodeRequest(each.map(String))));
-  });
-  return {
-    name,
-    async run(port) {
-      const unsent = encoded.values();
-      await Promise.all(Array.from({ length: CONNECTIONS }, () => sendAll(port, unsent)));
-      return requests;
-    },
-  };
-}
-
-/** Sends pipelines over one connection, each after the replies to the one before, until none is left. */
-async function sendAll(port: number, unsent: Iterator<Buffer>): Promise<void> {
-  const socket = net.connect({ port, host: '127.0.0.1', noDelay: true });
-  let tail: Buffer | null = null;
-  const sendNext = () => {
-    const { done, value } = unsent.next();
-    tail = null;
-    if (done) socket.end();
-    else socket.write(value);
-  };
-  socket.on('data', (bytes: Buffer) => {
-    if (tail === null && bytes[0] === ERROR_MARK) {
-      return socket.destroy(new Error(`Cannot run the load: ${bytes.toString('latin1', 1, 100)}`));
-    }
-    const isShort = tail !== null && bytes.length < LAST_REPLY.length;
-    tail = (isShort ? Buffer.concat([tail as Buffer, bytes]) : bytes).subarray(-LAST_REPLY.length);
-    return tail.equals(LAST_REPLY) && sendNext();
-  });
-  sendNext();
-  await once(socket, 'close');
 }
 
 async function runJobs(port: number): Promise<number> {

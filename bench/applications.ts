@@ -3,10 +3,12 @@
  * command, like a server in service. The first round is shown too: a short-lived server gets no further.
  */
 import { Random } from '../datatypes/random.js';
-import { type ApplicationLoad, applicationLoads } from './application-loads.js';
+import { applicationLoads } from './application-loads.js';
 import type { BenchOptions } from './options.js';
+import { type ApplicationLoad, encodePipeline, sendAll, type Words } from './pipelines.js';
 import { geometricMean, median, ratiosOf, row } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
+import { workloadData, workloads } from './workloads.js';
 
 /** The first rounds, in which V8 compiles, are left out of the medians. */
 const WARM_UP_ROUNDS = 2;
@@ -18,10 +20,26 @@ interface Costs {
   readonly real: number[];
 }
 
-export async function applications({ rounds, seed, summary }: BenchOptions): Promise<void> {
-  const loads = applicationLoads(new Random(seed));
+export function applications(options: BenchOptions): Promise<void> {
+  return compareLoads('Application loads', options, applicationLoads(new Random(options.seed)));
+}
+
+export function variedWorkloads(options: BenchOptions): Promise<void> {
+  const random = new Random(options.seed);
+  return compareLoads('Varied workloads', options, workloads(random), workloadData(random));
+}
+
+/** @param data - Requests that fill each server first. */
+async function compareLoads(
+  title: string,
+  { rounds, summary }: BenchOptions,
+  loads: readonly ApplicationLoad[],
+  data: readonly Words[] = [],
+): Promise<void> {
   const costs = loads.map((load): Costs => ({ load, ours: [], real: [] }));
   await withBoth(async (oursServer, realServer) => {
+    for (const { port } of [oursServer, realServer])
+      await sendAll(port, [encodePipeline(data)].values());
     for (let round = 0; round < WARM_UP_ROUNDS + rounds; round++) {
       for (const { load, ours, real } of costs) {
         const turns = [
@@ -32,7 +50,7 @@ export async function applications({ rounds, seed, summary }: BenchOptions): Pro
       }
     }
   });
-  summary.addHeadline(print(costs));
+  summary.addHeadline(print(title, costs));
 }
 
 async function costOf(load: ApplicationLoad, server: MeasuredServer): Promise<number> {
@@ -42,8 +60,8 @@ async function costOf(load: ApplicationLoad, server: MeasuredServer): Promise<nu
 }
 
 /** Prints the table. Returns its means as a line. */
-function print(costs: readonly Costs[]): string {
-  console.log('\nLoads of applications: CPU µs per request, and Valkey ÷ valkey-ts');
+function print(title: string, costs: readonly Costs[]): string {
+  console.log(`\n${title}: CPU µs per request, and Valkey ÷ valkey-ts`);
   console.log(row('', ['valkey-ts', 'Valkey', 'ratio', 'first round'], 'spread of the ratio'));
   const lines = costs.map(({ load, ours, real }) => {
     const [first = Number.NaN, ...all] = ratiosOf({ ours, real }).map((ratio) => 1 / ratio);
@@ -52,12 +70,14 @@ function print(costs: readonly Costs[]): string {
     const micros = [ours, real].map((each) => median(each.slice(WARM_UP_ROUNDS)));
     const spread = `${Math.min(...counted).toFixed(2)} to ${Math.max(...counted).toFixed(2)}`;
     console.log(row(load.name, [...micros, ratio, first].map(fixed), spread));
-    return { ratio, first };
+    return { name: load.name, ratio, first };
   });
   const mean = fixed(geometricMean(lines.map(({ ratio }) => ratio)));
   const firstMean = fixed(geometricMean(lines.map(({ first }) => first)));
   console.log(row('geometric mean', ['', '', mean, firstMean], ''));
-  return `Loads of applications, CPU time, Valkey ÷ valkey-ts: ${mean}; in the first round ${firstMean}`;
+  const worst = lines.reduce((one, other) => (other.ratio < one.ratio ? other : one));
+  console.log(row('worst', ['', '', fixed(worst.ratio), ''], worst.name));
+  return `${title}, CPU time, Valkey ÷ valkey-ts: ${mean}; worst ${fixed(worst.ratio)} (${worst.name}); in the first round ${firstMean}`;
 }
 
 const fixed = (value: number) => value.toFixed(2);

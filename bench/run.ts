@@ -2,7 +2,7 @@
 
 import { availableParallelism, cpus } from 'node:os';
 import { appendOnly } from './append-only.js';
-import { applications } from './applications.js';
+import { applications, variedWorkloads } from './applications.js';
 import { cache } from './cache.js';
 import { cacheMemory } from './cache-memory.js';
 import { cluster } from './cluster.js';
@@ -39,6 +39,7 @@ import { wakingClients } from './waking-clients.js';
 
 const BENCHMARKS = {
   applications,
+  workloads: variedWorkloads,
   pipelined,
   'one-at-a-time': oneAtATime,
   threads,
