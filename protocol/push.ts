@@ -2,6 +2,8 @@
  * Push messages: what the server sends without a request, often to many clients at once. Each message is encoded once
  * per protocol version.
  */
+
+import { copyBytes } from './bytes/byte-views.js';
 import { writeLatin1 } from './bytes/bytes.js';
 import { writeInteger } from './bytes/numbers.js';
 import type { RespVersion } from './reply-values.js';
@@ -69,7 +71,7 @@ function header(bytes: Buffer, at: number, mark: string, count: number): number 
 
 function bulk(bytes: Buffer, at: number, value: Uint8Array): number {
   const start = header(bytes, at, '$', value.length);
-  bytes.set(value, start);
+  copyBytes(value, 0, value.length, bytes, start);
   return endLine(bytes, start + value.length);
 }
 

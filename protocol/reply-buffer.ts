@@ -8,6 +8,7 @@
 
 import { withView } from './bytes/byte-views.js';
 import { copied } from './bytes/bytes.js';
+import { concatParts } from './bytes/native-copy.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
 export interface BlockHolder {
@@ -219,7 +220,7 @@ export class ReplyBuffer {
       return read(this.buffer, start, at);
     }
     this.closeBuffer();
-    const whole = Buffer.concat(this.parts.map((part) => part.bytes));
+    const whole = concatParts(this.parts);
     this.discard();
     return read(whole, 0, whole.length);
   }

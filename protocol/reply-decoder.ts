@@ -1,5 +1,6 @@
 /** Decodes replies of RESP2 and RESP3 into JavaScript values, for links, the in-process API and the console. */
 
+import { copyBytes } from './bytes/byte-views.js';
 import { copied, SHORT_TEXT_BYTES, shortText } from './bytes/bytes.js';
 import { utf8Text } from './bytes/utf8.js';
 
@@ -93,7 +94,7 @@ export class Decoder {
       const rest = this.bytes.subarray(this.at, this.end);
       this.bytes = new Uint8Array(rest.length + end - start);
       this.bytes.set(rest);
-      this.bytes.set(bytes.subarray(start, end), rest.length);
+      copyBytes(bytes, start, end, this.bytes, rest.length);
       this.at = 0;
       this.end = this.bytes.length;
       return;

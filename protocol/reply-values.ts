@@ -1,6 +1,7 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
-import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from './bytes/byte-views.js';
+import { ByteViews, copyWords, LONG_COPY_BYTES } from './bytes/byte-views.js';
 import { MAX_DOUBLE, writeDouble } from './bytes/doubles.js';
+import { copyLong } from './bytes/native-copy.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Refusal } from './refusals/refusal.js';
 import { BUFFER_BYTES, ReplyBuffer, SHORT_BYTES } from './reply-buffer.js';
@@ -9,6 +10,8 @@ export type RespVersion = 2 | 3;
 
 /** Room for the first line of any value: its mark, a number, and CRLF. */
 export const MAX_HEADER_BYTES = 24;
+/** Longer text does not fit into a reply buffer. */
+const MAX_LINE_BYTES = BUFFER_BYTES - MAX_HEADER_BYTES;
 
 const bytesOf = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const OK = bytesOf('+OK\r\n');
@@ -119,7 +122,7 @@ export class ReplyValueWriter extends ReplyBuffer {
 
   /** Latin-1 text as a bulk string. */
   latin1(text: string): void {
-    if (text.length > SHORT_BYTES) return this.bulk(bytesOf(text));
+    if (text.length > MAX_LINE_BYTES) return this.bulk(bytesOf(text));
     this.header(Mark.bulk, text.length);
     this.line(0, text);
   }
@@ -173,12 +176,12 @@ export class ReplyValueWriter extends ReplyBuffer {
 
   /** Latin-1 text with its format, such as `txt`. In RESP2 it is a bulk string without the format. */
   verbatim(format: string, text: string | Uint8Array): void {
-    const bytes = typeof text === 'string' ? bytesOf(text) : text;
-    if (this.resp === 2) return this.bulk(bytes);
+    if (this.resp === 2) return typeof text === 'string' ? this.latin1(text) : this.bulk(text);
     const start = bytesOf(`${format}:`);
-    this.header(Mark.verbatim, start.length + bytes.length);
+    this.header(Mark.verbatim, start.length + text.length);
     this.raw(start);
-    this.body(bytes, 0, bytes.length);
+    if (typeof text === 'string') this.line(0, text);
+    else this.body(text, 0, text.length);
   }
 
   protected header(mark: number, count: number): void {
@@ -201,7 +204,7 @@ export class ReplyValueWriter extends ReplyBuffer {
     }
     this.room(length + 2);
     const { buffer, at } = this;
-    buffer.set(start === 0 && end === bytes.length ? bytes : partOf(bytes, start, length), at);
+    copyLong(bytes, start, end, buffer, at);
     this.endLine(at + length);
   }
 
@@ -233,14 +236,15 @@ export class ReplyValueWriter extends ReplyBuffer {
 
   /** Writes `mark` unless it is 0, then text and CRLF. */
   private line(mark: number, text: string): void {
-    if (text.length > SHORT_BYTES) {
+    if (text.length > MAX_LINE_BYTES) {
       return this.raw(bytesOf(`${mark === 0 ? '' : String.fromCharCode(mark)}${text}\r\n`));
     }
     this.room(text.length + MAX_HEADER_BYTES);
     const { buffer } = this;
     let { at } = this;
     if (mark !== 0) buffer[at++] = mark;
-    for (let i = 0; i < text.length; i++) buffer[at++] = text.charCodeAt(i);
+    if (text.length > SHORT_BYTES) at += buffer.write(text, at, 'latin1');
+    else for (let i = 0; i < text.length; i++) buffer[at++] = text.charCodeAt(i);
     this.endLine(at);
   }
 }

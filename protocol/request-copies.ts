@@ -1,5 +1,6 @@
 /** Copies of requests that are run later: of blocked clients and of transactions. */
 import { GrowingBytes } from './bytes/growing-bytes.js';
+import { SpareBuffer } from './bytes/spare-buffer.js';
 import { Request } from './request.js';
 
 const CHUNK_BYTES = 8192;
@@ -16,10 +17,18 @@ export class RequestCopies {
   private inChunk = 0;
   /** To make the two arrays of a request takes longer than to run most commands. */
   private readonly spare: Request[] = [];
+  private readonly spareBuffer = new SpareBuffer();
+  /** The buffers that hold a single copy. `release` also gets requests whose memory belongs to others. */
+  private readonly ownBuffers = new WeakSet<Uint8Array>();
 
   /** A copy that stays valid. */
   copy(request: Request): Request {
     const { spanBytes } = request;
+    if (spanBytes > CHUNK_BYTES) {
+      const buffer = this.spareBuffer.take(spanBytes);
+      this.ownBuffers.add(buffer);
+      return request.copy(buffer);
+    }
     if (spanBytes === 0 || spanBytes > MAX_SHARED_BYTES) return request.copy();
     if (this.chunk.used + spanBytes > CHUNK_BYTES) {
       this.chunk = new GrowingBytes(CHUNK_BYTES);
@@ -35,6 +44,8 @@ export class RequestCopies {
   /** Takes back a copy that nothing refers to any more. */
   release(copy: Request): void {
     if (copy.bytes === this.chunk.bytes && --this.inChunk === 0) this.chunk.used = 0;
+    if (copy.bytes.length > CHUNK_BYTES && this.ownBuffers.delete(copy.bytes))
+      this.spareBuffer.keep(copy.bytes as Buffer);
     if (this.spare.length === MAX_SPARE || copy.starts.length > MAX_SPARE_ARGUMENTS) return;
     copy.clear();
     this.spare.push(copy);

@@ -5,6 +5,7 @@
  * `copy` makes a request that stays valid.
  */
 import { fewBytes, NO_BYTES } from './bytes/byte-views.js';
+import { copyLong } from './bytes/native-copy.js';
 import { integerLength } from './bytes/numbers.js';
 
 export class Request {
@@ -80,13 +81,12 @@ export class Request {
     }
   }
 
-  /** A request with the same arguments and memory of its own. */
-  copy(): Request {
+  /** A request with the same arguments and memory of its own, which is `bytes`. */
+  copy(bytes = fewBytes(this.spanBytes)): Request {
     const { spanBytes } = this;
     if (this.argc === 0) return new Request(0);
     const from = this.starts[0] as number;
-    const bytes = fewBytes(spanBytes);
-    bytes.set(this.bytes.subarray(from, from + spanBytes));
+    copyLong(this.bytes, from, from + spanBytes, bytes, 0);
     return new Request(this.argc).mirror(this, bytes, -from);
   }
 

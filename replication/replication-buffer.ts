@@ -6,9 +6,11 @@
  * only once they are applied.
  *
  * The buffer is a list of blocks. A block is dropped when it is beyond `repl-backlog-size` and no cursor needs it, so a
- * slow replica extends the backlog. Its memory is reused for the next block.
+ * slow replica extends the backlog. Its memory returns to the page pool.
  */
-import { Copier } from '../protocol/bytes/byte-views.js';
+
+import { PagePool } from '../datatypes/store/page-pool.js';
+import { Copier, withView } from '../protocol/bytes/byte-views.js';
 
 /** A part of the stream: `bytes[0, used)` begin at offset `start`. */
 interface Block {
@@ -49,8 +51,7 @@ export class ReplicationBuffer {
   private newest: Block;
   /** Bytes at the end that came from the primary and are not applied yet: they do not count for the offset. */
   private unappliedBytes = 0;
-  /** The memory of a dropped block, for reuse. */
-  private spare: Uint8Array | null = null;
+  private readonly pool: PagePool;
   /** Memory of all blocks, in bytes. */
   memoryBytes = 0;
   /** From this offset on, no request needs Valkey 9.2. */
@@ -59,10 +60,11 @@ export class ReplicationBuffer {
   private readonly backlog: { first: Block; bytesBefore: number };
 
   /**
-   * ↵ @param offset - The replication offset at which the buffer begins.
+   * @param offset - The replication offset at which the buffer begins.
    * @param backlogBytes - Returns `repl-backlog-size`.
    */
-  constructor(offset: number, backlogBytes: () => number) {
+  constructor(offset: number, backlogBytes: () => number, pool = new PagePool()) {
+    this.pool = pool;
     this.backlogBytes = backlogBytes;
     // Memory is taken with the first byte: a replica without replicas may never need it.
     this.newest = { start: offset, bytes: new Uint8Array(0), used: 0, next: null };
@@ -133,6 +135,7 @@ export class ReplicationBuffer {
       let block = this.oldest;
       while (block.next !== null && block.next !== this.newest) block = block.next;
       this.memoryBytes -= this.newest.bytes.length;
+      this.pool.drop(this.newest.bytes.buffer);
       block.next = null;
       this.newest = block;
     }
@@ -191,8 +194,7 @@ export class ReplicationBuffer {
   private newBlock(start: number): Block {
     const size = Math.floor(this.backlogBytes() / BLOCKS_IN_BACKLOG);
     const length = Math.min(Math.max(size, MIN_BLOCK_BYTES), MAX_BLOCK_BYTES);
-    const bytes = this.spare?.length === length ? this.spare : new Uint8Array(length);
-    this.spare = null;
+    const bytes = withView(Buffer.from(this.pool.take(length), 0, length));
     this.memoryBytes += length;
     return { start, bytes, used: 0, next: null };
   }
@@ -203,11 +205,19 @@ export class ReplicationBuffer {
     for (let { oldest } = this; oldest.next !== null; oldest = this.oldest) {
       if (oldest.next.start > keptFrom || this.isNeeded(oldest)) return;
       this.oldest = oldest.next;
-      this.spare = oldest.bytes;
+      if (oldest.bytes.length > 0) this.pool.recycle(oldest.bytes.buffer);
       this.memoryBytes -= oldest.bytes.length;
       if (this.backlog.first === oldest) this.backlog.first = oldest.next;
       else this.backlog.bytesBefore -= oldest.bytes.length;
     }
+  }
+
+  /** Leaves all blocks to the garbage collector. Cursors may still be released afterwards. */
+  free(): void {
+    for (let block: Block | null = this.oldest; block !== null; block = block.next) {
+      this.pool.drop(block.bytes.buffer);
+    }
+    this.oldest = this.newest;
   }
 
   private isNeeded(block: Block): boolean {

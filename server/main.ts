@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 /** The program `valkey-ts`. */
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
@@ -24,8 +25,10 @@ async function main(args: readonly string[]): Promise<void> {
   const outcome = hasShards(args)
     ? 'shards'
     : await (await import('./program/run.js')).run(args, launch);
-  if (outcome === 'serving') inlineMore();
-  else if (outcome === 'shards') {
+  if (outcome === 'serving') {
+    inlineMore();
+    stabilizeSocketOptions();
+  } else if (outcome === 'shards') {
     await (await import('./program/shards/shards.js')).runShards(args, launch);
   } else if (IS_SHARD_NODE) process.channel?.unref();
 }
@@ -38,6 +41,15 @@ function inlineMore(): void {
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
   setFlagsFromString('--max-inlined-bytecode-size=1000');
   setFlagsFromString('--reserve-inline-budget-scale-factor=3');
+}
+
+/**
+ * `net.Socket` copies its options with `...` and then adds to them. In Node 20, that gives each copy a shape of its
+ * own, which makes a connection a quarter more expensive. Once V8 has seen options without a prototype there, it uses a
+ * general copy that shares shapes. It starts to watch a function only after some calls.
+ */
+function stabilizeSocketOptions(): void {
+  for (let i = 0; i < 20; i++) new Socket(Object.create(null));
 }
 
 if (isSendingBack()) sendSocketsBack();

@@ -48,6 +48,7 @@ import { Maxmemory } from './keyspace/maxmemory.js';
 import { MemoryUsage } from './keyspace/memory-usage.js';
 import { Notifications } from './keyspace/notifications.js';
 import { ServerLifecycle, type ServerProcess } from './lifecycle.js';
+import { cachedTemplate } from './metrics/cached-template.js';
 import { CommandLog } from './metrics/command-log.js';
 import { Rates } from './metrics/rates.js';
 import { ThreadTime } from './metrics/thread-time.js';
@@ -109,6 +110,8 @@ export class Server {
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
   readonly threadTime = new ThreadTime();
+  /** The tag of INFO's template strings. */
+  readonly infoLines = cachedTemplate();
 
   readonly clients: Clients;
   readonly replies: Replies;

@@ -1,5 +1,6 @@
 /** Functions that the bitmap commands share: they read bit offsets, and make strings long enough to change in place. */
 
+import { zeroBytes } from '../../protocol/bytes/native-copy.js';
 import { BIT_OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from '../../protocol/refusals/strings.js';
 import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
@@ -33,7 +34,7 @@ export function widenString(call: Call, ref: Ref, length: number): ValueView {
   if (ref === NONE) return newZeros(call, length);
   const oldLength = db.stringAt(ref).length;
   const value = db.stringAt(db.resizeString(ref, Math.max(length, oldLength)));
-  if (length > oldLength) value.bytes.fill(0, value.start + oldLength, value.end);
+  if (length > oldLength) zeroBytes(value.bytes, value.start + oldLength, value.end);
   return value;
 }
 
@@ -53,7 +54,7 @@ function newZeros(call: Call, length: number): ValueView {
     length,
   );
   const value = db.stringAt(ref);
-  value.bytes.fill(0, value.start, value.end);
+  zeroBytes(value.bytes, value.start, value.end);
   db.putEntry(keyspace.keyHash(buffer, start, end), NONE, ref);
   return value;
 }

@@ -9,6 +9,8 @@
  * only near the change. The bytes must be the same as Valkey's, so `joinRuns` joins exactly the runs it would
  * join.
  */
+
+import { moveBytes } from '../../protocol/bytes/native-copy.js';
 import { REGISTERS } from './element-hash.js';
 
 /** The greatest value in the sparse form. A higher register requires the dense form. */
@@ -88,7 +90,7 @@ export function joinRuns(bytes: Uint8Array, from: number, end: number): number {
     const value = runValue(byte);
     const length = (byte & 3) + (next & 3) + 2;
     if (value !== 0 && runValue(next) === value && length <= VALUE_RUN_MAX) {
-      bytes.copyWithin(at, at + 1, end--);
+      moveBytes(bytes, at, at + 1, end--);
       bytes[at] = valueByte(value, length);
     } else {
       at += runBytes(byte);

@@ -8,6 +8,7 @@
  *   then         the registers
  */
 import { equalBytes } from '../../protocol/bytes/bytes.js';
+import { moveBytes } from '../../protocol/bytes/native-copy.js';
 import { INVALID_HYPERLOGLOG, NOT_A_HYPERLOGLOG } from '../../protocol/refusals/strings.js';
 import { widenString } from '../bitmap/value.js';
 import type { Call } from '../command/call.js';
@@ -163,7 +164,7 @@ export class HyperLogLog {
     const { bytes, start } = view;
     const tail = start + at + change.bytes;
     if (growth !== 0 && tail < start + length) {
-      bytes.copyWithin(tail + growth, tail, start + length);
+      moveBytes(bytes, tail + growth, tail, start + length);
     }
     // The replacement of a truncated run is truncated as well.
     const size = Math.min(change.size, length + growth - at);

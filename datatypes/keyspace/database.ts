@@ -5,6 +5,8 @@
  * and keys that a module goes through. All changes go through this class. It keeps the tables consistent, deletes expired
  * keys on lookup, and tells the keyspace's observer and a running snapshot.
  */
+
+import { copyBytes } from '../../protocol/bytes/byte-views.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import { expiredBefore } from '../clock.js';
 import { NONE, type Ref } from '../store/arena.js';
@@ -131,7 +133,7 @@ export class Database {
     }
     const next = entries.create(key, 0, key.length, type, encoding, expireAtMs, access, old.length);
     const { bytes, start } = entries.view(next, this.value);
-    bytes.set(old.bytes.subarray(old.start, old.end), start);
+    copyBytes(old.bytes, old.start, old.end, bytes, start);
     return next;
   }
 
@@ -538,7 +540,7 @@ export class Database {
     );
     entries.view(next, this.value);
     const kept = Math.min(length, old.length);
-    this.value.bytes.set(old.bytes.subarray(old.start, old.start + kept), this.value.start);
+    copyBytes(old.bytes, old.start, old.start + kept, this.value.bytes, this.value.start);
     this.copyFarExpiry(ref, next, entries.expireAtMs(ref));
     this.putEntry(this.hashOf(ref), ref, next);
     return next;

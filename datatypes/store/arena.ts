@@ -20,6 +20,8 @@
  * Cost: allocate and release are O(1), and allocate nothing on the JavaScript heap but for a new page.
  * Source: per-page free lists, Leijen, Zorn, de Moura, "Mimalloc: Free List Sharding in Action" (2019).
  */
+
+import { copyBytes } from '../../protocol/bytes/byte-views.js';
 import { ArenaMemory, MAX_PAGE_BYTES } from './arena-memory.js';
 import { allocateOrThrow, OutOfMemoryError } from './page-reserve.js';
 import { blockBytesFor, SIZE_CLASSES, sizeClassBytes, sizeClassOf } from './size-classes.js';
@@ -281,18 +283,15 @@ export class Arena extends ArenaMemory {
     else this.partialPages[sizeClass] = next;
   }
 
-  /**
-   * Gives up all pages without live blocks. Returns the bytes that were given up since the last call: the system gets
-   * them back at V8's next garbage collection, which may be a long time away.
-   */
-  trim(): number {
+  /** Drops all pages without live blocks. The system gets them back at the next garbage collection. */
+  trim(): void {
     for (let sizeClass = 0; sizeClass < SIZE_CLASSES; sizeClass++) {
       const page = this.openPage[sizeClass]!;
       if (page === 0 || this.pageLive[page] !== 0) continue;
       this.openPage[sizeClass] = 0;
       this.retire(sizeClass, page);
     }
-    return this.releaseSpare();
+    this.pool.dropSpare();
   }
 
   /** The memory of each size class; the last row, with `blockBytes` 0, is for blocks with a page of their own. */
@@ -394,10 +393,9 @@ export class Arena extends ArenaMemory {
     const bytes = this.capacity(ref);
     const next = this.allocateIfPossible(bytes);
     if (next === NONE) return ref;
-    const to = this.words[next >>> 16]!;
-    const shift = ((next & 0xffff) << 2) - start;
-    // Not a native copy: that is slow in shared memory.
-    for (let i = start + 1; i < start + (bytes >>> 2); i++) to[i + shift] = from[i]!;
+    const at = ((next & 0xffff) << 4) + BLOCK_HEADER_BYTES;
+    const first = (start << 2) + BLOCK_HEADER_BYTES;
+    copyBytes(this.bytes[page]!, first, (start << 2) + bytes, this.bytes[next >>> 16]!, at);
     this.relocations.moved++;
     return next;
   }

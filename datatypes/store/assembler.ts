@@ -141,8 +141,8 @@ export const int64 = {
 export const bits128 = {
   load: (offset: number): WasmCode => vector(0x00, at(offset)),
   store: (offset: number): WasmCode => vector(0x0b, at(offset)),
-  /** A vector of chosen bytes of the two on the stack: 0 to 15 are those of the first, 16 to 31 of the second. */
-  shuffle: (bytes: readonly number[]): WasmCode => vector(0x0d, bytes),
+  /** Chooses bytes of the vector on the stack by their indexes. V8 compiles `swizzle` better than `shuffle`. */
+  choose: (indexes: readonly number[]): WasmCode => [vector(0x0c, indexes), vector(0x0e)],
   /** A vector with the number on the stack in each of its four words. */
   ofInt32: vector(0x11),
   not: vector(0x4d),

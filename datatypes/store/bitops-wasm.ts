@@ -5,6 +5,9 @@
  * operand. Bitmaps are worked on in pieces of 16 KiB, which stay in the processor's cache. A keyspace has one instance,
  * made when it is first needed.
  */
+
+import { withView } from '../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../protocol/bytes/native-copy.js';
 import {
   assemble,
   bits128,
@@ -124,9 +127,9 @@ const shifted = (from: number, shift: WasmCode, by: number, mask: number): WasmC
   bits128.and,
 ];
 
-/** Shuffles that spread groups of 3 bytes over 4 each, and back. The bytes taken from 16 are masked out or not used. */
-const SPREAD = [0, 1, 2, 16, 3, 4, 5, 16, 6, 7, 8, 16, 9, 10, 11, 16];
-const TOGETHER = [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 16, 16, 16, 16];
+/** Indexes that spread groups of 3 bytes over 4 each, and back. The filler bytes are masked out or not used. */
+const SPREAD = [0, 1, 2, 0, 3, 4, 5, 0, 6, 7, 8, 0, 9, 10, 11, 0];
+const TOGETHER = [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 0, 0, 0, 0];
 
 /**
  * raise(bytes): sets the first `bytes` registers in FIRST to the greater of themselves and the dense ones in SECOND.
@@ -138,8 +141,8 @@ const raise: WasmFunction = {
   returns: false,
   body: () => [
     loop(
-      [get(C), bits128.load(SECOND), get(C), bits128.load(SECOND)],
-      [bits128.shuffle(SPREAD), set(D), get(B), get(B), bits128.load(FIRST)],
+      [get(C), bits128.load(SECOND), bits128.choose(SPREAD), set(D)],
+      [get(B), get(B), bits128.load(FIRST)],
       shifted(D, bits128.shiftLeftInt32, 0, 0x3f),
       [shifted(D, bits128.shiftLeftInt32, 2, 0x3f00), bits128.or],
       [shifted(D, bits128.shiftLeftInt32, 4, 0x3f_0000), bits128.or],
@@ -164,7 +167,7 @@ const pack: WasmFunction = {
       [shifted(D, bits128.shiftRightInt32, 2, 0xfc0), bits128.or],
       [shifted(D, bits128.shiftRightInt32, 4, 0x3_f000), bits128.or],
       [shifted(D, bits128.shiftRightInt32, 6, 0xfc_0000), bits128.or],
-      [tee(D), get(D), bits128.shuffle(TOGETHER), bits128.store(SECOND)],
+      [bits128.choose(TOGETHER), bits128.store(SECOND)],
       [get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
       step(B, 16, A),
     ),
@@ -268,20 +271,20 @@ const whole = (bytes: number) => (bytes + GROUP_BYTES - 1) & -GROUP_BYTES;
 
 export class BitopsWasm {
   private readonly programs = assemble<Programs>(PROGRAMS, PAGES) ?? inJavaScript();
-  private readonly memory = new Uint8Array(this.programs.memory.buffer);
+  private readonly memory = withView(Buffer.from(this.programs.memory.buffer));
   private readonly counts = new Int32Array(
     this.programs.memory.buffer,
     COUNTS,
     COUNT_TABLES * COUNTED_VALUES,
   );
   /** The registers that `raiseToDense` and the like work on, a byte each. */
-  readonly registers = this.memory.subarray(FIRST, FIRST + PIECE_BYTES);
+  readonly registers = new Uint8Array(this.programs.memory.buffer, FIRST, PIECE_BYTES);
 
-  /** Counts the 1 bits in `bytes[start, end)`. */
+  /** Counts the 1 bits in `bytes[start, end)`. There is no second operand, so a piece may fill the whole memory. */
   countOnes(bytes: Uint8Array, start: number, end: number): number {
     let sum = 0;
-    for (let at = start; at < end; at += PIECE_BYTES) {
-      const length = Math.min(PIECE_BYTES, end - at);
+    for (let at = start; at < end; at += PAGE_BYTES) {
+      const length = Math.min(PAGE_BYTES, end - at);
       this.load(FIRST, bytes, at, at + length, length);
       sum += this.programs.ones(whole(length));
     }
@@ -326,7 +329,7 @@ export class BitopsWasm {
 
   /** Copies the result, `length` bytes, to `bytes` from `at` on. */
   finish(bytes: Uint8Array, at: number, length: number): void {
-    bytes.set(this.memory.subarray(FIRST, FIRST + length), at);
+    copyLong(this.memory, FIRST, FIRST + length, bytes, at);
   }
 
   /** Sets all registers to zero, and returns them. */
@@ -336,14 +339,14 @@ export class BitopsWasm {
 
   /** Sets each register to the greater of itself and that in a dense HyperLogLog, `bytes[start, end)`. */
   raiseToDense(bytes: Uint8Array, start: number, end: number): void {
-    this.memory.set(bytes.subarray(start, end), SECOND);
+    copyLong(bytes, start, end, this.memory, SECOND);
     this.programs.raise(PIECE_BYTES);
   }
 
   /** Writes the registers to `bytes[start, end)`, in the dense form. */
   writeDense(bytes: Uint8Array, start: number, end: number): void {
     this.programs.pack(PIECE_BYTES);
-    bytes.set(this.memory.subarray(SECOND, SECOND + end - start), start);
+    copyLong(this.memory, SECOND, SECOND + end - start, bytes, start);
   }
 
   /** Adds the number of registers with each value to `counts`. */
@@ -368,7 +371,7 @@ export class BitopsWasm {
   ): void {
     const { memory } = this;
     const given = Math.max(0, end - start);
-    if (given > 0) memory.set(bytes.subarray(start, end), buffer);
+    if (given > 0) copyLong(bytes, start, end, memory, buffer);
     if (given < whole(length)) memory.fill(0, buffer + given, buffer + whole(length));
   }
 }

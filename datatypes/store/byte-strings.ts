@@ -1,5 +1,5 @@
 /** A list of short byte strings in a single buffer, which costs far less than an object for each. */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../protocol/bytes/byte-views.js';
+import { Copier, scratchBytes } from '../../protocol/bytes/byte-views.js';
 
 const MIN_BYTES = 1024;
 const MAX_KEPT_BYTES = 64 * 1024;
@@ -8,11 +8,10 @@ export class ByteStrings {
   /** Strings. */
   count = 0;
   /** String `i` is `bytes[start(i), end(i))`, until the next `add`. */
-  bytes = new Uint8Array(MIN_BYTES);
-  private view = new DataView(this.bytes.buffer);
+  bytes = scratchBytes(MIN_BYTES);
   /** The end of each string, where the next one begins. */
   private ends = new Uint32Array(MIN_BYTES / 16);
-  private readonly views = new ByteViews();
+  private readonly copier = new Copier();
 
   add(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
@@ -23,8 +22,7 @@ export class ByteStrings {
       ends.set(this.ends);
       this.ends = ends;
     }
-    if (length < LONG_COPY_BYTES) copyWords(this.views.of(bytes), start, this.view, at, length);
-    else this.bytes.set(bytes.subarray(start, end), at);
+    this.copier.copy(bytes, start, end, this.bytes, at);
     this.ends[this.count++] = at + length;
   }
 
@@ -32,18 +30,16 @@ export class ByteStrings {
   clear(): this {
     this.count = 0;
     if (this.bytes.length > MAX_KEPT_BYTES || this.ends.length > MAX_KEPT_BYTES / 4) {
-      this.bytes = new Uint8Array(MIN_BYTES);
-      this.view = new DataView(this.bytes.buffer);
+      this.bytes = scratchBytes(MIN_BYTES);
       this.ends = new Uint32Array(MIN_BYTES / 16);
     }
     return this;
   }
 
   private widen(used: number, added: number): void {
-    const bytes = new Uint8Array(Math.max(this.bytes.length * 2, used + added));
+    const bytes = scratchBytes(Math.max(this.bytes.length * 2, used + added));
     bytes.set(this.bytes.subarray(0, used));
     this.bytes = bytes;
-    this.view = new DataView(bytes.buffer);
   }
 
   start(i: number): number {

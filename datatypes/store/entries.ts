@@ -1,5 +1,6 @@
 /** Makes entries, and reads and changes their properties and values. entry.ts has the layout. */
-import { ByteViews, copyWords, LONG_COPY_BYTES, partOf } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../protocol/bytes/native-copy.js';
 import { type Arena, BLOCK_HEADER_BYTES, NONE, type Ref } from './arena.js';
 import { isCollection } from './collection.js';
 import {
@@ -342,7 +343,7 @@ export class Entries {
     if (length < LONG_COPY_BYTES) {
       copyWords(this.keyViews.of(from), start, this.arena.views[page]!, at, length);
     } else {
-      this.arena.bytes[page]!.set(from.subarray(start, start + length), at);
+      copyLong(from, start, start + length, this.arena.bytes[page]!, at);
     }
   }
 
@@ -352,7 +353,7 @@ export class Entries {
     if (length < LONG_COPY_BYTES) {
       copyWords(this.views.of(from), start, this.arena.views[page]!, at, length);
     } else {
-      this.arena.bytes[page]!.set(partOf(from, start, length), at);
+      copyLong(from, start, start + length, this.arena.bytes[page]!, at);
     }
   }
 

@@ -6,7 +6,8 @@
  * if it would be too long, the contents get a block of their own. So after changes the caller must store the contents
  * again: see `Database.storePacked`. The old entry stays until then.
  */
-import { copyWords, LONG_COPY_BYTES, NO_BYTES, partOf } from '../../protocol/bytes/byte-views.js';
+import { copyWords, LONG_COPY_BYTES, NO_BYTES } from '../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../protocol/bytes/native-copy.js';
 import { type Arena, BLOCK_HEADER_BYTES, NONE, type Ref } from './arena.js';
 import { OutOfMemoryError } from './page-reserve.js';
 import { blockBytesFor } from './size-classes.js';
@@ -126,7 +127,7 @@ export abstract class PackedContents {
     const to = this.base - before;
     // An entry is short enough for a loop: a native copy is slow in shared memory.
     if (copied < LONG_COPY_BYTES || before > 0) copyWords(view, from, this.view, to, copied);
-    else this.bytes.set(partOf(bytes, from, copied), to);
+    else copyLong(bytes, from, from + copied, this.bytes, to);
     if (block !== entry) this.arena.release(block);
     if (offset === BLOCK_HEADER_BYTES) this.entry = NONE;
   }

@@ -6,6 +6,7 @@
  * no further command that needs memory may start until `restock` has replaced them. Pages for long values are allocated
  * before the command starts, as the sizes are known by then.
  */
+import { type PagePool, pageBytesFor } from './page-pool.js';
 
 /** There is no memory for a block, or for a table beside the arena. */
 export class OutOfMemoryError extends RangeError {}
@@ -19,10 +20,7 @@ export function allocateOrThrow<T>(make: () => T): T {
   }
 }
 
-/** Allocates a page of so many bytes. @throws {RangeError} When there is no memory. */
-export type MakePage = (bytes: number) => ArrayBufferLike;
-
-/** A page prepared for a long value may be this much larger than needed. */
+/** A page prepared for a long value may have been requested for this many bytes more than are needed. */
 const MAX_WASTED_BYTES = 8192;
 
 export class PageReserve {
@@ -31,18 +29,18 @@ export class PageReserve {
   /** Whether nothing was set aside so far. */
   isNew = true;
   private readonly kept: ArrayBufferLike[] = [];
-  private long: ArrayBufferLike[] = [];
-  private readonly makePage: MakePage;
+  private readonly long: ArrayBufferLike[] = [];
+  private readonly pool: PagePool;
 
-  constructor(makePage: MakePage) {
-    this.makePage = makePage;
+  constructor(pool: PagePool) {
+    this.pool = pool;
   }
 
   /** Fills the reserve up to `count` pages of `bytes` bytes. False when there is no memory for them. */
   restock(count: number, bytes: number): boolean {
     this.isNew = false;
     try {
-      while (this.kept.length < count) this.kept.push(this.makePage(bytes));
+      while (this.kept.length < count) this.kept.push(this.pool.take(bytes));
     } catch {
       this.needsRestock = true;
       return false;
@@ -53,10 +51,11 @@ export class PageReserve {
 
   /** Allocates the pages that the next command needs for long values, by size in bytes. False when it cannot. */
   prepareLongPages(sizes: readonly number[]): boolean {
+    for (const unused of this.long.splice(0)) this.pool.recycle(unused);
     try {
-      this.long = sizes.map((bytes) => this.makePage(bytes));
+      for (const bytes of sizes) this.long.push(this.pool.take(bytes));
     } catch {
-      this.long = [];
+      this.prepareLongPages([]);
       return false;
     }
     return true;
@@ -82,11 +81,12 @@ export class PageReserve {
   /** A page for a long value: a prepared one of about `bytes` bytes, or a new one. @throws {OutOfMemoryError} */
   longPage(bytes: number): ArrayBufferLike {
     const at = this.long.findIndex(
-      ({ byteLength }) => byteLength >= bytes && byteLength <= bytes + MAX_WASTED_BYTES,
+      ({ byteLength }) =>
+        byteLength >= bytes && byteLength <= pageBytesFor(bytes + MAX_WASTED_BYTES),
     );
     if (at !== -1) return this.long.splice(at, 1)[0] as ArrayBufferLike;
     try {
-      return this.makePage(bytes);
+      return this.pool.take(bytes);
     } catch (cause) {
       throw new OutOfMemoryError(`Cannot allocate ${bytes} bytes: there is no memory`, { cause });
     }

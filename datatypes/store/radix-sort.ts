@@ -6,6 +6,7 @@
  * few least of many, a heap is faster.
  * Source: LSD radix sort and heapsort, D. Knuth, "The Art of Computer Programming", volume 3, 5.2.5 and 5.2.3.
  */
+import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 
 const DIGIT_BITS = 11;
 const DIGITS = 1 << DIGIT_BITS;
@@ -55,7 +56,7 @@ type IsBefore = (one: number, other: number) => boolean;
  * Returns the first `count` of all indexes below `total`. The heap has the first ones so far, the last of them on top.
  */
 function leastByHeap(total: number, count: number, isBefore: IsBefore): Uint32Array {
-  const heap = new Uint32Array(count);
+  const heap = fewNumbers(Uint32Array, count);
   for (let i = 0; i < count; i++) heap[i] = i;
   for (let i = (count >>> 1) - 1; i >= 0; i--) siftDown(heap, count, i, heap[i]!, isBefore);
   for (let i = count; i < total && count > 0; i++) {

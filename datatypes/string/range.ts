@@ -1,4 +1,7 @@
 /** APPEND, GETRANGE, SETRANGE and STRLEN. */
+
+import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { zeroBytes } from '../../protocol/bytes/native-copy.js';
 import { OFFSET_OUT_OF_RANGE } from '../../protocol/refusals/strings.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -12,7 +15,7 @@ const EMPTY = new Uint8Array(0);
 
 /** Copies argument `i` to `target` from offset `at` on. */
 function copyArgument(call: Call, i: number, target: Uint8Array, at: number): void {
-  target.set(call.bytes(i), at);
+  copyBytes(call.buffer, call.start(i), call.end(i), target, at);
 }
 
 export const append = command(
@@ -82,7 +85,7 @@ export const setrange = command(
     }
     const value = db.stringAt(db.resizeString(ref, length));
     if (offset > oldLength) {
-      value.bytes.fill(0, value.start + oldLength, value.start + offset);
+      zeroBytes(value.bytes, value.start + oldLength, value.start + offset);
     }
     copyArgument(call, 3, value.bytes, value.start + offset);
     call.changed(1, EventClass.string, 'setrange');

@@ -14,6 +14,7 @@ import {
   type WasmFunction,
   WasmType,
 } from '../../datatypes/store/assembler.js';
+import { copyLong } from '../../protocol/bytes/native-copy.js';
 
 const TABLE_BYTES = 256 * 8;
 const SUM = 8 * TABLE_BYTES;
@@ -95,7 +96,7 @@ export class Crc64Wasm {
     let at = start;
     while (end - at >= 8) {
       const count = Math.min(PIECE_BYTES, (end - at) & ~7);
-      this.memory.set(bytes.subarray(at, at + count), PIECE);
+      copyLong(bytes, at, at + count, this.memory, PIECE);
       this.exports.update(PIECE + count);
       at += count;
     }

@@ -114,8 +114,7 @@ export class RdbWriter {
 
   /** Copies bytes. */
   raw(bytes: Uint8Array): void {
-    const at = this.take(bytes.length);
-    this.bytes.set(bytes, at);
+    this.range(bytes, 0, bytes.length);
   }
 
   /** Copies `bytes[start, end)`. */

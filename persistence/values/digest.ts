@@ -1,21 +1,9 @@
-/**
- * A digest of data, the same as Valkey's, so that tests can compare the data of the two.
- *
- * Parts without an order, e.g. the members of a set, are combined by exclusive or. If the order matters, e.g. in lists,
- * the digest is hashed again after each part.
- */
-import * as crypto from 'node:crypto';
+import { digestText } from '../../protocol/bytes/digests.js';
 
 const DIGEST_BYTES = 20;
 
-/**
- * The SHA-1 of some bytes, as a string of one character a byte. A digest consists of millions of them: `hash` takes a
- * sixth of the time of `createHash`, but Node has it only since 20.12.
- */
-const sha1: (bytes: Uint8Array) => string =
-  typeof crypto.hash === 'function'
-    ? (bytes) => crypto.hash('sha1', bytes, 'binary')
-    : (bytes) => crypto.createHash('sha1').update(bytes).digest('binary');
+/** The SHA-1 of some bytes, with one character for each byte. */
+const sha1 = (bytes: Uint8Array): string => digestText('sha1', bytes, 'binary');
 
 export class Digest {
   private readonly bytes = Buffer.alloc(DIGEST_BYTES);

@@ -5,11 +5,9 @@
  * All bytes that commands meet should be Buffers with a view. To V8, a Uint8Array and a Buffer without one are other
  * shapes: each makes it throw away and recompile the parsers, comparisons and copies that it passes through.
  */
+import { copyLong, type ViewedBytes } from './native-copy.js';
 
-/** A byte array with a DataView of all its memory, for arrays whose view is often needed. */
-export interface ViewedBytes extends Uint8Array {
-  view?: DataView;
-}
+export type { ViewedBytes };
 
 /** A new DataView of an array's bytes. */
 export function viewOf(bytes: Uint8Array): DataView {
@@ -27,6 +25,18 @@ export function scratchBytes(length: number): Uint8Array {
  */
 export function fewBytes(length: number): Uint8Array {
   return withView(Buffer.allocUnsafe(length));
+}
+
+/** Like `fewBytes`, for temporary arrays of numbers. Node aligns the parts of its pool to 8 bytes. */
+export function fewNumbers<Numbers>(
+  Type: {
+    readonly BYTES_PER_ELEMENT: number;
+    new (buffer: ArrayBuffer, at: number, length: number): Numbers;
+  },
+  length: number,
+): Numbers {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(length * Type.BYTES_PER_ELEMENT);
+  return new Type(buffer, byteOffset, length);
 }
 
 /** Gives an array its view, and returns it. */
@@ -63,16 +73,6 @@ export class ByteViews {
 /** From this length on, one native copy is faster than a loop: it needs an object for its source. */
 export const LONG_COPY_BYTES = 256;
 
-/**
- * The source for a native copy. `subarray` takes longer, as it looks up which class its result is to have. And a view
- * tells its buffer sooner than an array does, which calls into C++ for that.
- */
-export function partOf(bytes: ViewedBytes, start: number, length: number): Uint8Array {
-  const { view } = bytes;
-  if (view !== undefined) return new Uint8Array(view.buffer, view.byteOffset + start, length);
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, length);
-}
-
 /** Copies between arrays that seldom change, in the way that is fastest for the length. */
 export class Copier {
   private readonly sources = new ByteViews();
@@ -80,7 +80,7 @@ export class Copier {
 
   /** Copies `from[start, end)` to `to` from `at` on. The ranges must not overlap. */
   copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
-    if (end - start >= LONG_COPY_BYTES) to.set(partOf(from, start, end - start), at);
+    if (end - start >= LONG_COPY_BYTES) copyLong(from, start, end, to, at);
     else copyWords(this.sources.of(from), start, this.targets.of(to), at, end - start);
   }
 }
@@ -99,7 +99,7 @@ export function copyBytes(
   const length = end - start;
   if (length < LONG_COPY_BYTES && from.view && to.view)
     copyWords(from.view, start, to.view, at, length);
-  else if (length > SHORT_COPY_BYTES) to.set(partOf(from, start, length), at);
+  else if (length > SHORT_COPY_BYTES) copyLong(from, start, end, to, at);
   else for (let i = start; i < end; i++) to[at + i - start] = from[i] as number;
 }
 

@@ -1,4 +1,4 @@
-/** Byte ranges: comparing, and matching globs. A range is given as an array and two offsets, so nothing is copied. */
+import { copyBytes } from './byte-views.js';
 
 /** Whether two ranges contain the same bytes. */
 export function equalBytes(
@@ -96,9 +96,17 @@ export function toLatin1(bytes: Uint8Array, start: number, end: number): string 
   return bufferOver(bytes).toString('latin1', start, end);
 }
 
+const MAX_ON_HEAP_BYTES = 64;
+
 /** A copy of `bytes[start, end)`. Use this and not `slice`, which makes no copy of a Buffer. */
-export function copied(bytes: Uint8Array, start?: number, end?: number): Uint8Array {
-  return Uint8Array.prototype.slice.call(bytes, start, end);
+export function copied(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
+  // Only `alloc` puts a short array on V8's heap, which is much faster than `malloc`.
+  const copy =
+    end - start <= MAX_ON_HEAP_BYTES
+      ? Buffer.alloc(end - start)
+      : Buffer.allocUnsafeSlow(end - start);
+  copyBytes(bytes, start, end, copy, 0);
+  return copy;
 }
 
 /** A Buffer over the same memory. */
@@ -187,6 +195,11 @@ export function globMatch(
       while (p < patternEnd && pattern[p] === STAR) p++;
       if (p === patternEnd) return true;
       if (++stars > NESTED_STARS_MAX) return false;
+      // A pattern that ends in plain bytes can only match them at the end of the text.
+      if (!ignoreCase && isLiteral(pattern, p, patternEnd)) {
+        const suffix = Math.max(s, textEnd - (patternEnd - p));
+        return equalBytes(pattern, p, patternEnd, text, suffix, textEnd);
+      }
       retryPattern = p;
       retryText = s;
     } else if (s === textEnd) {
@@ -203,6 +216,14 @@ export function globMatch(
       }
     }
   }
+}
+
+function isLiteral(pattern: Uint8Array, start: number, end: number): boolean {
+  for (let p = start; p < end; p++) {
+    const byte = pattern[p];
+    if (byte === STAR || byte === QUESTION || byte === OPEN || byte === BACKSLASH) return false;
+  }
+  return true;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** A buffer that grows as bytes are appended. */
 import { Copier, withView } from './byte-views.js';
 import { integerLength, writeInteger } from './numbers.js';
+import { SpareBuffer } from './spare-buffer.js';
 
 /** A buffer larger than this is freed when it is emptied. */
 const MAX_KEPT_BYTES = 1 << 20;
@@ -16,6 +17,7 @@ export class GrowingBytes {
 
   private readonly smallestBytes: number;
   private readonly copier = new Copier();
+  private readonly spare = new SpareBuffer();
 
   constructor(smallestBytes: number) {
     this.smallestBytes = smallestBytes;
@@ -26,7 +28,7 @@ export class GrowingBytes {
   reserve(bytes: number): void {
     const wanted = this.used + bytes;
     if (wanted <= this.bytes.length) return;
-    const wider = withView(Buffer.allocUnsafeSlow(Math.max(wanted, this.bytes.length * 2)));
+    const wider = this.spare.take(Math.max(wanted, this.bytes.length * 2));
     this.bytes.copy(wider, 0, 0, this.used);
     this.bytes = wider;
   }
@@ -101,6 +103,7 @@ export class GrowingBytes {
     if (this.bytes.length > MAX_KEPT_BYTES) {
       const smaller = withView(Buffer.allocUnsafeSlow(Math.max(this.smallestBytes, kept)));
       this.bytes.copy(smaller, 0, 0, kept);
+      this.spare.keep(this.bytes);
       this.bytes = smaller;
     }
     this.used = kept;

@@ -1,4 +1,6 @@
 /** Memory sizes as text: `1gb` in the configuration, `1.32M` in INFO. */
+
+import { toFixed } from './doubles.js';
 import { UINT64_MAX } from './numbers.js';
 
 const UNITS = new Map([
@@ -50,5 +52,5 @@ function toHundredths(bytes: number, unitBytes: number): string {
   const quotient = bytes / unitBytes;
   // Only multiples of 1/8 can be ties. `toFixed` rounds ties up, which is wrong for .125 and .625.
   const isRoundedDown = (quotient * 8) % 4 === 1;
-  return (isRoundedDown ? quotient - 0.005 : quotient).toFixed(2);
+  return toFixed(isRoundedDown ? quotient - 0.005 : quotient, 2);
 }

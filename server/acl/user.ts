@@ -1,5 +1,6 @@
 /** A user: passwords and rights. ACL SETUSER changes them rule by rule. */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { timingSafeEqual } from 'node:crypto';
+import { digestText } from '../../protocol/bytes/digests.js';
 import { InvalidRule, RuleFault } from './invalid-rule.js';
 import { type FaultyRule, faultsOf, Rights, type Selectors } from './rights.js';
 import type { Role, Roles } from './role.js';
@@ -167,5 +168,5 @@ function hashIn(rule: string): string {
 }
 
 function hashOf(password: string): string {
-  return createHash('sha256').update(password, 'latin1').digest('hex');
+  return digestText('sha256', Buffer.from(password, 'latin1'), 'hex');
 }

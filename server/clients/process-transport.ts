@@ -1,4 +1,6 @@
 /** Base class for transports inside the process, which accept all bytes at once. */
+
+import { concatParts } from '../../protocol/bytes/native-copy.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Transport } from './state/transport.js';
 
@@ -27,7 +29,7 @@ export abstract class ProcessTransport implements Transport {
   sendAll(parts: readonly ReplyPart[]): void {
     const [first] = parts;
     if (parts.length === 1 && first !== undefined) this.send(first.bytes);
-    else this.send(Buffer.concat(parts.map(({ bytes }) => bytes)));
+    else this.send(concatParts(parts));
     for (const { done } of parts) done?.();
   }
 

@@ -26,7 +26,7 @@ export interface LinkOwner {
 }
 
 export class LinkSocket {
-  socket: net.Socket;
+  readonly socket: net.Socket;
   /** The size of the queue of packets, as Valkey counts it: with all that the system has not taken yet. */
   queueBytes = EMPTY_QUEUE_BYTES;
 
@@ -43,10 +43,6 @@ export class LinkSocket {
   constructor(socket: net.Socket, owner: LinkOwner) {
     this.socket = socket;
     this.owner = owner;
-    this.watch();
-  }
-
-  private watch(): void {
     let reason = 'the other end has closed it';
     this.socket.on('error', (error) => {
       reason = error.message;
@@ -61,16 +57,11 @@ export class LinkSocket {
    *   busy.
    */
   start(buffer: Buffer): void {
-    if ('encrypted' in this.socket) this.socket.on('data', (bytes) => this.receive(bytes));
-    else {
-      this.socket.removeAllListeners('close');
-      this.socket = readInto(buffer, this.socket, (bytes, end) => {
-        this.receive(bufferOver(bytes).subarray(0, end));
-        return true;
-      });
-      this.descriptor = descriptorOf(this.socket);
-      this.watch();
-    }
+    readInto(buffer, this.socket, (bytes, end) => {
+      this.receive(bufferOver(bytes).subarray(0, end));
+      return true;
+    });
+    if (!('encrypted' in this.socket)) this.descriptor = descriptorOf(this.socket);
     this.socket.resume();
     this.write();
   }

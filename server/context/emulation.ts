@@ -80,6 +80,8 @@ export class Emulation {
 
   private readonly values: ConfigValues;
   private readonly log: LogWriter;
+  /** Matches a field of `infoNames`, from the separator before it to the end of its line. */
+  private readonly renamedFields: RegExp | null;
   private hasHinted = false;
 
   constructor(values: ConfigValues, log: LogWriter) {
@@ -87,6 +89,8 @@ export class Emulation {
     this.profile = PROFILES[values.emulate];
     this.values = values;
     this.log = log;
+    const names = [...this.profile.infoNames.keys()].join('|');
+    this.renamedFields = names === '' ? null : new RegExp(`(\r\n|,)(${names})([:=].*)`, 'g');
   }
 
   /** With `extended-redis-compatibility` Valkey too reports itself as Redis, because some clients accept nothing else. */
@@ -116,14 +120,11 @@ export class Emulation {
 
   /** The text of INFO, with the names of the emulated server. */
   info(text: string): string {
-    let renamed = text;
-    for (const [name, other] of this.profile.infoNames) {
-      renamed =
-        other === ''
-          ? renamed.replace(new RegExp(`^${name}:.*\r\n`, 'm'), '')
-          : renamed.replace(new RegExp(`(?<=^|,)${name}(?=[:=])`, 'gm'), other);
-    }
-    return renamed;
+    if (this.renamedFields === null) return text;
+    return text.replace(this.renamedFields, (_all, before: string, name: string, rest: string) => {
+      const other = this.profile.infoNames.get(name);
+      return other === '' ? '' : before + other + rest;
+    });
   }
 
   /** Tells the operator of the parameter, once. @param sign - What a client did: `sent XNACK`. */

@@ -3,14 +3,14 @@
  *
  * This is the only file that knows the handle behind a socket. In runtimes without such handles, the streams are used.
  */
-import { writeSync } from 'node:fs';
+import { readSync, writeSync } from 'node:fs';
 import net from 'node:net';
 
 /** Node's private object behind a socket. */
 interface SocketHandle {
   readonly fd?: number;
   /** Makes the handle read into a given buffer. */
-  readonly useUserBuffer?: unknown;
+  useUserBuffer?(buffer: Buffer): void;
 }
 
 interface WithHandle {
@@ -52,33 +52,38 @@ export function writeAtOnce(
   }
 }
 
+/** Reads what has arrived into `bytes`, and returns how much that is. The socket must not have TLS. */
+export function readAtOnce(socket: net.Socket, bytes: Uint8Array): number {
+  const descriptor = descriptorOf(socket);
+  if (descriptor < 0 || socket.readableLength > 0) return 0;
+  try {
+    return readSync(descriptor, bytes, 0, bytes.length, null) || 0;
+  } catch {
+    // Nothing has arrived, or the connection is broken: the socket's own next read handles both.
+    return 0;
+  }
+}
+
 /** Receives `bytes[0, end)`, valid only during the call. Returns false to pause reading. */
 export type Receiver = (bytes: Uint8Array, end: number) => boolean;
 
-/**
- * Reads a socket into a buffer that many share. For that, a new socket is made around its handle.
- *
- * @param accepted - Not to be used after the call.
- * @param allowHalfOpen - Whether this side stays open when the peer has ended its own.
- * @returns The socket to use in its place.
- */
-export function readInto(
-  buffer: Buffer,
-  accepted: net.Socket,
-  receive: Receiver,
-  allowHalfOpen = false,
-): net.Socket {
-  const handle = handleOf(accepted);
-  if (handle === null) {
-    accepted.allowHalfOpen = allowHalfOpen;
-    return accepted.on('data', (bytes: Buffer) => {
-      if (!receive(bytes, bytes.length)) accepted.pause();
+/** The private fields in which a socket keeps its option `onread`, which `net.Server` cannot pass to its sockets. */
+const SOCKET_FIELDS = Object.getOwnPropertySymbols(new net.Socket());
+const READ_BUFFER = SOCKET_FIELDS.find(({ description }) => description === 'kBuffer');
+const READ_CALLBACK = SOCKET_FIELDS.find(({ description }) => description === 'kBufferCb');
+
+/** Reads a socket, with or without TLS, into a buffer that many share. A paused socket must then be resumed. */
+export function readInto(buffer: Buffer, socket: net.Socket, receive: Receiver): void {
+  const handle = handleOf(socket);
+  // Bytes that the stream has already buffered must not be overtaken.
+  if (handle === null || !READ_BUFFER || !READ_CALLBACK || socket.readableLength > 0) {
+    socket.on('data', (bytes: Buffer) => {
+      if (!receive(bytes, bytes.length)) socket.pause();
     });
+    return;
   }
-  const callback = (count: number, bytes: Uint8Array) => receive(bytes, count);
-  (accepted as unknown as WithHandle)._handle = null;
-  // The handle stays open. This only removes the socket from the connection count of the `net.Server`.
-  accepted.destroy();
-  const options = { handle, onread: { buffer, callback }, allowHalfOpen };
-  return new net.Socket(options as unknown as net.SocketConstructorOpts);
+  const fields = socket as unknown as Record<symbol, unknown>;
+  fields[READ_BUFFER] = buffer;
+  fields[READ_CALLBACK] = (count: number) => receive(buffer, count);
+  handle.useUserBuffer?.(buffer);
 }

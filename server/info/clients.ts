@@ -23,7 +23,7 @@ export const CLIENTS: InfoSection = {
     const otherNodes = (server.cluster?.state.nodes.size ?? 1) - 1;
     const remainingMs = longest?.remainingMs ?? 0;
     const untilEndOfTime = INT64_MAX - BigInt(clock.now());
-    return `connected_clients:${server.clients.size - server.replication.replicas.all.length}\r
+    return server.infoLines`connected_clients:${server.clients.size - server.replication.replicas.all.length}\r
 cluster_connections:${2 * otherNodes}\r
 maxclients:${server.context.config.values.maxclients}\r
 client_recent_max_input_buffer:${clientCron.inputPeak.at(nowMs)}\r

@@ -12,7 +12,7 @@ export const CPU: InfoSection = {
 used_cpu_user:${seconds(user)}\r
 used_cpu_sys_children:0.000000\r
 used_cpu_user_children:0.000000\r
-${mainThread(threadTime.read())}\
+${mainThread(threadTime.usage.value)}\
 used_active_time_main_thread:${seconds(stats.turnsUsec)}\r
 ${(ioThreads?.activeTimes ?? []).map(ioThread).join('')}`;
   },

@@ -53,14 +53,14 @@ const ISSUES: readonly Issue[] = [
     advice:
       'More than a tenth of what is held are empty pages kept for the next need. MEMORY PURGE gives them back to the system.',
     applies: ({ context: { arena } }) =>
-      arena.spareBytes > arena.reservedBytes * 0.1 && arena.spareBytes > MIN_UNUSED_BYTES,
+      arena.pool.spareBytes > arena.reservedBytes * 0.1 && arena.pool.spareBytes > MIN_UNUSED_BYTES,
   },
   {
     title: 'High process RSS overhead',
     advice:
       'The process takes up more than 1.1 times what is held for data. The rest belongs to the runtime, to scripts and to modules.',
     applies: ({ context: { arena }, memoryUsage }) => {
-      const held = arena.reservedBytes + arena.spareBytes;
+      const held = arena.reservedBytes + arena.pool.spareBytes;
       return ratioOf(memoryUsage.rssBytes, held) > 1.1 && memoryUsage.rssBytes - held > 100 * MIB;
     },
   },
@@ -85,7 +85,7 @@ export function memoryReport(server: Server): string {
 export function allocatorReport(arena: Arena): string {
   const lines = [
     '___ Begin arena statistics ___',
-    `Bytes allocated: ${arena.usedBytes}, active: ${arena.reservedBytes}, spare: ${arena.spareBytes}, blocks: ${arena.liveBlocks}`,
+    `Bytes allocated: ${arena.usedBytes}, active: ${arena.reservedBytes}, spare: ${arena.pool.spareBytes}, blocks: ${arena.liveBlocks}`,
     'size       pages      blocks     held',
   ];
   for (const { blockBytes, pages, liveBlocks, reservedBytes } of arena.classes()) {

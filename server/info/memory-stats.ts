@@ -90,7 +90,7 @@ function allocatorFields({ context: { arena } }: Server, usage: MemoryReport): M
     ['allocator.allocated', allocated],
     ['allocator.active', active],
     ['allocator.resident', resident],
-    ['allocator.muzzy', arena.spareBytes],
+    ['allocator.muzzy', arena.pool.spareBytes],
     ['allocator-fragmentation.ratio', ratio(active, allocated)],
     ['allocator-fragmentation.bytes', active - allocated],
     ['allocator-rss.ratio', ratio(resident, active)],

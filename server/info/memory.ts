@@ -4,7 +4,7 @@ import { ALLOCATOR } from '../context/version.js';
 import type { MemoryReport } from '../keyspace/memory-usage.js';
 import type { Server } from '../server.js';
 import { type AllocatorFigures, allocatorFigures } from './allocator.js';
-import { type InfoSection, percent, ratio } from './section.js';
+import { type InfoSection, joined, percent, ratio } from './section.js';
 
 export const MEMORY: InfoSection = {
   name: 'memory',
@@ -12,24 +12,25 @@ export const MEMORY: InfoSection = {
   shown: 'default',
   lines(server) {
     const usage = server.memoryUsage.report();
-    const figures = allocatorFigures(server.context.arena, usage);
-    return (
-      amounts(server, usage, figures) +
-      scripting(server) +
-      limits(server) +
-      fragmentation(usage, figures) +
-      buffers(server, usage)
-    );
+    return memoryLines(server, usage, allocatorFigures(server.context.arena, usage));
   },
 };
 
+const memoryLines = joined<Parameters<typeof amounts>>(
+  amounts,
+  scripting,
+  limits,
+  fragmentation,
+  buffers,
+);
+
 function amounts(
-  { memoryUsage, context: { arena } }: Server,
+  { infoLines, memoryUsage, context: { arena } }: Server,
   usage: MemoryReport,
   figures: AllocatorFigures,
 ): string {
   const { usedBytes: used, peakBytes: peak, datasetBytes: dataset } = usage;
-  return `used_memory:${used}\r
+  return infoLines`used_memory:${used}\r
 used_memory_human:${formatBytesHuman(used)}\r
 used_memory_rss:${usage.rssBytes}\r
 used_memory_rss_human:${formatBytesHuman(usage.rssBytes)}\r
@@ -43,17 +44,17 @@ used_memory_dataset_perc:${percent(dataset, used - memoryUsage.startupBytes)}\r
 allocator_allocated:${figures.allocated}\r
 allocator_active:${figures.active}\r
 allocator_resident:${figures.resident}\r
-allocator_muzzy:${arena.spareBytes}\r
+allocator_muzzy:${arena.pool.spareBytes}\r
 total_system_memory:${memoryUsage.totalSystemBytes}\r
 total_system_memory_human:${formatBytesHuman(memoryUsage.totalSystemBytes)}\r
 `;
 }
 
-function scripting({ scripts }: Server): string {
+function scripting({ infoLines, scripts }: Server): string {
   const { cache, evalStateBytes, functions } = scripts;
   const cacheBytes = cache.memoryBytes;
   const functionBytes = functions.memoryBytes;
-  return `used_memory_lua:${evalStateBytes}\r
+  return infoLines`used_memory_lua:${evalStateBytes}\r
 used_memory_vm_eval:${evalStateBytes}\r
 used_memory_lua_human:${formatBytesHuman(evalStateBytes)}\r
 used_memory_scripts_eval:${cacheBytes}\r
@@ -77,10 +78,11 @@ maxmemory_policy:${config.text('maxmemory-policy')}\r
 }
 
 function fragmentation(
+  { infoLines }: Server,
   { rssBytes }: MemoryReport,
   { active, allocated, resident }: AllocatorFigures,
 ): string {
-  return `allocator_frag_ratio:${ratio(active, allocated)}\r
+  return infoLines`allocator_frag_ratio:${ratio(active, allocated)}\r
 allocator_frag_bytes:${active - allocated}\r
 allocator_rss_ratio:${ratio(resident, active)}\r
 allocator_rss_bytes:${resident - active}\r
@@ -92,12 +94,19 @@ mem_fragmentation_bytes:${rssBytes - allocated}\r
 }
 
 function buffers(
-  { defragmentation, memoryUsage, primaryLink, replication, context: { keyspace } }: Server,
+  {
+    infoLines,
+    defragmentation,
+    memoryUsage,
+    primaryLink,
+    replication,
+    context: { keyspace },
+  }: Server,
   usage: MemoryReport,
 ): string {
   const { parts } = memoryUsage;
   // Tables grow in place, so rehashing never takes memory.
-  return `mem_not_counted_for_evict:${memoryUsage.notCountedBytes}\r
+  return infoLines`mem_not_counted_for_evict:${memoryUsage.notCountedBytes}\r
 mem_replication_backlog:${parts.replicationBacklog()}\r
 mem_total_replication_buffers:${parts.replicationBacklog() + parts.replicaBuffers()}\r
 mem_replicas_repl_buffer:${primaryLink.pendingBytes}\r

@@ -26,6 +26,7 @@ export const MODULES: InfoSection = {
  * of a section selects them. Valkey: modulesCollectInfo.
  */
 export function moduleSections({ modules }: Server, selected: ReadonlySet<string>): string[] {
+  if (selected.size === 0) return [];
   const isAll = selected.has('everything') || selected.has('modules');
   const oneLine = (text: string) => byteString(text).replace(/[\r\n]/g, ' ');
   return modules.loaded.flatMap(({ module: { name }, state }) => {

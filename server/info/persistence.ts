@@ -1,29 +1,32 @@
 /** INFO persistence: loading, saves and the append-only file. */
+
+import { toFixed } from '../../protocol/bytes/doubles.js';
 import type { Server } from '../server.js';
-import type { InfoSection } from './section.js';
+import { type InfoSection, joined } from './section.js';
 
 export const PERSISTENCE: InfoSection = {
   name: 'persistence',
   title: 'Persistence',
   shown: 'default',
-  lines: (server) =>
-    saving(server) +
-    snapshots(server) +
-    appendOnlyFile(server) +
-    (server.aof.state === 'off' ? '' : appendOnlySizes(server)) +
-    (server.context.dataset.isLoading ? loadingProgress(server) : ''),
+  lines: joined(
+    saving,
+    snapshots,
+    appendOnlyFile,
+    (server) => (server.aof.state === 'off' ? '' : appendOnlySizes(server)),
+    (server) => (server.context.dataset.isLoading ? loadingProgress(server) : ''),
+  ),
 };
 
-function saving({ aof, context, rdbSave, slotMigrations }: Server): string {
+function saving({ infoLines, aof, context, rdbSave, slotMigrations }: Server): string {
   const snapshot = rdbSave.snapshot ?? aof.rewrite.snapshot ?? slotMigrations?.snapshot;
   // Valkey counts copied memory pages; here it is values that a snapshot saved just before they changed.
   const copyOnWriteBytes = snapshot?.copyOnWriteBytes ?? 0;
-  return `loading:${context.dataset.isLoading ? 1 : 0}\r
+  return infoLines`loading:${context.dataset.isLoading ? 1 : 0}\r
 async_loading:${context.dataset.isAsyncLoading ? 1 : 0}\r
 current_cow_peak:${copyOnWriteBytes}\r
 current_cow_size:${copyOnWriteBytes}\r
 current_cow_size_age:0\r
-current_fork_perc:${(snapshot?.percent ?? 0).toFixed(2)}\r
+current_fork_perc:${toFixed(snapshot?.percent ?? 0, 2)}\r
 current_save_keys_processed:${snapshot?.keysDone ?? 0}\r
 current_save_keys_total:${snapshot?.keysTotal ?? 0}\r
 `;
@@ -31,7 +34,7 @@ current_save_keys_total:${snapshot?.keysTotal ?? 0}\r
 
 function snapshots(server: Server): string {
   const { loading, rdbSave } = server;
-  return `rdb_changes_since_last_save:${server.context.effects.dirty}\r
+  return server.infoLines`rdb_changes_since_last_save:${server.context.effects.dirty}\r
 rdb_bgsave_in_progress:${rdbSave.inProgress ? 1 : 0}\r
 rdb_last_save_time:${Math.floor(rdbSave.lastSavedAtMs / 1000)}\r
 rdb_last_bgsave_status:${rdbSave.lastSucceeded ? 'ok' : 'err'}\r
@@ -49,15 +52,15 @@ function loadingProgress({ loading }: Server): string {
 loading_total_bytes:${loading.totalBytes}\r
 loading_rdb_used_mem:${loading.rdbUsedMemory}\r
 loading_loaded_bytes:${loading.loadedBytes}\r
-loading_loaded_perc:${loading.percent.toFixed(2)}\r
+loading_loaded_perc:${toFixed(loading.percent, 2)}\r
 loading_eta_seconds:${loading.secondsLeft}\r
 `;
 }
 
-function appendOnlyFile({ aof, slotMigrations }: Server): string {
+function appendOnlyFile({ infoLines, aof, slotMigrations }: Server): string {
   const { rewrite, state } = aof;
   const isComplete = aof.diskError === null && !aof.lacksChanges;
-  return `aof_enabled:${state === 'off' ? 0 : 1}\r
+  return infoLines`aof_enabled:${state === 'off' ? 0 : 1}\r
 aof_rewrite_in_progress:${rewrite.inProgress ? 1 : 0}\r
 aof_rewrite_scheduled:${rewrite.isScheduled ? 1 : 0}\r
 aof_last_rewrite_time_sec:${rewrite.lastSeconds}\r

@@ -20,7 +20,7 @@ export const REPLICATION: InfoSection = {
     const good = isCounted
       ? `min_slaves_good_slaves:${replicas.goodCount(clock.elapsedMs())}\r\n`
       : '';
-    return `role:${isReplica ? 'slave' : 'master'}\r
+    return server.infoLines`role:${isReplica ? 'slave' : 'master'}\r
 ${isReplica ? primaryLines(server) : ''}connected_slaves:${replicas.all.length}\r
 ${good}${replicaLines(replication, clock.elapsedMs())}replicas_waiting_psync:${replication.psyncWaits.size}\r
 master_failover_state:${server.failover.state}\r

@@ -7,7 +7,7 @@ import { IS_EXECUTABLE } from '../context/own-files.js';
 import { PROGRAM_PATH } from '../context/own-program.js';
 import { BUILD, COMMIT, PACKAGE_VERSION, VERSION } from '../context/version.js';
 import type { Server } from '../server.js';
-import type { InfoSection } from './section.js';
+import { type InfoSection, joined } from './section.js';
 
 const SECONDS_PER_DAY = 86_400;
 const EXECUTABLE = byteString(IS_EXECUTABLE ? process.execPath : PROGRAM_PATH);
@@ -18,7 +18,7 @@ export const SERVER: InfoSection = {
   name: 'server',
   title: 'Server',
   shown: 'default',
-  lines: (server) => program(server) + runtime(server) + shutdown(server) + listeners(server),
+  lines: joined(program, runtime, shutdown, listeners),
 };
 
 /** The server's mode, as INFO and HELLO report it. */
@@ -30,7 +30,7 @@ export function modeOf({ context, sentinel }: Server): 'cluster' | 'sentinel' | 
 function program(server: Server): string {
   const { identity, profile } = server.context.emulation;
   const modeField = identity.name === 'redis' ? 'redis_mode' : 'server_mode';
-  return `redis_version:${profile.redisVersion}\r
+  return server.infoLines`redis_version:${profile.redisVersion}\r
 server_name:valkey\r
 valkey_version:${VERSION}\r
 valkey_release_stage:ga\r
@@ -51,7 +51,7 @@ function runtime(server: Server): string {
   const { config, clock, cron, runId } = server.context;
   const { values } = config;
   const uptimeSeconds = secondsBetween(server.context.startedAtMs, clock.now());
-  return `process_id:${process.pid}\r
+  return server.infoLines`process_id:${process.pid}\r
 process_supervised:${server.supervisedBy}\r
 run_id:${runId}\r
 tcp_port:${server.listener.portFor(false) || values.port || values.tlsPort}\r

@@ -1,13 +1,14 @@
 /** INFO stats: counters since the start or the last CONFIG RESETSTAT; and INFO debug. */
+
+import { toFixed } from '../../protocol/bytes/doubles.js';
 import type { Server } from '../server.js';
-import type { InfoSection } from './section.js';
+import { type InfoSection, joined } from './section.js';
 
 export const STATS: InfoSection = {
   name: 'stats',
   title: 'Stats',
   shown: 'default',
-  lines: (server) =>
-    traffic(server) + keys(server) + features(server) + replies(server) + events(server),
+  lines: joined(traffic, keys, features, replies, events),
 };
 
 export const DEBUG: InfoSection = {
@@ -23,8 +24,8 @@ io_threaded_writes_pending:0\r
 `,
 };
 
-function traffic({ rates, replication, context: { stats } }: Server): string {
-  return `total_connections_received:${stats.connectionsReceived}\r
+function traffic({ infoLines, rates, replication, context: { stats } }: Server): string {
+  return infoLines`total_connections_received:${stats.connectionsReceived}\r
 total_commands_processed:${stats.commandsProcessed}\r
 instantaneous_ops_per_sec:${rates.commandsPerSecond}\r
 total_net_input_bytes:${stats.allInputBytes}\r
@@ -33,10 +34,10 @@ total_net_repl_input_bytes:${stats.replicationInputBytes}\r
 total_net_repl_output_bytes:${stats.replicationOutputBytes}\r
 total_net_cluster_slot_import_bytes:${stats.slotImportBytes}\r
 total_net_cluster_slot_export_bytes:${stats.slotExportBytes}\r
-instantaneous_input_kbps:${rates.inputKilobytesPerSecond.toFixed(2)}\r
-instantaneous_output_kbps:${rates.outputKilobytesPerSecond.toFixed(2)}\r
-instantaneous_input_repl_kbps:${rates.replicationInputKilobytesPerSecond.toFixed(2)}\r
-instantaneous_output_repl_kbps:${rates.replicationOutputKilobytesPerSecond.toFixed(2)}\r
+instantaneous_input_kbps:${toFixed(rates.inputKilobytesPerSecond, 2)}\r
+instantaneous_output_kbps:${toFixed(rates.outputKilobytesPerSecond, 2)}\r
+instantaneous_input_repl_kbps:${toFixed(rates.replicationInputKilobytesPerSecond, 2)}\r
+instantaneous_output_repl_kbps:${toFixed(rates.replicationOutputKilobytesPerSecond, 2)}\r
 rejected_connections:${stats.rejectedConnections}\r
 sync_full:${replication.syncs.full}\r
 sync_partial_ok:${replication.syncs.partial}\r
@@ -44,10 +45,10 @@ sync_partial_err:${replication.syncs.refused}\r
 `;
 }
 
-function keys({ maxmemory, scripts, context: { stats, keyspace } }: Server): string {
-  return `expired_keys:${keyspace.stats.expired}\r
+function keys({ infoLines, maxmemory, scripts, context: { stats, keyspace } }: Server): string {
+  return infoLines`expired_keys:${keyspace.stats.expired}\r
 expired_fields:${keyspace.stats.expiredFields}\r
-expired_stale_perc:${keyspace.activeExpiry.stalePercent.toFixed(2)}\r
+expired_stale_perc:${toFixed(keyspace.activeExpiry.stalePercent, 2)}\r
 expired_keys_with_volatile_items_stale_perc:0.00\r
 expired_time_cap_reached_count:${keyspace.activeExpiry.timeCapReached}\r
 expire_cycle_cpu_milliseconds:${Math.floor(keyspace.activeExpiry.spentMs)}\r
@@ -62,6 +63,7 @@ keyspace_misses:${keyspace.stats.misses}\r
 }
 
 function features({
+  infoLines,
   defragmentation,
   migrations,
   writableReplicaExpiry,
@@ -69,7 +71,7 @@ function features({
   tracking,
   context: { arena, stats },
 }: Server): string {
-  return `pubsub_channels:${pubsub.count('channel')}\r
+  return infoLines`pubsub_channels:${pubsub.count('channel')}\r
 pubsub_patterns:${pubsub.count('pattern')}\r
 pubsubshard_channels:${pubsub.count('shardChannel')}\r
 latest_fork_usec:0\r
@@ -88,8 +90,13 @@ tracking_total_prefixes:${tracking.broadcast.prefixCount}\r
 `;
 }
 
-function replies({ clients: { replyBuffers }, ioThreads, context: { stats } }: Server): string {
-  return `unexpected_error_replies:${stats.unexpectedErrors + stats.errorRepliesToPeers}\r
+function replies({
+  infoLines,
+  clients: { replyBuffers },
+  ioThreads,
+  context: { stats },
+}: Server): string {
+  return infoLines`unexpected_error_replies:${stats.unexpectedErrors + stats.errorRepliesToPeers}\r
 total_error_replies:${stats.errorReplies}\r
 dump_payload_sanitizations:0\r
 total_reads_processed:${stats.readsProcessed}\r
@@ -108,8 +115,8 @@ reply_buffer_expands:${replyBuffers.expands}\r
 `;
 }
 
-function events({ rates, context: { stats } }: Server): string {
-  return `eventloop_cycles:${stats.turns}\r
+function events({ infoLines, rates, context: { stats } }: Server): string {
+  return infoLines`eventloop_cycles:${stats.turns}\r
 eventloop_duration_sum:${Math.floor(stats.turnsUsec)}\r
 eventloop_duration_cmd_sum:${Math.floor(stats.commandsUsec)}\r
 instantaneous_eventloop_cycles_per_sec:${rates.turnsPerSecond}\r

@@ -34,9 +34,7 @@ export class ThreadConnection {
   }
 
   /** Reads and writes this connection from now on. */
-  serve(accepted: net.Socket): void {
-    const receive = (bytes: Uint8Array, end: number) => this.receive(bytes, end);
-    const socket = readInto(this.parts.readBuffer, accepted, receive, true);
+  serve(socket: net.Socket): void {
     this.follow(socket, new SocketTransport(socket, '', () => {}));
   }
 
@@ -47,17 +45,15 @@ export class ThreadConnection {
 
   /** As `serve`, for a socket with TLS. */
   serveSecure(socket: net.Socket): void {
-    socket.allowHalfOpen = true;
-    socket.on('data', (bytes: Buffer) => {
-      if (!this.receive(bytes, bytes.length)) socket.pause();
-    });
     this.follow(socket, new TlsTransport(socket, '', () => {}));
   }
 
   private follow(socket: net.Socket, transport: SocketTransport): void {
     this.socket = socket;
     this.transport = transport;
+    readInto(this.parts.readBuffer, socket, (bytes, end) => this.receive(bytes, end));
     // The engine ends this side when it has answered all requests.
+    socket.allowHalfOpen = true;
     socket.on('end', () => this.tell(FromThread.ended));
     socket.on('error', (error) => this.tell(FromThread.failed, tlsErrorText(error)));
     socket.on('close', () => this.closed());

@@ -1,69 +1,59 @@
-/** Has V8 collect garbage: only then does the system get back shared memory that the arena released. */
-import { collectGarbage } from '../../datatypes/heap.js';
+/** Decides when unused pages return to the system. That takes a garbage collection, a pause of some milliseconds. */
+import type { PagePool } from '../../datatypes/store/page-pool.js';
 import type { ServerContext } from '../context/context.js';
 
-/** How often the arena is asked for pages that nothing needs. */
-const PERIOD_MS = 10_000;
-/** How often the resident memory is compared with `maxmemory`. */
-const LIMIT_PERIOD_MS = 250;
-/** While the resident memory exceeds `maxmemory`, this share of it is worth a pause of some milliseconds. */
+/** Pages are released once they have been unused for this long. */
+const IDLE_MS = 5000;
+/** The same, while the pages exceed `maxmemory`. */
+const IDLE_AT_LIMIT_MS = 250;
+/** The minimum amount of memory that is worth a pause. */
+const WORTHWHILE_BYTES = 16 * 1024 * 1024;
+/** The same as a share of `maxmemory`, while the pages exceed it. */
 const WORTHWHILE_SHARE = 0.02;
-/** Less released memory than this is not worth a pause of some milliseconds. */
-const WORTHWHILE_BYTES = 64 * 1024 * 1024;
+/** Defragmentation releases the pages that it has emptied without waiting, once they amount to this much. */
+const MAX_EMPTIED_BYTES = 64 * 1024 * 1024;
 
 export class GarbageCollection {
   private readonly context: ServerContext;
-  /** Bytes released since the last collection. */
-  private releasedBytes = 0;
+  private readonly pool: PagePool;
 
   constructor(context: ServerContext) {
     this.context = context;
+    this.pool = context.arena.pool;
     const { cron } = context;
-    cron.every('garbage', () => this.releaseIdle(), PERIOD_MS);
-    cron.every('resident memory', () => this.keepLimit(), LIMIT_PERIOD_MS);
+    cron.every('garbage', () => this.releaseIdle(), IDLE_MS);
+    cron.every('resident memory', () => this.keepLimit(), IDLE_AT_LIMIT_MS);
   }
 
-  /**
-   * Whether the memory held exceeds `maxmemory`. Spare pages of ordinary memory are then kept: they will be needed, and
-   * the C library would not give their memory back to the system, but take more for the next pages.
-   */
   private get isLimitReached(): boolean {
     const { arena, config } = this.context;
     const { maxmemory } = config.values;
-    return maxmemory !== 0 && arena.reservedBytes + arena.idleBytes >= maxmemory;
+    return maxmemory !== 0 && arena.reservedBytes + this.pool.idleBytes >= maxmemory;
   }
 
-  /** With `maxmemory`, the system gets unused memory back before it amounts to much. */
   private keepLimit(): void {
-    const { arena, config } = this.context;
-    const worthwhileBytes = config.values.maxmemory * WORTHWHILE_SHARE;
-    if (!this.isLimitReached || arena.returnableBytes <= worthwhileBytes) return;
-    arena.releaseReturnable();
-    this.collect();
+    if (this.isLimitReached) this.release(this.context.config.values.maxmemory * WORTHWHILE_SHARE);
   }
 
   private releaseIdle(): void {
-    if (!this.isLimitReached) this.released(this.context.arena.releaseIdle());
+    if (!this.isLimitReached) this.release(WORTHWHILE_BYTES);
   }
 
-  /** Gives back all pages in which nothing is stored, at once. Takes some milliseconds. */
+  private release(worthwhileBytes: number): void {
+    const { pool } = this;
+    if (pool.idleBytes <= worthwhileBytes) return;
+    pool.dropIdle();
+    if (pool.droppedBytes > worthwhileBytes) pool.collect();
+  }
+
+  /** Immediately releases all pages in which nothing is stored. */
   purge(): void {
-    if (this.context.arena.trim() > 0) this.collect();
+    this.context.arena.trim();
+    if (this.pool.droppedBytes > 0) this.pool.collect();
   }
 
-  /** As `purge`, if there is enough to give back. Else the pages are kept for the next need. */
+  /** Like `purge`, if there is much to release. At the limit, the pages will soon be needed again. */
   purgeMuch(): void {
-    if (this.isLimitReached) this.keepLimit();
-    else if (this.context.arena.idleBytes >= WORTHWHILE_BYTES) this.purge();
-  }
-
-  private released(bytes: number): void {
-    this.releasedBytes += bytes;
-    if (this.releasedBytes >= WORTHWHILE_BYTES) this.collect();
-  }
-
-  collect(): void {
-    this.releasedBytes = 0;
-    collectGarbage();
+    if (!this.isLimitReached && this.pool.idleBytes >= MAX_EMPTIED_BYTES) this.purge();
   }
 }

@@ -8,8 +8,10 @@
  * The links of the cluster bus may be thousands, so they are measured ten times a second.
  */
 import os from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import type { Clients } from '../clients/clients.js';
 import type { ServerContext } from '../context/context.js';
+import { Sampled } from '../metrics/sampled.js';
 
 /** Estimated memory of an empty server: commands, settings, shared buffers. */
 const STARTUP_BYTES = 1024 * 1024;
@@ -18,13 +20,21 @@ const CONNECTION_BYTES = 3500;
 const PEAK_PERIOD_MS = 100;
 
 /** On Linux, Node reads this from /proc. Without that, or without a free descriptor, the peak stands in for it. */
-export function residentBytes(): number {
+function residentBytes(): number {
   try {
     return process.memoryUsage.rss();
   } catch {
     return process.resourceUsage().maxRSS * 1024;
   }
 }
+
+/** The resident memory of the whole process, and the part of it that is V8's heap. */
+function measureProcess(): { readonly rssBytes: number; readonly heapBytes: number } {
+  return { rssBytes: residentBytes(), heapBytes: getHeapStatistics().total_physical_size };
+}
+
+/** Measured before there is any data. */
+const EMPTY_PROCESS = measureProcess();
 
 /** Memory of the machine. It does not change, and `totalmem` reads a file. */
 const SYSTEM_BYTES = os.totalmem();
@@ -78,6 +88,8 @@ export interface MemoryReport {
   readonly datasetBytes: number;
   /** Resident memory of the whole process. */
   readonly rssBytes: number;
+  /** Resident memory of Node itself, including V8's heap. */
+  readonly runtimeBytes: number;
 }
 
 export class MemoryUsage {
@@ -89,6 +101,7 @@ export class MemoryUsage {
   private readonly clients: Clients;
   /** `parts.clusterLinks`, as last measured. */
   private clusterLinkBytes = 0;
+  private readonly process = new Sampled(measureProcess);
   private peak = 0;
   private peakMs: number;
 
@@ -101,9 +114,9 @@ export class MemoryUsage {
     this.updatePeak(STARTUP_BYTES);
   }
 
-  /** Resident memory of the whole process, measured now. That takes 50 µs, five times as long as all of the cron. */
+  /** Resident memory of the whole process. */
   get rssBytes(): number {
-    return residentBytes();
+    return this.process.value.rssBytes;
   }
 
   /** Used memory in bytes. Measures all clients. */
@@ -164,8 +177,18 @@ export class MemoryUsage {
       overheadBytes += keys.overheadBytes + expires.overheadBytes;
     }
     const datasetBytes = Math.max(0, usedBytes - overheadBytes);
-    const { peak: peakBytes, rssBytes } = this;
-    return { usedBytes, peakBytes, clientsBytes, overheadBytes, datasetBytes, rssBytes };
+    const peakBytes = this.peak;
+    const { rssBytes, heapBytes } = this.process.value;
+    const runtimeBytes = EMPTY_PROCESS.rssBytes - EMPTY_PROCESS.heapBytes + heapBytes;
+    return {
+      usedBytes,
+      peakBytes,
+      clientsBytes,
+      overheadBytes,
+      datasetBytes,
+      rssBytes,
+      runtimeBytes,
+    };
   }
 
   /** The server itself and its connections, without the clients' own memory. */

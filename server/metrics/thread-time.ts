@@ -4,6 +4,7 @@
  * The file stays open: opening it takes longer than reading it, and some clients call INFO whenever they connect.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
+import { Sampled } from './sampled.js';
 
 /** The kernel counts in units of 10 ms. */
 const TICK_USEC = 10_000;
@@ -17,11 +18,12 @@ export interface ThreadUsage {
 }
 
 export class ThreadTime {
+  /** The CPU time of the calling thread since it started; null when the system has no file for it. */
+  readonly usage = new Sampled(() => this.read());
   private file: number | null = null;
   private readonly bytes = Buffer.allocUnsafe(MAX_BYTES);
 
-  /** The CPU time of the calling thread since it started; null when the system has no file for it. */
-  read(): ThreadUsage | null {
+  private read(): ThreadUsage | null {
     try {
       this.file ??= openSync('/proc/thread-self/stat', 'r');
       const length = readSync(this.file, this.bytes, 0, MAX_BYTES, 0);

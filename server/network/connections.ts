@@ -12,7 +12,7 @@ import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
 import type { ServerContext } from '../context/context.js';
-import { readInto } from '../context/sockets.js';
+import { readAtOnce, readInto } from '../context/sockets.js';
 import { tlsErrorText } from '../tls/error-text.js';
 import { type UserNames, userNamesIn } from '../tls/user-names.js';
 import { addressText, SocketTransport } from './socket-transport.js';
@@ -23,7 +23,7 @@ import { WebSocketTransport } from './web-socket-transport.js';
 const READ_BUFFER_BYTES = 64 * 1024;
 /** Clients of a Unix socket count as local. */
 const LOCAL = '127.0.0.1';
-/** The most that TLS puts into one record, and so into one `data` event. */
+/** The most that TLS puts into one record, and so into one read. */
 const TLS_RECORD_BYTES = 16 * 1024;
 
 /** The number of connections that are accepted however full the heap is. */
@@ -260,18 +260,31 @@ export class Connections {
     return client;
   }
 
-  private serve(accepted: net.Socket, path: string): Client {
+  private serve(socket: net.Socket, path: string): Client {
     const { clients, turns } = this.parts;
-    const socket = readInto(this.readBuffer, accepted, (bytes, end) => {
+    readInto(this.readBuffer, socket, (bytes, end) => {
       turns.receive(client, bytes, end);
-      return turns.roundRobin.readsOn(client, end >= READ_BUFFER_BYTES);
+      const hasMore = end >= READ_BUFFER_BYTES;
+      if (hasMore && !client.isPrimary) this.readLongArgument(client, socket);
+      return turns.roundRobin.readsOn(client, hasMore);
     });
     const connection = new SocketTransport(socket, path, (client) => turns.resume(client));
     const client = clients.connect(connection);
     connection.client = client;
     this.countUntilClosed(socket);
     this.watchSocket(socket, client);
+    // Node would shut down this side first, which costs a system call and an iteration of the event loop.
+    if (connection.fileDescriptor >= 0)
+      socket.on('end', () => connection.unsentBytes === 0 && socket.destroy());
     return client;
+  }
+
+  /** Reads more of a long argument straight into the client's own buffer, which saves a copy and many system calls. */
+  private readLongArgument(client: Client, socket: net.Socket): void {
+    const target = client.input.longReadTarget;
+    if (target === null) return;
+    const count = readAtOnce(socket, target);
+    if (count > 0) this.parts.turns.receive(client, target, count);
   }
 
   private serveSecure(socket: TLSSocket): Client {
@@ -280,20 +293,12 @@ export class Connections {
     const client = clients.connect(connection);
     connection.client = client;
     this.logInByPeerCertificate(client, socket);
-    socket.on('data', (bytes: Buffer) => {
-      turns.receive(client, this.inReadBuffer(bytes), bytes.length);
-      const readsOn = turns.roundRobin.readsOn(client, bytes.length >= TLS_RECORD_BYTES);
-      if (!readsOn) socket.pause();
+    readInto(this.readBuffer, socket, (bytes, end) => {
+      turns.receive(client, bytes, end);
+      return turns.roundRobin.readsOn(client, end >= TLS_RECORD_BYTES);
     });
     this.watchSocket(socket, client);
     return client;
-  }
-
-  /** Node gives each TLS record a new buffer. To copy it is cheaper than to make its views: see byte-views.ts. */
-  private inReadBuffer(bytes: Buffer): Buffer {
-    if (bytes.length > READ_BUFFER_BYTES) return bytes;
-    this.readBuffer.set(bytes);
-    return this.readBuffer;
   }
 
   private logInByPeerCertificate(client: Client, socket: TLSSocket): void {

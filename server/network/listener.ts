@@ -11,6 +11,7 @@ import { blockThread } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import { addressOf, systemError } from '../context/network.js';
+import { handleOf } from '../context/sockets.js';
 import { Connections, type ConnectionsParts } from './connections.js';
 
 /** Accepted by every system, and reduced to the system's own limit. */
@@ -201,8 +202,14 @@ export class Listener {
     for (const { server } of tcp.filter(({ isSecure }) => isSecure)) server.close();
     const plain = tcp.filter(({ isSecure }) => !isSecure).map(({ server }) => server);
     const others = [...plain, ...this.unix.splice(0)];
-    await Promise.all(others.map((one) => new Promise((resolve) => one.close(resolve))));
+    await Promise.all(others.map(stopListening));
   }
+}
+
+/** Node's own handles close synchronously, whereas its callback would wait for the last client. */
+async function stopListening(server: net.Server): Promise<void> {
+  if (handleOf(server) !== null) server.close();
+  else await new Promise((resolve) => server.close(resolve));
 }
 
 function portOf({ server, port }: ListeningSocket): number {

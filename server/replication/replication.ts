@@ -462,7 +462,12 @@ export class Replication implements ReplicasHost {
   }
 
   private openBuffer(offset: number): ReplicationBuffer {
-    this.buffer = new ReplicationBuffer(offset, () => this.context.config.values.replBacklogSize);
+    this.buffer?.free();
+    this.buffer = new ReplicationBuffer(
+      offset,
+      () => this.context.config.values.replBacklogSize,
+      this.context.arena.pool,
+    );
     return this.buffer;
   }
 
@@ -556,6 +561,7 @@ export class Replication implements ReplicasHost {
     if (this.buffer === null) return;
     this.offsetBefore = this.offset - this.parts.aof.writer.requestsReceived;
     this.detachSink();
+    this.buffer.free();
     this.buffer = null;
     // Further writes are in no stream, so PSYNC must not accept the old ID.
     this.resetIds('the replication stream has ended');

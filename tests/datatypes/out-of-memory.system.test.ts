@@ -86,14 +86,14 @@ const contents = (server: ValkeyServer) => dataDigest(server.engine.context.keys
  * number if the failure occurred.
  */
 function refuseAfter({ engine }: ValkeyServer, count: number): () => number {
-  const { makePage } = engine.context.arena;
+  const { makePage } = engine.context.arena.pool;
   let left = count;
-  engine.context.arena.makePage = (bytes, isShared) => {
+  engine.context.arena.pool.makePage = (bytes, isShared) => {
     if (bytes > MIB && left-- === 0) throw new RangeError('Array buffer allocation failed');
     return makePage(bytes, isShared);
   };
   return () => {
-    engine.context.arena.makePage = makePage;
+    engine.context.arena.pool.makePage = makePage;
     return left;
   };
 }
@@ -140,8 +140,8 @@ t.test('without memory, commands that need some are refused before they begin', 
   const write = (i: number) => call('HSET', `hash ${i % 50}`, `field ${i}`, `value ${i}`, 'n', i);
   let count = 0;
   for (; count < 60_000; count++) await write(count);
-  const { makePage } = arena;
-  arena.makePage = () => {
+  const { makePage } = arena.pool;
+  arena.pool.makePage = () => {
     throw new RangeError('Array buffer allocation failed');
   };
   let refused = '';
@@ -162,7 +162,7 @@ t.test('without memory, commands that need some are refused before they begin', 
   t.equal(await call('RENAME', 'another name', 'hash 1'), 'OK');
   t.equal(await refusalOf(call('SET', 'k', 'v')), NO_MEMORY);
   t.equal(await call('DEL', 'hash 2', 'hash 3', 'hash 4'), 3);
-  arena.makePage = makePage;
+  arena.pool.makePage = makePage;
   await clock.advance(1000);
   t.equal(await call('SET', 'k', 'v'), 'OK', 'memory is available again');
   t.equal(server.engine.context.stats.unexpectedErrors, 0);

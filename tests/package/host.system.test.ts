@@ -30,7 +30,7 @@ function resultOf(body: string, options: string[] = [], folder = project): unkno
 t.test("It leaves the host's --expose-gc as it is", async (t) => {
   const body = `
     const server = await require('valkey-ts').createServer({ listen: false });
-    server.engine.garbage.collect();
+    server.engine.context.arena.pool.collect();
     return require('node:vm').runInNewContext('typeof gc');`;
   t.strictSame([resultOf(body, ['--expose-gc']), resultOf(body)], ['function', 'undefined']);
 });

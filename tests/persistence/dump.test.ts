@@ -361,5 +361,5 @@ t.test('RESTORE makes no room for more elements than a payload can hold', async 
     await t.rejects(call('RESTORE', 'k', 0, payload), /Bad data format/);
   }
   const { arena } = server.engine.context;
-  t.ok(arena.reservedBytes + arena.idleBytes < 2 ** 20);
+  t.ok(arena.reservedBytes + arena.pool.idleBytes < 2 ** 20);
 });

@@ -13,6 +13,7 @@
  * Expired fields stay until callers remove them; only `duplicate` leaves them out.
  */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../../protocol/bytes/native-copy.js';
 import type { Ref } from '../arena.js';
 import { Collection, type CollectionMemory, filled } from '../collection.js';
 import { Dict, type KeyLayout } from '../dict.js';
@@ -408,7 +409,7 @@ export class FieldTable extends Collection {
     if (length < LONG_COPY_BYTES) {
       copyWords(this.views.of(from), start, this.arena.views[page]!, at, length);
     } else {
-      this.arena.bytes[page]!.set(from.subarray(start, start + length), at);
+      copyLong(from, start, start + length, this.arena.bytes[page]!, at);
     }
   }
 

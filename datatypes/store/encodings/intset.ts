@@ -12,7 +12,8 @@
  * are exact without a BigInt. Cost: lookups O(log n), changes O(bytes behind them).
  * Source: DUMP payloads of Valkey.
  */
-import { fewBytes } from '../../../protocol/bytes/byte-views.js';
+import { copyBytes, fewBytes } from '../../../protocol/bytes/byte-views.js';
+import { moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { PackedContents } from '../packed-contents.js';
@@ -51,7 +52,7 @@ export class Intset extends PackedContents {
   /** Makes a block with the intset `bytes[start, end)`, which must be valid. */
   load(bytes: Uint8Array, start: number, end: number): this {
     this.open(this.arena.allocate(BLOCK_HEADER_BYTES + end - start));
-    this.bytes.set(bytes.subarray(start, end), this.base);
+    copyBytes(bytes, start, end, this.bytes, this.base);
     return this;
   }
 
@@ -131,7 +132,7 @@ export class Intset extends PackedContents {
     const { count, width } = this;
     this.ensureRoom(HEADER_BYTES + count * width);
     const at = this.base + HEADER_BYTES + index * width;
-    this.bytes.copyWithin(at, at + width, this.base + HEADER_BYTES + count * width);
+    moveBytes(this.bytes, at, at + width, this.base + HEADER_BYTES + count * width);
     this.view.setUint32(this.base + 4, count - 1, true);
     this.shrink();
   }
@@ -180,7 +181,7 @@ export class Intset extends PackedContents {
     const length = HEADER_BYTES + count * width;
     this.ensureRoom(length + width);
     const at = this.base + HEADER_BYTES + index * width;
-    if (index < count) this.bytes.copyWithin(at + width, at, this.base + length);
+    if (index < count) moveBytes(this.bytes, at + width, at, this.base + length);
     this.write(at, width);
     this.view.setUint32(this.base + 4, count + 1, true);
   }

@@ -5,6 +5,8 @@
  * number of elements, which may take up to 8 KiB. A negative one stands for a size in bytes: -1 for 4 KiB, -2 for 8
  * KiB, up to -5 for 64 KiB.
  */
+
+import { copyBytes } from '../../../protocol/bytes/byte-views.js';
 import { equalBytes } from '../../../protocol/bytes/bytes.js';
 import { type Arena, BLOCK_HEADER_BYTES, NONE, type Ref } from '../arena.js';
 import { Listpack } from './listpack.js';
@@ -221,7 +223,7 @@ export class ListNodes {
 
   private stored(bytes: Uint8Array, start: number, end: number): Ref {
     const block = this.arena.allocate(BLOCK_HEADER_BYTES + end - start);
-    this.pageOf(block).set(bytes.subarray(start, end), offsetOf(block));
+    copyBytes(bytes, start, end, this.pageOf(block), offsetOf(block));
     return block;
   }
 

@@ -9,13 +9,14 @@
  */
 import {
   ByteViews,
+  copyBytes,
   copyWords,
   fewBytes,
   LONG_COPY_BYTES,
   NO_BYTES,
-  partOf,
 } from '../../../protocol/bytes/byte-views.js';
 import { copied } from '../../../protocol/bytes/bytes.js';
+import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { GUARANTEED_BYTES } from '../arena-memory.js';
@@ -112,6 +113,14 @@ export class Listpack extends PackedContents {
     return this.bytes[this.base + next] === END ? 0 : next;
   }
 
+  /** The position `count` elements after `p`. That element must exist. */
+  skip(p: number, count: number): number {
+    const { bytes, base } = this;
+    let at = base + p;
+    for (let left = count; left > 0; left--) at += stepAt(bytes, at);
+    return at - base;
+  }
+
   /** The position of the element before `p`, which may be `endPosition`; 0 when `p` is the first. */
   previous(p: number): number {
     if (p <= HEADER_BYTES) return 0;
@@ -136,7 +145,8 @@ export class Listpack extends PackedContents {
       if (index < 0) steps += count;
       if (steps < 0 || steps >= count) return 0;
       // Walk from the nearer end.
-      if (steps > count / 2) steps -= count;
+      if (steps <= count / 2) return this.skip(HEADER_BYTES, steps);
+      steps -= count;
     }
     if (steps >= 0) {
       let p = this.first();
@@ -347,7 +357,7 @@ export class Listpack extends PackedContents {
     if (length < LONG_LOAD_BYTES) {
       copyWords(this.loadViews.of(bytes), start, this.view, this.base, length);
     } else {
-      this.bytes.set(bytes.subarray(start, end), this.base);
+      copyBytes(bytes, start, end, this.bytes, this.base);
     }
     return this;
   }
@@ -377,7 +387,7 @@ export class Listpack extends PackedContents {
     this.makeRoom(at, 0, added);
     this.addCount(other.count);
     const from = other.base + HEADER_BYTES;
-    this.bytes.set(other.bytes.subarray(from, from + added), this.base + at);
+    copyBytes(other.bytes, from, from + added, this.bytes, this.base + at);
   }
 
   /** Inserts a safe integer before the element at `p`. Returns its position. */
@@ -467,7 +477,7 @@ export class Listpack extends PackedContents {
     const from = at + FORM_BYTES[this.form];
     if (length < SHORT_BYTES) for (let i = 0; i < length; i++) target[from + i] = bytes[start + i]!;
     else if (length < LONG_COPY_BYTES) copyWords(this.views.of(bytes), start, view, from, length);
-    else target.set(partOf(bytes, start, length), from);
+    else copyLong(bytes, start, start + length, target, from);
   }
 
   /** Adds `change` to the number of elements, after `makeRoom`. */
@@ -495,7 +505,7 @@ export class Listpack extends PackedContents {
       const { base } = this;
       // Most changes are at the end, where only the last byte is to be moved.
       if (p + removed === length - 1) this.bytes[base + p + added] = END;
-      else this.bytes.copyWithin(base + p + added, base + p + removed, base + length);
+      else moveBytes(this.bytes, base + p + added, base + p + removed, base + length);
       this.view.setUint32(base, next, true);
     }
     if (next < length) this.shrink();

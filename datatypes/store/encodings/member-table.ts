@@ -5,6 +5,7 @@
  * that know a member's hash can pass it, which saves working it out again.
  */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../../protocol/bytes/native-copy.js';
 import type { Random } from '../../random.js';
 import { NONE, type Ref } from '../arena.js';
 import { Collection, type CollectionMemory, filled } from '../collection.js';
@@ -202,7 +203,7 @@ export class MemberTable extends Collection {
     const at = this.startOf(block);
     if (length < LONG_COPY_BYTES) {
       copyWords(this.views.of(bytes), start, this.arena.views[block >>> 16]!, at, length);
-    } else target.set(bytes.subarray(start, end), at);
+    } else copyLong(bytes, start, end, target, at);
     return block;
   }
 

@@ -13,6 +13,8 @@
  *   word 1   slots in use
  *   byte 8   the slots, each with a score (8 bytes) and an element (4); in inner nodes also a child and a count (4 each)
  */
+
+import { isShared } from '../../../protocol/bytes/native-copy.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import { OutOfMemoryError } from '../page-reserve.js';
 
@@ -205,8 +207,9 @@ export abstract class ScoreTreeNodes {
     const own = this.arena.words[from >>> 16]!;
     const other = this.arena.words[to >>> 16]!;
     const words = (count * slotBytes(level)) >> 2;
-    if (own === other && words >= LONG_MOVE_WORDS) own.copyWithin(target, source, source + words);
-    else if (from === to && target > source) {
+    if (own === other && words >= LONG_MOVE_WORDS && !isShared(this.arena.bytes[from >>> 16]!)) {
+      own.copyWithin(target, source, source + words);
+    } else if (from === to && target > source) {
       for (let i = words - 1; i >= 0; i--) own[target + i] = own[source + i]!;
     } else for (let i = 0; i < words; i++) other[target + i] = own[source + i]!;
   }

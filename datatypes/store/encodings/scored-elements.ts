@@ -4,7 +4,12 @@
  *   word 0   reference count (the arena's)     word 1   length of the member
  *   byte 8   score, a double                   byte 16  the member
  */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
+import {
+  ByteViews,
+  copyBytes,
+  copyWords,
+  LONG_COPY_BYTES,
+} from '../../../protocol/bytes/byte-views.js';
 import type { Arena, Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 
@@ -35,7 +40,7 @@ export class ScoredElements {
     if (length < LONG_COPY_BYTES) {
       copyWords(this.views.of(bytes), start, view, at + MEMBER_BYTE, length);
     } else {
-      this.arena.bytes[ref >>> 16]!.set(bytes.subarray(start, end), at + MEMBER_BYTE);
+      copyBytes(bytes, start, end, this.arena.bytes[ref >>> 16]!, at + MEMBER_BYTE);
     }
     return ref;
   }

@@ -1,4 +1,6 @@
 /** Shows blocks of the arena that begin with some words, and end with the length of a name and the name itself. */
+
+import { copyBytes } from '../../../protocol/bytes/byte-views.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 
@@ -34,7 +36,7 @@ export abstract class NamedBlock {
     this.words.fill(0, this.at + 1, this.at + lengthWord);
     this.words[this.at + lengthWord] = end - start;
     const page = this.arena.bytes[this.block >>> 16]!;
-    page.set(bytes.subarray(start, end), (this.at << 2) + keyOffset);
+    copyBytes(bytes, start, end, page, (this.at << 2) + keyOffset);
     return this;
   }
 

@@ -20,6 +20,8 @@
  *
  * Cost: find O(log n); insert and remove O(chunk), and sometimes a native move of O(chunks).
  */
+
+import { moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 
 const COUNT = 1;
@@ -130,11 +132,7 @@ export abstract class RecordList {
       this.enter(place, place.index, 0);
       return;
     }
-    words.copyWithin(
-      this.wordOf(chunk, slot),
-      this.wordOf(chunk, slot + 1),
-      this.wordOf(chunk, count + 1),
-    );
+    this.moveRecords(chunk, slot, slot + 1, count + 1);
     words[base + COUNT] = count;
     if (slot === count) this.enter(place, place.index + 1, 0);
   }
@@ -225,10 +223,8 @@ export abstract class RecordList {
     }
     this.makeRoom(place);
     const { chunk, slot } = place;
-    const words = this.arena.words[chunk >>> 16]!;
     const count = this.countOf(chunk);
-    const at = this.wordOf(chunk, slot);
-    if (slot < count) words.copyWithin(at + this.width, at, this.wordOf(chunk, count));
+    if (slot < count) this.moveRecords(chunk, slot + 1, slot, count);
     this.setCount(chunk, count + 1);
     this.addToTotal(1);
   }
@@ -250,6 +246,17 @@ export abstract class RecordList {
     if (bytes > this.arena.capacity(chunk) / 2) return;
     this.appendRecords(next, 0, this.countOf(next), chunk);
     this.removeChunk(index + 1);
+  }
+
+  /** Moves the records in a chunk's slots `[start, end)` to the slots from `to` on. */
+  private moveRecords(chunk: Ref, to: number, start: number, end: number): void {
+    const page = this.arena.bytes[chunk >>> 16]!;
+    moveBytes(
+      page,
+      4 * this.wordOf(chunk, to),
+      4 * this.wordOf(chunk, start),
+      4 * this.wordOf(chunk, end),
+    );
   }
 
   /** The index of the first word of the record at `place`, in the words of the page that `place.chunk` is in. */

@@ -1,8 +1,8 @@
 /** The state of one client. What belongs together in it has a class and a file of its own. */
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { TableKey } from '../../../datatypes/keyspace/key-table.js';
+import type { Arena } from '../../../datatypes/store/arena.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
-import type { BlockHolder } from '../../../protocol/reply-buffer.js';
 import type { RespVersion } from '../../../protocol/reply-values.js';
 import type { ParserLimits } from '../../../protocol/request-parser.js';
 import type { BlockedRequest } from './blocked-request.js';
@@ -37,7 +37,7 @@ export type ClientKind = 'normal' | 'replica' | 'pubsub' | 'primary';
 export class Client {
   readonly id: number;
   readonly transport: Transport | null;
-  readonly input = new ClientInput();
+  readonly input: ClientInput;
   readonly output: ClientOutput;
   readonly stats: ClientStats;
   readonly identity = new ClientIdentity();
@@ -91,6 +91,7 @@ export class Client {
   constructor(parts: ClientParts) {
     this.id = parts.id;
     this.transport = parts.transport;
+    this.input = new ClientInput(parts.holder.pool);
     this.output = new ClientOutput(parts.transport, parts.holder);
     this.stats = new ClientStats(parts.nowMs);
     this.login = new Login(parts.authenticated);
@@ -126,5 +127,5 @@ export interface ClientParts {
   readonly nowMs: number;
   readonly authenticated: boolean;
   readonly maxBulkBytes: number;
-  readonly holder: BlockHolder;
+  readonly holder: Arena;
 }

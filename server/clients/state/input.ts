@@ -1,6 +1,8 @@
 /** A client's query buffer: bytes that it sent and that are not parsed yet. */
 
-import { NO_BYTES, withView } from '../../../protocol/bytes/byte-views.js';
+import type { PagePool } from '../../../datatypes/store/page-pool.js';
+import { copyBytes, NO_BYTES, withView } from '../../../protocol/bytes/byte-views.js';
+import { moveBytes } from '../../../protocol/bytes/native-copy.js';
 import type { Request } from '../../../protocol/request.js';
 import { RequestParser } from '../../../protocol/request-parser.js';
 
@@ -9,6 +11,10 @@ const MIN_BYTES = 16 * 1024;
 const LARGE_REQUEST_BYTES = 1024 * 1024;
 /** Up to this size a client keeps its buffer while it is not idle. */
 const MAX_KEPT_BYTES = 32 * 1024;
+/** Longer buffers are pages of the pool, which all clients reuse. */
+const MAX_UNPOOLED_BYTES = 64 * 1024;
+/** The page of a growing buffer has room for up to this many times its size, so that it seldom moves. */
+const MAX_HEADROOM = 128;
 
 /** Receives a client's input in place of the request parser, e.g. during a debugging session. */
 export interface InputHandler {
@@ -31,6 +37,14 @@ export class ClientInput {
   /** Whether there is more for the client's next turn: see round-robin.ts. */
   awaitsTurn = false;
 
+  private readonly pool: PagePool;
+  /** The memory of `bytes`, if it is from the pool. */
+  private page: ArrayBufferLike | null = null;
+
+  constructor(pool: PagePool) {
+    this.pool = pool;
+  }
+
   get unreadBytes(): number {
     return this.end === 0 ? 0 : this.end - this.parser.at;
   }
@@ -44,11 +58,22 @@ export class ClientInput {
     return this.bytes.length + (this.partial?.memoryBytes ?? 0);
   }
 
-  /** Adds `bytes[start, end)`. */
+  /** While much of a long argument is missing, the memory after `end` that it can be read into. Otherwise null. */
+  get longReadTarget(): Uint8Array | null {
+    const { page, end, parser } = this;
+    if (page === null || !parser.midRequest) return null;
+    const room = Math.min(parser.wantedBytes, page.byteLength) - end;
+    return room < MAX_UNPOOLED_BYTES
+      ? null
+      : Buffer.from(page, end, Math.min(room, LARGE_REQUEST_BYTES));
+  }
+
+  /** Adds `bytes[start, end)`. Those of a `longReadTarget` are already in their place. */
   append(bytes: Uint8Array, start: number, end: number): void {
     const total = this.end + end - start;
+    const isInPlace = this.page !== null && bytes.buffer === this.page;
     this.makeRoom(total);
-    this.bytes.set(bytes.subarray(start, end), this.end);
+    if (!isInPlace) copyBytes(bytes, start, end, this.bytes, this.end);
     this.setEnd(total);
   }
 
@@ -56,7 +81,7 @@ export class ClientInput {
   keepRest(bytes: Uint8Array, end: number): void {
     const from = this.parser.requestStart;
     this.makeRoom(end - from);
-    this.bytes.set(bytes.subarray(from, end), 0);
+    copyBytes(bytes, from, end, this.bytes, 0);
     this.setEnd(end - from);
     this.parser.moved(0, this.partial);
   }
@@ -65,7 +90,7 @@ export class ClientInput {
   dropParsed(): void {
     const from = this.parser.requestStart;
     if (from === 0) return;
-    this.bytes.copyWithin(0, from, this.end);
+    moveBytes(this.bytes, 0, from, this.end);
     this.end -= from;
     this.parser.moved(0, this.partial);
   }
@@ -74,12 +99,17 @@ export class ClientInput {
   clear(): void {
     this.end = 0;
     this.parser.at = 0;
-    if (this.bytes.length > LARGE_REQUEST_BYTES) this.bytes = NO_BYTES;
+    if (this.bytes.length > LARGE_REQUEST_BYTES) this.replace(NO_BYTES, null);
   }
 
   /** Frees everything when the connection is closed. */
   discard(): void {
-    this.bytes = NO_BYTES;
+    // A request in the buffer may be running, and have closed its own connection.
+    if (this.page !== null && this.end > 0) {
+      this.pool.drop(this.page);
+      this.page = null;
+    }
+    this.replace(NO_BYTES, null);
     this.end = 0;
     this.partial = null;
   }
@@ -94,10 +124,7 @@ export class ClientInput {
     this.peakBytes = end;
     const isExcessive = bytes.length > MAX_KEPT_BYTES && bytes.length > peak * 2;
     if (!isIdle && !isExcessive) return;
-    if (isIdle && end === 0) {
-      this.bytes = NO_BYTES;
-      return;
-    }
+    if (isIdle && end === 0) return this.replace(NO_BYTES, null);
     const length = isIdle ? end : Math.max(peak, MIN_BYTES);
     if (length !== bytes.length) this.resize(length);
   }
@@ -114,13 +141,27 @@ export class ClientInput {
     let length = Math.max(bytes * 2, MIN_BYTES);
     if (announcedBytes > bytes) length = Math.max(announcedBytes, MIN_BYTES);
     else if (wantedBytes >= bytes) length = Math.min(length, wantedBytes);
-    this.resize(length);
+    const { page } = this;
+    if (page !== null && page.byteLength >= bytes) {
+      // Growing within the page is free, so the client is not charged for much more than it has sent.
+      const used = Math.min(length, bytes + MAX_UNPOOLED_BYTES, page.byteLength);
+      this.bytes = withView(Buffer.from(page, 0, used));
+    } else this.resize(length, Math.min(wantedBytes + MAX_UNPOOLED_BYTES, length * MAX_HEADROOM));
   }
 
-  private resize(length: number): void {
-    const resized = withView(Buffer.allocUnsafeSlow(length));
-    resized.set(this.bytes.subarray(0, this.end));
-    this.bytes = resized;
+  /** @param expectedBytes - The size to which the buffer will probably grow. */
+  private resize(length: number, expectedBytes = length): void {
+    const isPooled = length > MAX_UNPOOLED_BYTES;
+    const page = isPooled ? this.pool.take(Math.max(length, expectedBytes)) : null;
+    const resized = withView(page ? Buffer.from(page, 0, length) : Buffer.allocUnsafeSlow(length));
+    copyBytes(this.bytes, 0, this.end, resized, 0);
+    this.replace(resized, page);
+  }
+
+  private replace(bytes: Uint8Array, page: ArrayBufferLike | null): void {
+    if (this.page !== null) this.pool.recycle(this.page);
+    this.bytes = bytes;
+    this.page = page;
   }
 
   /** The size that the unfinished request announces; 0 when it is not known, or too large to make room for at once. */

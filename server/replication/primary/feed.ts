@@ -1,6 +1,8 @@
 /**
  * Sends the replication stream to one replica, from its cursor in the shared buffer, as fast as the socket takes it.
  */
+
+import { copyBytes } from '../../../protocol/bytes/byte-views.js';
 import type { Cursor, Piece, ReplicationBuffer } from '../../../replication/replication-buffer.js';
 import { exceedsOutputLimit } from '../../clients/output-limits.js';
 import type { Client } from '../../clients/state/client.js';
@@ -95,7 +97,7 @@ export class Feed {
     for (let at = 0; at < copy.length; ) {
       const { bytes, start, end } = buffer.after(cursor) as Piece;
       const length = Math.min(end - start, copy.length - at);
-      copy.set(bytes.subarray(start, start + length), at);
+      copyBytes(bytes, start, start + length, copy, at);
       cursor.offset += length;
       at += length;
     }

@@ -84,7 +84,7 @@ for (const seed of [1, 2, 3]) {
     t.equal(arena.usedBytes, 0);
     arena.trim();
     t.equal(arena.reservedBytes, 0);
-    t.equal(arena.spareBytes, 0);
+    t.equal(arena.pool.spareBytes, 0);
   });
 }
 

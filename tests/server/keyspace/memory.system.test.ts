@@ -286,9 +286,9 @@ t.test('MEMORY PURGE returns free memory to the operating system', async (t) => 
   const { rss } = process.memoryUsage;
   const wanted = rss() - 48 * 1024 * 1024;
   await call('FLUSHALL', 'SYNC');
-  t.ok(server.engine.context.arena.spareBytes > 64 * 1024 * 1024);
+  t.ok(server.engine.context.arena.pool.spareBytes > 64 * 1024 * 1024);
   await call('MEMORY', 'PURGE');
-  t.equal(server.engine.context.arena.spareBytes, 0);
+  t.equal(server.engine.context.arena.pool.spareBytes, 0);
   // V8 releases memory in another thread, which takes a while. To wait by the event loop would create garbage, and so
   // start a collection.
   const word = new Int32Array(new SharedArrayBuffer(4));
@@ -301,9 +301,9 @@ t.test('most unused memory is released after some seconds', LONG_RUN_ONLY, async
   const { arena } = server.engine.context;
   await call('DEBUG', 'POPULATE', '1000000', 'key', '32');
   await call('FLUSHALL', 'SYNC');
-  t.ok(arena.spareBytes > 64 * 1024 * 1024);
+  t.ok(arena.pool.spareBytes > 64 * 1024 * 1024);
   await clock.advance(25_000);
-  t.ok(arena.spareBytes < 40 * 1024 * 1024, `${arena.spareBytes} bytes are left`);
+  t.ok(arena.pool.spareBytes < 40 * 1024 * 1024, `${arena.pool.spareBytes} bytes are left`);
 });
 
 t.test('invalidation messages for evicted keys cause no further evictions', async (t) => {

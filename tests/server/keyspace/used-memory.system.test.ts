@@ -62,7 +62,7 @@ for (const [name, [request, ...before]] of Object.entries(KEPT)) {
       collectGarbage();
       const { heapUsed, external } = process.memoryUsage();
       // The unused part of the arena's pages is not part of `used_memory`.
-      const unused = arena.reservedBytes + arena.spareBytes - arena.usedBytes;
+      const unused = arena.reservedBytes + arena.pool.spareBytes - arena.usedBytes;
       return { held: heapUsed + external - unused, counted: memoryUsage.usedBytes };
     };
     for (const words of before) await client.call(...words);

@@ -1,0 +1,151 @@
+/**
+ * Gets memory from the operating system, keeps freed pages for reuse, and returns those that stay unused.
+ *
+ * There are two kinds of page:
+ *
+ * - A **mapped** page is a growable `SharedArrayBuffer` that never grows. V8 gets it from `mmap` and unmaps it when it
+ *   is collected, so the system is certain to get it back. It is aligned with the system's pages. V8 does not count it,
+ *   so a growing dataset causes no garbage collections, and we must start them ourselves to free it.
+ * - An **ordinary** page is an `ArrayBuffer` from `malloc`. Short copies and moves are faster there (see
+ *   protocol/bytes/native-copy.ts), but glibc keeps freed memory that lies below any block in use. So only a fixed
+ *   amount of memory is of this kind.
+ *
+ * A resizable `ArrayBuffer` is mapped too, but Node 20 reads it six times slower through a `DataView`.
+ *
+ * Reuse matters because the page faults of new memory cost many times more than copying a value into it.
+ */
+import { types } from 'node:util';
+import { COPIES_SHARED_FAST } from '../../protocol/bytes/native-copy.js';
+import { collectGarbage } from '../heap.js';
+
+const MIB = 1024 * 1024;
+/** The maximum total size of ordinary pages. */
+const MAX_ORDINARY_BYTES = COPIES_SHARED_FAST ? 32 * MIB : Number.POSITIVE_INFINITY;
+/** Beyond this much spare memory, a new page replaces spare pages of other sizes. */
+const MAX_MISMATCHED_BYTES = 32 * MIB;
+/** With this much memory waiting for the garbage collector, it runs before another page is allocated. */
+const MAX_DROPPED_BYTES = 64 * MIB;
+const SIZES_PER_DOUBLING = 8;
+
+/** Rounds a length up, so that similar lengths can reuse each other's pages. Untouched bytes take no memory. */
+export function pageBytesFor(length: number): number {
+  const step = Math.max(1, 2 ** Math.floor(Math.log2(length)) / SIZES_PER_DOUBLING);
+  return Math.ceil(length / step) * step;
+}
+
+const systemPage = (length: number, isMapped: boolean): ArrayBufferLike =>
+  isMapped
+    ? new SharedArrayBuffer(length, { maxByteLength: length })
+    : Buffer.allocUnsafeSlow(length).buffer;
+
+/** Spare pages of one size and kind, the most recently used last. */
+interface SparePages {
+  readonly pages: ArrayBufferLike[];
+  /** How many of them have not been used since the last `dropIdle`. */
+  idle: number;
+}
+
+const keyOf = (bytes: number, isMapped: boolean): number => (isMapped ? bytes : -bytes);
+
+export class PagePool {
+  /** Total size of the pages that are kept for reuse. */
+  spareBytes = 0;
+  /** Total size of the pages that were left to the garbage collector since the last `collect`. */
+  droppedBytes = 0;
+  /** Allocates a page's memory. Tests replace it to simulate a lack of memory. */
+  makePage = systemPage;
+
+  /** By `keyOf`, the most recently used last. */
+  private readonly spare = new Map<number, SparePages>();
+  /** Total size of the ordinary pages, whether in use or spare. */
+  private ordinaryBytes = 0;
+
+  /** Memory that holds no data, but that the system does not have back yet. */
+  get idleBytes(): number {
+    return this.spareBytes + this.droppedBytes;
+  }
+
+  /**
+   * Returns a page of at least `length` bytes, with undefined contents.
+   *
+   * @param prefersMapped - The default suits memory that is copied in long ranges.
+   * @throws {RangeError} If the system has no memory.
+   */
+  take(length: number, prefersMapped = COPIES_SHARED_FAST): ArrayBufferLike {
+    const bytes = pageBytesFor(length);
+    const spare = this.takeSpare(bytes, prefersMapped) ?? this.takeSpare(bytes, !prefersMapped);
+    if (spare !== undefined) return spare;
+    this.dropSpare(Math.min(bytes, this.spareBytes - MAX_MISMATCHED_BYTES));
+    if (this.droppedBytes >= MAX_DROPPED_BYTES) this.collect();
+    const isMapped = prefersMapped || this.ordinaryBytes + bytes > MAX_ORDINARY_BYTES;
+    const page = this.allocate(bytes, isMapped);
+    if (!isMapped) this.ordinaryBytes += bytes;
+    return page;
+  }
+
+  private takeSpare(bytes: number, isMapped: boolean): ArrayBufferLike | undefined {
+    const spare = this.spare.get(keyOf(bytes, isMapped));
+    if (spare === undefined || spare.pages.length === 0) return undefined;
+    spare.idle = Math.min(spare.idle, spare.pages.length - 1);
+    this.spareBytes -= bytes;
+    return spare.pages.pop();
+  }
+
+  private allocate(bytes: number, isMapped: boolean): ArrayBufferLike {
+    try {
+      return this.makePage(bytes, isMapped);
+    } catch (error) {
+      if (this.idleBytes === 0) throw error;
+      this.dropSpare();
+      this.collect();
+      return this.makePage(bytes, isMapped);
+    }
+  }
+
+  /** Takes back a page for reuse. Nothing may read or write it afterwards. */
+  recycle(page: ArrayBufferLike): void {
+    const key = keyOf(page.byteLength, types.isSharedArrayBuffer(page));
+    const spare = this.spare.get(key) ?? { pages: [], idle: 0 };
+    this.spare.delete(key);
+    this.spare.set(key, spare);
+    spare.pages.push(page);
+    this.spareBytes += page.byteLength;
+  }
+
+  /** Leaves a page to the garbage collector. Unlike `recycle`, this is safe while something still reads it. */
+  drop(page: ArrayBufferLike): void {
+    this.droppedBytes += page.byteLength;
+    if (!types.isSharedArrayBuffer(page)) this.ordinaryBytes -= page.byteLength;
+  }
+
+  /** Drops at least `bytes` of spare pages, by default all. The least recently used sizes go first. */
+  dropSpare(bytes = this.spareBytes): void {
+    const keptBytes = this.spareBytes - bytes;
+    for (const [key, spare] of this.spare) {
+      if (this.spareBytes <= keptBytes) return;
+      this.dropOldest(spare, Math.ceil((this.spareBytes - keptBytes) / Math.abs(key)));
+    }
+  }
+
+  /** Drops the pages that have been spare ever since the last call. */
+  dropIdle(): void {
+    for (const spare of this.spare.values()) {
+      this.dropOldest(spare, spare.idle);
+      spare.idle = spare.pages.length;
+    }
+  }
+
+  private dropOldest(spare: SparePages, count: number): void {
+    spare.idle = Math.max(0, spare.idle - count);
+    for (const page of spare.pages.splice(0, count)) {
+      this.spareBytes -= page.byteLength;
+      this.drop(page);
+    }
+  }
+
+  /** Returns the dropped pages to the system. This is a full garbage collection, which takes some milliseconds. */
+  collect(): void {
+    this.droppedBytes = 0;
+    collectGarbage();
+  }
+}
