@@ -1,4 +1,6 @@
 /** Distances on a sphere of the earth's size, and their units. */
+
+import { toFixed } from '../../protocol/bytes/doubles.js';
 import { UNSUPPORTED_UNIT } from '../../protocol/refusals/geo.js';
 import { oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
@@ -86,6 +88,5 @@ export function formatDistance(metres: number, unitM: number, precise: () => num
   const rough = (metres / unitM) * 10_000;
   const inDoubt = Math.abs(rough - Math.floor(rough) - 0.5) < ROUNDING_MARGIN;
   const tenThousandths = Math.round(inDoubt ? (precise() / unitM) * 10_000 : rough);
-  const whole = Math.floor(tenThousandths / 10_000);
-  return `${whole}.${String(tenThousandths - whole * 10_000).padStart(4, '0')}`;
+  return toFixed(tenThousandths / 10_000, 4);
 }

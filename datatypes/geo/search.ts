@@ -1,10 +1,11 @@
 /** Finds the members of a sorted set inside a shape, and replies with them or stores them. */
 
+import { fewBytes } from '../../protocol/bytes/byte-views.js';
 import { formatDecimals } from '../../protocol/bytes/doubles.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Call } from '../command/call.js';
 import type { Heap } from '../heap.js';
-import { LargeSortedSet } from '../sorted-set/large.js';
+import type { LargeSortedSet } from '../sorted-set/large.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
 import { newLargeSet } from '../sorted-set/value.js';
@@ -24,12 +25,13 @@ const FEW = 64;
 /** The indexes of the `count` least keys, in order. Of equal keys, the first ones are taken. */
 function firstOf(keys: readonly number[], count: number): number[] {
   const first: number[] = [];
-  for (const [i, key] of keys.entries()) {
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i] as number;
     let at = first.length;
-    while (at > 0 && (keys[first[at - 1] as number] as number) > key) at--;
-    if (at >= count) continue;
-    first.splice(at, 0, i);
-    if (first.length > count) first.pop();
+    for (; at > 0 && (keys[first[at - 1] as number] as number) > key; at--) {
+      if (at < count) first[at] = first[at - 1] as number;
+    }
+    if (at < count) first[at] = i;
   }
   return first;
 }
@@ -37,7 +39,7 @@ function firstOf(keys: readonly number[], count: number): number[] {
 /** The members that a search found, with an array for each property. */
 class FoundMembers {
   /** Copies of the members, one after the other, as a visitor's bytes are valid during the call only. */
-  private bytes = new Uint8Array(FIRST_BYTES);
+  private bytes = fewBytes(FIRST_BYTES);
   /** The start of each member in `bytes`, and the end of the last one. */
   private readonly starts: number[] = [0];
   private readonly scores: number[] = [];
@@ -57,7 +59,7 @@ class FoundMembers {
     const at = this.start(this.size);
     const next = at + end - start;
     if (next > this.bytes.length) {
-      const larger = new Uint8Array(Math.max(next, 2 * this.bytes.length));
+      const larger = fewBytes(Math.max(next, 2 * this.bytes.length));
       larger.set(this.bytes.subarray(0, at));
       this.bytes = larger;
     }
@@ -124,10 +126,7 @@ function findInArea(
 ): void {
   const first = firstScore(area);
   const end = first + scoreCount(area);
-  let rank =
-    set instanceof LargeSortedSet
-      ? set.countBelow(first, false)
-      : set.countWhile(0, (_bytes, _start, _end, score) => score < first);
+  let rank = set.countBelow(first, false);
   let inArea = true;
   let metres = NaN;
   const isInside = (score: number) => {
@@ -169,7 +168,7 @@ function replyFound(
     if (properties > 0) reply.array(1 + properties);
     found.replyMember(reply, i);
     if (withDistance) {
-      reply.text(formatDistance(found.distanceM(i), unitM, () => preciseM(found, i, shape)));
+      reply.latin1(formatDistance(found.distanceM(i), unitM, () => preciseM(found, i, shape)));
     }
     if (withScore) reply.integer(Math.trunc(found.score(i)));
     if (withPosition) replyPosition(reply, positionOfScore(found.score(i)));

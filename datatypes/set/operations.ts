@@ -10,7 +10,7 @@ import { NONE } from '../store/arena.js';
 import type { MemberVisitor } from '../store/encodings/member-table.js';
 import { Encoding, Type } from '../store/entry.js';
 import { replyMember, replyMembers } from './reply.js';
-import { SetValue, SetValues } from './value.js';
+import { type SetValue, SetValues } from './value.js';
 
 /** Members that SINTERCARD examines between two checks of its limit. */
 const MEMBERS_PER_SCAN = 128;
@@ -61,7 +61,7 @@ const sinterstore = command(
     if (sets === null) return store(call, null, 'sinterstore');
     const smallest = bySize(sets)[0] as SetValue;
     const integers = smallest.encoding === Encoding.intset;
-    const result = new SetValue(call.keyspace).begin(
+    const result = resultOf(call).begin(
       integers ? Encoding.intset : Encoding.listpack,
       smallest.size,
     );
@@ -237,6 +237,13 @@ function intersect(sets: readonly SetValue[], visit: MemberVisitor): void {
   smallest.forEachCompared(others, true, visit);
 }
 
+class ResultSets extends SetValues {}
+
+/** The object for the result of an operation. To construct one takes longer than to combine small sets. */
+function resultOf({ keyspace }: Call): SetValue {
+  return keyspace.singleton(ResultSets).at(keyspace, 0);
+}
+
 /**
  * An empty set for the result of an operation on `sets`.
  *
@@ -250,7 +257,7 @@ function beginResult(
   expected: number,
 ): SetValue {
   const integers = sets.every((set) => set === null || set.encoding === Encoding.intset);
-  const result = new SetValue(call.keyspace);
+  const result = resultOf(call);
   return result.begin(stored || integers ? Encoding.intset : Encoding.hashtable, expected);
 }
 
@@ -259,7 +266,7 @@ function union(call: Call, sets: readonly (SetValue | null)[], stored: boolean):
   const { setMaxIntsetEntries, setMaxListpackEntries } = call.keyspace.settings;
   const isLarge = least > Math.max(setMaxIntsetEntries, setMaxListpackEntries);
   const result = isLarge
-    ? new SetValue(call.keyspace).begin(Encoding.hashtable, least)
+    ? resultOf(call).begin(Encoding.hashtable, least)
     : beginResult(call, sets, stored, least);
   for (const set of sets) set?.forEach(addTo(result));
   return result;

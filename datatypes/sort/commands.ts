@@ -4,6 +4,8 @@
  * The elements are copied first, then their weights are computed: numbers or, with ALPHA, strings. Elements with equal
  * numbers are sorted by their bytes, elements with equal strings keep their order.
  */
+
+import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 import { compareBytes } from '../../protocol/bytes/bytes.js';
 import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
@@ -28,6 +30,7 @@ import {
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
+import { readPosition } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { keySlot, patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
@@ -151,8 +154,8 @@ function readSortOptions(call: Call, stores: boolean): SortOptions {
     else if (call.is(i, 'desc')) options.descending = true;
     else if (call.is(i, 'alpha')) options.alpha = true;
     else if (call.is(i, 'limit') && left >= 2) {
-      options.offset = Number(call.bigint(++i));
-      options.count = Number(call.bigint(++i));
+      options.offset = readPosition(call, ++i);
+      options.count = readPosition(call, ++i);
     } else if (stores && call.is(i, 'store') && left >= 1) options.storeAt = ++i;
     else if (call.is(i, 'by') && left >= 1) {
       options.by = readPattern(call.bytes(++i));
@@ -191,7 +194,7 @@ function sortBy(call: Call, options: SortOptions): void {
   const source = ref === NONE ? undefined : SORT_SOURCES.get(type);
   if (ref !== NONE && source === undefined) throw WRONG_TYPE;
   const from = source?.open(call.keyspace, ref) ?? NO_ELEMENTS;
-  const elements = new ByteStrings();
+  const { elements } = call.keyspace.singleton(SortScratch);
   const collect: ElementVisitor = (bytes, start, end) => elements.add(bytes, start, end);
   const span = spanOf(options, from.size);
   const skipsSorting = options.by !== null && !options.by.hasStar;
@@ -211,19 +214,21 @@ function sortBy(call: Call, options: SortOptions): void {
 
 /** Scratch memory for strings. A keyspace owns one. */
 class SortScratch {
+  readonly elements = new ByteStrings();
   /** The strings to sort by. */
   readonly weights = new ByteStrings();
   /** The values that GET finds. */
   readonly found = new ByteStrings();
 
   clear(): void {
+    this.elements.clear();
     this.weights.clear();
     this.found.clear();
   }
 }
 
 function indexesBelow(count: number): Uint32Array {
-  const indexes = new Uint32Array(count);
+  const indexes = fewNumbers(Uint32Array, count);
   for (let i = 0; i < count; i++) indexes[i] = i;
   return indexes;
 }
@@ -250,7 +255,7 @@ function firstByNumbers(
   count: number,
 ): Uint32Array {
   const lookup = new PatternLookup(call);
-  const numbers = new Float64Array(elements.count);
+  const numbers = fewNumbers(Float64Array, elements.count);
   const { bytes } = elements;
   const sign = descending ? -1 : 1;
   let isNumeric = true;
@@ -326,7 +331,7 @@ function firstByStrings(
  * bytes of each string after the prefix that all of them share. Missing strings become -1.
  */
 function prefixesOf(strings: ByteStrings, missing: Uint8Array): Float64Array {
-  const prefixes = new Float64Array(strings.count);
+  const prefixes = fewNumbers(Float64Array, strings.count);
   const { bytes } = strings;
   const shared = sharedBytes(strings, missing);
   for (let i = 0; i < prefixes.length; i++) {

@@ -2,7 +2,8 @@
  * Patterns of SORT's BY and GET. The first `*` stands for the element: `weight_*` names a key, `object_*->field` a
  * field of a hash. `#` means the element itself. Any other pattern without a `*` names nothing.
  */
-import { scratchBytes } from '../../protocol/bytes/byte-views.js';
+import { fewBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
+import { copyLong } from '../../protocol/bytes/native-copy.js';
 import type { Call } from '../command/call.js';
 import { NONE } from '../store/arena.js';
 import { Type, ValueView } from '../store/entry.js';
@@ -35,7 +36,7 @@ export function readPattern(bytes: Uint8Array): SortPattern {
     return { isElement, hasStar: true, before, after: rest, field: null };
   }
   const after = rest.subarray(0, arrow);
-  const field = scratchBytes(rest.length - arrow - 2);
+  const field = fewBytes(rest.length - arrow - 2);
   field.set(rest.subarray(arrow + 2));
   return { isElement, hasStar: true, before, after, field };
 }
@@ -43,7 +44,7 @@ export function readPattern(bytes: Uint8Array): SortPattern {
 /** Looks up the value that a pattern names for an element, and is a view of that value until the next lookup. */
 export class PatternLookup extends ValueView {
   private readonly call: Call;
-  private name = scratchBytes(SHORT_NAME_BYTES);
+  private name = NO_BYTES;
 
   constructor(call: Call) {
     super();
@@ -81,12 +82,12 @@ export class PatternLookup extends ValueView {
     const from = before.length;
     const to = from + end - start;
     const length = to + after.length;
-    if (length > this.name.length) this.name = scratchBytes(2 * length);
+    if (length > this.name.length) this.name = fewBytes(2 * length);
     const { name } = this;
     for (let i = 0; i < from; i++) name[i] = before[i] as number;
     if (end - start < SHORT_NAME_BYTES) {
       for (let i = start; i < end; i++) name[from + i - start] = bytes[i] as number;
-    } else name.set(bytes.subarray(start, end), from);
+    } else copyLong(bytes, start, end, name, from);
     for (let i = to; i < length; i++) name[i] = after[i - to] as number;
     return length;
   }

@@ -7,7 +7,7 @@ import type { Call } from '../command/call.js';
 import { HashValue } from '../hash/value.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { End, listsOf } from '../list/value.js';
-import { SetValue } from '../set/value.js';
+import { SetValues } from '../set/value.js';
 import { PackedSortedSet } from '../sorted-set/packed.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { enlarge, openSortedSet } from '../sorted-set/value.js';
@@ -34,7 +34,7 @@ export interface SortSource {
 const setMembers: SortSource = {
   ordered: false,
   open(keyspace, ref) {
-    const set = new SetValue(keyspace).open(ref);
+    const set = keyspace.singleton(SetValues).at(keyspace, 1).open(ref);
     return {
       size: set.size,
       show(from, count, _backwards, visit) {

@@ -7,6 +7,8 @@
  *
  * The state is that of the Dict, a word with the memory of the elements in units of 16 bytes, and that of the tree.
  */
+
+import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Collection, type CollectionMemory, filled } from '../store/collection.js';
 import { Dict } from '../store/dict.js';
@@ -180,7 +182,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   /** Builds the tree from the elements of the Dict. */
   buildTree(): this {
     const { elements, tree } = this;
-    const refs = new Uint32Array(this.size);
+    const refs = fewNumbers(Uint32Array, this.size);
     let i = 0;
     this.dict.forEach((element) => {
       refs[i++] = element;
@@ -214,15 +216,14 @@ export class LargeSortedSet extends Collection implements SortedSet {
     });
   }
 
-  /** The number of members with a score below `score` or, when `inclusive`, up to it. O(log n). */
   countBelow(score: number, inclusive: boolean): number {
     return this.tree.countBelow(score, inclusive);
   }
 
   countWhile(from: number, test: MemberTest): number {
     const { elements } = this;
-    const count = this.tree.countWhile((element, score) =>
-      test(elements.page(element), elements.start(element), elements.end(element), score),
+    const count = this.tree.countWhile((element) =>
+      test(elements.page(element), elements.start(element), elements.end(element)),
     );
     return Math.max(0, count - from);
   }
@@ -230,8 +231,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
   countWhileBack(from: number, test: MemberTest): number {
     const { elements } = this;
     const before = this.tree.countWhile(
-      (element, score) =>
-        !test(elements.page(element), elements.start(element), elements.end(element), score),
+      (element) => !test(elements.page(element), elements.start(element), elements.end(element)),
     );
     return Math.max(0, this.size - before - from);
   }

@@ -2,7 +2,7 @@
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { Call } from '../command/call.js';
 import { HeapBytes } from '../heap.js';
-import { SetValue } from '../set/value.js';
+import { type SetValue, SetValues } from '../set/value.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import type { ScoredMemberVisitor } from './sorted-set.js';
@@ -29,7 +29,7 @@ export function readInput(call: Call, i: number, n: number): Operand {
   if (ref === NONE) return NO_MEMBERS;
   call.heap.reserve(HeapBytes.view);
   const type = keyspace.entries.type(ref);
-  if (type === Type.set) return inputOfSet(new SetValue(keyspace).open(ref));
+  if (type === Type.set) return inputOfSet(keyspace.singleton(SetValues).at(keyspace, n).open(ref));
   if (type !== Type.zset) throw WRONG_TYPE;
   const set = openSortedSet(keyspace, ref, n);
   return {

@@ -5,7 +5,7 @@ import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type CommandSpec, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
-import { readDouble, readLimit } from '../command/options.js';
+import { readDouble, readLimit, readPosition } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import type { LargeSortedSet } from './large.js';
 import { type Operand, readInput, unscored } from './operation-inputs.js';
@@ -50,11 +50,13 @@ interface Combination {
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
 function readInputs(call: Call, at: number, name: string): Operand[] {
-  const keys = Number(call.bigint(at));
+  const keys = readPosition(call, at);
   if (keys < 1) throw noInputKeys(name);
   if (keys > call.argc - at - 1) throw SYNTAX_ERROR;
   call.heap.reserve(keys * HeapBytes.setEntry);
-  return Array.from({ length: keys }, (_, i) => readInput(call, at + 1 + i, i + 1));
+  const inputs: Operand[] = [];
+  for (let n = 1; n <= keys; n++) inputs.push(readInput(call, at + n, n));
+  return inputs;
 }
 
 /** Reads keys and options from argument `at` on. Like Valkey, it checks the keys' types before the options. */
@@ -138,11 +140,19 @@ function subtract(result: LargeSortedSet, { inputs }: Combination): void {
 
 const OPERATIONS = { union: unite, inter: intersect, diff: subtract } as const;
 
+/** Up to this many members, a table that is too large costs less than growing it. */
+const SMALL_UNION = 128;
+
+function expectedUnionSize({ inputs }: Combination): number {
+  const total = inputs.reduce((count, { input }) => count + input.size, 0);
+  return total <= SMALL_UNION
+    ? total
+    : inputs.reduce((most, { input }) => Math.max(most, input.size), 0);
+}
+
 function combine(call: Call, operation: Operation, combination: Combination): LargeSortedSet {
   return newLargeSet(call.keyspace, (result) => {
-    if (operation === 'union') {
-      result.reserve(combination.inputs.reduce((most, { input }) => Math.max(most, input.size), 0));
-    }
+    if (operation === 'union') result.reserve(expectedUnionSize(combination));
     OPERATIONS[operation](result, combination);
     result.buildTree();
   });

@@ -21,6 +21,8 @@ export class PackedSortedSet implements SortedSet {
   readonly listpack: Listpack;
   /** The position of the member that `find` found. */
   private found = 0;
+  /** The position of the first member that `countBelow` did not count; 0 if it counted all. */
+  private boundary = 0;
   private readonly scoreText = fewBytes(MAX_DOUBLE);
 
   constructor(arena: Arena) {
@@ -109,12 +111,18 @@ export class PackedSortedSet implements SortedSet {
     return rank;
   }
 
-  walk(rank: number, count: number, backwards: boolean, visit: ScoredMemberVisitor): void {
+  walk(
+    rank: number,
+    count: number,
+    backwards: boolean,
+    visit: ScoredMemberVisitor,
+    withScores = true,
+  ): void {
     const { listpack } = this;
     if (rank >= this.size) return;
     let p = listpack.seek(backwards ? -2 - 2 * rank : 2 * rank);
     for (let left = count; left > 0 && p !== 0; left--) {
-      const score = this.scoreAt(listpack.next(p));
+      const score = withScores ? this.scoreAt(listpack.next(p)) : NaN;
       listpack.readText(p);
       const block = listpack.isInteger ? NONE : listpack.block;
       visit(listpack.source, listpack.start, listpack.end, score, block);
@@ -126,6 +134,24 @@ export class PackedSortedSet implements SortedSet {
     this.walk(rank, count, false, (bytes, start, end, score, block) => {
       if (wants(score)) visit(bytes, start, end, score, block);
     });
+  }
+
+  /** A binary search: stepping over a score is much faster than parsing it. */
+  countBelow(score: number, inclusive: boolean): number {
+    const { listpack } = this;
+    let low = 0;
+    let high = this.size;
+    this.boundary = listpack.first();
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const p = listpack.skip(this.boundary, 2 * (middle - low) + 1);
+      const own = this.scoreAt(p);
+      if (own < score || (inclusive && own === score)) {
+        low = middle + 1;
+        this.boundary = listpack.next(p);
+      } else high = middle;
+    }
+    return low;
   }
 
   countWhile(from: number, test: MemberTest): number {
@@ -150,9 +176,8 @@ export class PackedSortedSet implements SortedSet {
 
   private fits(p: number, test: MemberTest): boolean {
     const { listpack } = this;
-    const score = this.scoreAt(listpack.next(p));
     listpack.readText(p);
-    return test(listpack.source, listpack.start, listpack.end, score);
+    return test(listpack.source, listpack.start, listpack.end);
   }
 
   private pairAfter(p: number): number {
@@ -167,10 +192,9 @@ export class PackedSortedSet implements SortedSet {
   /** The position for a new member: that of the first greater one, or the end. */
   private placeOf(bytes: Uint8Array, start: number, end: number, score: number): number {
     const { listpack } = this;
-    for (let p = listpack.first(); p !== 0; p = this.pairAfter(p)) {
-      const own = this.scoreAt(listpack.next(p));
-      if (own < score) continue;
-      if (own > score) return p;
+    this.countBelow(score, false);
+    for (let p = this.boundary; p !== 0; p = this.pairAfter(p)) {
+      if (this.scoreAt(listpack.next(p)) > score) return p;
       listpack.readText(p);
       if (compareBytes(listpack.source, listpack.start, listpack.end, bytes, start, end) > 0) {
         return p;

@@ -4,15 +4,14 @@ import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protoco
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
 import type { Call } from '../command/call.js';
 import { readPosition } from '../command/options.js';
-import { LargeSortedSet } from './large.js';
 import type { MemberTest, SortedSet } from './sorted-set.js';
 
 /** A range by score or by member. */
-export interface MemberRange {
+export type MemberRange = ScoreBounds | LexBounds;
+
+interface LexBounds {
   readonly isBelow: MemberTest;
   readonly isAbove: MemberTest;
-  /** The bounds of a range by score; null for a range by member. */
-  readonly scores: ScoreBounds | null;
 }
 
 interface ScoreBounds {
@@ -44,11 +43,7 @@ export function readScoreRange(call: Call, minAt: number, maxAt: number): Member
   const maxOpen = isOpen(call, maxAt);
   const min = readBound(call, minAt, minOpen);
   const max = readBound(call, maxAt, maxOpen);
-  return {
-    scores: { min, max, minOpen, maxOpen },
-    isBelow: (_bytes, _start, _end, score) => (minOpen ? score <= min : score < min),
-    isAbove: (_bytes, _start, _end, score) => (maxOpen ? score >= max : score > max),
-  };
+  return { min, max, minOpen, maxOpen };
 }
 
 const isOpen = (call: Call, i: number) => call.length(i) > 0 && call.buffer[call.start(i)] === OPEN;
@@ -87,7 +82,6 @@ export function readLexRange(call: Call, minAt: number, maxAt: number): MemberRa
   const minOpen = isOpen(call, minAt);
   const maxOpen = isOpen(call, maxAt);
   return {
-    scores: null,
     isBelow: (bytes, start, end) => {
       const order = min(bytes, start, end);
       return order < 0 || (minOpen && order === 0);
@@ -112,13 +106,9 @@ function readLexBound(call: Call, i: number): LexBound {
 
 /** Finds the members in a range. */
 export function spanOf(set: SortedSet, range: MemberRange, backwards: boolean): RankSpan {
-  if (range.scores !== null && set instanceof LargeSortedSet) {
-    return spanOfScores(set, range.scores, backwards);
-  }
-  const notBelow: MemberTest = (bytes, start, end, score) =>
-    !range.isBelow(bytes, start, end, score);
-  const notAbove: MemberTest = (bytes, start, end, score) =>
-    !range.isAbove(bytes, start, end, score);
+  if ('min' in range) return spanOfScores(set, range, backwards);
+  const notBelow: MemberTest = (bytes, start, end) => !range.isBelow(bytes, start, end);
+  const notAbove: MemberTest = (bytes, start, end) => !range.isAbove(bytes, start, end);
   // Decides only when scores differ, where ranges by member are undefined. Valkey has the same check.
   if (!endFits(set, notBelow, true) || !endFits(set, notAbove, false)) return NOTHING;
   if (backwards) {
@@ -129,7 +119,7 @@ export function spanOf(set: SortedSet, range: MemberRange, backwards: boolean): 
   return { from, count: set.countWhile(from, notAbove) };
 }
 
-function spanOfScores(set: LargeSortedSet, bounds: ScoreBounds, backwards: boolean): RankSpan {
+function spanOfScores(set: SortedSet, bounds: ScoreBounds, backwards: boolean): RankSpan {
   const { min, max, minOpen, maxOpen } = bounds;
   const below = set.countBelow(min, minOpen);
   const upTo = max === Infinity && !maxOpen ? set.size : set.countBelow(max, !maxOpen);
@@ -140,8 +130,8 @@ function spanOfScores(set: LargeSortedSet, bounds: ScoreBounds, backwards: boole
 /** Whether the first or, with `last`, the last member passes a test. */
 function endFits(set: SortedSet, test: MemberTest, last: boolean): boolean {
   let fits = false;
-  set.walk(0, 1, last, (bytes, start, end, score) => {
-    fits = test(bytes, start, end, score);
+  set.walk(0, 1, last, (bytes, start, end) => {
+    fits = test(bytes, start, end);
   });
   return fits;
 }

@@ -2,7 +2,7 @@
 import type { ReplyWriter } from '../../protocol/reply.js';
 import { NONE, type Ref } from '../store/arena.js';
 import type { RankSpan } from './range-bounds.js';
-import type { SortedSet } from './sorted-set.js';
+import type { ScoredMemberVisitor, SortedSet } from './sorted-set.js';
 
 /** Begins an array of `count` members. With scores, RESP3 has an array of pairs, RESP2 an array twice as long. */
 export function replyMemberCount(reply: ReplyWriter, count: number, withScores: boolean): void {
@@ -48,7 +48,8 @@ export function replySpan(
   withScores: boolean,
 ): void {
   replyMemberCount(reply, count, withScores);
-  set.walk(from, count, backwards, (bytes, start, end, score, block) => {
+  const visit: ScoredMemberVisitor = (bytes, start, end, score, block) => {
     replyMember(reply, bytes, start, end, score, withScores, block);
-  });
+  };
+  set.walk(from, count, backwards, visit, withScores);
 }

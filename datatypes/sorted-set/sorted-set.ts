@@ -13,7 +13,7 @@ export type ScoredMemberVisitor = (
   block: Ref,
 ) => void;
 
-export type MemberTest = (bytes: Uint8Array, start: number, end: number, score: number) => boolean;
+export type MemberTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
 export type ScoreTest = (score: number) => boolean;
 
@@ -29,10 +29,22 @@ export interface SortedSet {
   removeFound(): void;
   /** The rank of the member that `find` has just found. */
   rankOfFound(): number;
-  /** Visits `count` members from `rank` on. Backwards, ranks count from the end. The visitor must change nothing. */
-  walk(rank: number, count: number, backwards: boolean, visit: ScoredMemberVisitor): void;
+  /**
+   * Visits `count` members from `rank` on. Backwards, ranks count from the end. The visitor must change nothing.
+   *
+   * @param withScores - False if the visitor ignores the scores, which then need not be parsed.
+   */
+  walk(
+    rank: number,
+    count: number,
+    backwards: boolean,
+    visit: ScoredMemberVisitor,
+    withScores?: boolean,
+  ): void;
   /** As `walk` forwards, but visits only members whose score passes a test. The others' bytes are not even read. */
   walkWanted(rank: number, count: number, wants: ScoreTest, visit: ScoredMemberVisitor): void;
+  /** The number of members with a score below `score` or, when `inclusive`, up to it. */
+  countBelow(score: number, inclusive: boolean): number;
   /** Counts the members from rank `from` on, up to the first that fails `test`. */
   countWhile(from: number, test: MemberTest): number;
   /** As `countWhile`, but backwards: `from` counts from the end. */

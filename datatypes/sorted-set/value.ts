@@ -163,7 +163,7 @@ export function encodeSortedSet(keyspace: Keyspace, large: LargeSortedSet): Enco
   if (!mayBePacked(keyspace, large.size, large.longest())) {
     return { encoding: Encoding.skiplist, value: large.head };
   }
-  const packed = new PackedSortedSet(keyspace.arena).create(large.elementBytes);
+  const packed = packedSetOf(keyspace).create(large.elementBytes);
   large.walk(0, large.size, false, (bytes, start, end, score) => {
     packed.append(bytes, start, end, score);
   });
