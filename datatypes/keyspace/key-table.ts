@@ -63,7 +63,8 @@ export class KeyTable<T extends TableKey> {
     items.delete(key, hash);
     this.size--;
     database.keyspace.arena.outsideBytes -= ITEM_BYTES + key.length;
-    if (items.size === 0) this.databases.delete(database);
+    // The last map stays, because a single WATCH or BLPOP would create it again.
+    if (items.size === 0 && this.databases.size > 1) this.databases.delete(database);
   }
 
   *[Symbol.iterator](): Generator<T> {

@@ -45,8 +45,10 @@ const create = command(
     if (found === null && !options.createsStream) throw XGROUP_NEEDS_KEY;
     if (call.argc > 8) throw wrongSubcommandArity(call.text(1), 'XGROUP');
     const id = readPosition(call, found, true);
-    if (found?.groups.find(call.buffer, call.start(3), call.end(3)) !== undefined)
-      throw GROUP_EXISTS;
+    if (found?.groups.find(call.buffer, call.start(3), call.end(3)) !== undefined) {
+      // Not thrown, which is slow: many consumers create their group before each read.
+      return call.reply.error(GROUP_EXISTS);
+    }
     const addGroup = (stream: Stream) => {
       const group = stream.groups.add(call.buffer, call.start(3), call.end(3));
       group.lastId = id;

@@ -6,7 +6,7 @@
  * is cheaper to run all requests before the first write. Replies stay in the shared writer's buffer; pushes stay in
  * their client's own buffer.
  */
-import { NO_BYTES } from '../../protocol/bytes/byte-views.js';
+import { copyBytes, fewBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { ReplyKeeper } from '../../protocol/reply-buffer.js';
 import type { Stats } from '../metrics/stats.js';
@@ -14,6 +14,7 @@ import type { Client } from './state/client.js';
 
 /** With so many bytes waiting, everything is written before the next request runs. */
 const FULL_BYTES = 48 * 1024;
+const MAX_JOINED_BYTES = 4000;
 
 export interface OutboxListener {
   /** A write was partial: the client has pending output. */
@@ -31,7 +32,7 @@ export class Outbox implements ReplyKeeper {
    * Replies that wait: of `clients[i]` there are `buffers[i]` from `starts[i]` to `ends[i]`, for `i` below `count`. The
    * arrays keep their length: an emptied one would allocate again in each iteration.
    */
-  private readonly clients: (Client | null)[] = [];
+  private readonly clients: (Client | null)[] = [null];
   private readonly buffers: Uint8Array[] = [];
   private readonly starts: number[] = [];
   private readonly ends: number[] = [];
@@ -53,7 +54,41 @@ export class Outbox implements ReplyKeeper {
   /** Queues a client's replies without copying them. Returns false when they are not contiguous. */
   take(client: Client, replies: ReplyWriter): boolean {
     if (!replies.handOver(this)) return false;
+    const earlier = client.output.outboxIndex;
+    if (this.clients[earlier] === client && this.join(earlier)) return true;
+    client.output.outboxIndex = this.count;
     this.clients[this.count++] = client;
+    return true;
+  }
+
+  /**
+   * Appends the replies just kept to those at `index`, if both are short. A request that unblocks another client splits
+   * the replies of both, and a copy costs much less than a second write.
+   */
+  private join(index: number): boolean {
+    const { buffers, starts, ends, count } = this;
+    const first = (ends[index] as number) - (starts[index] as number);
+    const length = first + (ends[count] as number) - (starts[count] as number);
+    if (length > MAX_JOINED_BYTES) return false;
+    const joined = fewBytes(length);
+    copyBytes(
+      buffers[index] as Uint8Array,
+      starts[index] as number,
+      ends[index] as number,
+      joined,
+      0,
+    );
+    copyBytes(
+      buffers[count] as Uint8Array,
+      starts[count] as number,
+      ends[count] as number,
+      joined,
+      first,
+    );
+    buffers[count] = NO_BYTES;
+    buffers[index] = joined;
+    starts[index] = 0;
+    ends[index] = length;
     return true;
   }
 

@@ -1,11 +1,36 @@
 /** The replies of COMMAND INFO and COMMAND DOCS, written from specs. */
-import type { ReplyWriter } from '../../protocol/reply.js';
+
+import type { Call } from '../../datatypes/command/call.js';
+import { copied } from '../../protocol/bytes/bytes.js';
+import { ReplyWriter } from '../../protocol/reply.js';
 import type { ArgumentSpec, CommandSpec, KeySpec } from '../../protocol/spec.js';
 import { aclCategories, keyRange, orderedFlags, orderedKeyFlags } from '../command-table/facts.js';
 import type { CommandEntry } from '../command-table/table.js';
 
 /** Writes a command as COMMAND and COMMAND INFO describe it, with its subcommands. */
-export function writeInfo(reply: ReplyWriter, entry: CommandEntry): void {
+export function writeInfo({ reply, keyspace }: Call, entry: CommandEntry): void {
+  // Cluster clients ask for all commands when they connect, so the replies are cached.
+  const cache = keyspace.singleton(InfoReplies)[reply.resp];
+  let bytes = cache.get(entry);
+  if (bytes === undefined) {
+    const own = new ReplyWriter(keyspace.arena, USUAL_INFO_BYTES);
+    own.resp = reply.resp;
+    encodeInfo(own, entry);
+    bytes = own.consume(copied);
+    cache.set(entry, bytes);
+  }
+  reply.raw(bytes);
+}
+
+const USUAL_INFO_BYTES = 512;
+
+/** The encoded replies by protocol version. */
+class InfoReplies {
+  readonly 2 = new WeakMap<CommandEntry, Uint8Array>();
+  readonly 3 = new WeakMap<CommandEntry, Uint8Array>();
+}
+
+function encodeInfo(reply: ReplyWriter, entry: CommandEntry): void {
   const { spec } = entry.command;
   const { first, last, step } = keyRange(spec);
   reply.array(10);
@@ -27,7 +52,7 @@ export function writeInfo(reply: ReplyWriter, entry: CommandEntry): void {
   for (const key of keys) writeKeySpec(reply, key);
   const subcommands = entry.subcommands?.all ?? [];
   reply.array(subcommands.length);
-  for (const subcommand of subcommands) writeInfo(reply, subcommand);
+  for (const subcommand of subcommands) encodeInfo(reply, subcommand);
 }
 
 /** Writes a set of status replies. */

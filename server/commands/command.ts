@@ -91,7 +91,7 @@ const info = command(
     reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
       const entry = server.commands.named(call.text(i));
-      if (entry) writeInfo(reply, entry);
+      if (entry) writeInfo(call, entry);
       else reply.nil();
     }
   },
@@ -100,7 +100,7 @@ const info = command(
 function describeAll(call: ServerCall): void {
   const { all } = call.server.commands;
   call.reply.array(all.length);
-  for (const entry of all) writeInfo(call.reply, entry);
+  for (const entry of all) writeInfo(call, entry);
 }
 
 const list = command(

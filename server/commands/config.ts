@@ -4,7 +4,6 @@ import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { HeapBytes } from '../../datatypes/heap.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { latin1 } from '../../protocol/bytes/bytes.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { configRewriteFailed, NO_CONFIG_FILE } from '../../protocol/refusals/server.js';
 import { block, text } from '../../protocol/spec.js';
@@ -51,8 +50,8 @@ const configGet = command(
     const found = call.server.context.config.get(call.textsFrom(2));
     call.reply.map(found.length);
     for (const [name, value] of found) {
-      call.reply.bulk(latin1(name));
-      call.reply.bulk(latin1(value));
+      call.reply.latin1(name);
+      call.reply.latin1(value);
     }
   },
 );

@@ -124,7 +124,9 @@ function evalshaCommand(variant: Variant): Command {
     const script =
       scripts.cache.findIn(call.buffer, call.start(1)) ??
       scripts.recompile(call.client, call.word(1));
-    if (script === undefined) throw NO_SCRIPT;
+    // Not thrown, which is slow: clients try EVALSHA first, and expect this error.
+    if (script === undefined)
+      return call.reply.error(call.server.dialectCommands.reworded(NO_SCRIPT));
     call.server.scripts.runScript(call, script, keyCount, variant.isReadOnly);
   });
 }

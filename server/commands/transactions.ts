@@ -90,7 +90,9 @@ const watch = command(
   },
   (call: ServerCall) => {
     call.retainNames(call.argc - 1);
-    for (let i = 1; i < call.argc; i++) call.server.watchedKeys.watch(call.client, call.bytes(i));
+    for (let i = 1; i < call.argc; i++) {
+      call.server.watchedKeys.watch(call.client, call.buffer, call.start(i), call.end(i));
+    }
     call.reply.ok();
   },
 );

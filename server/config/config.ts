@@ -272,7 +272,10 @@ export class Config {
   /** The names and aliases that match a glob pattern. */
   private namesLike(pattern: string): string[] {
     const glob = latin1(pattern);
+    // Most names differ from the pattern before its first special character.
+    const prefix = pattern.slice(0, pattern.search(/[*?[\\]/)).toLowerCase();
     return [...ALL_NAMES, ...this.ofModules.keys(), ...MODULE_ALIASES.keys()].filter((name) => {
+      if (!name.toLowerCase().startsWith(prefix)) return false;
       const parameter = this.nameOf(name);
       if (parameter === undefined || this.parameterOf(parameter).hidden) return false;
       return globMatch(glob, 0, glob.length, latin1(name), 0, name.length, true);

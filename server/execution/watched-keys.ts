@@ -32,16 +32,16 @@ export class WatchedKeys implements KeyListener {
     return this.table.size;
   }
 
-  /** Has `client` watch a key of its database. */
-  watch(client: Client, key: Uint8Array): void {
+  /** Has `client` watch the key `bytes[start, end)` of its database. */
+  watch(client: Client, bytes: Uint8Array, start = 0, end = bytes.length): void {
     const { db } = client;
     client.transaction ??= new Transaction(this.context);
     const { transaction } = client;
     if (transaction.watchedKeyChanged) return;
-    const hash = this.context.keyspace.hash.hash(key, 0, key.length);
-    let item = this.table.find(db, hash, key, 0, key.length);
+    const hash = this.context.keyspace.keyHash(bytes, start, end);
+    let item = this.table.find(db, hash, bytes, start, end);
     if (item === undefined) {
-      item = new WatchedKey(db, copied(key), hash);
+      item = new WatchedKey(db, copied(bytes, start, end), hash);
       this.table.add(item);
       if (this.table.size === 1) this.context.effects.addKeyListener(this);
     }
@@ -123,9 +123,9 @@ export class WatchedKeys implements KeyListener {
     this.unwatchAll(client);
   }
 
-  private hasExpired(item: WatchedKey): boolean {
-    const ref = this.entryOf(item);
-    return ref !== NONE && item.database.hasExpired(ref);
+  private hasExpired({ hash, key, database }: WatchedKey): boolean {
+    const ref = database.expires.find(hash, key, 0, key.length);
+    return ref !== NONE && database.hasExpired(ref);
   }
 
   private entryOf({ hash, key, database }: WatchedKey, among = database): Ref {

@@ -18,6 +18,8 @@ export class ClientOutput {
   peakAtMs = 0;
   /** Since when the output has exceeded the soft limit; 0 while it does not. ms. */
   softLimitSinceMs = 0;
+  /** Where the `Outbox` last queued replies for this client. */
+  outboxIndex = 0;
 
   private readonly transport: Transport | null;
   private readonly holder: BlockHolder;
