@@ -1,5 +1,5 @@
 /** The commands of a Sentinel: some of a server's, some of these with another meaning, and SENTINEL. */
-import { type Command, command, container } from '../../../datatypes/command/command.js';
+import { type Command, command } from '../../../datatypes/command/command.js';
 import { ONLY_HELLOS } from '../../../protocol/refusals/sentinel.js';
 import { HELLO_CHANNEL } from '../../../replication/sentinel/hellos.js';
 import { infoText } from '../../info/text.js';
@@ -52,12 +52,7 @@ export function sentinelCommands(commands: readonly Command[]): readonly Command
     if (run !== undefined) return [command(spec, run)];
     if (!SHARED.has(spec.name)) return [];
     if (subcommands === undefined) return [each];
-    return [
-      container(
-        spec,
-        subcommands.filter((one) => !LEFT_OUT.has(one.spec.name)),
-      ),
-    ];
+    return [{ ...each, subcommands: subcommands.filter((one) => !LEFT_OUT.has(one.spec.name)) }];
   });
   return [...own, sentinel];
 }

@@ -184,3 +184,10 @@ t.test('a client hears of events', async (t) => {
   t.equal(await call('SENTINEL', 'SET', 'mymaster', 'quorum', '1'), 'OK');
   t.match(String(await event), /master mymaster 127\.0\.0\.1 1 quorum 1/);
 });
+
+t.test('COMMAND describes all commands of a Sentinel', async (t) => {
+  const { call, wire } = await startSentinel(t, []);
+  const all = String(await wire.send(['COMMAND']));
+  t.equal(all.split('\r\n')[0], `*${await call('COMMAND', 'COUNT')}`);
+  t.match(all, /\r\nsentinel\r\n/);
+});
