@@ -63,9 +63,7 @@ export class ClientInput {
     const { page, end, parser } = this;
     if (page === null || !parser.midRequest) return null;
     const room = Math.min(parser.wantedBytes, page.byteLength) - end;
-    return room < MAX_UNPOOLED_BYTES
-      ? null
-      : Buffer.from(page, end, Math.min(room, LARGE_REQUEST_BYTES));
+    return room < MIN_BYTES ? null : Buffer.from(page, end, Math.min(room, LARGE_REQUEST_BYTES));
   }
 
   /** Adds `bytes[start, end)`. Those of a `longReadTarget` are already in their place. */
