@@ -7,6 +7,7 @@ import { slotRanges } from '../../datatypes/keyspace/slot-set.js';
 import { RECORDED, readFixture } from '../helpers/cluster-fixtures.js';
 import { damaged } from '../helpers/damage.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 const NAMES = Object.keys(RECORDED.configurations);
 const fileOf = (name: string) => readFixture(`${name}.nodes.conf`);
@@ -109,7 +110,7 @@ t.test('The error for a damaged file names the line', async (t) => {
   refused(`${self}\nvars currentEpoch x`, /^Line 2 is damaged, x is no number/);
 });
 
-t.test('A file damaged at random is refused, or can be written again', async (t) => {
+slowTest('A file damaged at random is refused, or can be written again', async (t) => {
   const random = seeded(t);
   let refused = 0;
   for (let i = 0; i < 1000; i++) {

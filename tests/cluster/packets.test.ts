@@ -12,6 +12,7 @@ import type { Random } from '../../datatypes/random.js';
 import { RECORDED, RECORDED_PACKETS, type RecordedPacket } from '../helpers/cluster-fixtures.js';
 import { damaged } from '../helpers/damage.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 /** The number of damaged packets. */
 const COUNT = Number(process.env.COUNT ?? 5000);
@@ -249,7 +250,7 @@ function flawOf(packet: Packet, bytes: Buffer): string | null {
   return null;
 }
 
-t.test('Damaged packets are refused, or all in them can be used', async (t) => {
+slowTest('Damaged packets are refused, or all in them can be used', async (t) => {
   const random = seeded(t);
   const refusals = new Map<string, number>();
   for (let i = 0; i < COUNT; i++) {

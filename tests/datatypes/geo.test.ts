@@ -17,6 +17,7 @@ import { PRECISE } from '../../datatypes/geo/trigonometry.js';
 import type { Random } from '../../datatypes/random.js';
 import { formatDecimals, formatFixed } from '../../protocol/bytes/doubles.js';
 import { seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 
 const between = (random: Random, least: number, most: number) =>
   least + (random.int(1_000_000_007) / 1_000_000_007) * (most - least);
@@ -99,7 +100,7 @@ function missedBy(shape: Shape, places: readonly { longitude: number; latitude: 
   });
 }
 
-t.test('geohashesCovering cover the whole shape', async (t) => {
+slowTest('geohashesCovering cover the whole shape', async (t) => {
   const random = seeded(t);
   const places = Array.from({ length: 2000 }, () => anywhere(random, 70));
   for (let i = 0; i < 200; i++) {

@@ -141,7 +141,7 @@ slowTest('streams agree with a list of entries over random changes', async (t) =
   t.strictSame(await call('XRANGE', 's', '-', '+'), model);
 });
 
-t.test('XGROUP DESTROY frees a long list of pending entries in slices', async (t) => {
+slowTest('XGROUP DESTROY frees a long list of pending entries in slices', async (t) => {
   const { server, call } = await startServer(t);
   for (let i = 1; i <= 2000; i++) await call('XADD', 's', `${i}-1`, 'f', 'v');
   await call('XGROUP', 'CREATE', 's', 'g', '0');
@@ -151,7 +151,7 @@ t.test('XGROUP DESTROY frees a long list of pending entries in slices', async (t
   t.strictSame(await call('XINFO', 'GROUPS', 's'), []);
 });
 
-t.test('a stream of many groups and consumers is freed in slices', async (t) => {
+slowTest('a stream of many groups and consumers is freed in slices', async (t) => {
   const { server, call } = await startServer(t);
   for (let i = 0; i < 2000; i++) await call('XGROUP', 'CREATE', 's', `g${i}`, '0', 'MKSTREAM');
   for (let i = 0; i < 2000; i++) await call('XGROUP', 'CREATECONSUMER', 's', 'g7', `c${i}`);

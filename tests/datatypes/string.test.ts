@@ -1,6 +1,7 @@
 import t from 'tap';
 import { EventClass } from '../../datatypes/command/call.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 
@@ -28,7 +29,7 @@ t.test('GET returns the value of SET, and null for a missing key', async (t) => 
   t.equal(await call('GET', 'k'), '');
 });
 
-t.test('values of every length come back as they are', async (t) => {
+slowTest('values of every length come back as they are', async (t) => {
   const { call } = await startServer(t);
   // Short values are copied in words, longer ones at once, and the header has more digits from 10 and 100 on.
   const values = Array.from({ length: 600 }, (_, length) =>

@@ -104,7 +104,7 @@ slowTest('a result over a limit is refused before it is built', async (t) => {
   t.strictSame([blockCount, longest <= 16 * 2 ** 20], [0, true]);
 });
 
-t.test('the meter counts what the writer writes', async (t) => {
+slowTest('the meter counts what the writer writes', async (t) => {
   const random = seeded(t);
   const { keyspace } = (await startWithModules(t)).server.engine.context;
   const workspace = workspaceOf(keyspace);
@@ -120,7 +120,7 @@ t.test('the meter counts what the writer writes', async (t) => {
   }
 });
 
-t.test('a large object that one command searches often gives the same answers', async (t) => {
+slowTest('a large object that one command searches often gives the same answers', async (t) => {
   const { call } = await startWithModules(t);
   const object = members(5000);
   const text = JSON.stringify(object);

@@ -35,7 +35,7 @@ slowTest('a schema reads back from its words and from its RDB message', async (t
   t.ok(accepted > 400);
 });
 
-t.test('all nodes of a cluster have the same definitions, also after a restart', async (t) => {
+slowTest('all nodes of a cluster have the same definitions, also after a restart', async (t) => {
   const random = seeded(t);
   const { nodes } = await startCluster(t, { modules: ['search'] });
   const definitionsAt = ({ engine }) =>

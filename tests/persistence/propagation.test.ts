@@ -3,6 +3,7 @@ import { Destination, Propagation, type PropagationSink } from '../../persistenc
 import { Request } from '../../protocol/request.js';
 import { RequestParser } from '../../protocol/request-parser.js';
 import { startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const DEBUG = { config: { 'enable-debug-command': 'yes' } };
 
@@ -47,7 +48,7 @@ t.test(
   },
 );
 
-t.test('A long unit is written in parts within one MULTI and EXEC', async (t) => {
+slowTest('A long unit is written in parts within one MULTI and EXEC', async (t) => {
   const propagation = new Propagation();
   const lengths: number[] = [];
   propagation.add({

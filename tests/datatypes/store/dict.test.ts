@@ -53,7 +53,7 @@ for (const { names, mask, set, seed } of [
   });
 }
 
-t.test('Dict shrinks when its elements are removed', async (t) => {
+slowTest('Dict shrinks when its elements are removed', async (t) => {
   const pair = new Pair(new Random(5));
   for (let i = 0; i < 50_000; i++) pair.put(`key:${i}`);
   const full = pair.dict.overheadBytes;
@@ -80,7 +80,7 @@ t.test('Dict keeps its size while it is told to, and shrinks later', async (t) =
   t.ok(pair.find('key:49995'));
 });
 
-t.test('Dict shrinks when all elements left are at the end of a segment', async (t) => {
+slowTest('Dict shrinks when all elements left are at the end of a segment', async (t) => {
   const arena = new Arena();
   const entries = new Entries(arena);
   const dict = new Dict(arena, ENTRY_KEY_LAYOUT, new KnownFunction(new Random(1), 0, 0));
@@ -278,7 +278,7 @@ t.test('Dict.scan returns few elements at a time, however many have the same has
   t.equal(pair.arena.usedBytes, 0);
 });
 
-t.test('Dict.scan misses no element while a crowd is made and dissolved', async (t) => {
+slowTest('Dict.scan misses no element while a crowd is made and dissolved', async (t) => {
   const pair = crowdedPair(17, 20);
   let step = 0;
   const names = pair.scanned(10, () => {

@@ -6,6 +6,7 @@ import { ListCursor } from '../../../datatypes/store/encodings/list-cursor.js';
 import { exceedsLimit, ListNodes } from '../../../datatypes/store/encodings/list-node.js';
 import { Quicklist } from '../../../datatypes/store/encodings/quicklist.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const latin1 = (text: string) => Buffer.from(text, 'latin1');
 
@@ -95,7 +96,7 @@ class Twin {
   }
 }
 
-t.test('Quicklist agrees with an array, and its copies are independent', async (t) => {
+slowTest('Quicklist agrees with an array, and its copies are independent', async (t) => {
   const random = seeded(t);
   for (const [limit, depth] of [
     [-2, 0],

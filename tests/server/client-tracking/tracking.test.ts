@@ -9,6 +9,7 @@ import { closing } from '../../helpers/closing.js';
 import { needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
+import { slowTest } from '../../helpers/slow.js';
 import { connect, type WireConnection } from '../../helpers/wire.js';
 
 async function start(t: Test, options: ServerOptions = {}) {
@@ -218,7 +219,7 @@ t.test('effects have no listener after the last tracking client has disconnected
   t.match(await server.call('INFO', 'stats'), /tracking_total_prefixes:0\r\n/);
 });
 
-t.test('names stay sorted while others are added and removed', async (t) => {
+slowTest('names stay sorted while others are added and removed', async (t) => {
   const random = seeded(t);
   const names = new SortedNames<Named>();
   const model = new Set<string>();

@@ -1,6 +1,7 @@
 /** An error path does all of its work: every copy of the data is mended, and nothing is retried in a tight loop. */
 import t from 'tap';
 import { OutOfMemoryError } from '../../../datatypes/store/page-reserve.js';
+import { slowTest } from '../../helpers/slow.js';
 import { PORT } from '../../simulation/machine.js';
 import { ask, differenceBetween, idOf, Scene } from './scene.js';
 
@@ -60,7 +61,7 @@ t.test('a dual-channel sync that breaks off leaves the replica in its database',
   t.equal(await ask(replica, 'select 3', 'exists after'), 1);
 });
 
-t.test('a full sync that cannot be loaded is retried with a backoff', async (t) => {
+slowTest('a full sync that cannot be loaded is retried with a backoff', async (t) => {
   const scene = new Scene(t);
   const primary = await scene.server({ databases: '8' });
   await ask(primary, 'select 7', 'set k v');
@@ -117,17 +118,20 @@ t.test('a writable replica expires its own keys after SWAPDB', async (t) => {
   t.strictSame([await ask(replica, 'dbsize'), await ask(replica, 'select 1', 'dbsize')], [0, 0]);
 });
 
-t.test("the target's replica keeps the keys of an import that outlasts repl-timeout", async (t) => {
-  const scene = new Scene(t);
-  const settings = { 'repl-timeout': '3', 'repl-ping-replica-period': '1' };
-  const [target, source, replica] = await scene.cluster(2, 3, settings);
-  const slot = await ask(source, 'set a 1', 'cluster keyslot a');
-  await ask(source, 'debug slotmigration prevent-pause 1');
-  await ask(source, `cluster migrateslots slotsrange ${slot} ${slot} node ${idOf(0)}`);
-  await scene.timeline.advance(5000);
-  t.match(`${await ask(replica, 'cluster getslotmigrations')}`, /occurring-on-primary/);
-  await ask(source, 'debug slotmigration prevent-pause 0');
-  await scene.until(async () => (await ask(target, 'get a')) === '1');
-  await scene.inSync(target, replica);
-  t.equal(differenceBetween(target, replica), null);
-});
+slowTest(
+  "the target's replica keeps the keys of an import that outlasts repl-timeout",
+  async (t) => {
+    const scene = new Scene(t);
+    const settings = { 'repl-timeout': '3', 'repl-ping-replica-period': '1' };
+    const [target, source, replica] = await scene.cluster(2, 3, settings);
+    const slot = await ask(source, 'set a 1', 'cluster keyslot a');
+    await ask(source, 'debug slotmigration prevent-pause 1');
+    await ask(source, `cluster migrateslots slotsrange ${slot} ${slot} node ${idOf(0)}`);
+    await scene.timeline.advance(5000);
+    t.match(`${await ask(replica, 'cluster getslotmigrations')}`, /occurring-on-primary/);
+    await ask(source, 'debug slotmigration prevent-pause 0');
+    await scene.until(async () => (await ask(target, 'get a')) === '1');
+    await scene.inSync(target, replica);
+    t.equal(differenceBetween(target, replica), null);
+  },
+);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import { contentsOf, differenceOf } from '../../helpers/contents.js';
+import { slowTest } from '../../helpers/slow.js';
 import { ask, differenceBetween, Scene } from './scene.js';
 
 const AOF = { appendonly: 'yes' };
@@ -139,7 +140,7 @@ t.test('appendonly yes beside a dump.rdb starts with its data, and writes the AO
   t.equal(scene.count('the server starts empty, although'), 1);
 });
 
-t.test(
+slowTest(
   'everysec: a kill loses no confirmed write, however slow the disk and frequent the rewrites',
   async (t) => {
     const scene = new Scene(t);

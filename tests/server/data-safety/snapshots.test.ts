@@ -1,5 +1,6 @@
 /** A snapshot writes each key that it owes, or fails and replaces nothing. */
 import t from 'tap';
+import { slowTest } from '../../helpers/slow.js';
 import { slotOf } from '../../simulation/world.js';
 import { ask, idOf, Scene } from './scene.js';
 
@@ -21,7 +22,7 @@ const PARTIAL = {
 };
 
 for (const [name, partial] of Object.entries(PARTIAL)) {
-  t.test(`BGSAVE writes all keys after 30 to 33 snapshots ${name}`, async (t) => {
+  slowTest(`BGSAVE writes all keys after 30 to 33 snapshots ${name}`, async (t) => {
     const scene = new Scene(t);
     const machine = await scene.server();
     for (const count of [31, 30, 32, 33]) {
@@ -34,7 +35,7 @@ for (const [name, partial] of Object.entries(PARTIAL)) {
   });
 }
 
-t.test('34 slots move with all their keys, with a SAVE in between', async (t) => {
+slowTest('34 slots move with all their keys, with a SAVE in between', async (t) => {
   const scene = new Scene(t);
   const [source, target] = await scene.cluster(2, 2);
   const tags = Array.from({ length: 200 }, (_, i) => `{${i}}`)

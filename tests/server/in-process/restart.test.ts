@@ -10,6 +10,7 @@ import { Redis } from 'valkey-ts/ioredis';
 import { withoutSyncDelay } from '../../../server/in-process/replica.js';
 import { kept, startCluster, startServer } from '../../helpers/library.js';
 import { temporaryFolder } from '../../helpers/program.js';
+import { slowTest } from '../../helpers/slow.js';
 
 const DATA = {
   list: ['a'],
@@ -141,7 +142,7 @@ for (const clock of ['manual', 'system']) {
   });
 }
 
-t.test('A node keeps its ID, slots and role', async (t) => {
+slowTest('A node keeps its ID, slots and role', async (t) => {
   const data = { a: '1', b: '2', c: '3' };
   const cluster = await startCluster(t, { replicas: 1, data, config: { requirepass: 'secret' } });
   const primary = cluster.primaryOf('a');

@@ -200,7 +200,7 @@ t.test('a client that has closed its sending half gets all replies', async (t) =
   t.equal(await talk(port, 'PING\r\n'.repeat(5000), 'half-close'), '+PONG\r\n'.repeat(5000));
 });
 
-t.test('clients that disconnect in the middle of a request are forgotten', async (t) => {
+slowTest('clients that disconnect in the middle of a request are forgotten', async (t) => {
   const { port, call } = await startServer(t, { listen: true });
   for (const bytes of ['', '*2\r\n$4\r\nEC', '*1\r\n$500000000\r\nabc', 'PING', '*1\r\n$-1\r\nx']) {
     await talk(port, bytes, 'half-close');
@@ -210,7 +210,7 @@ t.test('clients that disconnect in the middle of a request are forgotten', async
   t.equal(await call('PING'), 'PONG');
 });
 
-t.test('clients that disconnect in the middle of a reply leak no memory', async (t) => {
+slowTest('clients that disconnect in the middle of a reply leak no memory', async (t) => {
   const { port, call } = await startServer(t, { listen: true });
   await call('SET', 'k', 'v'.repeat(4_000_000));
   for (let i = 0; i < 5; i++) await talk(port, 'GET k\r\n'.repeat(10), 'reset');

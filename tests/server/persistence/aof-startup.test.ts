@@ -14,6 +14,7 @@ import { Server } from '../../../server/server.js';
 import { peek } from '../../helpers/contents.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
 import { until } from '../../helpers/until.js';
 
 const requests = (...lines: string[]) =>
@@ -126,7 +127,7 @@ t.test(
   },
 );
 
-t.test('a write that this server cannot run stops it, unless it may be skipped', async (t) => {
+slowTest('a write that this server cannot run stops it, unless it may be skipped', async (t) => {
   const offset = requests(...DATA).length;
   for (const line of [
     'SET text b FUTURE',

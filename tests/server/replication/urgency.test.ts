@@ -53,7 +53,7 @@ t.test('a lagging replica shortens rounds only while it reads', async (t) => {
 });
 
 for (const command of ['BGSAVE', 'BGREWRITEAOF']) {
-  t.test(`a stalled replica does not hurry ${command}`, async (t) => {
+  slowTest(`a stalled replica does not hurry ${command}`, async (t) => {
     const { call, server } = await startStalled(t);
     await call('CONFIG', 'SET', 'rdb-key-save-delay', 1_000_000);
     urgencyAfterASecond(server);

@@ -6,6 +6,7 @@ import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
 import { findReference } from '../../helpers/reference.js';
 import { eventually, startSentinel } from '../../helpers/sentinels.js';
+import { slowTest } from '../../helpers/slow.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
 const OTHER = 'b'.repeat(40);
@@ -138,7 +139,7 @@ t.test("requests get the replies of Valkey's Sentinel", async (t) => {
   }
 });
 
-t.test('control characters cannot get into the configuration file', async (t) => {
+slowTest('control characters cannot get into the configuration file', async (t) => {
   const { call, file } = await startSentinel(t, ['sentinel monitor mymaster 127.0.0.1 1 2']);
   const evil = 'x\nsentinel notification-script mymaster /bin/evil';
   const refused = /control characters are not allowed/;

@@ -75,7 +75,7 @@ slowTest('Keys that are being deleted are no reason to refuse CLUSTER RESET', as
   await clock.advance(1000);
 });
 
-t.test('A spare replica moves to a new primary that has got its first slot', async (t) => {
+slowTest('A spare replica moves to a new primary that has got its first slot', async (t) => {
   const { cluster, clock, first } = await startTwo(t, { replicas: 2 });
   const newcomer = cluster.nodes[5] as ValkeyServer;
   const { bus, tcp } = clusterOf(first).state.myself.ports;
@@ -133,7 +133,7 @@ t.test('CLUSTER BUMPEPOCH tells the others at once', async (t) => {
   t.match(await second.call('CLUSTER', 'INFO'), 'cluster_current_epoch:3');
 });
 
-t.test('CLUSTER COUNT-FAILURE-REPORTS counts no old reports', async (t) => {
+slowTest('CLUSTER COUNT-FAILURE-REPORTS counts no old reports', async (t) => {
   const { cluster, clock, first } = await startTwo(t, { shards: 3 });
   const gone = cluster.nodes[2] as ValkeyServer;
   await gone.close();

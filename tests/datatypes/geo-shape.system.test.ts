@@ -4,7 +4,6 @@ import t from 'tap';
 import { distance, latitudeDistance } from '../../datatypes/geo/distance.js';
 import { box, circle } from '../../datatypes/geo/shape.js';
 import { fc } from '../helpers/properties.js';
-import { slowTest } from '../helpers/slow.js';
 
 const longitudes = fc.oneof(
   fc.double({ min: -180, max: 180, noNaN: true }),
@@ -37,7 +36,7 @@ function offsetFrom(
 /** Whether the difference is within twice the rounding error. */
 const isNear = (one: number, other: number) => Math.abs(one - other) <= other * 1e-11;
 
-slowTest('a circle contains positions up to its radius', async (t) => {
+t.test('a circle contains positions up to its radius', async (t) => {
   fc.assert(
     fc.property(
       position,
