@@ -343,7 +343,10 @@ t.test('FLUSHALL frees tables in the background, FLUSHALL SYNC at once', async (
   await call('FLUSHALL', 'SYNC');
   t.strictSame(sizes, []);
   const keys = 20_000;
-  await call('MSET', ...Array.from({ length: keys }, (_, i) => [`k:${i}`, '1']).flat());
+  // A single call with this many arguments can overflow the stack.
+  for (let first = 0; first < keys; first += 1000) {
+    await call('MSET', ...Array.from({ length: 1000 }, (_, i) => [`k:${first + i}`, '1']).flat());
+  }
   await call('FLUSHALL');
   t.equal(sizes[0], keys);
   t.not(arena.liveBlocks, 0);
