@@ -5,6 +5,7 @@ import { RecordList } from '../../../datatypes/store/records/record-list.js';
 import { runSize } from '../../helpers/long-run.js';
 import { ExactClient, startWithSeries } from '../../helpers/modules.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
+import { slowTest } from '../../helpers/slow.js';
 
 function randomRequest(random, lastId: number): string {
   const group = oneOf(random, ['g', 'g', 'a']);
@@ -30,29 +31,32 @@ function randomRequest(random, lastId: number): string {
   ]);
 }
 
-t.test('a stream with indexes behaves like one that is reloaded before each request', async (t) => {
-  const random = seeded(t);
-  const options = { emulate: 'redis', config: { 'stream-node-max-entries': 4 } };
-  const warm = await startWithSeries(t, options);
-  const cold = await startWithSeries(t, { ...options, clock: warm.clock, replays: false });
-  const clients = [warm, cold].map(({ server }) => new ExactClient(server));
-  const both = (line: string) => {
-    const [actual, expected] = clients.map((client) => client.ask(...line.split(' ')));
-    assert.equal(actual, expected, line);
-  };
-  for (let round = 0; round < runSize(8, 200); round++) {
-    both('DEL x');
-    both('XGROUP CREATE x g 0 MKSTREAM');
-    let lastId = 0;
-    for (let step = 0; step < 150; step++) {
-      if (random.int(10) === 0) await warm.clock.advance(5);
-      if (random.int(2) === 0) both(`XADD x ${++lastId} f v`);
-      cold.raw('RESTORE', 'x', 0, cold.raw('DUMP', 'x'), 'REPLACE');
-      both(randomRequest(random, lastId));
-      both('XRANGE x - +');
+slowTest(
+  'a stream with indexes behaves like one that is reloaded before each request',
+  async (t) => {
+    const random = seeded(t);
+    const options = { emulate: 'redis', config: { 'stream-node-max-entries': 4 } };
+    const warm = await startWithSeries(t, options);
+    const cold = await startWithSeries(t, { ...options, clock: warm.clock, replays: false });
+    const clients = [warm, cold].map(({ server }) => new ExactClient(server));
+    const both = (line: string) => {
+      const [actual, expected] = clients.map((client) => client.ask(...line.split(' ')));
+      assert.equal(actual, expected, line);
+    };
+    for (let round = 0; round < runSize(8, 200); round++) {
+      both('DEL x');
+      both('XGROUP CREATE x g 0 MKSTREAM');
+      let lastId = 0;
+      for (let step = 0; step < 150; step++) {
+        if (random.int(10) === 0) await warm.clock.advance(5);
+        if (random.int(2) === 0) both(`XADD x ${++lastId} f v`);
+        cold.raw('RESTORE', 'x', 0, cold.raw('DUMP', 'x'), 'REPLACE');
+        both(randomRequest(random, lastId));
+        both('XRANGE x - +');
+      }
     }
-  }
-});
+  },
+);
 
 t.test('CLAIM finds a pending ID that was trimmed and then added again', async (t) => {
   const { run } = await startWithSeries(t, { emulate: 'redis' });
@@ -62,7 +66,7 @@ t.test('CLAIM finds a pending ID that was trimmed and then added again', async (
   t.equal(`${await run(`XADD x 5 f w; ${claim}`)}`, 'x,5-0,f,w,0,1');
 });
 
-t.test('repeated requests do not visit every pending entry', async (t) => {
+slowTest('repeated requests do not visit every pending entry', async (t) => {
   const { raw, run } = await startWithSeries(t, { emulate: 'redis' });
   for (let id = 1; id <= 500; id++) raw('XADD', 'x', id, 'f', 'v');
   await run('XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >');
