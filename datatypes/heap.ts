@@ -179,7 +179,7 @@ const NO_OWNER: HeapOwner = {
 };
 
 /** Applies the rules above for one server. */
-export class Heap {
+export class HeapGuard {
   owner = NO_OWNER;
 
   /** Bytes that may be reserved before the heap is measured again. */

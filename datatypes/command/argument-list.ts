@@ -1,4 +1,4 @@
-/** Some arguments of a request, by their indexes. A long list is outside V8's heap, so it needs no `Heap.reserve`. */
+/** Some arguments of a request, by their indexes. A long list is outside V8's heap, so it needs no `HeapGuard.reserve`. */
 import { type Word, type Words, wordsAfter } from '../../protocol/words.js';
 import type { RequestArguments } from './arguments.js';
 

@@ -7,7 +7,7 @@ import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Words } from '../../protocol/words.js';
 import type { Clock } from '../clock.js';
-import { type Heap, HeapBytes } from '../heap.js';
+import { HeapBytes, type HeapGuard } from '../heap.js';
 import type { Database } from '../keyspace/database.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import type { Random } from '../random.js';
@@ -89,7 +89,7 @@ export interface KeyWait {
   readonly unblockOnNoKey?: boolean;
   /** 0 means no timeout. */
   readonly timeoutMs: number;
-  /** Whether the command has asked `Heap.retain` for the keys already, as it must if it has changed something. */
+  /** Whether the command has asked `HeapGuard.retain` for the keys already, as it must if it has changed something. */
   readonly isRetained?: boolean;
   /** Arguments, by index, that change when the command runs again: XREAD replaces `$` by the last ID. */
   readonly replacedArguments?: ReadonlyMap<number, Uint8Array>;
@@ -147,7 +147,7 @@ export abstract class Call extends RequestArguments {
   /**
    * The heap guard. Reserve memory with it before allocating objects whose number grows with the data or the arguments.
    */
-  get heap(): Heap {
+  get heap(): HeapGuard {
     return this.keyspace.heap;
   }
 

@@ -4,7 +4,7 @@ import { fewBytes } from '../../protocol/bytes/byte-views.js';
 import { formatDecimals } from '../../protocol/bytes/doubles.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Call } from '../command/call.js';
-import type { Heap } from '../heap.js';
+import type { HeapGuard } from '../heap.js';
 import type { LargeSortedSet } from '../sorted-set/large.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
@@ -44,9 +44,9 @@ class FoundMembers {
   private readonly starts: number[] = [0];
   private readonly scores: number[] = [];
   private readonly distancesM: number[] = [];
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
 
-  constructor(heap: Heap) {
+  constructor(heap: HeapGuard) {
     this.heap = heap;
   }
 

@@ -1,7 +1,7 @@
 /** The keyspace of one server: its databases, and the memory, clock and background work that they share. */
 
 import type { Clock } from '../clock.js';
-import { Heap } from '../heap.js';
+import { HeapGuard } from '../heap.js';
 import type { Random } from '../random.js';
 import type { Arena, Ref } from '../store/arena.js';
 import {
@@ -52,7 +52,7 @@ export interface KeyspaceParts {
 
 export class Keyspace {
   readonly arena: Arena;
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   readonly entries: Entries;
   readonly collections: Collections;
   readonly hash: HashFunction;
@@ -105,7 +105,7 @@ export class Keyspace {
   constructor(parts: KeyspaceParts) {
     const { arena } = parts;
     this.arena = arena;
-    this.heap = new Heap(parts.clock);
+    this.heap = new HeapGuard(parts.clock);
     this.entries = new Entries(arena);
     this.collections = new Collections(this);
     this.hash = parts.hash;

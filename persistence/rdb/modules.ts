@@ -2,7 +2,7 @@
  * Module data in RDB files and DUMP payloads: the 64-bit id of a type, then parts that each begin with an opcode, then
  * the opcode 0. The opcodes let a server skip data that it does not understand.
  */
-import { type Heap, HeapBytes } from '../../datatypes/heap.js';
+import { HeapBytes, type HeapGuard } from '../../datatypes/heap.js';
 import { copied } from '../../protocol/bytes/bytes.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
@@ -108,7 +108,7 @@ export class ModuleReader {
    * Takes all parts of a value, so that a module never sees a value that has arrived in part. Returns null if the bytes
    * end or are invalid.
    */
-  static take(reader: RdbReader, heap: Heap): ModuleReader | null {
+  static take(reader: RdbReader, heap: HeapGuard): ModuleReader | null {
     const parts = new ModuleReader();
     for (let kind = reader.length(); !reader.failed; kind = reader.length()) {
       if (kind === Part.end) return parts;

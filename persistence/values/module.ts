@@ -1,6 +1,6 @@
 /** The format of a module's type, made from what the module declares; and the data of modules that is in no key. */
 import type { Call } from '../../datatypes/command/call.js';
-import type { Heap } from '../../datatypes/heap.js';
+import type { HeapGuard } from '../../datatypes/heap.js';
 import { RenameHooks } from '../../datatypes/keys/rename-copy-move.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
@@ -204,7 +204,7 @@ export class ModuleFormats {
    *
    * @param later - Gets the loading instead, while the server still has its old data.
    */
-  readAuxiliarySection(reader: RdbReader, heap: Heap, later?: AuxiliaryLoad[]): string | null {
+  readAuxiliarySection(reader: RdbReader, heap: HeapGuard, later?: AuxiliaryLoad[]): string | null {
     const id = reader.length64();
     if (reader.failed) return null;
     const name = moduleTypeName(id);

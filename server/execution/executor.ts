@@ -4,7 +4,7 @@
  */
 
 import type { Command } from '../../datatypes/command/command.js';
-import type { Heap } from '../../datatypes/heap.js';
+import type { HeapGuard } from '../../datatypes/heap.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { internalErrorOf } from '../../protocol/misuse.js';
@@ -99,7 +99,7 @@ export class Executor implements CommandRunner {
   private readonly access: ExecutorParts['access'];
   private readonly pushes: ExecutorParts['pushes'];
   private readonly effects: ServerEffects;
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
   private readonly stats: Stats;
   /** The calls of requests that just came, of blocked requests that are rerun, and of requests in a transaction. */
   private readonly call: ClientCall;

@@ -1,5 +1,5 @@
 /** All function libraries of a server. */
-import type { Heap } from '../../datatypes/heap.js';
+import type { HeapGuard } from '../../datatypes/heap.js';
 import {
   functionExists,
   LIBRARY_NOT_FOUND,
@@ -20,7 +20,7 @@ export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 export class Functions {
   private readonly openState: () => FunctionState;
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
   private luaState: FunctionState | null = null;
   private byName = new Map<string, Library>();
   /** By lower-case name: FCALL ignores case. */
@@ -28,7 +28,7 @@ export class Functions {
   functionCount = 0;
   private bytes = 0;
 
-  constructor(openState: () => FunctionState, heap: Heap) {
+  constructor(openState: () => FunctionState, heap: HeapGuard) {
     this.heap = heap;
     this.openState = openState;
   }

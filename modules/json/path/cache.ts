@@ -1,5 +1,5 @@
 /** The parsed forms of short paths that were used lately. */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 
 /** The most bytes of text of all cached paths, and of one. */
 const MAX_CACHED_BYTES = 16 * 1024;
@@ -8,12 +8,12 @@ const MAX_CACHED_PATH_BYTES = 512;
 const PATH_EXPANSION = 200;
 
 export class PathCache<T> {
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
   private readonly parse: (text: string) => T;
   private readonly paths = new Map<string, T>();
   private bytes = 0;
 
-  constructor(heap: Heap, parse: (text: string) => T) {
+  constructor(heap: HeapGuard, parse: (text: string) => T) {
     this.heap = heap;
     this.parse = parse;
   }

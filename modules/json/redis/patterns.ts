@@ -1,5 +1,5 @@
 /** The regular expressions of one walk. Their cost is known before they are compiled or run. */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { compileRegex, type Regex } from '../regex/regex.js';
 import type { RegexTest } from './parser.js';
 import { INVALID_REGEX, REGEX_TOO_LARGE } from './refusals.js';
@@ -20,11 +20,11 @@ const [ATOM_BYTES, STATE_BYTES, MAX_STATES_BYTES] = [300, 1000, 8 * 2 ** 20];
 const TOKEN = /\\[pPx]\{[^}]*\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|\{\d+(?:,\d*)?\}|./gs;
 
 export class Patterns {
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
   private readonly spend: (steps: number) => void;
   private readonly kept = new Map<string, Regex | null>();
 
-  constructor(heap: Heap, spend: (steps: number) => void) {
+  constructor(heap: HeapGuard, spend: (steps: number) => void) {
     this.heap = heap;
     this.spend = spend;
   }

@@ -12,7 +12,7 @@
  * The contents of a block never change. Blocks are shared by reference counts: between a document and its copy, a
  * snapshot, or another place in the same document.
  */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { HashFunction } from '../../../datatypes/store/hash-function.js';
 import type { Arena, Keyspace, Ref } from '../../module.js';
 import { MemberIndexes } from './names.js';
@@ -47,7 +47,7 @@ export interface Run {
 
 export class Blocks {
   readonly arena: Arena;
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   readonly hash: HashFunction;
   readonly indexes = new MemberIndexes();
   /** For INFO: the memory of all documents, and their number. */

@@ -1,5 +1,5 @@
 /** Finds the members of large objects by a hash table, which lies outside V8's heap. */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { HashFunction } from '../../../datatypes/store/hash-function.js';
 import type { Ref } from '../../module.js';
 import { isSameScalar, type Node, nodeEnd } from './nodes.js';
@@ -42,7 +42,7 @@ export class MemberNameTable {
 
 /** What an index needs of `Blocks`. */
 interface Segments {
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   readonly hash: HashFunction;
   childCount(directory: Ref): number;
   segmentCount(directory: Ref): number;

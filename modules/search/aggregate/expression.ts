@@ -1,6 +1,6 @@
 /** Compiles an expression of APPLY, FILTER, SORTBY or REDUCE into a function of a row's values. */
 
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { explained, failure, isBlank } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { BinaryOperator, ExpressionFunction, OperatorTable } from './functions.js';
@@ -14,7 +14,7 @@ export interface ExpressionContext {
   /** The PARAMS that stand before the expression. */
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   readonly operators: OperatorTable;
   readonly functions: Pick<ReadonlyMap<string, ExpressionFunction>, 'get'>;
 }

@@ -1,6 +1,6 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
 
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { ValueForm } from '../index/document-readers.js';
 import { type Field, fieldNamed, type Schema } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
@@ -64,7 +64,7 @@ export class AggregateParser implements ExpressionContext {
   readonly functions: ExpressionContext['functions'] = FUNCTIONS;
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   protected readonly schema: Schema;
   protected readonly words: ArgumentReader;
   private readonly text: string;

@@ -1,5 +1,5 @@
 /** The stages of FT.AGGREGATE. They work on rows alone, wherever those were loaded. */
-import { type Heap, HeapBytes } from '../../../datatypes/heap.js';
+import { HeapBytes, type HeapGuard } from '../../../datatypes/heap.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import type { Expression } from './expression.js';
@@ -49,7 +49,7 @@ type StageOf<Kind> = AggregateStage & { kind: Kind };
 export function* runStages(
   stages: readonly AggregateStage[],
   loaded: readonly AggregateRow[],
-  heap: Heap,
+  heap: HeapGuard,
 ): CpuSteps<readonly AggregateRow[]> {
   const budget = new WorkBudget();
   let rows = loaded;
@@ -122,7 +122,7 @@ function* grouped(
   stage: StageOf<'group'>,
   rows: readonly AggregateRow[],
   budget: WorkBudget,
-  heap: Heap,
+  heap: HeapGuard,
 ): CpuSteps<AggregateRow[]> {
   const { columns, cost, reductions } = stage;
   const groups = new Map<RowValue, Group>();
@@ -153,7 +153,7 @@ function* grouped(
 function* withListsSpread(
   rows: readonly AggregateRow[],
   columns: readonly number[],
-  heap: Heap,
+  heap: HeapGuard,
 ): Generator<RowValue[], void> {
   for (const row of rows) {
     for (const pending = [row.values]; pending.length > 0; ) {

@@ -2,7 +2,7 @@
 
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import type { ModuleCluster, PeerRequest } from '../../peers.js';
 import type { Steps } from '../../work.js';
@@ -66,7 +66,7 @@ export function* answerShare<Item>(
 export function* packAnswer<Item>(
   split: SplitQuery<Item, unknown>,
   { items, passed, total }: ShardAnswer<Item>,
-  heap: Heap,
+  heap: HeapGuard,
 ): Steps<string[]> {
   return [JSON.stringify({ total, passed }), ...(yield* packItems(split, items, heap))];
 }

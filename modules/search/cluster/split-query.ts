@@ -1,6 +1,6 @@
 /** What one shard contributes to a query, how it travels, and how the contributions become one result. */
 
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { Pause } from '../../work.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
 import { loadRows } from '../aggregate/rows.js';
@@ -224,7 +224,7 @@ function lengthOf(packed: unknown): number {
 export function* packItems<Item>(
   split: SplitQuery<Item, unknown>,
   items: readonly Item[],
-  heap: Heap,
+  heap: HeapGuard,
 ): CpuSteps<string[]> {
   const messages: string[] = [];
   for (let i = 0; i < items.length; yield) {

@@ -10,7 +10,7 @@
  * A field and a minus apply to the whole operand, and to nothing after it. Stop words are not indexed, so they are
  * dropped, together with an operand that has no other word.
  */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { foldTag } from '../index/fields.js';
 import { findField, type Schema, type TagField, textFields } from '../index/schema.js';
 import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
@@ -32,7 +32,7 @@ export interface FilterContext {
   readonly settings: SearchSettings;
   /** VERBATIM: words are not stemmed. */
   readonly isVerbatim: boolean;
-  readonly heap: Heap;
+  readonly heap: HeapGuard;
   /** From SLOP and INORDER. */
   readonly proximity: Proximity | null;
   /** From PARAMS. */

@@ -1,5 +1,5 @@
 /** The requests of a transaction. The first are objects, which is quickest; the rest is packed outside V8's heap. */
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { PackedRequests, type TaggedRequest } from '../../../protocol/packed-requests.js';
 import type { Request } from '../../../protocol/request.js';
 import type { RequestCopies } from '../../../protocol/request-copies.js';
@@ -32,7 +32,7 @@ export class CommandQueue {
   }
 
   /** Adds a copy of the request. */
-  add(request: Request, entry: CommandEntry, copies: RequestCopies, heap: Heap): void {
+  add(request: Request, entry: CommandEntry, copies: RequestCopies, heap: HeapGuard): void {
     if (this.rest === null && this.length < MAX_OBJECTS && heap.mayRetain(HEAP_BYTES)) {
       const copy = copies.copy(request);
       this.objects.push({ request: copy, entry });

@@ -1,6 +1,6 @@
 /** Transactions: the requests queued between MULTI and EXEC, and watched keys. */
 
-import type { Heap } from '../../../datatypes/heap.js';
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { TableKey } from '../../../datatypes/keyspace/key-table.js';
 import type { Request } from '../../../protocol/request.js';
 import type { RequestCopies } from '../../../protocol/request-copies.js';
@@ -18,7 +18,7 @@ export class WatchedKey extends TableKey {
 const WATCH_BYTES = 40;
 
 interface TransactionContext {
-  readonly keyspace: { readonly heap: Heap };
+  readonly keyspace: { readonly heap: HeapGuard };
   readonly requestCopies: RequestCopies;
 }
 
@@ -39,7 +39,7 @@ export class Transaction {
   /** Size of the requests from MULTI on, in RESP. */
   private wireBytes = 0;
   private readonly copies: RequestCopies;
-  private readonly heap: Heap;
+  private readonly heap: HeapGuard;
 
   constructor({ keyspace, requestCopies }: TransactionContext) {
     this.heap = keyspace.heap;
