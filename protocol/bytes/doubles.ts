@@ -1,6 +1,7 @@
 /** Doubles as text: parsing as ZADD and GEOADD do, and printing as ZSCORE does. */
 import { toLatin1, writeLatin1 } from './bytes.js';
 import { EXACT_TENS, productError } from './exact-product.js';
+import { formatInFixedPoint } from './fixed-point.js';
 import { grisuDigits, LOWER_DIGITS } from './grisu.js';
 import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
 
@@ -294,6 +295,6 @@ function halfToEven(numerator: bigint, denominator: bigint): bigint {
 
 /** Prints a double with up to 17 decimals and without an exponent: GEOPOS. */
 export function formatDecimals(value: number): string {
-  const text = withoutEndZeros(formatFixed(value, 17));
+  const text = formatInFixedPoint(value) ?? withoutEndZeros(formatFixed(value, 17));
   return text === '-0' ? '0' : text;
 }

@@ -47,6 +47,17 @@ export function addInFixedPoint(
   return format(SUM, isNegative);
 }
 
+/** Prints a double with up to 17 decimals, or returns null if it does not fit into the limbs. */
+export function formatInFixedPoint(value: number): string | null {
+  let rest = Math.abs(value);
+  if (rest >= 10 ** MAX_WHOLE_DIGITS) return null;
+  for (let i = 0; i <= LAST; i++) {
+    SUM[i] = Math.floor(rest);
+    rest = (rest - Math.floor(rest)) * LIMB;
+  }
+  return rest === 0 ? format(SUM, value < 0) : null;
+}
+
 /** Reads the nearest long double into `limbs`. Returns false for unsupported text. */
 function parse(bytes: Uint8Array, start: number, end: number, limbs: Limbs): boolean {
   const isNegative = start < end && bytes[start] === MINUS;

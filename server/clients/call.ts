@@ -63,7 +63,9 @@ export class ClientCall extends Call {
   textsFrom(first: number): string[] {
     const count = this.argc - first;
     this.heap.reserve(count * HeapBytes.object);
-    return Array.from({ length: count }, (_, i) => this.text(first + i));
+    const texts: string[] = [];
+    for (let i = first; i < this.argc; i++) texts.push(this.text(i));
+    return texts;
   }
 
   /** The request as the client sent it. */

@@ -11,14 +11,15 @@ export const MODULES: InfoSection = {
   name: 'modules',
   title: 'Modules',
   shown: 'default',
-  lines: ({ context, modules }) =>
-    [LUA_MODULE, ...modules.loaded.map(({ module }) => module)]
-      .flatMap((module) => context.emulation.listed(module) ?? [])
-      .map(
-        ({ name, version }) =>
-          `module:name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]\r\n`,
-      )
-      .join(''),
+  lines({ context, modules }) {
+    let lines = '';
+    for (const { module } of [{ module: LUA_MODULE }, ...modules.loaded]) {
+      const listed = context.emulation.listed(module);
+      if (listed === null) continue;
+      lines += `module:name=${listed.name},ver=${listed.version},api=1,filters=0,usedby=[],using=[],options=[]\r\n`;
+    }
+    return lines;
+  },
 };
 
 /**

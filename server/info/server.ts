@@ -76,7 +76,6 @@ function shutdown({ shutdownWait: { remainingMs } }: Server): string {
 function listeners({ context: { config } }: Server): string {
   const { port } = config.values;
   if (port === 0) return '';
-  const addresses = config.text('bind').split(' ');
-  const binds = addresses.map((address) => `bind=${address}`).join(',');
+  const binds = `bind=${config.text('bind').replaceAll(' ', ',bind=')}`;
   return `listener0:name=tcp,${binds},port=${port}\r\n`;
 }

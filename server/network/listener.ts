@@ -213,6 +213,7 @@ async function stopListening(server: net.Server): Promise<void> {
 }
 
 function portOf({ server, port }: ListeningSocket): number {
+  if (port !== 0) return port;
   const address = server.address();
   return typeof address === 'object' && address ? address.port : port;
 }

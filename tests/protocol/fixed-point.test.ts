@@ -1,5 +1,5 @@
 import t from 'tap';
-import { toFixed } from '../../protocol/bytes/doubles.js';
+import { formatDecimals, formatFixed, toFixed } from '../../protocol/bytes/doubles.js';
 import { addInFixedPoint } from '../../protocol/bytes/fixed-point.js';
 import {
   addLongDoubles,
@@ -79,4 +79,20 @@ t.test('toFixed equals the method of numbers', async (t) => {
       [],
     );
   }
+});
+
+t.test('coordinates are printed as by the general code', async (t) => {
+  const random = seeded(t);
+  const values = [0, -0, -1e-30, 1e15, 1e22];
+  for (let i = 0; i < COUNT / 10; i++) {
+    values.push(random.int(2 ** 26) / 2 ** 18, (random.unit() - 0.5) * 10 ** (random.int(30) - 13));
+  }
+  const general = (value) =>
+    formatFixed(value, 17)
+      .replace(/\.?0*$/, '')
+      .replace(/^-0$/, '0');
+  t.strictSame(
+    values.filter((value) => formatDecimals(value) !== general(value)),
+    [],
+  );
 });
