@@ -12,6 +12,7 @@ import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { Collection, filled } from '../datatypes/store/collection.js';
 import type { ValueType } from '../persistence/values/module.js';
+import { zeroBytes } from '../protocol/bytes/native-copy.js';
 
 const Head = { count: 4, table: 8, memory: 16, numbers: 24 } as const;
 const Block = { length: 4, bytes: 8 } as const;
@@ -188,7 +189,7 @@ export abstract class BlockValue extends Collection {
     if (length >>> 0 !== length) throw new RangeError(`a block cannot have ${length} bytes`);
     const ref = arena.allocate(Block.bytes + length);
     const start = startOf(ref) + Block.bytes;
-    (arena.bytes[ref >>> 16] as Uint8Array).fill(0, start, start + length);
+    zeroBytes(arena.bytes[ref >>> 16] as Uint8Array, start, start + length);
     this.setWord(ref, Block.length, length);
     this.setDouble(head, Head.memory, this.double(head, Head.memory) + arena.capacity(ref));
     return ref;

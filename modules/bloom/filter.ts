@@ -11,6 +11,7 @@
  * Source: Almeida, Baquero, Preguiça, Hutchison, "Scalable Bloom Filters" (2007).
  */
 import { type Count, incrementInt64, readInt64, writeInt64 } from '../../protocol/bytes/int64.js';
+import { zeroBytes } from '../../protocol/bytes/native-copy.js';
 import { Collection, type Keyspace, type Ref } from '../module.js';
 import { type ItemHash, SEED_BYTES } from './hash.js';
 import {
@@ -203,7 +204,7 @@ export class BloomFilter extends Collection implements BloomProperties {
     view.setBigUint64(start + Bitmap.lengthAt, BigInt(bitBytes), true);
     view.setUint32(start + Bitmap.hashCountAt, hashCountFor(capacity, bitBytes), true);
     bytes.set(seed, start + Bitmap.seedAt);
-    bytes.fill(0, start + Bitmap.bitsAt, start + Bitmap.bitsAt + bitBytes);
+    zeroBytes(bytes, start + Bitmap.bitsAt, start + Bitmap.bitsAt + bitBytes);
     this.append(block);
   }
 

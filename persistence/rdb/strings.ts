@@ -142,6 +142,6 @@ export function writeRdbCompressed(
 ): number {
   into[at] = LZF;
   const next = writeRdbLength(length, into, writeRdbLength(packed.length, into, at + 1));
-  into.set(packed, next);
+  copyBytes(packed, 0, packed.length, into, next);
   return next + packed.length;
 }

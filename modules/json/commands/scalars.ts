@@ -2,6 +2,7 @@
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { formatSeventeen } from '../../../protocol/bytes/doubles.js';
 import type { Count } from '../../../protocol/bytes/int64.js';
+import { concatParts } from '../../../protocol/bytes/native-copy.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Call } from '../../module.js';
 import type { Place } from '../path/place.js';
@@ -158,7 +159,7 @@ const strappend = jsonCommand(
     session.checkRoom(call, root, [suffix], places.filter(isString).length);
     const lengths = resultsOf(places, STRINGS, (place) => {
       const halves = [textOf(place).subarray(0, -1), textOf(suffix).subarray(1)];
-      const joined = scalarNode(Buffer.concat(halves));
+      const joined = scalarNode(concatParts(halves.map((bytes) => ({ bytes }))));
       session.editor.replace(place, joined);
       return contentsOf(joined).length;
     });

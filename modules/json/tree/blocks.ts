@@ -14,6 +14,7 @@
  */
 import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { HashFunction } from '../../../datatypes/store/hash-function.js';
+import { copyLong } from '../../../protocol/bytes/native-copy.js';
 import type { Arena, Keyspace, Ref } from '../../module.js';
 import { MemberIndexes } from './names.js';
 import {
@@ -186,7 +187,7 @@ export class Blocks {
     words[first + Segment.length] = end - start;
     words[first + Segment.modelSize] = -1;
     const page = this.arena.bytes[block >>> 16] as Uint8Array;
-    page.set(bytes.subarray(start, end), 4 * first + header);
+    copyLong(bytes, start, end, page, 4 * first + header);
     entries.push(Int32Array.of(block, count, Math.min(weight, MAX_WEIGHT)));
     return block;
   }

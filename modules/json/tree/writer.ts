@@ -1,5 +1,6 @@
 /** Writes packed nodes as JSON text. */
 import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
+import { copyLong } from '../../../protocol/bytes/native-copy.js';
 import type { Blocks } from './blocks.js';
 import { Children } from './children.js';
 import {
@@ -153,7 +154,7 @@ function writeCompact(from: Uint8Array, at: number, end: number, to: Uint8Array,
     return next;
   }
   if (tag < ARRAY) {
-    to.set(from.subarray(at + WIDE_HEADER, end), next);
+    copyLong(from, at + WIDE_HEADER, end, to, next);
     return next + end - at - WIDE_HEADER;
   }
   const opener = tag === OBJECT ? OPEN_OBJECT : OPEN_ARRAY;
