@@ -8,7 +8,7 @@
 
 import { withView } from './bytes/byte-views.js';
 import { copied } from './bytes/bytes.js';
-import { concatParts } from './bytes/native-copy.js';
+import { concatParts, moveBytes } from './bytes/native-copy.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
 export interface BlockHolder {
@@ -16,6 +16,12 @@ export interface BlockHolder {
   readonly views: readonly DataView[];
   retain(block: number): void;
   release(block: number): boolean;
+  /** Memory for long replies, which the system gets back after a burst. */
+  readonly pool: {
+    take(length: number): ArrayBufferLike;
+    recycle(page: ArrayBufferLike): void;
+    drop(page: ArrayBufferLike): void;
+  };
 }
 
 /** Sends replies to a client. */
@@ -81,6 +87,8 @@ export class ReplyBuffer {
   private partBytes = 0;
   /** Whether the network still reads from the buffer, so that it cannot be reused. */
   private isBufferInUse = false;
+  /** The memory of the current buffer, if it is from the pool. */
+  private page: ArrayBufferLike | null = null;
   /** Buffers to reuse. */
   private readonly spare: ViewedBuffer[] = [];
 
@@ -227,7 +235,7 @@ export class ReplyBuffer {
 
   /** Starts over in the buffer, or in a new one if the network still reads from it. */
   private reuse(): void {
-    if (this.isBufferInUse) this.renewBuffer();
+    if (this.isBufferInUse || this.page !== null) this.closeBuffer();
     this.start = 0;
     this.at = 0;
   }
@@ -258,7 +266,7 @@ export class ReplyBuffer {
     const wanted = this.at + bytes;
     if (wanted > BUFFER_BYTES) {
       this.capacity = BUFFER_BYTES;
-      this.closeBuffer();
+      this.closeBuffer(this.partBytes >= BUFFER_BYTES);
       return;
     }
     const { buffer, at } = this;
@@ -267,29 +275,41 @@ export class ReplyBuffer {
     this.buffer.set(buffer.subarray(this.start, at), this.start);
   }
 
-  private closeBuffer(): void {
-    if (this.at > this.start) this.addBuffer();
-    if (this.at > 0) this.renewBuffer();
+  /** @param isLong - Whether to continue in a page of the pool. */
+  private closeBuffer(isLong = false): void {
+    if (this.at === 0) return;
+    const part = this.at > this.start ? this.bufferPart() : null;
+    // The new buffer comes first: if there is no memory for it, this one must stay the current one.
+    const { page } = this;
+    this.renewBuffer(isLong);
+    if (page !== null && part?.done === undefined) this.holder.pool.drop(page);
     this.start = 0;
     this.at = 0;
+    if (part !== null) this.addPart(part);
   }
 
-  /** Adds the contents of the buffer as a part. The buffer is reused once the part is written. */
-  private addBuffer(): void {
-    const { buffer, start, at } = this;
+  /** The contents of the buffer as a part. The buffer is reused once the part is written. */
+  private bufferPart(): ReplyPart {
+    const { buffer, page, start, at } = this;
     const bytes = buffer.subarray(start, at);
     // The end of earlier writes from this buffer is not reported, so it cannot be reused.
-    if (start > 0 || this.isBufferInUse) return this.addPart({ bytes });
+    if (start > 0 || this.isBufferInUse) return { bytes };
     const done = () => {
+      if (page !== null) return this.holder.pool.recycle(page);
       const isFull = buffer.length === BUFFER_BYTES;
       if (isFull && this.spare.length < MAX_SPARE_BUFFERS) this.spare.push(buffer);
     };
-    this.addPart({ bytes, done });
+    return { bytes, done };
   }
 
-  private renewBuffer(): void {
-    const spare = this.capacity === BUFFER_BYTES ? this.spare.pop() : undefined;
-    this.buffer = spare ?? withView(Buffer.allocUnsafeSlow(this.capacity));
+  private renewBuffer(isLong = false): void {
+    const page = isLong ? this.holder.pool.take(BUFFER_BYTES) : null;
+    if (page !== null) this.buffer = withView(Buffer.from(page, 0, BUFFER_BYTES));
+    else {
+      const spare = this.capacity === BUFFER_BYTES ? this.spare.pop() : undefined;
+      this.buffer = spare ?? withView(Buffer.allocUnsafeSlow(this.capacity));
+    }
+    this.page = page;
     this.view = this.buffer.view;
     this.isBufferInUse = false;
   }
@@ -313,16 +333,18 @@ export class ReplyBuffer {
     if (deferred.parts === this.parts.length) this.room(inserted.length);
     if (deferred.parts === this.parts.length) {
       const from = this.start + deferred.at;
-      this.buffer.copyWithin(from + inserted.length, from, this.at);
+      moveBytes(this.buffer, from + inserted.length, from, this.at);
       this.buffer.set(inserted, from);
       this.at += inserted.length;
       return;
     }
     const split = this.parts[deferred.parts] as ReplyPart;
-    const before = { bytes: split.bytes.subarray(0, deferred.at) };
-    const bytes = split.bytes.subarray(deferred.at);
-    // The buffer is free only when both parts are written, which neither part knows.
-    const after = split.isReference ? { ...split, bytes } : { bytes };
+    let unwritten = 2;
+    const done = () => {
+      if (--unwritten === 0) split.done?.();
+    };
+    const before = { bytes: split.bytes.subarray(0, deferred.at), done };
+    const after = { ...split, bytes: split.bytes.subarray(deferred.at), done };
     this.parts.splice(deferred.parts, 1, before, { bytes: inserted }, after);
     this.partBytes += inserted.length;
   }

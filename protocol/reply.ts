@@ -2,6 +2,8 @@
  * The reply writer: one method per RESP type. Single values are in reply-values.ts; this file adds the headers of
  * arrays, maps and sets, whose elements follow. Only these two files know how RESP2 and RESP3 differ.
  */
+
+import { moveBytes } from './bytes/native-copy.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Deferred } from './reply-buffer.js';
 import { MAX_HEADER_BYTES, Mark, ReplyValueWriter } from './reply-values.js';
@@ -67,7 +69,7 @@ export class ReplyWriter extends ReplyValueWriter {
     const { buffer } = this;
     const from = this.start + deferred.at;
     const length = integerLength(count) + 3;
-    buffer.copyWithin(from + length, from, at);
+    moveBytes(buffer, from + length, from, at);
     buffer[from] = mark;
     this.endLine(writeInteger(count, buffer, from + 1));
     this.at = at + length;

@@ -37,6 +37,9 @@ export const KEEP_TTL = -2;
 export type PairVisitor = (field: ValueView, value: ValueView) => void;
 
 export class HashValue {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   /** The value of the field that `find` found. */
   readonly value = new ValueView();
   /** The entry; NONE when the key is missing. */

@@ -6,7 +6,7 @@
  * keys on lookup, and tells the keyspace's observer and a running snapshot.
  */
 
-import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { copyBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import { expiredBefore } from '../clock.js';
 import { NONE, type Ref } from '../store/arena.js';
@@ -65,6 +65,11 @@ export class Database {
     this.keysWithVolatileFields = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
     this.listedKeys = new Dict(keyspace.arena, ENTRY_KEY_LAYOUT, keyspace.hash);
     this.termIndex = new TermIndex(keyspace.arena);
+  }
+
+  /** Invalidates the last result of `stringAt`. */
+  forgetView(): void {
+    this.value.bytes = NO_BYTES;
   }
 
   /** The hash of the entry's key. */

@@ -188,6 +188,17 @@ export class Keyspace {
     return instance as T;
   }
 
+  /**
+   * Drops the singletons whose class has `isView`. Such an object still points into the page that it last read, which
+   * keeps the memory of a deleted value from being collected.
+   */
+  forgetViews(): void {
+    for (const maker of this.owned.keys()) if ('isView' in maker) this.owned.delete(maker);
+    this.lastOwned.maker = null;
+    this.lastOwned.instance = null;
+    for (const database of this.databases) database.forgetView();
+  }
+
   /** The hash of key `bytes[start, end)`. */
   keyHash(bytes: Uint8Array, start: number, end: number): number {
     if (this.knownKey.isOf(bytes, start, end)) return this.knownKey.hash;

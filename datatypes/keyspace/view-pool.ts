@@ -4,6 +4,9 @@ import type { Keyspace } from './keyspace.js';
 const MAX_KEPT = 16;
 
 export abstract class ViewPool<T> {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   private readonly views: T[] = [];
 
   protected abstract create(keyspace: Keyspace): T;

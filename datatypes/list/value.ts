@@ -357,6 +357,9 @@ function removeFrom(
 }
 
 class ListsHolder {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   lists: Lists | null = null;
 }
 

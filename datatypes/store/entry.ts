@@ -105,6 +105,9 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A value in place, not copied: `bytes[start, end)`, in the arena's block `block`. */
 export class ValueView {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   bytes = NO_BYTES;
   start = 0;
   end = 0;

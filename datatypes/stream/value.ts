@@ -76,6 +76,9 @@ export class StreamScratch {
 
 /** Creates the scratch objects of a keyspace when they are first needed. */
 export class StreamScratchHolder {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   private scratch: StreamScratch | null = null;
 
   of(keyspace: Keyspace): StreamScratch {

@@ -11,6 +11,9 @@ import { hasBoundaryElement, MIN_BOUNDARY_LISTPACK_BYTES } from '../rdb/back-len
 
 /** There is one for each keyspace: `keyspace.singleton(PackedValue)`. */
 export class PackedValue {
+  /** See `Keyspace.forgetViews`. */
+  static readonly isView = true;
+
   private listpack: Listpack | null = null;
 
   /** The shared view. It is valid until the next value is read or written. */

@@ -43,13 +43,18 @@ export class GarbageCollection {
     const { pool } = this;
     if (pool.idleBytes <= worthwhileBytes) return;
     pool.dropIdle();
-    if (pool.droppedBytes > worthwhileBytes) pool.collect();
+    if (pool.droppedBytes > worthwhileBytes) this.collect();
+  }
+
+  private collect(): void {
+    this.context.keyspace.forgetViews();
+    this.pool.collect();
   }
 
   /** Immediately releases all pages in which nothing is stored. */
   purge(): void {
     this.context.arena.trim();
-    if (this.pool.droppedBytes > 0) this.pool.collect();
+    if (this.pool.droppedBytes > 0) this.collect();
   }
 
   /** Like `purge`, if there is much to release. At the limit, the pages will soon be needed again. */

@@ -77,9 +77,12 @@ export class Input {
   /** Goes on with requests in the client's own buffer. */
   runPending(client: Client): void {
     const { input } = client;
-    if (this.runRequests(client, input.bytes, input.end)) input.clear();
-    // Requests left for the next turn stay where they are: no more input is read before it.
-    else if (!input.awaitsTurn) input.dropParsed();
+    if (this.runRequests(client, input.bytes, input.end)) {
+      if (input.clear()) this.prefetcher.forget();
+    } else if (!input.awaitsTurn) {
+      // Requests left for the next turn stay where they are: no more input is read before it.
+      input.dropParsed();
+    }
   }
 
   private count(client: Client, bytes: number): void {

@@ -118,6 +118,11 @@ export class Prefetcher {
     remember(keyspace.hash.known, request, entry.firstElement, hashes[element] as number);
   }
 
+  /** Makes the requests that have run let go of their buffer. */
+  forget(): void {
+    for (const request of this.requests) request.clear();
+  }
+
   /** Stores the incomplete request in the client until more bytes arrive. */
   keepUnfinished(client: Client): void {
     client.input.partial = this.request(this.unfinished);

@@ -93,11 +93,13 @@ export class ClientInput {
     this.parser.moved(0, this.partial);
   }
 
-  /** Everything was parsed. */
-  clear(): void {
+  /** Called when everything has run. Frees a large buffer, and returns whether it did. */
+  clear(): boolean {
     this.end = 0;
     this.parser.at = 0;
-    if (this.bytes.length > LARGE_REQUEST_BYTES) this.replace(NO_BYTES, null);
+    if (this.bytes.length <= LARGE_REQUEST_BYTES) return false;
+    this.replace(NO_BYTES, null);
+    return true;
   }
 
   /** Frees everything when the connection is closed. */
