@@ -1,3 +1,4 @@
+/** HINCRBY and HINCRBYFLOAT. */
 import { addLongDoubleTexts, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import {
   INT64_MAX,

@@ -1,3 +1,9 @@
+/**
+ * A digest of data, the same as Valkey's, so that tests can compare the data of the two.
+ *
+ * Parts without an order, e.g. the members of a set, are combined by exclusive or. If the order matters, e.g. in lists,
+ * the digest is hashed again after each part.
+ */
 import { digestText } from '../../protocol/bytes/digests.js';
 
 const DIGEST_BYTES = 20;

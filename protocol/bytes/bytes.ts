@@ -1,3 +1,4 @@
+/** Byte ranges: comparing, and matching globs. A range is given as an array and two offsets, so nothing is copied. */
 import { copyBytes } from './byte-views.js';
 
 /** Whether two ranges contain the same bytes. */

@@ -14,6 +14,7 @@ import type { Client } from './state/client.js';
 
 /** With so many bytes waiting, everything is written before the next request runs. */
 const FULL_BYTES = 48 * 1024;
+/** Node cuts buffers of up to about this size from its pool. */
 const MAX_JOINED_BYTES = 4000;
 
 export interface OutboxListener {
@@ -67,29 +68,25 @@ export class Outbox implements ReplyKeeper {
    */
   private join(index: number): boolean {
     const { buffers, starts, ends, count } = this;
-    const first = (ends[index] as number) - (starts[index] as number);
-    const length = first + (ends[count] as number) - (starts[count] as number);
+    const length = this.lengthOf(index) + this.lengthOf(count);
     if (length > MAX_JOINED_BYTES) return false;
     const joined = fewBytes(length);
-    copyBytes(
-      buffers[index] as Uint8Array,
-      starts[index] as number,
-      ends[index] as number,
-      joined,
-      0,
-    );
-    copyBytes(
-      buffers[count] as Uint8Array,
-      starts[count] as number,
-      ends[count] as number,
-      joined,
-      first,
-    );
+    this.copyTo(joined, 0, index);
+    this.copyTo(joined, this.lengthOf(index), count);
     buffers[count] = NO_BYTES;
     buffers[index] = joined;
     starts[index] = 0;
     ends[index] = length;
     return true;
+  }
+
+  private lengthOf(i: number): number {
+    return (this.ends[i] as number) - (this.starts[i] as number);
+  }
+
+  private copyTo(target: Uint8Array, at: number, i: number): void {
+    const { buffers, starts, ends } = this;
+    copyBytes(buffers[i] as Uint8Array, starts[i] as number, ends[i] as number, target, at);
   }
 
   keep(bytes: Uint8Array, start: number, end: number): void {

@@ -1,3 +1,9 @@
+/**
+ * The allocator's figures in INFO, MEMORY STATS and MEMORY DOCTOR.
+ *
+ * Node and V8 take some 60 MB before the first key. `used_memory` leaves that out, so that `maxmemory` means what it means
+ * in Valkey. Here it counts as allocated: otherwise it would show as fragmentation, and trip every alert on a small server.
+ */
 import type { Arena } from '../../datatypes/store/arena.js';
 import type { MemoryReport } from '../keyspace/memory-usage.js';
 
@@ -13,11 +19,7 @@ export interface AllocatorFigures {
 
 export function allocatorFigures(
   arena: Arena,
-  {
-    rssBytes,
-    runtimeBytes,
-    usedBytes,
-  }: Pick<MemoryReport, 'rssBytes' | 'runtimeBytes' | 'usedBytes'>,
+  { rssBytes, runtimeBytes, usedBytes }: MemoryReport,
 ): AllocatorFigures {
   // `outsideBytes` are on V8's heap and in `usedBytes`, so they would count twice.
   const ownBytes = runtimeBytes - arena.outsideBytes;
