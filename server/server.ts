@@ -330,6 +330,7 @@ export class Server {
     this.scripts.cache.clear();
     await this.ioThreads?.stop();
     this.threadTime.close();
+    this.context.arena.pool.close(this.context.arena.reservedBytes);
     // Node releases closed sockets at the end of a round.
     await loopIterations(2);
   }

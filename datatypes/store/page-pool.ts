@@ -59,6 +59,8 @@ export class PagePool {
   private readonly spare = new Map<number, SparePages>();
   /** Total size of the ordinary pages, whether in use or spare. */
   private ordinaryBytes = 0;
+  /** See `close`. */
+  private ballast: ArrayBufferLike | null = null;
 
   /** Memory that holds no data, but that the system does not have back yet. */
   get idleBytes(): number {
@@ -140,6 +142,24 @@ export class PagePool {
     for (const page of spare.pages.splice(0, count)) {
       this.spareBytes -= page.byteLength;
       this.drop(page);
+    }
+  }
+
+  /**
+   * Called when the server has closed, so that nothing will start a collection for its mapped pages any more. V8 does
+   * count an ordinary buffer, so one of the same size stands in for them. It is never touched, and takes no memory.
+   *
+   * @param usedBytes - Total size of the pages in use.
+   */
+  close(usedBytes: number): void {
+    const mappedBytes = Math.min(
+      usedBytes + this.idleBytes - this.ordinaryBytes,
+      2 * MAX_DROPPED_BYTES,
+    );
+    try {
+      if (mappedBytes >= MIB) this.ballast ??= this.makePage(mappedBytes, false);
+    } catch {
+      // When memory is this short, V8 collects garbage anyway.
     }
   }
 

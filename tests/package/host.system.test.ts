@@ -35,6 +35,18 @@ t.test("It leaves the host's --expose-gc as it is", async (t) => {
   t.strictSame([resultOf(body, ['--expose-gc']), resultOf(body)], ['function', 'undefined']);
 });
 
+t.test('The data of closed servers does not pile up', async (t) => {
+  const peakMb = resultOf(`
+    for (let i = 0; i < 40; i++) {
+      const server = await require('valkey-ts').createServer({ listen: false, clock: 'manual' });
+      await server.call('SETRANGE', 'k', 40_000_000, 'x');
+      await server.close();
+      globalThis.peak = Math.max(globalThis.peak ?? 0, process.memoryUsage.rss());
+    }
+    return peak / 2 ** 20;`);
+  t.ok(peakMb < 800, `${peakMb} MB`);
+});
+
 t.test('The library and the program run where nothing can be written or removed', async (t) => {
   const folder = projectWith(t, tarball);
   writeFileSync(
