@@ -35,6 +35,7 @@ export class OutputLimits {
 
   /** Closes a client that has exceeded its output limit. @param isCron - See `check`. */
   close(client: Client, isCron = false): void {
+    if (client.closed) return;
     const { log, stats } = this.context;
     stats.outputBufferLimitDisconnections++;
     const fate = isCron ? 'closed' : 'scheduled to be closed ASAP';
