@@ -1,7 +1,7 @@
 import t from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
-import { connect, type WireConnection } from '../../helpers/wire.js';
+import { CONNECTION_LOST, connect, type WireConnection } from '../../helpers/wire.js';
 
 type Tap = Parameters<typeof startServer>[0];
 
@@ -32,6 +32,15 @@ t.test('the client with the largest buffer is evicted first', async (t) => {
   await large.closed();
   t.equal(evicted(), 1);
   t.match(await call('CLIENT', 'LIST'), /name=small /);
+});
+
+t.test('a request just above the limit does not run, however fast it arrives', async (t) => {
+  const { named, evicted, call } = await startWatched(t, '1500000');
+  const client = await named('client');
+  t.equal(`${await client.send(['EXISTS', 'k'.repeat(1_400_000)])}`, ':0\r\n');
+  await t.rejects(client.send(['SET', 'k', 'v'.repeat(1_500_000)]), CONNECTION_LOST);
+  t.equal(evicted(), 1);
+  t.equal(await call('EXISTS', 'k'), 0);
 });
 
 t.test('replies that a client does not read count towards its memory', async (t) => {
