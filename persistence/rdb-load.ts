@@ -10,8 +10,8 @@ import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
-import { NO_BYTES } from '../protocol/bytes/byte-views.js';
-import { copied, toLatin1 } from '../protocol/bytes/bytes.js';
+import { copied, NO_BYTES } from '../protocol/bytes/byte-views.js';
+import { toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import {

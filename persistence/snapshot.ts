@@ -23,7 +23,7 @@ import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
 import type { Ref } from '../datatypes/store/arena.js';
 import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
-import { copied } from '../protocol/bytes/bytes.js';
+import { copied } from '../protocol/bytes/byte-views.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';

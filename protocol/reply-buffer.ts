@@ -6,8 +6,7 @@
  * reply refers to the block, and retains it until it is written.
  */
 
-import { withView } from './bytes/byte-views.js';
-import { copied } from './bytes/bytes.js';
+import { copied, withView } from './bytes/byte-views.js';
 import { concatParts, moveBytes } from './bytes/native-copy.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */

@@ -1,7 +1,6 @@
 /** Decodes replies of RESP2 and RESP3 into JavaScript values, for links, the in-process API and the console. */
 
-import { copyBytes } from './bytes/byte-views.js';
-import { copied, SHORT_TEXT_BYTES, shortText } from './bytes/bytes.js';
+import { SHORT_TEXT_BYTES, shortText } from './bytes/bytes.js';
 import { utf8Text } from './bytes/utf8.js';
 
 /** An error reply as an `Error`: `message` is its whole text, `code` its first word. */
@@ -44,6 +43,8 @@ export class Push {
 
 const INCOMPLETE = Symbol('incomplete');
 const NO_BYTES = new Uint8Array(0);
+/** Unlike a Buffer's own `slice`, this copies. The console uses the decoder too, so it must not depend on Node. */
+const { slice } = Uint8Array.prototype;
 const CR = 0x0d;
 const MINUS = 0x2d;
 const ZERO = 0x30;
@@ -94,7 +95,7 @@ export class Decoder {
       const rest = this.bytes.subarray(this.at, this.end);
       this.bytes = new Uint8Array(rest.length + end - start);
       this.bytes.set(rest);
-      copyBytes(bytes, start, end, this.bytes, rest.length);
+      this.bytes.set(bytes.subarray(start, end), rest.length);
       this.at = 0;
       this.end = this.bytes.length;
       return;
@@ -121,7 +122,7 @@ export class Decoder {
   private keep(start: number): void {
     const rest = this.bytes.subarray(start, this.end);
     if (start === this.end) this.bytes = NO_BYTES;
-    else this.bytes = this.ownsBytes ? rest : copied(rest);
+    else this.bytes = this.ownsBytes ? rest : slice.call(rest);
     this.ownsBytes = true;
     this.at = 0;
     this.end = this.bytes.length;

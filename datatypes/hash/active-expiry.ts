@@ -5,7 +5,8 @@
  * a hash without expired fields costs next to nothing. While many of the hashes have expired fields the scan goes on,
  * for about a millisecond; the rest waits for the next tick.
  */
-import { copied } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { expiredBefore } from '../clock.js';
 import type { Database } from '../keyspace/database.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';

@@ -6,7 +6,8 @@
  *   word 2   1 if they are a table
  *   word 3   length of the path; then the path
  */
-import { copied } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { type CollectionMemory, filled } from '../store/collection.js';
 import { FieldTable } from '../store/encodings/field-table.js';

@@ -1,6 +1,6 @@
 /** SPOP and SRANDMEMBER. */
 
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { INT64_MIN } from '../../protocol/bytes/numbers.js';
 import {
   MUST_BE_POSITIVE,

@@ -1,5 +1,6 @@
 /** The settings of the Bloom module, and the options with which its commands create a filter. */
-import { copied } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
 import type { Count } from '../../protocol/bytes/int64.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';

@@ -2,7 +2,9 @@
  * Turns planned changes into requests that valkey-json takes, each for one place. They are propagated in place of a
  * request whose meaning depends on the server that runs it.
  */
-import { copied, toLatin1 } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
+import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import type { ChildChange } from './editor.js';
 import type { Blocks } from './tree/blocks.js';
 import { Children } from './tree/children.js';

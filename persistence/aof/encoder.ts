@@ -6,7 +6,8 @@
 
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
-import { copied, latin1 } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import type { FileMetadata, SnapshotEncoder } from '../rdb-encoder.js';
 import { AofRequests } from '../values/aof-requests.js';

@@ -3,7 +3,7 @@
  * the opcode 0. The opcodes let a server skip data that it does not understand.
  */
 import { HeapBytes, type HeapGuard } from '../../datatypes/heap.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { RdbReader } from './reader.js';

@@ -7,8 +7,7 @@
 
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
-import { ByteViews, scratchBytes } from '../../protocol/bytes/byte-views.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { ByteViews, copied, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
 import { MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';

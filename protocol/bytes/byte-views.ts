@@ -103,6 +103,19 @@ export function copyBytes(
   else for (let i = start; i < end; i++) to[at + i - start] = from[i] as number;
 }
 
+const MAX_ON_HEAP_BYTES = 64;
+
+/** A copy of `bytes[start, end)`. Use this and not `slice`, which makes no copy of a Buffer. */
+export function copied(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
+  // Only `alloc` puts a short array on V8's heap, which is much faster than `malloc`.
+  const copy =
+    end - start <= MAX_ON_HEAP_BYTES
+      ? Buffer.alloc(end - start)
+      : Buffer.allocUnsafeSlow(end - start);
+  copyBytes(bytes, start, end, copy, 0);
+  return copy;
+}
+
 /** Copies a few bytes. The ranges must not overlap. */
 export function copyWords(
   from: DataView,

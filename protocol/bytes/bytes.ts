@@ -1,5 +1,4 @@
 /** Byte ranges: comparing, and matching globs. A range is given as an array and two offsets, so nothing is copied. */
-import { copyBytes } from './byte-views.js';
 
 /** Whether two ranges contain the same bytes. */
 export function equalBytes(
@@ -95,19 +94,6 @@ const { fromCharCode } = String;
 export function toLatin1(bytes: Uint8Array, start: number, end: number): string {
   if (end - start <= SHORT_TEXT_BYTES) return shortText(bytes, start, end);
   return bufferOver(bytes).toString('latin1', start, end);
-}
-
-const MAX_ON_HEAP_BYTES = 64;
-
-/** A copy of `bytes[start, end)`. Use this and not `slice`, which makes no copy of a Buffer. */
-export function copied(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
-  // Only `alloc` puts a short array on V8's heap, which is much faster than `malloc`.
-  const copy =
-    end - start <= MAX_ON_HEAP_BYTES
-      ? Buffer.alloc(end - start)
-      : Buffer.allocUnsafeSlow(end - start);
-  copyBytes(bytes, start, end, copy, 0);
-  return copy;
 }
 
 /** A Buffer over the same memory. */

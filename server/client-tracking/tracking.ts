@@ -7,7 +7,8 @@
  */
 import type { Call } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { copied, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
+import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';

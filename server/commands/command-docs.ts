@@ -1,7 +1,7 @@
 /** The replies of COMMAND INFO and COMMAND DOCS, written from specs. */
 
 import type { Call } from '../../datatypes/command/call.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { ArgumentSpec, CommandSpec, KeySpec } from '../../protocol/spec.js';
 import { aclCategories, keyRange, orderedFlags, orderedKeyFlags } from '../command-table/facts.js';

@@ -17,7 +17,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { KeyTable } from '../../datatypes/keyspace/key-table.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { Type } from '../../datatypes/store/entry.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { UNBLOCKED } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { UNBLOCKED_BY_ROLE } from '../../protocol/refusals/replication.js';

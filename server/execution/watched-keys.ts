@@ -8,7 +8,7 @@
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { KeyTable } from '../../datatypes/keyspace/key-table.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import type { Clients } from '../clients/clients.js';
 import type { Client } from '../clients/state/client.js';
 import { Transaction, WatchedKey } from '../clients/state/transaction.js';

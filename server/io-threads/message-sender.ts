@@ -4,8 +4,7 @@
  * What finds no room is copied and waits here, in order. Who sends much looks at `isBlocked` first.
  */
 
-import { copyBytes } from '../../protocol/bytes/byte-views.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied, copyBytes } from '../../protocol/bytes/byte-views.js';
 import type { Bell } from './bell.js';
 import { MAX_MESSAGE_BYTES } from './link.js';
 import type { RingWriter } from './ring.js';

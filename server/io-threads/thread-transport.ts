@@ -4,7 +4,8 @@
  * Replies are copied into the ring to the thread. There is never more than a window of them under way for one client:
  * the rest waits here, as parts that are not copied before, until the thread has written what it has.
  */
-import { copied } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { ThreadedConnection, ThreadedConnectionEvents } from '../network/connections.js';

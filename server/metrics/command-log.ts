@@ -8,7 +8,7 @@
 import Denque from 'denque';
 import { OLD_BYTES } from '../../datatypes/heap.js';
 import type { Arena } from '../../datatypes/store/arena.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import type { Request } from '../../protocol/request.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 

@@ -4,7 +4,9 @@
  * Publishing costs one look-up, one match for each pattern that has subscribers, and a copy of the message for each
  * client that gets it. The message is encoded once for each version of the protocol.
  */
-import { copied, globMatch } from '../../protocol/bytes/bytes.js';
+
+import { copied } from '../../protocol/bytes/byte-views.js';
+import { globMatch } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';

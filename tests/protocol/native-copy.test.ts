@@ -1,6 +1,5 @@
 import t from 'tap';
-import { withView } from '../../protocol/bytes/byte-views.js';
-import { copied } from '../../protocol/bytes/bytes.js';
+import { copied, withView } from '../../protocol/bytes/byte-views.js';
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import { concatParts, copyLong, moveBytes, zeroBytes } from '../../protocol/bytes/native-copy.js';
 import { Request } from '../../protocol/request.js';

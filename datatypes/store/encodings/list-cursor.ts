@@ -4,8 +4,8 @@
  * It is valid until the list changes. `close` must be called at the end: it releases the copy that the cursor makes of
  * a compressed node to read it.
  */
-import { NO_BYTES } from '../../../protocol/bytes/byte-views.js';
-import { copied, equalBytes } from '../../../protocol/bytes/bytes.js';
+import { copied, NO_BYTES } from '../../../protocol/bytes/byte-views.js';
+import { equalBytes } from '../../../protocol/bytes/bytes.js';
 import { parseSafeInteger } from '../../../protocol/bytes/numbers.js';
 import { NONE, type Ref } from '../arena.js';
 import { ListNode, type ListNodes, offsetOf } from './list-node.js';

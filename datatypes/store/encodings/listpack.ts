@@ -9,13 +9,13 @@
  */
 import {
   ByteViews,
+  copied,
   copyBytes,
   copyWords,
   fewBytes,
   LONG_COPY_BYTES,
   NO_BYTES,
 } from '../../../protocol/bytes/byte-views.js';
-import { copied } from '../../../protocol/bytes/bytes.js';
 import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';

@@ -4,7 +4,9 @@
  *
  * Except for `shareAll`, the index does not retain or release them.
  */
-import { compareBytes, copied } from '../../../protocol/bytes/bytes.js';
+
+import { copied } from '../../../protocol/bytes/byte-views.js';
+import { compareBytes } from '../../../protocol/bytes/bytes.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 import { RecordList, RecordPlace } from './record-list.js';

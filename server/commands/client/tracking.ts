@@ -1,6 +1,7 @@
 /** Client-side caching: CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. */
 import { command } from '../../../datatypes/command/command.js';
-import { copied, equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { copied } from '../../../protocol/bytes/byte-views.js';
+import { equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import {
   BROADCAST_SWITCHED,
   BROADCAST_WITH_OPTIONS,

@@ -11,7 +11,7 @@ import {
 } from '../../../datatypes/sorted-set/operations.js';
 import { openSortedSet } from '../../../datatypes/sorted-set/value.js';
 import { NONE } from '../../../datatypes/store/arena.js';
-import { copied } from '../../../protocol/bytes/bytes.js';
+import { copied } from '../../../protocol/bytes/byte-views.js';
 import { formatDouble } from '../../../protocol/bytes/doubles.js';
 import { word } from '../../../protocol/spec.js';
 import type { Word } from '../../../protocol/words.js';

@@ -11,7 +11,8 @@ import { type GroupReading, read, replyKey, xreadgroup } from '../../../datatype
 import { releasedOf } from '../../../datatypes/stream/released.js';
 import { readId, replyEntry, writeStream } from '../../../datatypes/stream/shared.js';
 import type { Stream } from '../../../datatypes/stream/value.js';
-import { copied, untilZero } from '../../../protocol/bytes/bytes.js';
+import { copied } from '../../../protocol/bytes/byte-views.js';
+import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { type Count, countOf, minus, plus } from '../../../protocol/bytes/int64.js';
 import { INT64_MAX } from '../../../protocol/bytes/numbers.js';
 import { noSuchKeyOrGroup } from '../../../protocol/refusals/streams.js';
