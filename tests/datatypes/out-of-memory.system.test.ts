@@ -86,14 +86,15 @@ const contents = (server: ValkeyServer) => dataDigest(server.engine.context.keys
  * number if the failure occurred.
  */
 function refuseAfter({ engine }: ValkeyServer, count: number): () => number {
-  const { makePage } = engine.context.arena.pool;
+  const { pool } = engine.context.arena;
+  const { take } = pool;
   let left = count;
-  engine.context.arena.pool.makePage = (bytes, isShared) => {
+  pool.take = (bytes, prefersMapped) => {
     if (bytes > MIB && left-- === 0) throw new RangeError('Array buffer allocation failed');
-    return makePage(bytes, isShared);
+    return take.call(pool, bytes, prefersMapped);
   };
   return () => {
-    engine.context.arena.pool.makePage = makePage;
+    pool.take = take;
     return left;
   };
 }
