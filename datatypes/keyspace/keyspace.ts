@@ -1,5 +1,6 @@
 /** The keyspace of one server: its databases, and the memory, clock and background work that they share. */
 
+import { NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import type { Clock } from '../clock.js';
 import { HeapGuard } from '../heap.js';
 import type { Random } from '../random.js';
@@ -190,12 +191,14 @@ export class Keyspace {
 
   /**
    * Drops the singletons whose class has `isView`. Such an object still points into the page that it last read, which
-   * keeps the memory of a deleted value from being collected.
+   * keeps the memory of a deleted value from being collected. The known hashes do the same to a long request.
    */
   forgetViews(): void {
     for (const maker of this.owned.keys()) if ('isView' in maker) this.owned.delete(maker);
     this.lastOwned.maker = null;
     this.lastOwned.instance = null;
+    this.knownKey.bytes = NO_BYTES;
+    this.hash.known.bytes = NO_BYTES;
     for (const database of this.databases) database.forgetView();
   }
 
