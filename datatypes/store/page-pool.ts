@@ -52,6 +52,8 @@ export class PagePool {
   spareBytes = 0;
   /** Total size of the pages that were left to the garbage collector since the last `collect`. */
   droppedBytes = 0;
+  /** The size of the largest of those pages. */
+  largestDroppedBytes = 0;
   /** Allocates a page's memory. Tests replace it to simulate a lack of memory. */
   makePage = systemPage;
 
@@ -117,6 +119,7 @@ export class PagePool {
   /** Leaves a page to the garbage collector. Unlike `recycle`, this is safe while something still reads it. */
   drop(page: ArrayBufferLike): void {
     this.droppedBytes += page.byteLength;
+    this.largestDroppedBytes = Math.max(this.largestDroppedBytes, page.byteLength);
     if (!types.isSharedArrayBuffer(page)) this.ordinaryBytes -= page.byteLength;
   }
 
@@ -166,6 +169,7 @@ export class PagePool {
   /** Returns the dropped pages to the system. This is a full garbage collection, which takes some milliseconds. */
   collect(): void {
     this.droppedBytes = 0;
+    this.largestDroppedBytes = 0;
     collectGarbage();
   }
 }

@@ -6,12 +6,12 @@ import type { ServerContext } from '../context/context.js';
 const IDLE_MS = 5000;
 /** The same, while the pages exceed `maxmemory`. */
 const IDLE_AT_LIMIT_MS = 250;
-/** The minimum amount of memory that is worth a pause. */
-const WORTHWHILE_BYTES = 16 * 1024 * 1024;
+/** The minimum amount of memory that is worth a collection, which also makes V8 discard some optimized code. */
+const WORTHWHILE_BYTES = 64 * 1024 * 1024;
 /** The same as a share of `maxmemory`, while the pages exceed it. */
 const WORTHWHILE_SHARE = 0.02;
-/** Defragmentation releases the pages that it has emptied without waiting, once they amount to this much. */
-const MAX_EMPTIED_BYTES = 64 * 1024 * 1024;
+/** A view may keep a page of up to this size alive. Dropping the views is costly: V8 then recompiles most commands. */
+const MAX_PINNED_BYTES = 32 * 1024 * 1024;
 
 export class GarbageCollection {
   private readonly context: ServerContext;
@@ -47,7 +47,7 @@ export class GarbageCollection {
   }
 
   private collect(): void {
-    this.context.keyspace.forgetViews();
+    if (this.pool.largestDroppedBytes > MAX_PINNED_BYTES) this.context.keyspace.forgetViews();
     this.pool.collect();
   }
 
@@ -59,6 +59,6 @@ export class GarbageCollection {
 
   /** Like `purge`, if there is much to release. At the limit, the pages will soon be needed again. */
   purgeMuch(): void {
-    if (!this.isLimitReached && this.pool.idleBytes >= MAX_EMPTIED_BYTES) this.purge();
+    if (!this.isLimitReached && this.pool.idleBytes >= WORTHWHILE_BYTES) this.purge();
   }
 }
