@@ -1,6 +1,8 @@
 /**
  * The specification of a command: what COMMAND and COMMAND DOCS reply, ACL categories, arity, and where its keys are.
  */
+import type { Refusal } from './refusals/refusal.js';
+import type { Change } from './versions.js';
 
 export type CommandGroup =
   | 'string'
@@ -96,6 +98,10 @@ export interface ArgumentSpec {
   readonly token?: string;
   readonly summary?: string;
   readonly since?: string;
+  /** See `Versioned`. @internal */
+  readonly actualSince?: string;
+  /** See `Versioned`. @internal */
+  readonly redisSince?: string;
   readonly deprecatedSince?: string;
   readonly keySpec?: number;
   readonly optional?: boolean;
@@ -114,6 +120,10 @@ export interface CommandSpec {
   /** The module that added the command. If set, `acl` lists all of its categories. */
   readonly module?: string;
   readonly since: string;
+  /** See `Versioned`. @internal */
+  readonly actualSince?: string;
+  /** See `Versioned`. @internal */
+  readonly redisSince?: string;
   /** The number of arguments, including the command name. A negative value means at least that many. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
@@ -130,6 +140,10 @@ export interface CommandSpec {
   readonly internal?: boolean;
   /** Changes by version. */
   readonly history?: readonly (readonly [since: string, change: string])[];
+  /** The changes that a pinned version undoes. @internal */
+  readonly changes?: readonly Change[];
+  /** The error of older versions for an option that they lack. Default: a syntax error. @internal */
+  readonly optionError?: Refusal;
 }
 
 /** A key at argument `index`, or every `step`th argument from there to `last` (negative: counted from the end). */

@@ -46,15 +46,18 @@ export class ReplyValues {
   private readonly reply: ReplyWriter;
   /** Whether the script called `redis.setresp(3)`: only then are booleans written as such. */
   private readonly hasBooleans: boolean;
+  /** Whether `big_number` and `verbatim_string` are special fields, as they are since Redis 7.0. */
+  private readonly hasAllTypes: boolean;
   private readonly openTables: OpenTable[] = [];
   /** Errors written, except those of `errorsCountedBefore`. */
   readonly errors: Refusal[] = [];
   /** Number of errors written that a command had made, and that were counted then. */
   errorsCountedBefore = 0;
 
-  constructor(reply: ReplyWriter, hasBooleans: boolean) {
+  constructor(reply: ReplyWriter, hasBooleans: boolean, hasAllTypes = true) {
     this.reply = reply;
     this.hasBooleans = hasBooleans;
+    this.hasAllTypes = hasAllTypes;
   }
 
   write(value: LuaValue): void {
@@ -121,6 +124,7 @@ export class ReplyValues {
     if (map instanceof Table) return this.pairs(map, 'map', slots);
     const set = table.getString('set');
     if (set instanceof Table) return this.pairs(set, 'set', slots);
+    if (!this.hasAllTypes) return this.array(table, slots);
     const digits = table.getString('big_number');
     if (typeof digits === 'string') return reply.bigNumber(oneLine(digits));
     const verbatim = table.getString('verbatim_string');

@@ -16,6 +16,7 @@ const LATE_CHUNKS = {
     'server/scripting/debugger/session.ts',
   ],
   redis: ['server/redis/commands/redis.ts'],
+  versions: ['server/versions/pinned-version.ts'],
   json: ['modules/json/module.ts'],
   regex: ['modules/json/regex/regex.ts'],
   bloom: ['modules/bloom/module.ts'],

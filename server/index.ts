@@ -19,11 +19,11 @@ import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 import { readAddress } from './in-process/connection/address.js';
 import { guardAddresses, releaseAddress } from './in-process/connection/claimed-addresses.js';
-import { givenValue } from './in-process/engine.js';
 import { LocalNetwork } from './in-process/network/local-network.js';
 import {
   CLUSTER_OPTIONS,
   type ClusterOptions,
+  emulateOf,
   SENTINEL_OPTIONS,
   SERVER_OPTIONS,
   type SentinelOptions,
@@ -39,6 +39,7 @@ export type { SlotRange } from '../datatypes/store/slots/slots.js';
 export { type TimerGlobals, TimersClock } from '../datatypes/timers-clock.js';
 export type { Answer } from '../protocol/answer.js';
 export { ReplyError, type ReplyValue } from '../protocol/reply-decoder.js';
+export type { Emulate } from './config/parameters/emulate.js';
 export type { StartedCluster } from './in-process/cluster/start.js';
 export { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 export type { CommandHistory, SentCommand } from './in-process/command-history.js';
@@ -149,10 +150,7 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
   const clock = clockOf(options.clock ?? replicaOf?.clock ?? 'system');
   const network = replicaOf?.network ?? options.network ?? new LocalNetwork(clock);
   const modules = options.modules ?? (replicaOf && modulesOf(replicaOf));
-  const emulate =
-    options.emulate ??
-    givenValue(options.config, 'emulate')?.toString() ??
-    replicaOf?.engine.context.emulation.name;
+  const emulate = emulateOf(options);
   const server = new ValkeyServer({
     ...options,
     clock,
@@ -188,7 +186,11 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Valke
 export function startCluster(options: ClusterOptions = {}): StartedCluster {
   guardAddresses(options);
   checkOptions('start a cluster', options, CLUSTER_OPTIONS);
-  return startNodes(options, clockOf(options.clock ?? 'system'), COMMANDS);
+  return startNodes(
+    { ...options, emulate: emulateOf(options) },
+    clockOf(options.clock ?? 'system'),
+    COMMANDS,
+  );
 }
 
 /**
@@ -215,7 +217,8 @@ export async function createSentinel<C extends Clock = Clock>(
     throw invalid('authUser needs authPass');
   }
   const commands = sentinelCommands(COMMANDS);
-  const sentinel = new ValkeySentinel({ ...options, data: {}, clock, commands, network }, options);
+  const setup = { ...options, data: {}, clock, commands, emulate: emulateOf(options), network };
+  const sentinel = new ValkeySentinel(setup, options);
   await sentinel.begin();
   try {
     await sentinel.watch();

@@ -92,6 +92,11 @@ export class ServerCall extends ClientCall {
     this.server = server;
   }
 
+  /** The commands as they are described to this client. */
+  get commands(): CommandTable {
+    return this.server.dialectCommands.pinnedFor(this.client)?.commands ?? this.server.commands;
+  }
+
   override get mayReadAllKeys(): boolean {
     const { client, entry, request, server } = this;
     return entry === null || server.access.mayReadAll(client, entry, request);

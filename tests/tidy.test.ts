@@ -89,6 +89,7 @@ const LAYERS = [
   'server/clients/state',
   'server/clients',
   'server/redis/commands',
+  'server/versions',
   'server/redis',
   'server/pubsub',
   'server/client-tracking',

@@ -51,7 +51,7 @@ export interface CommandEvent extends Moment {
   readonly fault: string;
 }
 
-/** An expiry, a restart, or the start or end of a fault. */
+/** An expiry, a restart, the start or end of a fault, or the version that a rejected request needs. */
 export interface NoteEvent extends Moment {
   readonly kind: 'note';
   readonly text: string;

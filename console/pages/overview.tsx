@@ -88,7 +88,12 @@ function Charts({ info, points }: { info: InfoFields; points: readonly Point[] }
 
 function commonFacts(info: InfoFields): [string, string][] {
   return [
-    ['Version', `Valkey ${info.get('valkey_version') ?? info.get('redis_version')}`],
+    [
+      'Version',
+      info.has('valkey_version')
+        ? `Valkey ${info.get('valkey_version')}`
+        : `Redis ${info.get('redis_version')}`,
+    ],
     ['Uptime', duration(Number(info.get('uptime_in_seconds')) * 1000)],
   ];
 }

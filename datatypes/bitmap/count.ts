@@ -2,6 +2,7 @@
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { BIT_NOT_BINARY } from '../../protocol/refusals/strings.js';
 import { block, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
+import type { Change } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { isReversed, readPosition } from '../command/options.js';
@@ -73,6 +74,8 @@ function lastBit({ last, unitBits }: Range, length: number): number {
   return (unit + 1) * unitBits - 1;
 }
 
+const EARLY_PARSING: Change = { since: '8.0.0', redisSince: '7.4.0', needsKeyOfType: 'string' };
+
 export const bitcount = command(
   {
     name: 'bitcount',
@@ -83,6 +86,10 @@ export const bitcount = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), RANGE_ARGS],
     complexity: 'O(N)',
+    changes: [
+      EARLY_PARSING,
+      { since: '8.0.0', form: { title: 'without an end', has: ['start'], omits: 'end' } },
+    ],
     summary: 'Counts the 1 bits in a string or a range of it.',
   },
   (call) => {
@@ -109,6 +116,7 @@ export const bitpos = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), integer('bit'), RANGE_ARGS],
     complexity: 'O(N)',
+    changes: [EARLY_PARSING],
     summary: 'Returns the offset of the first 1 or 0 bit in a string or a range of it.',
   },
   (call) => {

@@ -5,6 +5,7 @@
 
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
+import type { Versioned } from '../../protocol/versions.js';
 import type { Words } from '../../protocol/words.js';
 import type { Clock } from '../clock.js';
 import { HeapBytes, type HeapGuard } from '../heap.js';
@@ -124,6 +125,11 @@ export abstract class Call extends RequestArguments {
    * Other primaries and the AOF have Valkey's semantics in both modes.
    */
   get speaksRedis(): boolean {
+    return false;
+  }
+
+  /** Whether the request is for a pinned version that is older than `change`. Prefer data in `CommandSpec.changes`. */
+  predates(_change: Versioned): boolean {
     return false;
   }
 

@@ -7,7 +7,14 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { addMembers, notifyAdded, ZaddOption, type ZaddRequest } from '../sorted-set/add.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { readSortedSet } from '../sorted-set/value.js';
-import { distance, formatDistance, preciseDistance, readUnit, UNIT_ARGUMENT } from './distance.js';
+import {
+  distance,
+  formatDistance,
+  preciseDistance,
+  readUnit,
+  UNIT_ARGUMENT,
+  UPPERCASE_UNITS,
+} from './distance.js';
 import { firstScore, geohashAt, geohashText, type Position, positionOfScore } from './geohash.js';
 import { GEO_RADIUS_COMMANDS } from './georadius.js';
 import { GEO_SEARCH_COMMANDS } from './geosearch.js';
@@ -92,6 +99,7 @@ const geodist = command(
     keys: [key(1, ['RO', 'access'])],
     args: [keyArg(), text('member1'), text('member2'), optional(UNIT_ARGUMENT)],
     complexity: 'O(1)',
+    changes: [UPPERCASE_UNITS],
     summary: 'Calculates the distance between two members.',
   },
   (call) => {

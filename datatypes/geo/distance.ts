@@ -3,6 +3,7 @@
 import { toFixed } from '../../protocol/bytes/doubles.js';
 import { UNSUPPORTED_UNIT } from '../../protocol/refusals/geo.js';
 import { oneOf, word } from '../../protocol/spec.js';
+import type { Change } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import type { Position } from './geohash.js';
 import { PRECISE, type Trigonometry } from './trigonometry.js';
@@ -62,6 +63,15 @@ export const isDoubtful = (metres: number, limitM: number): boolean =>
 
 /** The unit in command specs. */
 export const UNIT_ARGUMENT = oneOf('unit', [word('M'), word('KM'), word('FT'), word('MI')]);
+
+export const UPPERCASE_UNITS: Change = {
+  since: '7.0.0',
+  form: {
+    title: 'with an uppercase unit',
+    matches: [/^(?=.?[A-Z])([kK]?[mM]|[fF][tT]|[mM][iI])$/, 'unit'],
+    error: UNSUPPORTED_UNIT,
+  },
+};
 
 const UNITS: readonly (readonly [string, number])[] = [
   ['m', 1],

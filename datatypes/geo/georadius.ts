@@ -10,11 +10,12 @@ import {
   text,
   word,
 } from '../../protocol/spec.js';
+import type { Versioned } from '../../protocol/versions.js';
 import type { RequestArguments } from '../command/arguments.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
 import { readSortedSet } from '../sorted-set/value.js';
-import { UNIT_ARGUMENT } from './distance.js';
+import { UNIT_ARGUMENT, UPPERCASE_UNITS } from './distance.js';
 import { type RadiusForm, readRadiusSearch } from './options.js';
 import { runSearch } from './search.js';
 
@@ -40,7 +41,7 @@ const storeKey = (keyword: string, from: number): KeySpec => ({
 });
 
 /** The options for the contents, number and order of the results. */
-const resultArguments = (anySince: { readonly since?: string }) => [
+const resultArguments = (anySince: Versioned) => [
   word('WITHCOORD', { optional: true }),
   word('WITHDIST', { optional: true }),
   word('WITHHASH', { optional: true }),
@@ -53,7 +54,7 @@ const resultArguments = (anySince: { readonly since?: string }) => [
 ];
 
 const RESULT_ARGUMENTS = resultArguments({ since: '6.2.0' });
-const RESULT_ARGUMENTS_BY_MEMBER = resultArguments({});
+const RESULT_ARGUMENTS_BY_MEMBER = resultArguments({ actualSince: '6.2.0' });
 
 const STORE_ARGUMENT = oneOf(
   'store',
@@ -85,6 +86,7 @@ const georadius = command(
       STORE_ARGUMENT,
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS, { since: '6.2.0', needsKeyOfType: 'zset' }],
     summary: 'Returns or stores the members within a radius of a point.',
   },
   (call) => search(call, { radiusAt: 4, stores: true }),
@@ -108,6 +110,7 @@ const georadiusRo = command(
       ...RESULT_ARGUMENTS,
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS, { since: '6.2.0', needsKeyOfType: 'zset' }],
     summary: 'Returns the members within a radius of a point.',
   },
   (call) => search(call, { radiusAt: 4, stores: false }),
@@ -130,6 +133,7 @@ const georadiusbymember = command(
       STORE_ARGUMENT,
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS, { since: '7.0.0', needsKeyOfType: 'zset' }],
     summary: 'Returns or stores the members within a radius of another member.',
   },
   (call) => search(call, { radiusAt: 3, stores: true }),
@@ -152,6 +156,7 @@ const georadiusbymemberRo = command(
       ...RESULT_ARGUMENTS_BY_MEMBER,
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS, { since: '7.0.0', needsKeyOfType: 'zset' }],
     summary: 'Returns the members within a radius of another member.',
   },
   (call) => search(call, { radiusAt: 3, stores: false }),

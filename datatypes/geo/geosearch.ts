@@ -2,7 +2,7 @@
 import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Command, command } from '../command/command.js';
 import { readSortedSet } from '../sorted-set/value.js';
-import { UNIT_ARGUMENT } from './distance.js';
+import { UNIT_ARGUMENT, UPPERCASE_UNITS } from './distance.js';
 import { readSearch } from './options.js';
 import { runSearch } from './search.js';
 
@@ -53,6 +53,7 @@ const geosearch = command(
       word('WITHHASH', { optional: true }),
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS],
     summary: 'Returns the members inside a circle, a box or a polygon.',
   },
   (call) => {
@@ -77,6 +78,7 @@ const geosearchstore = command(
       word('STOREDIST', { optional: true }),
     ],
     complexity: COMPLEXITY,
+    changes: [UPPERCASE_UNITS],
     summary: 'Stores the members inside a circle, a box or a polygon as a sorted set.',
   },
   (call) => {

@@ -46,6 +46,7 @@ const hexpire = command(
     ...EXPIRE_SPEC,
     name: 'hexpire',
     since: '9.0.0',
+    redisSince: '7.4.0',
     args: [
       keyArg(),
       integer('seconds'),
@@ -65,11 +66,13 @@ const hpexpire = command(
     ...EXPIRE_SPEC,
     name: 'hpexpire',
     since: '9.0.0',
+    redisSince: '7.4.0',
     args: [
       keyArg(),
       integer('milliseconds'),
       oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
         since: '9.0.0',
+        redisSince: '7.4.0',
         optional: true,
       }),
       block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
@@ -87,11 +90,13 @@ const hexpireat = command(
     ...EXPIRE_SPEC,
     name: 'hexpireat',
     since: '9.0.0',
+    redisSince: '7.4.0',
     args: [
       keyArg(),
       integer('unix-time-seconds'),
       oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
         since: '9.0.0',
+        redisSince: '7.4.0',
         optional: true,
       }),
       block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
@@ -109,11 +114,13 @@ const hpexpireat = command(
     ...EXPIRE_SPEC,
     name: 'hpexpireat',
     since: '9.0.0',
+    redisSince: '7.4.0',
     args: [
       keyArg(),
       integer('unix-time-milliseconds'),
       oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
         since: '9.0.0',
+        redisSince: '7.4.0',
         optional: true,
       }),
       block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
@@ -200,6 +207,7 @@ const hpersist = command(
     name: 'hpersist',
     group: 'hash',
     since: '9.0.0',
+    redisSince: '7.4.0',
     arity: -5,
     flags: ['fast', 'write'],
     keys: [key(1, ['RW', 'update'])],

@@ -19,9 +19,10 @@ export const hscan = command(
       integer('cursor'),
       pattern('pattern', { token: 'MATCH', optional: true }),
       integer('count', { token: 'COUNT', optional: true }),
-      word('NOVALUES', { optional: true }),
+      word('NOVALUES', { actualSince: '8.0.0', redisSince: '7.4.0', optional: true }),
     ],
     complexity: 'O(COUNT) for one call; O(N) to scan all N elements.',
+    changes: [{ since: '8.0.0', redisSince: '7.4.0', needsKeyOfType: 'hash' }],
     summary: 'Returns the next batch of hash fields for a cursor.',
   },
   (call) => {

@@ -107,6 +107,7 @@ const help = command(
     name: 'object|help',
     group: 'generic',
     since: '6.2.0',
+    actualSince: '6.0.0',
     arity: 2,
     flags: ['loading', 'stale'],
     acl: ['keyspace'],

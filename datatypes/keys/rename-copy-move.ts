@@ -174,6 +174,7 @@ export const move = command(
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [keyArg(), integer('db'), word('REPLACE', { since: '9.2.0', optional: true })],
     complexity: 'O(1)',
+    changes: [{ since: '9.2.0', arity: 3 }],
     summary: 'Transfers a key to another database. Overwrites an existing key only with REPLACE.',
   },
   (call) => call.reply.integer(moveKey(call) ? 1 : 0),

@@ -110,8 +110,10 @@ function readType(call: Call, i: number): Type {
   const name = call.text(i);
   const wanted = (call.speaksRedis ? storedTypeName(name) : name).toLowerCase();
   const index = call.keyspace.typeNames.findIndex((one) => one.toLowerCase() === wanted);
-  if (index < 0) throw unknownTypeName(name);
-  return index as Type;
+  if (index >= 0) return index as Type;
+  // In older versions, an unknown type matches no key.
+  if (call.predates({ since: '8.0.0' })) return call.keyspace.typeNames.length as Type;
+  throw unknownTypeName(name);
 }
 
 /** Whether `bytes[start, end)` matches the MATCH pattern, if there is one. */

@@ -1,5 +1,6 @@
 /** Commands that move an element from one list to another: LMOVE, RPOPLPUSH and their blocking forms. */
 import { double, key, keyArg, oneOf, word } from '../../protocol/spec.js';
+import { BLOCKING_IN_SCRIPTS } from '../command/blocking.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { readTimeout } from '../command/options.js';
@@ -70,6 +71,7 @@ export const blmove = command(
       double('timeout'),
     ],
     complexity: 'O(1)',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Like LMOVE, but blocks while the source list is empty.',
   },
   (call) => {
@@ -93,6 +95,7 @@ export const brpoplpush = command(
     keys: [key(1, ['RW', 'access', 'delete']), key(2, ['RW', 'insert'])],
     args: [keyArg('source'), keyArg('destination', { keySpec: 1 }), double('timeout')],
     complexity: 'O(1)',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Like RPOPLPUSH, but blocks while the source list is empty.',
   },
   (call) => {

@@ -7,7 +7,7 @@ import {
   wrongArity,
 } from '../../protocol/refusals/common.js';
 import { double, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
-import { blockForKeys } from '../command/blocking.js';
+import { BLOCKING_IN_SCRIPTS, blockForKeys } from '../command/blocking.js';
 import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { readPositive, readTimeout } from '../command/options.js';
@@ -25,6 +25,7 @@ export const lpop = command(
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N popped elements.',
+    changes: [{ since: '6.2.0', arity: 2 }],
     summary: 'Pops elements from the head of a list.',
   },
   (call) => pop(call, 'lpop', End.head),
@@ -41,6 +42,7 @@ export const rpop = command(
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), integer('count', { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N popped elements.',
+    changes: [{ since: '6.2.0', arity: 2 }],
     summary: 'Pops elements from the tail of a list.',
   },
   (call) => pop(call, 'rpop', End.tail),
@@ -210,6 +212,7 @@ export const blpop = command(
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(K) for K keys.',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Pops the head of the first non-empty list. Blocks while all are empty.',
   },
   (call) => popOrWait(call, End.head),
@@ -225,6 +228,7 @@ export const brpop = command(
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(K) for K keys.',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Pops the tail of the first non-empty list. Blocks while all are empty.',
   },
   (call) => popOrWait(call, End.tail),

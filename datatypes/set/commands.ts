@@ -99,6 +99,7 @@ const sismember = command(
     keys: [key(1, ['RO'])],
     args: [keyArg(), text('member'), word('XX', { since: '9.2.0', optional: true })],
     complexity: 'O(1)',
+    changes: [{ since: '9.2.0', arity: 3 }],
     summary: 'Checks whether a set contains a member. With XX, returns -1 for a missing key.',
   },
   (call) => {

@@ -27,6 +27,7 @@ import {
   pattern,
   word,
 } from '../../protocol/spec.js';
+import type { Change } from '../../protocol/versions.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
@@ -45,6 +46,29 @@ const PREFIX_BYTES = 6;
 
 /** The pattern for the element itself. */
 const ELEMENT = readPattern(Buffer.from('#'));
+
+const PATTERNS_IN_CLUSTER: readonly Change[] = [
+  {
+    since: '8.0.0',
+    redisSince: '7.4.0',
+    form: {
+      title: 'with BY in a cluster',
+      matches: [/\*/, 'by-pattern'],
+      onlyIn: 'cluster',
+      error: SORT_BY_IN_CLUSTER,
+    },
+  },
+  {
+    since: '8.0.0',
+    redisSince: '7.4.0',
+    form: {
+      title: 'with GET in a cluster',
+      has: ['get-pattern'],
+      onlyIn: 'cluster',
+      error: SORT_GET_IN_CLUSTER,
+    },
+  },
+];
 
 const ARGUMENTS: readonly ArgumentSpec[] = [
   keyArg(),
@@ -87,6 +111,7 @@ const sort = command(
     keys: [key(1, ['RO', 'access']), PATTERN_KEYS, STORE_KEY],
     args: [...ARGUMENTS, keyArg('destination', { token: 'STORE', optional: true, keySpec: 2 })],
     complexity: COMPLEXITY,
+    changes: PATTERNS_IN_CLUSTER,
     summary:
       'Sorts the elements of a list, set or sorted set, and returns them or stores them as a list.',
   },
@@ -105,6 +130,7 @@ const sortRo = command(
     keys: [key(1, ['RO', 'access']), PATTERN_KEYS],
     args: ARGUMENTS,
     complexity: COMPLEXITY,
+    changes: PATTERNS_IN_CLUSTER,
     summary: 'Like SORT, but read-only: it has no STORE option.',
   },
   (call) => sortKey(call, false),

@@ -6,7 +6,7 @@ import {
   SYNTAX_ERROR,
 } from '../../protocol/refusals/common.js';
 import { double, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
-import { blockForKeys } from '../command/blocking.js';
+import { BLOCKING_IN_SCRIPTS, blockForKeys } from '../command/blocking.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPositive, readTimeout } from '../command/options.js';
@@ -219,6 +219,7 @@ const bzpopmin = command(
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(log N) for a set of N members.',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Pops the member with the lowest score. Blocks while all the sets are empty.',
   },
   (call) => popOneOrWait(call, 'min'),
@@ -234,6 +235,7 @@ const bzpopmax = command(
     keys: [key(1, ['RW', 'access', 'delete'], -2)],
     args: [keyArg('key', { multiple: true }), double('timeout')],
     complexity: 'O(log N) for a set of N members.',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: 'Pops the member with the highest score. Blocks while all the sets are empty.',
   },
   (call) => popOneOrWait(call, 'max'),

@@ -65,6 +65,10 @@ export const xadd = command(
       block('data', [text('field'), text('value')], { multiple: true }),
     ],
     complexity: 'O(1), plus the cost of XTRIM if it trims.',
+    changes: [
+      { since: '7.0.0', form: { title: 'with an ID of the form <ms>-*', matches: [/-\*$/, 'id'] } },
+    ],
+    optionError: INVALID_STREAM_ID,
     summary: 'Appends an entry to a stream, creating the stream if necessary.',
   },
   (call) => {

@@ -38,6 +38,8 @@ const AUTOCLAIM_COUNT = 100;
 const MAX_COUNT = 2n ** 63n / 16n - 1n;
 /** From this COUNT on, Valkey fails to allocate the memory for the IDs. */
 const TOO_LARGE_COUNT = 2 ** 43;
+/** Before this version, the reply had a nil for each deleted entry. XAUTOCLAIM now lists their IDs separately. */
+const DELETED_ENTRIES = { since: '7.0.0', reply: ['2'] };
 
 interface Claim {
   readonly stream: Stream;
@@ -111,6 +113,9 @@ export const xclaim = command(
         if (!isPending) continue;
         dropDeleted(call, group, place, id);
         dropped++;
+        if (!call.predates(DELETED_ENTRIES)) continue;
+        replyClaimed(call, claim, id);
+        entries++;
         continue;
       }
       if (!isPending && !options.force) continue;
@@ -148,6 +153,7 @@ export const xautoclaim = command(
       word('JUSTID', { optional: true }),
     ],
     complexity: 'O(COUNT × log N) for N pending entries.',
+    changes: [DELETED_ENTRIES],
     summary: 'Scans for idle pending entries and transfers them to a consumer.',
   },
   (call) => {
@@ -195,7 +201,7 @@ function replyAutoClaim(call: Call, claim: Claim, place: RecordPlace, count: num
     if (claimed.length + deleted.length === count) break;
     pending.readId(place, id);
     if (!stream.find(id)) {
-      deleted.push(new StreamId().copy(id));
+      (call.predates(DELETED_ENTRIES) ? claimed : deleted).push(new StreamId().copy(id));
       dropDeleted(call, group, place, id);
       continue;
     }
@@ -214,6 +220,7 @@ function replyClaimed(call: Call, claim: Claim, id: StreamId): void {
   const { stream, justIds } = claim;
   if (justIds) replyId(call, id);
   else if (stream.find(id)) replyEntry(call, stream.node);
+  else call.reply.nil();
 }
 
 /** The stream, and its group named in argument 2. @throws {Refusal} noSuchKeyOrGroup. */

@@ -171,6 +171,7 @@ export function deleteEntries(call: Call, groupAt: number, read = readRequest): 
 const SHARED = {
   group: 'stream',
   since: '9.2.0',
+  redisSince: '8.2.0',
   flags: ['fast', 'write'],
   keys: [key(1, ['RW', 'update'])],
   complexity: 'O(M G log N) for M of N entries and G groups; without G for KEEPREF.',

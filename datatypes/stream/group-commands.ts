@@ -34,9 +34,15 @@ const create = command(
       text('group'),
       oneOf('id-selector', [text('id'), word('$', { name: 'new-id' })]),
       word('MKSTREAM', { optional: true }),
-      integer('entriesread', { token: 'ENTRIESREAD', displayText: 'entries-read', optional: true }),
+      integer('entriesread', {
+        token: 'ENTRIESREAD',
+        actualSince: '7.0.0',
+        displayText: 'entries-read',
+        optional: true,
+      }),
     ],
     complexity: 'O(1)',
+    optionError: wrongSubcommandArity('CREATE', 'XGROUP'),
     summary: 'Adds a consumer group to a stream.',
   },
   (call) => {
@@ -74,9 +80,15 @@ const setid = command(
       keyArg(),
       text('group'),
       oneOf('id-selector', [text('id'), word('$', { name: 'new-id' })]),
-      integer('entriesread', { token: 'ENTRIESREAD', displayText: 'entries-read', optional: true }),
+      integer('entriesread', {
+        token: 'ENTRIESREAD',
+        actualSince: '7.0.0',
+        displayText: 'entries-read',
+        optional: true,
+      }),
     ],
     complexity: 'O(1)',
+    changes: [{ since: '7.0.0', arity: 5 }],
     summary: 'Sets the ID after which a consumer group continues reading.',
   },
   (call) => {

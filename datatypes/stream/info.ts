@@ -33,6 +33,17 @@ const stream = command(
       }),
     ],
     complexity: 'O(1)',
+    changes: [
+      {
+        since: '7.0.0',
+        reply: ['max-deleted-entry-id', 'entries-added', 'recorded-first-entry-id'],
+      },
+      { since: '7.0.0', reply: ['groups.*.entries-read', 'groups.*.lag'] },
+      { since: '7.2.0', reply: ['groups.*.consumers.*.active-time'] },
+      { redisSince: '8.6.0', reply: ['idmp-duration', 'idmp-maxsize', 'pids-tracked'] },
+      { redisSince: '8.6.0', reply: ['iids-tracked', 'iids-added', 'iids-duplicates'] },
+      { redisSince: '8.8.0', reply: ['groups.*.nacked-count'] },
+    ],
     summary: 'Describes a stream. FULL includes its entries and consumer groups.',
   },
   (call) => {
@@ -57,6 +68,7 @@ const groups = command(
     keys: [key(2, ['RO', 'access'])],
     args: [keyArg()],
     complexity: 'O(1)',
+    changes: [{ since: '7.0.0', reply: ['*.entries-read', '*.lag'] }],
     summary: "Describes a stream's consumer groups.",
   },
   (call) => {
@@ -87,6 +99,7 @@ const consumers = command(
     keys: [key(2, ['RO', 'access'])],
     args: [keyArg(), text('group')],
     complexity: 'O(1)',
+    changes: [{ since: '7.2.0', reply: ['*.inactive'] }],
     summary: 'Describes the consumers of a group.',
   },
   (call) => {

@@ -10,7 +10,7 @@ import { StreamId } from '../store/encodings/stream-id.js';
 import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';
 import { StreamReports } from './released.js';
-import { readEnd, readStart, readStream, replyId, scratchOf } from './shared.js';
+import { EXCLUSIVE_RANGES, readEnd, readStart, readStream, replyId, scratchOf } from './shared.js';
 
 export const xpending = command(
   {
@@ -38,6 +38,7 @@ export const xpending = command(
     ],
     complexity:
       'O(N) for N examined entries: those in the reply, and those that IDLE rules out. The summary takes O(C) for C consumers.',
+    changes: [EXCLUSIVE_RANGES],
     summary: 'Returns the entries that were delivered to a group and not acknowledged.',
   },
   (call) => {

@@ -15,6 +15,7 @@ import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import {
+  EXCLUSIVE_RANGES,
   readEnd,
   readId,
   readStart,
@@ -55,6 +56,7 @@ export const xrange = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(log N + M) to return M of N entries.',
+    changes: [EXCLUSIVE_RANGES],
     summary: 'Returns the entries between two IDs.',
   },
   (call) => replyRange(call, 2, 3, false),
@@ -76,6 +78,7 @@ export const xrevrange = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(log N + M) to return M of N entries.',
+    changes: [EXCLUSIVE_RANGES],
     summary: 'Returns the entries between two IDs, newest first.',
   },
   (call) => replyRange(call, 3, 2, true),
@@ -125,6 +128,7 @@ export const xsetid = command(
       text('max-deleted-id', { token: 'MAXDELETEDID', since: '7.0.0', optional: true }),
     ],
     complexity: 'O(1)',
+    changes: [{ since: '7.0.0', arity: 3 }],
     summary: 'Sets the last ID of a stream, and its counters.',
   },
   (call) => {

@@ -2,6 +2,7 @@
 
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
+  blockFromScript,
   INVALID_STREAM_ID,
   MISSING_GROUP,
   meaninglessId,
@@ -12,6 +13,7 @@ import {
   XREAD_NOACK,
 } from '../../protocol/refusals/streams.js';
 import { block, integer, keyArg, text, word } from '../../protocol/spec.js';
+import type { Change } from '../../protocol/versions.js';
 import { blockForKeys } from '../command/blocking.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
@@ -73,6 +75,19 @@ interface Source {
   readonly wantsNew: boolean;
 }
 
+function blockInScripts(name: string): Change {
+  return {
+    since: '8.0.0',
+    redisSince: '7.4.0',
+    form: {
+      title: 'with BLOCK in a script',
+      has: ['milliseconds'],
+      onlyIn: 'script',
+      error: blockFromScript(name),
+    },
+  };
+}
+
 export const xread = command(
   {
     name: 'xread',
@@ -95,6 +110,14 @@ export const xread = command(
       }),
     ],
     complexity: '',
+    changes: [
+      blockInScripts('xread'),
+      {
+        since: '8.0.0',
+        redisSince: '7.4.0',
+        form: { title: 'with the ID +', matches: [/^\+$/, 'id'], error: INVALID_STREAM_ID },
+      },
+    ],
     summary: 'Reads stream entries after the given IDs, optionally blocking until one arrives.',
   },
   (call) => read(call, false),
@@ -124,6 +147,7 @@ export const xreadgroup = command(
       }),
     ],
     complexity: 'O(log N + M) for each stream, to deliver M of its N entries.',
+    changes: [blockInScripts('xreadgroup')],
     summary: 'Delivers new entries to a consumer in a group, or rereads its pending entries.',
   },
   (call) => read(call, true),

@@ -6,6 +6,7 @@ import {
   INVALID_RANGE_START,
   INVALID_STREAM_ID,
 } from '../../protocol/refusals/streams.js';
+import type { Change } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { filled } from '../store/collection.js';
@@ -122,3 +123,12 @@ function replyShown(call: Call, node: StreamNode): void {
   if (pack.isInteger) call.reply.bulk(pack.source, pack.start, pack.end);
   else call.reply.bulkFrom(pack.block, pack.source, pack.start, pack.end);
 }
+
+export const EXCLUSIVE_RANGES: Change = {
+  since: '6.2.0',
+  form: {
+    title: 'with an exclusive range',
+    matches: [/^\(/, 'start', 'end'],
+    error: INVALID_STREAM_ID,
+  },
+};

@@ -230,6 +230,7 @@ export const xtrim = command(
       ]),
     ],
     complexity: 'O(N) for N removed nodes, each of up to stream-node-max-entries entries.',
+    changes: [{ since: '6.2.0', needsKeyOfType: 'stream' }],
     summary: 'Trims a stream by deleting its oldest entries.',
   },
   (call) => {

@@ -62,8 +62,8 @@ export const set = command(
         [
           word('NX', { since: '2.6.12' }),
           word('XX', { since: '2.6.12' }),
-          text('comparison-value', { token: 'IFEQ', since: '8.1.0' }),
-          text('other-value', { token: 'IFNE', since: '9.2.0' }),
+          text('comparison-value', { token: 'IFEQ', since: '8.1.0', redisSince: '8.4.0' }),
+          text('other-value', { token: 'IFNE', since: '9.2.0', redisSince: '8.4.0' }),
         ],
         { optional: true },
       ),
@@ -81,6 +81,7 @@ export const set = command(
       ),
     ],
     complexity: 'O(1)',
+    changes: [{ since: '7.0.0', form: { title: 'with both NX and GET', has: ['nx', 'get'] } }],
     summary: 'Stores a string at a key, with an optional condition and TTL.',
   },
   (call) => {
@@ -224,6 +225,7 @@ export const delex = command(
     name: 'delex',
     group: 'string',
     since: '9.2.0',
+    redisSince: '8.4.0',
     arity: 4,
     flags: ['write', 'fast'],
     keys: [key(1, ['RM', 'delete'])],

@@ -223,12 +223,13 @@ export const increx = command(
     name: 'increx',
     group: 'string',
     since: '9.2.0',
+    redisSince: '8.8.0',
     arity: -2,
     flags: ['write', 'denyoom', 'fast'],
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [
       keyArg(),
-      oneOf('condition', [word('NX'), word('XX')], { optional: true }),
+      oneOf('condition', [word('NX'), word('XX')], { since: '9.2.0', optional: true }),
       oneOf(
         'increment',
         [integer('integer', { token: 'BYINT' }), double('float', { token: 'BYFLOAT' })],

@@ -30,13 +30,15 @@ interface LcsOptions {
   readonly withMatchLength: boolean;
 }
 
-function readLcsOptions(call: Call): LcsOptions {
+/** Reads the options from argument `from` on. @param inputsAt - For STRALGO: the first of three arguments to skip. */
+export function readLcsOptions(call: Call, from: number, inputsAt = 0): LcsOptions {
   let len = false;
   let idx = false;
   let minMatchLength = 0;
   let withMatchLength = false;
-  for (let i = 3; i < call.argc; i++) {
-    if (call.is(i, 'idx')) idx = true;
+  for (let i = from; i < call.argc; i++) {
+    if (i === inputsAt) i += 2;
+    else if (call.is(i, 'idx')) idx = true;
     else if (call.is(i, 'len')) len = true;
     else if (call.is(i, 'withmatchlen')) withMatchLength = true;
     else if (call.is(i, 'minmatchlen') && i + 1 < call.argc)
@@ -189,18 +191,21 @@ export const lcs = command(
     const second = call.read(2);
     const a = stringBytes(call, first);
     const b = stringBytes(call, second);
-    const options = readLcsOptions(call);
-    const tableBytes = (a.length + 1) * (b.length + 1) * ENTRY_BYTES;
-    if (tableBytes > call.keyspace.settings.protoMaxBulkLen) throw LCS_TOO_LARGE;
-    const table = new LcsTable(a, b, !options.len);
-    if (options.len) call.reply.integer(table.length);
-    else if (options.idx) replyMatches(call, table, options);
-    else call.reply.bulk(table.text());
+    replyLcs(call, a, b, readLcsOptions(call, 3));
   },
 );
 
+export function replyLcs(call: Call, a: Uint8Array, b: Uint8Array, options: LcsOptions): void {
+  const tableBytes = (a.length + 1) * (b.length + 1) * ENTRY_BYTES;
+  if (tableBytes > call.keyspace.settings.protoMaxBulkLen) throw LCS_TOO_LARGE;
+  const table = new LcsTable(a, b, !options.len);
+  if (options.len) call.reply.integer(table.length);
+  else if (options.idx) replyMatches(call, table, options);
+  else call.reply.bulk(table.text());
+}
+
 /** The bytes of a string, not copied; empty for NONE. @throws {Refusal} LCS_NOT_STRINGS */
-function stringBytes(call: Call, ref: Ref): Uint8Array {
+export function stringBytes(call: Call, ref: Ref): Uint8Array {
   const { entries } = call.keyspace;
   if (ref === NONE) return new Uint8Array(0);
   if (entries.type(ref) !== Type.string) throw LCS_NOT_STRINGS;

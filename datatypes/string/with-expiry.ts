@@ -244,6 +244,7 @@ export const msetex = command(
     name: 'msetex',
     group: 'string',
     since: '9.1.0',
+    redisSince: '8.4.0',
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],

@@ -125,3 +125,7 @@ export function invalidClaimArgument(what: string, command: string): Refusal {
 }
 
 export const ID_COUNT_NOT_POSITIVE = refusal('ERR', 'Number of IDs must be a positive integer');
+
+export function blockFromScript(command: string): Refusal {
+  return refusal('ERR', `${command} command is not allowed with BLOCK option from scripts`);
+}

@@ -11,6 +11,10 @@ export const DECREMENT_OVERFLOW = refusal('ERR', 'decrement would overflow');
 export const NOT_FINITE = refusal('ERR', 'increment would produce NaN or Infinity');
 export const INVALID_NUMKEYS = refusal('ERR', 'invalid numkeys value or out of range');
 export const LCS_NOT_STRINGS = refusal('ERR', 'The specified keys must contain string values');
+export const STRALGO_WITHOUT_INPUT = refusal(
+  'ERR',
+  'Please specify two strings: STRINGS or KEYS options are mandatory',
+);
 export const LCS_LEN_AND_IDX = refusal(
   'ERR',
   'If you want both the length and indexes, please just use IDX.',

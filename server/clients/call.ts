@@ -5,6 +5,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
+import type { Versioned } from '../../protocol/versions.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedRequest } from './state/blocked-request.js';
@@ -51,6 +52,10 @@ export class ClientCall extends Call {
     return this.mustObey
       ? emulation.followsRedis && this.client.isPrimary
       : emulation.name === 'redis';
+  }
+
+  override predates(change: Versioned): boolean {
+    return !this.emulation.has(change) && this.client.isVersionChecked;
   }
 
   /** @throws {Refusal} HEAP_FULL, in a command about the server. */

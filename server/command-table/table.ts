@@ -239,17 +239,19 @@ export class CommandTable {
     this.fill();
   }
 
-  /** A table of the same commands, with statistics of its own. */
-  copy(): CommandTable {
+  /** A table of the same commands, with separate statistics. @param convert - Returns null to omit a command. */
+  copy(convert = (command: Command): Command | null => command): CommandTable {
     const copy = new CommandTable([]);
     for (const { command } of this.originals.values()) {
-      if (!command.spec.name.includes('|')) copy.register(new CommandEntry(command));
+      const converted = command.spec.name.includes('|') ? null : convert(command);
+      if (converted !== null) copy.register(new CommandEntry(converted));
     }
     for (const [name, entry] of copy.originals) entry.id = this.originals.get(name)?.id ?? 0;
     copy.idCount = this.idCount;
     copy.categories = this.categories;
     for (const [name, { fullName }] of this.byName) {
-      copy.byName.set(name, copy.originals.get(fullName.toLowerCase()) as CommandEntry);
+      const entry = copy.originals.get(fullName.toLowerCase());
+      if (entry !== undefined) copy.byName.set(name, entry);
     }
     copy.fill();
     return copy;

@@ -20,12 +20,13 @@ import {
 } from '../../protocol/refusals/acl.js';
 import { wrongArity, wrongSubcommandArity } from '../../protocol/refusals/common.js';
 import { integer, oneOf, text, word } from '../../protocol/spec.js';
-import { hasBlanks } from '../acl/invalid-rule.js';
+import type { Change } from '../../protocol/versions.js';
+import { hasBlanks, RuleFault } from '../acl/invalid-rule.js';
 import { heapBytesOf, type Rights } from '../acl/rights.js';
 import { faultOfRoleName } from '../acl/role.js';
 import { splitIntoRules } from '../acl/rules.js';
 import type { Selector } from '../acl/selector.js';
-import { DEFAULT_USER } from '../acl/user.js';
+import { DEFAULT_USER, type User } from '../acl/user.js';
 import type { ServerCall } from '../server.js';
 
 const SHARED = {
@@ -53,14 +54,14 @@ const cat = command(
     summary: 'Lists all ACL category names, or the commands in one category.',
   },
   (call: ServerCall) => {
-    const { reply, server } = call;
+    const { commands, reply } = call;
     if (call.argc > 3) throw wrongSubcommandArity(call.text(1), 'ACL');
-    if (call.argc === 2) return replyTexts(call, server.commands.categories);
+    if (call.argc === 2) return replyTexts(call, commands.categories);
     const category = untilZero(call.word(2));
-    if (!server.commands.categories.includes(category)) {
+    if (!commands.categories.includes(category)) {
       throw unknownAclCategory(call.text(2));
     }
-    const entries = [...server.commands.originals.values()];
+    const entries = [...commands.originals.values()];
     const found = entries.filter(({ categories }) => categories.includes(category));
     reply.array(found.length);
     for (const { fullName } of found) reply.text(fullName);
@@ -81,6 +82,11 @@ function readRules(call: ServerCall): readonly string[] {
   return split.rules;
 }
 
+function newRules(since: string, kind: string, pattern: RegExp): Change {
+  const error = (rule: string) => badAclRule(rule, RuleFault.syntax);
+  return { since, form: { title: `with ${kind}`, matches: [pattern, 'rule'], error } };
+}
+
 const setuser = command(
   {
     ...ADMIN,
@@ -89,6 +95,14 @@ const setuser = command(
     tips: ON_ALL_NODES,
     args: [text('username'), text('rule', { optional: true, multiple: true })],
     complexity: 'O(N) for N rules.',
+    changes: [
+      newRules('6.2.0', 'channel rules', /^(&|(all|reset)channels$)/i),
+      newRules('6.2.0', 'sanitize-payload', /^(skip-)?sanitize-payload$/i),
+      newRules('7.0.0', 'selectors', /^(\(|clearselectors$)/i),
+      newRules('7.0.0', 'read or write key patterns', /^%/),
+      newRules('9.1.0', 'database rules', /^(\((.* )?)?(db=|(all|reset)dbs\b)/i),
+      newRules('9.2.0', 'roles', /^(role=|resetroles$)/i),
+    ],
     summary: 'Applies ACL rules to a user, creating the user if necessary.',
     history: [
       ['6.2.0', 'Rules for channels of Pub/Sub.'],
@@ -99,7 +113,9 @@ const setuser = command(
   (call: ServerCall) => {
     const name = call.text(2);
     if (hasBlanks(name)) throw BAD_USER_NAME;
-    const faulty = call.server.accounts.set(name, readRules(call));
+    const rules = readRules(call);
+    call.server.dialectCommands.pinnedFor(call.client)?.checkAclRules(rules);
+    const faulty = call.server.accounts.set(name, rules);
     if (faulty !== undefined) throw badAclRule(faulty.rule, faulty.fault);
     call.reply.ok();
   },
@@ -130,6 +146,7 @@ const getuser = command(
     arity: 3,
     args: [text('username')],
     complexity: 'O(N) for N passwords and rules of the user.',
+    changes: [{ since: '9.1.0', reply: ['databases', 'selectors.*.databases'] }],
     summary: "Returns a user's password hashes and permissions.",
     history: [
       ['6.2.0', 'The reply has the patterns of channels.'],
@@ -140,6 +157,7 @@ const getuser = command(
     const { reply, server } = call;
     const user = server.acl.users.get(call.text(2));
     if (user === undefined) return reply.nil();
+    if (call.predates({ since: '7.0.0' })) return replyRedis6User(call, user);
     // Programs written for Valkey 9.1 expect seven fields.
     reply.map(fieldsOf(call, user.ownSelectors[0]).length + (user.roles.length === 0 ? 3 : 4));
     reply.text('flags');
@@ -153,6 +171,36 @@ const getuser = command(
     replyNames(call, user.roles);
   },
 );
+
+/** Redis 6 has lists of patterns instead of rules, and flags for unrestricted access. */
+function replyRedis6User(call: ServerCall, user: User): void {
+  const { reply } = call;
+  const [{ channels, commands, keys }] = user.ownSelectors;
+  const hasChannels = !call.predates({ since: '6.2.0' });
+  const flags = [
+    ...user.flags.slice(0, 1),
+    ...(keys.rules.includes('~*') ? ['allkeys'] : []),
+    ...(hasChannels && channels.rules.includes('&*') ? ['allchannels'] : []),
+    ...(`${commands}` === '+@all' ? ['allcommands'] : []),
+    ...user.flags.slice(1),
+  ];
+  const lists = Object.entries(hasChannels ? { keys, channels } : { keys });
+  reply.map(3 + lists.length);
+  reply.text('flags');
+  reply.set(flags.length);
+  for (const flag of flags) reply.text(flag);
+  reply.text('passwords');
+  replyTexts(call, user.passwords);
+  reply.text('commands');
+  reply.bulk(latin1Bytes(`${commands}`));
+  for (const [name, { rules }] of lists) {
+    reply.text(name);
+    replyTexts(
+      call,
+      rules.map((rule) => rule.replace(/^.*?[~&]/, '')),
+    );
+  }
+}
 
 function replyNames(call: ServerCall, all: readonly Rights[]): void {
   replyTexts(
@@ -374,6 +422,9 @@ const log = command(
     arity: -2,
     args: [oneOf('operation', [integer('count'), word('RESET')], { optional: true })],
     complexity: 'O(N) for N entries in the reply.',
+    changes: [
+      { since: '7.2.0', reply: ['*.entry-id', '*.timestamp-created', '*.timestamp-last-updated'] },
+    ],
     summary: 'Returns or clears the log of denied commands and failed logins.',
     history: [['7.2.0', 'Entries have an ID, and the times of their first and last denial.']],
   },
@@ -432,7 +483,7 @@ const dryrun = command(
     const user = server.acl.users.get(call.text(2));
     if (user === undefined) throw aclUserNotFound(call.text(2));
     const request = call.request.from(3);
-    const entry = server.commands.resolve(request);
+    const entry = call.commands.resolve(request);
     if (entry === undefined || (entry.subcommands !== null && request.argc > 1)) {
       throw aclCommandNotFound(call.text(3));
     }

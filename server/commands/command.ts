@@ -27,6 +27,8 @@ const SHARED = {
 const UNORDERED = ['nondeterministic_output_order'] as const;
 const NAMES = [text('command-name', { optional: true, multiple: true })];
 const FULL_COMMAND = [text('command'), text('arg', { optional: true, multiple: true })];
+/** Tips, key specs and subcommands. */
+const DETAILS = { since: '7.0.0', reply: ['*.7', '*.8', '*.9'] };
 
 const COMMAND: CommandSpec = {
   ...SHARED,
@@ -34,6 +36,7 @@ const COMMAND: CommandSpec = {
   arity: -1,
   tips: UNORDERED,
   complexity: 'O(N) for all N commands.',
+  changes: [DETAILS],
   summary: 'Describes every command that this server supports.',
 };
 
@@ -45,7 +48,7 @@ const count = command(
     complexity: 'O(1)',
     summary: 'Counts the commands that this server supports.',
   },
-  (call: ServerCall) => call.reply.integer(call.server.commands.all.length),
+  (call: ServerCall) => call.reply.integer(call.commands.all.length),
 );
 
 const docs = command(
@@ -60,13 +63,13 @@ const docs = command(
     summary: 'Returns the documentation for the given commands, or for all commands.',
   },
   (call: ServerCall) => {
-    const { reply, server } = call;
+    const { commands, reply } = call;
     const found: CommandEntry[] = [];
     for (let i = 2; i < call.argc; i++) {
-      const entry = server.commands.named(call.text(i));
+      const entry = commands.named(call.text(i));
       if (entry) found.push(entry);
     }
-    const entries = call.argc === 2 ? server.commands.all : found;
+    const entries = call.argc === 2 ? commands.all : found;
     reply.map(entries.length);
     for (const entry of entries) {
       reply.text(entry.fullName);
@@ -83,22 +86,24 @@ const info = command(
     tips: UNORDERED,
     args: NAMES,
     complexity: 'O(N) for N commands in the reply.',
+    changes: [DETAILS],
     summary: 'Returns the arity, flags and key positions of the given commands, or of all.',
   },
   (call: ServerCall) => {
-    const { reply, server } = call;
-    if (call.argc === 2) return describeAll(call);
+    const { commands, reply } = call;
+    const isRedis6 = call.predates(DETAILS);
+    if (call.argc === 2 && !isRedis6) return describeAll(call);
     reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
-      const entry = server.commands.named(call.text(i));
-      if (entry) writeInfo(call, entry);
+      const entry = commands.named(call.text(i));
+      if (entry && !(isRedis6 && entry.fullName.includes('|'))) writeInfo(call, entry);
       else reply.nil();
     }
   },
 );
 
 function describeAll(call: ServerCall): void {
-  const { all } = call.server.commands;
+  const { all } = call.commands;
   call.reply.array(all.length);
   for (const entry of all) writeInfo(call, entry);
 }
@@ -127,7 +132,7 @@ const list = command(
   (call: ServerCall) => {
     const keep = readFilter(call);
     const names: string[] = [];
-    for (const entry of call.server.commands.allWithSubcommands) {
+    for (const entry of call.commands.allWithSubcommands) {
       if (keep(entry)) names.push(entry.fullName);
     }
     call.reply.array(names.length);
@@ -159,7 +164,7 @@ function innerCall(call: ServerCall): ServerCall {
 
 /** Finds the keys of the inner request. @throws {Refusal} If it is invalid or has no keys. */
 function keysOfArguments(call: ServerCall, inner: ServerCall) {
-  const entry = call.server.commands.resolve(inner.request);
+  const entry = call.commands.resolve(inner.request);
   if (!entry || (entry.subcommands && inner.argc > 1)) throw INVALID_COMMAND;
   if (!mayHaveKeys(entry.command)) throw NO_KEY_ARGUMENTS;
   if (!entry.arityFits(inner.argc)) throw INVALID_ARGUMENT_COUNT_FOR_COMMAND;
@@ -178,6 +183,7 @@ const getkeys = command(
     arity: -3,
     args: FULL_COMMAND,
     complexity: 'O(N) for a request of N arguments.',
+    changes: [{ since: '7.2.0', arity: -4 }],
     summary: 'Returns the arguments of a command that are keys.',
   },
   (call: ServerCall) => {
@@ -196,6 +202,7 @@ const getkeysandflags = command(
     arity: -3,
     args: FULL_COMMAND,
     complexity: 'O(N) for a request of N arguments.',
+    changes: [{ since: '7.2.0', arity: -4 }],
     summary: 'Returns the arguments of a command that are keys, and how each is accessed.',
   },
   (call: ServerCall) => {

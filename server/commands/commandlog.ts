@@ -197,6 +197,7 @@ const slowlog = container(
         ...SLOWLOG,
         name: 'slowlog|help',
         since: '6.2.0',
+        actualSince: '6.0.0',
         arity: 2,
         complexity: 'O(1)',
         summary: 'Lists the subcommands of SLOWLOG.',

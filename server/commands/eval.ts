@@ -21,6 +21,7 @@ import {
   text,
 } from '../../protocol/spec.js';
 import { type Script, SHA_LENGTH } from '../scripting/script-cache.js';
+import { SHEBANGS } from '../scripting/shebang.js';
 import type { ServerCall } from '../server.js';
 
 /** The key spec of a request with the number of keys in argument 2 and the keys after it. */
@@ -66,6 +67,7 @@ function specOf({ name, since, isReadOnly, first, summary }: Variant): CommandSp
     keys: [isReadOnly ? READ_KEYS : WRITE_KEYS],
     args: [text(first), integer('numkeys'), optional(many(keyArg())), optional(many(text('arg')))],
     complexity: `Varies by ${kind}.`,
+    changes: first === 'script' ? [SHEBANGS] : [],
     summary,
   };
 }

@@ -40,6 +40,11 @@ export const hello = command(
       ),
     ],
     complexity: 'O(1)',
+    changes: [
+      { since: '6.2.0', arity: -2 },
+      { since: '7.0.0', reply: ['modules.*.path', 'modules.*.args'] },
+      { since: '8.1.0', reply: ['availability_zone'] },
+    ],
     summary: 'Selects the protocol version and describes the server.',
     history: [
       ['8.1.0', 'The reply names the availability zone, where one is set.'],

@@ -3,7 +3,13 @@ import { type Command, command, container } from '../../datatypes/command/comman
 import { replyHelp } from '../../datatypes/command/help.js';
 import type { ServerCall } from '../server.js';
 
-const SHARED = { group: 'server', since: '9.2.0', arity: 2, complexity: 'O(1)' } as const;
+const SHARED = {
+  group: 'server',
+  since: '9.2.0',
+  redisSince: '8.6.0',
+  arity: 2,
+  complexity: 'O(1)',
+} as const;
 const ADMIN = {
   ...SHARED,
   flags: ['admin', 'loading', 'noscript', 'stale'],

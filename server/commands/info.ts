@@ -16,6 +16,7 @@ const info = command(
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
     args: [text('section', { optional: true, multiple: true })],
     complexity: 'O(1)',
+    changes: [{ since: '7.0.0', form: { title: 'with several sections', repeats: 'section' } }],
     summary: "Reports the server's state and statistics, by section.",
   },
   (call: ServerCall) => {

@@ -55,6 +55,7 @@ const list = command(
     acl: ['dangerous'],
     tips: ['nondeterministic_output_order'],
     complexity: 'O(N) for N modules.',
+    changes: [{ since: '7.0.0', reply: ['*.path', '*.args'] }],
     summary: 'Lists the loaded modules.',
   },
   replyModules,

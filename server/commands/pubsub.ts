@@ -306,6 +306,7 @@ const pubsubHelp = command(
     name: 'pubsub|help',
     group: 'pubsub',
     since: '6.2.0',
+    actualSince: '6.0.0',
     arity: 2,
     flags: ['loading', 'stale'],
     complexity: 'O(1)',

@@ -11,6 +11,7 @@ import {
 } from '../../protocol/refusals/scripts.js';
 import { many, oneOf, text, word } from '../../protocol/spec.js';
 import type { DebugMode } from '../clients/state/client.js';
+import { SHEBANGS } from '../scripting/shebang.js';
 import type { ServerCall } from '../server.js';
 
 const SHARED = { group: 'scripting' } as const;
@@ -25,6 +26,7 @@ const load = command(
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [text('script')],
     complexity: 'O(N) to compile N bytes.',
+    changes: [SHEBANGS],
     summary: 'Adds a script to the cache and returns its SHA-1.',
   },
   (call: ServerCall) => {
@@ -66,6 +68,7 @@ const flush = command(
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [oneOf('flush-type', [word('ASYNC'), word('SYNC')], { since: '6.2.0', optional: true })],
     complexity: 'O(N) for N cached scripts.',
+    changes: [{ since: '6.2.0', arity: 2 }],
     summary: 'Clears the script cache.',
   },
   (call: ServerCall) => {
@@ -135,6 +138,7 @@ const debug = command(
       text('engine', { since: '9.1.0', optional: true }),
     ],
     complexity: 'O(1)',
+    changes: [{ since: '9.1.0', arity: 3 }],
     summary: "Sets whether this connection's scripts run in the Lua debugger.",
   },
   (call: ServerCall) => {

@@ -38,6 +38,7 @@ const exec = command(
     keys: [{ flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' }],
     args: [CONDITION_ARGUMENTS],
     complexity: 'The total cost of the queued commands.',
+    changes: [{ since: '9.2.0', arity: 1 }],
     summary: 'Runs the queued commands atomically, if all conditions are met.',
   },
   (call: ServerCall) => {

@@ -1,4 +1,6 @@
 /** WAIT and WAITAOF: block a client until its writes have reached replicas or the disk. */
+
+import { BLOCKING_IN_SCRIPTS } from '../../datatypes/command/blocking.js';
 import { command } from '../../datatypes/command/command.js';
 import { readMilliseconds } from '../../datatypes/command/options.js';
 import { NOT_ZERO_OR_ONE, WAITAOF_WITHOUT_AOF } from '../../protocol/refusals/clients.js';
@@ -19,6 +21,7 @@ const wait = command(
     tips: ['request_policy:all_shards', 'response_policy:agg_min'],
     args: [integer('numreplicas'), integer('timeout')],
     complexity: 'O(1)',
+    changes: [BLOCKING_IN_SCRIPTS],
     summary: "Blocks until enough replicas have acknowledged this connection's writes.",
   },
   (call: ServerCall) => {
@@ -47,6 +50,7 @@ const waitaof = command(
     tips: ['request_policy:all_shards', 'response_policy:agg_min'],
     args: [integer('numlocal'), integer('numreplicas'), integer('timeout')],
     complexity: 'O(1)',
+    changes: [{ ...BLOCKING_IN_SCRIPTS, since: '8.0.0', redisSince: '7.4.0' }],
     summary:
       "Blocks until this connection's writes are fsynced to the AOF, locally or on replicas as requested.",
   },

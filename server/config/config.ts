@@ -11,6 +11,7 @@ import { LOADING } from '../../protocol/refusals/persistence.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { configSetFailed, unknownParameter } from '../../protocol/refusals/server.js';
 import { defaultDirectory } from './parameters/composite.js';
+import { productOf } from './parameters/emulate.js';
 import { InvalidSetting, type Parameter, type Setting } from './parameters/parameter.js';
 import {
   ALL_NAMES,
@@ -106,7 +107,7 @@ export class Config {
   /** The parameter with this name or alias, in any case. */
   nameOf(given: string): AnyName | undefined {
     const lower = given.toLowerCase();
-    const name = (this.values.emulate === 'redis' && MODULE_ALIASES.get(lower)) || lower;
+    const name = (productOf(this.values.emulate) === 'redis' && MODULE_ALIASES.get(lower)) || lower;
     return this.ofModules.has(name) ? (name as ModuleParameterName) : parameterNamed(name);
   }
 

@@ -15,6 +15,7 @@ import { type Directive, readingOrder } from '../../replication/sentinel/configu
 import { openLogFile } from '../log/output.js';
 import { type CommandLine, readCommandLine } from './command-line.js';
 import type { Config } from './config.js';
+import { productOf } from './parameters/emulate.js';
 import { InvalidSetting } from './parameters/parameter.js';
 import { splitWords } from './parameters/quoting.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from './parameters/table.js';
@@ -303,7 +304,7 @@ class Loader {
 
   private finishRedisLines(): void {
     for (const { line, warning } of this.redisLines) {
-      if (this.config.values.emulate === 'redis') this.warn(line, warning);
+      if (productOf(this.config.values.emulate) === 'redis') this.warn(line, warning);
       else this.check(line, this.loadWords(splitWords(line.text) ?? [], line), NEEDS_REDIS);
     }
   }

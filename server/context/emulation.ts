@@ -1,8 +1,11 @@
 /**
- * The parameter `emulate`: which server this one answers as. Code that differs between the two looks its replies and
- * texts up by `Emulation.name`, or takes them from here. What is stored and propagated never depends on it.
+ * The `emulate` parameter: the product, and optionally the version, that this server behaves like. Code that differs
+ * between the products looks up its replies and texts by `Emulation.name`, or takes them from here. server/versions/
+ * applies the version. What is stored and propagated depends on neither.
  */
 import type { Emulated, ModuleCommandSpec } from '../../modules/module.js';
+import { firstVersion, type Versioned, versionNumber } from '../../protocol/versions.js';
+import { impliesModules, productOf, releaseOf } from '../config/parameters/emulate.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { LogWriter } from '../log/log.js';
 import { VERSION } from './version.js';
@@ -24,6 +27,8 @@ interface Profile {
   readonly identity: ServerIdentity;
   /** `redis_version` of INFO, and `REDIS_VERSION` in scripts. */
   readonly redisVersion: string;
+  /** `valkey_version` of INFO, and `VALKEY_VERSION` in scripts. */
+  readonly valkeyVersion: string;
   /** The built-in modules that are loaded without being asked for. */
   readonly modules: readonly ('json' | 'bloom' | 'search' | 'timeseries' | 'sketches')[];
   /** Whether the error of a script has its SHA-1, or the name of its function. */
@@ -40,6 +45,7 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
   valkey: {
     identity: { name: 'valkey', title: 'Valkey', version: VERSION },
     redisVersion: '7.2.4',
+    valkeyVersion: VERSION,
     modules: [],
     namesScripts: false,
     infoNames: new Map(),
@@ -49,6 +55,7 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
   redis: {
     identity: { name: 'redis', title: 'Redis', version: '8.8.0' },
     redisVersion: '8.8.0',
+    valkeyVersion: VERSION,
     modules: ['json', 'bloom', 'search', 'timeseries', 'sketches'],
     namesScripts: true,
     infoNames: new Map([
@@ -71,9 +78,25 @@ const PROFILES: Readonly<Record<Emulated, Profile>> = {
   },
 };
 
+const FIELD_EXPIRY = { since: '9.0.0', redisSince: '7.4.0' };
+/** The INFO fields from which clients infer features. */
+const INFO_FIELDS: Readonly<Record<string, Versioned>> = {
+  valkey_release_stage: { since: '8.1.0' },
+  expired_fields: FIELD_EXPIRY,
+  keys_with_volatile_items: FIELD_EXPIRY,
+};
+/** Before this version, Valkey identified itself as Redis. */
+const VALKEY_IDENTITY = { since: '8.0.0' };
+/** In this version, Lua became a module, and script errors stopped naming the script. */
+const LUA_MODULE = { since: '9.1.0' };
+
 export class Emulation {
   readonly name: Emulated;
+  /** The pinned release, such as `6.2.6`; null if `emulate` has no version. */
+  readonly release: string | null;
   readonly profile: Profile;
+  /** Called with an explanation whenever a request uses a feature that the pinned version lacks. */
+  onMissing: ((text: string) => void) | null = null;
   /** Whether the replication stream comes from a Redis now, and whether it ever has. Each handshake tells. */
   followsRedis = false;
   hasFollowedRedis = false;
@@ -82,15 +105,65 @@ export class Emulation {
   private readonly log: LogWriter;
   /** Matches a field of `infoNames`, from the separator before it to the end of its line. */
   private readonly renamedFields: RegExp | null;
+  private readonly loggedFeatures = new Set<string>();
   private hasHinted = false;
 
   constructor(values: ConfigValues, log: LogWriter) {
-    this.name = values.emulate;
-    this.profile = PROFILES[values.emulate];
+    this.name = productOf(values.emulate);
+    this.release = releaseOf(values.emulate);
     this.values = values;
+    this.profile = this.release === null ? PROFILES[this.name] : this.pinnedProfile(this.release);
     this.log = log;
     const names = [...this.profile.infoNames.keys()].join('|');
     this.renamedFields = names === '' ? null : new RegExp(`(\r\n|,)(${names})([:=].*)`, 'g');
+  }
+
+  private pinnedProfile(version: string): Profile {
+    const newest = PROFILES[this.name];
+    const { identity } = this.has(VALKEY_IDENTITY) ? PROFILES.valkey : PROFILES.redis;
+    const hasModules = impliesModules(this.values.emulate);
+    const infoNames = new Map(newest.infoNames);
+    for (const [name, field] of Object.entries(INFO_FIELDS)) {
+      if (!this.has(field)) infoNames.set(name, '');
+    }
+    const listed = new Map(newest.listed);
+    // The modules of Redis 8 have the server's version, with two decimal digits for each part.
+    const moduleVersion = version.split('.').reduce((sum, part) => sum * 100 + Number(part), 0);
+    for (const [name, module] of listed) {
+      if (module !== null && hasModules) listed.set(name, { ...module, version: moduleVersion });
+    }
+    if (!this.has(LUA_MODULE)) listed.set('lua', null);
+    return {
+      ...newest,
+      ...(this.name === 'redis' ? { redisVersion: version } : { valkeyVersion: version }),
+      identity: { ...identity, version },
+      modules: hasModules ? newest.modules : [],
+      namesScripts: !this.has(LUA_MODULE),
+      infoNames,
+      listed,
+    };
+  }
+
+  /** Whether the pinned version has a feature. Always true if no version is pinned. */
+  has(feature: Versioned): boolean {
+    if (this.release === null) return true;
+    const first = firstVersion(feature, this.name);
+    return first !== null && versionNumber(first) <= versionNumber(this.release);
+  }
+
+  /**
+   * Explains which version a request needs. The log gets one line for each feature.
+   *
+   * @param title - Such as `EXPIRE with NX`. It must not contain user data, because titles are kept.
+   */
+  reportMissing(title: string, feature: Versioned): void {
+    const other = this.name === 'redis' ? 'valkey' : 'redis';
+    const product = firstVersion(feature, this.name) === null ? other : this.name;
+    const version = firstVersion(feature, product)?.split('.', 2).join('.');
+    const text = `${title} needs ${PROFILES[product].identity.title} ${version} or later, but this server emulates ${this.values.emulate}`;
+    this.onMissing?.(text);
+    if (!this.loggedFeatures.has(title)) this.log.warning(text);
+    this.loggedFeatures.add(title);
   }
 
   /** With `extended-redis-compatibility` Valkey too reports itself as Redis, because some clients accept nothing else. */

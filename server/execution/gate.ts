@@ -35,7 +35,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
   readonly commands: CommandTable;
-  readonly dialectCommands: Pick<DialectCommands, 'unknown'>;
+  readonly dialectCommands: Pick<DialectCommands, 'unknown' | 'pinnedFor'>;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -84,6 +84,8 @@ export class Gate {
     if (overRest) return overRest;
     if (entry === undefined) return this.refuseUnknown(client, request);
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
+    const tooNew = parts.dialectCommands.pinnedFor(client)?.refuse(entry, request, false);
+    if (tooNew) return tooNew;
     if (entry.subcommands !== null && request.argc > 1)
       return parts.dialectCommands.unknown(request) ?? unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc))

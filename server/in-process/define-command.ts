@@ -114,7 +114,10 @@ const AN_ARITY: Requirement = {
   fits: (value) => Number.isSafeInteger(value) && value !== 0,
   type: 'number',
 };
-const DEFINITION: Requirements<CommandDefinition> = {
+/** Only built-in commands have these properties. */
+type VersionData = 'actualSince' | 'redisSince' | 'changes' | 'optionError';
+
+const DEFINITION: Requirements<Omit<CommandDefinition, VersionData>> = {
   name: A_NAME,
   group: A_STRING,
   since: A_STRING,

@@ -8,6 +8,7 @@ import { traceOf } from '../../protocol/thrown.js';
 import { splitIntoRules } from '../acl/rules.js';
 import { CommandTable } from '../command-table/table.js';
 import { Config } from '../config/config.js';
+import { productOf } from '../config/parameters/emulate.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from '../config/parameters/table.js';
 import { MODULE_ALIASES } from '../config/redis-settings.js';
@@ -110,7 +111,7 @@ function configOf(settings: GivenConfig, emulate: unknown = settings.emulate): C
   const config = new Config();
   config.override('save', '');
   for (const [written, value] of Object.entries(settings)) {
-    const given = (emulate === 'redis' && MODULE_ALIASES.get(written)) || written;
+    const given = (productOf(emulate) === 'redis' && MODULE_ALIASES.get(written)) || written;
     const name = parameterNamed(given);
     if (name === undefined && !given.includes('.')) throw unknownParameter(given);
     check('start server', name ?? given, { ...A_SETTING, isSecret: isSecret(name) }, value);

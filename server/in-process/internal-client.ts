@@ -14,6 +14,7 @@ import type { Transport } from '../clients/state/transport.js';
 import type { Server } from '../server.js';
 
 export class InternalClient extends ProcessTransport {
+  readonly isInternal = true;
   private readonly server: Server;
   private client: Client;
   private readonly decoder = new Decoder({ buffers: true });

@@ -7,6 +7,7 @@ import {
   A_STRING,
   AN_ARRAY,
   AN_OBJECT,
+  check,
   checkOptions,
   eitherOf,
   isPlainObject,
@@ -15,8 +16,10 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { EMULATE_VALUES, type Emulate, impliesModules } from '../config/parameters/emulate.js';
 import { BUILT_IN_MODULES } from '../modules/names.js';
 import { isHttpUrl } from './connection/address.js';
+import { givenValue } from './engine.js';
 import { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { ValkeyServer } from './valkey-server.js';
@@ -71,10 +74,11 @@ export interface ServerOptions {
    */
   readonly modules?: readonly ('json' | 'bloom' | 'search' | 'timeseries' | 'sketches' | object)[];
   /**
-   * With `redis`, the server behaves like Redis 8 and loads all built-in modules. Default: `valkey`, or the primary's
-   * mode.
+   * With `redis`, the server behaves like Redis 8 and loads all built-in modules. With a version, such as `redis@6.2` or
+   * `valkey@8.1`, it rejects what that version does not support. Default: the primary's value, the environment variable
+   * `VALKEY_TS_EMULATE`, or `valkey`.
    */
-  readonly emulate?: 'valkey' | 'redis';
+  readonly emulate?: Emulate;
   /**
    * Serves Upstash's REST API on a separate port, and loads the `json` module: see `server.rest`. Default: true if
    * `addresses` contains an `http` or `https` URL.
@@ -93,12 +97,15 @@ export interface RestOptions {
   readonly token?: string;
 }
 
-type SharedOptions = Pick<ServerOptions, 'seed' | 'config' | 'users' | 'tls' | 'recordCommands'>;
+type SharedOptions = Pick<
+  ServerOptions,
+  'seed' | 'config' | 'emulate' | 'users' | 'tls' | 'recordCommands'
+>;
 
 /** Server options apply to every node. A `tls-port` in `config` is the first node's TLS port. */
 export interface ClusterOptions
   extends SharedOptions,
-    Pick<ServerOptions, 'clock' | 'data' | 'emulate' | 'modules'> {
+    Pick<ServerOptions, 'clock' | 'data' | 'modules'> {
   /** How many primaries share the slots. Default: 3. */
   readonly shards?: number;
   /** How many replicas each primary has. Default: 0. */
@@ -112,7 +119,7 @@ export interface ClusterOptions
   readonly addresses?: string | readonly string[];
 }
 
-/** `config`, `users`, `tls`, `port` and `addresses` apply to the Sentinel itself. */
+/** `config`, `emulate`, `users`, `tls`, `port` and `addresses` apply to the Sentinel itself. */
 export interface SentinelOptions<C extends Clock = Clock>
   extends SharedOptions,
     Pick<ServerOptions, 'port' | 'addresses'> {
@@ -164,14 +171,24 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
     fits: (value) => Array.isArray(value) && value.every(isModule),
   },
   emulate: {
-    what: 'valkey or redis',
-    fits: (value) => value === 'valkey' || value === 'redis',
+    what: `one of ${EMULATE_VALUES.join(', ')}`,
+    fits: (value) => EMULATE_VALUES.some((known) => known === value),
     type: 'string',
   },
   rest: { ...eitherOf(TRUE_OR_FALSE, AN_OBJECT), isSecret: true },
   data: AN_OBJECT,
   recordCommands: TRUE_OR_FALSE,
 };
+
+/** The value of `emulate` for a new server. One from `config` is validated with the other parameters. @internal */
+export function emulateOf({ config, emulate, replicaOf }: ServerOptions): Emulate {
+  const given =
+    emulate ?? givenValue(config, 'emulate') ?? replicaOf?.engine.context.config.values.emulate;
+  if (given !== undefined) return String(given) as Emulate;
+  const fallback = process.env.VALKEY_TS_EMULATE || 'valkey';
+  check('start server', 'VALKEY_TS_EMULATE', SERVER_OPTIONS.emulate, fallback);
+  return fallback as Emulate;
+}
 
 /**
  * Expands the option `rest` into the settings of its port, the parameters with its token among them, and JSON, which
@@ -188,7 +205,7 @@ export function withRest(options: ServerOptions, emulate: string | undefined) {
   const tokens = `${token} default ${config?.['rest-token'] ?? ''}`.trim();
   const hasOrigins = config?.['http-origins'] !== undefined;
   const hasJson =
-    emulate === 'redis' || modules.some((one) => one === 'json' || Object(one).name === 'json');
+    impliesModules(emulate) || modules.some((one) => one === 'json' || Object(one).name === 'json');
   return {
     rest: { port, token, takesAnyToken: given.token === undefined && !config?.['rest-token'] },
     config: { ...(!hasOrigins && { 'rest-origins': '*' }), ...config, 'rest-token': tokens },
@@ -203,8 +220,9 @@ const A_TOKEN: Requirement = {
   isSecret: true,
 };
 
-const { addresses, clock, config, data, recordCommands, seed, tls, users } = SERVER_OPTIONS;
-const SHARED = { addresses, config, data, recordCommands, seed, tls, users };
+const { addresses, clock, config, data, emulate, recordCommands, seed, tls, users } =
+  SERVER_OPTIONS;
+const SHARED = { addresses, config, data, emulate, recordCommands, seed, tls, users };
 
 /** @internal */
 export const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
@@ -213,7 +231,6 @@ export const CLUSTER_OPTIONS: Requirements<ClusterOptions> = {
   port: wholeNumber(1, 65_535),
   clock,
   modules: SERVER_OPTIONS.modules,
-  emulate: SERVER_OPTIONS.emulate,
   ...SHARED,
 };
 

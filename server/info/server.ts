@@ -5,7 +5,7 @@ import { byteString } from '../../protocol/bytes/bytes.js';
 import { secondsBetween } from '../clients/description.js';
 import { IS_EXECUTABLE } from '../context/own-files.js';
 import { PROGRAM_PATH } from '../context/own-program.js';
-import { BUILD, COMMIT, PACKAGE_VERSION, VERSION } from '../context/version.js';
+import { BUILD, COMMIT, PACKAGE_VERSION } from '../context/version.js';
 import type { Server } from '../server.js';
 import { type InfoSection, joined } from './section.js';
 
@@ -32,7 +32,7 @@ function program(server: Server): string {
   const modeField = identity.name === 'redis' ? 'redis_mode' : 'server_mode';
   return server.infoLines`redis_version:${profile.redisVersion}\r
 server_name:valkey\r
-valkey_version:${VERSION}\r
+valkey_version:${profile.valkeyVersion}\r
 valkey_release_stage:ga\r
 valkey_ts_version:${PACKAGE_VERSION}\r
 redis_git_sha1:${COMMIT}\r

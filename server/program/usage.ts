@@ -20,6 +20,7 @@ Common settings (also valid in the configuration file; see valkey.conf for all):
   --maxmemory size    memory limit for the data, such as 256mb
   --bundle            load the JSON, Bloom and Search modules
   --emulate redis     behave like Redis 8, with all built-in modules
+                      or like a specific version, such as redis@6.2 or valkey@8.1
   --http-port number  serve the web console, health probes and Prometheus metrics
   --rest-token text   serve Upstash's REST API on the HTTP port
   -                   read more settings from standard input

@@ -7,8 +7,11 @@ import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
 import type { ClientCall } from '../clients/call.js';
+import type { Client } from '../clients/state/client.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
+import type { Emulation } from '../context/emulation.js';
+import { PinnedVersion } from '../versions/pinned-version.js';
 import { type RedisCore, redisFor } from './commands/redis.js';
 import { acceptRulesOfRedis, leftOutCommand } from './left-out.js';
 
@@ -38,8 +41,8 @@ function wordOf({ argc, bytes, starts, ends }: Request, i: number): string {
 }
 
 /** The error for a request about a feature of Redis that this server lacks; null for other requests. */
-export function leftOutError(request: Request): Refusal | null {
-  return leftOutCommand(wordOf(request, 0), wordOf(request, 1));
+export function leftOutError(request: Request, emulation?: Emulation): Refusal | null {
+  return leftOutCommand(wordOf(request, 0), wordOf(request, 1), emulation);
 }
 
 /** A command has rejected a request. */
@@ -49,6 +52,8 @@ export interface FailedAttempt {
 }
 
 export class DialectCommands {
+  /** Null if `emulate` has no version. */
+  readonly pinned: PinnedVersion | null;
   private readonly context: ServerContext;
   private readonly commands: CommandTable;
   /** Null in the default mode. */
@@ -58,18 +63,24 @@ export class DialectCommands {
     this.context = context;
     this.commands = commands;
     // A Sentinel has no data, and no such commands.
-    if (!commands.originals.has('set')) return;
-    if (context.emulation.name === 'redis') {
+    const hasData = commands.originals.has('set');
+    if (hasData && context.emulation.name === 'redis') {
       this.redis = redisFor(context);
       this.redis.offer(commands);
       acceptRulesOfRedis(commands, context.log);
-      return;
+    } else if (hasData) {
+      commands.beforeReplicationOnly = (request) => {
+        if (!DIFFERENT.has(wordOf(request, 0))) return;
+        commands.beforeReplicationOnly = null;
+        commands.addReplicationOnly(redisFor(context).obeyed);
+      };
     }
-    commands.beforeReplicationOnly = (request) => {
-      if (!DIFFERENT.has(wordOf(request, 0))) return;
-      commands.beforeReplicationOnly = null;
-      commands.addReplicationOnly(redisFor(context).obeyed);
-    };
+    this.pinned = context.emulation.release === null ? null : new PinnedVersion(context, commands);
+  }
+
+  /** The pinned version, if there is one and it applies to this client. */
+  pinnedFor(client: Client): PinnedVersion | null {
+    return this.pinned !== null && client.isVersionChecked ? this.pinned : null;
   }
 
   /**
@@ -94,17 +105,18 @@ export class DialectCommands {
       const [name, option] = [entry.fullName, call.word(i)].map((word) => word.toUpperCase());
       this.context.emulation.expectsRedis(`sent ${name} with ${option}`);
     }
-    return refusal;
+    return this.reworded(refusal);
   }
 
   /** An error in the words of the emulated server. */
   reworded(refusal: Refusal): Refusal {
-    return this.redis?.textFor(refusal) ?? refusal;
+    const newest = this.redis?.textFor(refusal) ?? refusal;
+    return this.pinned?.reworded(newest) ?? newest;
   }
 
   /** A request names no command, or has too few or many words. Returns a better error than the usual one, or null. */
   unknown(request: Request): Refusal | null {
-    if (this.redis !== null) return leftOutError(request);
+    if (this.redis !== null) return leftOutError(request, this.context.emulation);
     const { commands, context } = this;
     const other = commands.resolveReplicationOnly(request);
     const own = other && commands.originals.get(other.fullName.toLowerCase());

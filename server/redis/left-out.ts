@@ -2,20 +2,30 @@
 import { leftOut } from '../../protocol/refusals/redis.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { CommandTable } from '../command-table/table.js';
+import type { Emulation } from '../context/emulation.js';
 import type { LogWriter } from '../log/log.js';
 
 /** The patterns are for `command|subcommand`, in lower case. */
-const LEFT_OUT: readonly (readonly [names: RegExp, feature: string])[] = [
-  [/^ar(count|del|get|grep|info|insert|lastitems|len|mget|mset|next|op|ring|scan|se)/, 'arrays'],
+const LEFT_OUT: readonly (readonly [names: RegExp, feature: string, redisSince: string])[] = [
+  [
+    /^ar(count|del|get|grep|info|insert|lastitems|len|mget|mset|next|op|ring|scan|se)/,
+    'arrays',
+    '8.8.0',
+  ],
   [
     /^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)\|/,
     'vector sets',
+    '8.0.0',
   ],
-  [/^(xcfgset|xidmprecord)\|/, 'idempotent XADD'],
-  [/^(trimslots\||cluster\|migration$)/, "Redis' slot migration (it has CLUSTER MIGRATESLOTS)"],
-  [/^hotkeys\|(start|stop)$/, "Redis' HOTKEYS (it has that of Valkey)"],
-  [/^cf\.(debug|compact)\|/, "RedisBloom's undocumented commands"],
-  [/^ts\.(nrange|nrevrange|read|querylabels)\|/, 'the commands of Redis 8.10'],
+  [/^(xcfgset|xidmprecord)\|/, 'idempotent XADD', '8.6.0'],
+  [
+    /^(trimslots\||cluster\|migration$)/,
+    "Redis' slot migration (it has CLUSTER MIGRATESLOTS)",
+    '8.4.0',
+  ],
+  [/^hotkeys\|(start|stop)$/, "Redis' HOTKEYS (it has that of Valkey)", '8.6.0'],
+  [/^cf\.(debug|compact)\|/, "RedisBloom's undocumented commands", '8.0.0'],
+  [/^ts\.(nrange|nrevrange|read|querylabels)\|/, 'the commands of Redis 8.10', '8.10.0'],
 ];
 
 const CATEGORIES = ['array'];
@@ -23,10 +33,19 @@ const CATEGORIES = ['array'];
 const OF_MODULES =
   /^(ft\.(synadd|_\w+if(nx|x))|_ft\..+|(search|timeseries)\.cluster\w+|ft\.config\|(get|set|help)|ft\.cursor\|(read|del|gc)|json\.debug\|(memory|help))$/;
 
-/** The error for a command of a feature that is left out; null for others. The names are in lower case. */
-export function leftOutCommand(name: string, subcommand = ''): Refusal | null {
-  const [, feature] = LEFT_OUT.find(([names]) => names.test(`${name}|${subcommand}`)) ?? [];
-  return feature === undefined ? null : leftOut(name, feature);
+/**
+ * The error for a command of an unsupported feature. Null for other commands, and if the pinned version lacks the
+ * feature too. The names are in lower case.
+ */
+export function leftOutCommand(
+  name: string,
+  subcommand = '',
+  emulation?: Emulation,
+): Refusal | null {
+  const found = LEFT_OUT.find(([names]) => names.test(`${name}|${subcommand}`));
+  if (found === undefined) return null;
+  const [, feature, redisSince] = found;
+  return emulation?.has({ redisSince }) === false ? null : leftOut(name, feature);
 }
 
 /** Lets ACL rules name all that is left out, so that the users of a Redis load. */

@@ -40,6 +40,12 @@ export interface LuaStateParts {
   /** `lua-enable-insecure-api`. */
   readonly insecure: boolean;
   readonly elapsedMs: () => number;
+  /**
+   * Hides the globals that the pinned version lacks.
+   *
+   * @param isReloading - Whether a library from a file or a primary is being loaded, which may use all of them.
+   */
+  readonly restrict: (globals: Table, isReloading?: () => boolean) => void;
 }
 
 function openEngine(parts: LuaStateParts, isEval: boolean, host: ScriptHost): LuaEngine {
@@ -51,6 +57,7 @@ function openEngine(parts: LuaStateParts, isEval: boolean, host: ScriptHost): Lu
   openRedisLibrary(machine, isEval, api);
   if (isEval) engine.setArguments(new Table(), new Table());
   protectGlobals(machine);
+  parts.restrict(machine.globals);
   return engine;
 }
 
@@ -79,7 +86,7 @@ export class FunctionState {
     };
     this.engine = openEngine(parts, false, { tick });
     const library = new Table();
-    registerConstants(library, parts.api.redisVersion);
+    registerConstants(library, parts.api);
     register(library, {
       log: makeLogFunction(parts.api.log),
       register_function: makeRegisterFunction((made) => this.addFunction(made)),
@@ -90,6 +97,10 @@ export class FunctionState {
     this.loadingGlobals.set('redis', library);
     this.loadingGlobals.set('server', library);
     protect(this.loadingGlobals);
+    parts.restrict(
+      this.loadingGlobals,
+      () => this.registered !== null && this.loadEndsAtMs === Infinity,
+    );
     this.useGlobals(this.engine.globals);
     this.environment.metatable = this.environmentMetatable;
     protect(this.environment);

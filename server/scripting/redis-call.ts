@@ -65,7 +65,7 @@ function numberArgument(value: number): string {
 
 export interface ScriptCallsParts {
   readonly commands: CommandTable;
-  readonly dialectCommands: Pick<DialectCommands, 'reworded'>;
+  readonly dialectCommands: Pick<DialectCommands, 'reworded' | 'pinned' | 'pinnedFor'>;
   readonly executor: Executor;
   readonly maxmemory: Maxmemory;
   readonly access: Access;
@@ -182,11 +182,8 @@ export class ScriptCalls {
 
   /** Reads the arguments into the request, and returns the command or an error. */
   readCommand(thread: Thread): CommandEntry | Refusal {
-    return (
-      this.readArguments(thread) ??
-      this.parts.commands.resolve(this.request) ??
-      SCRIPT_UNKNOWN_COMMAND
-    );
+    const { commands } = this.parts.dialectCommands.pinnedFor(this.client) ?? this.parts;
+    return this.readArguments(thread) ?? commands.resolve(this.request) ?? SCRIPT_UNKNOWN_COMMAND;
   }
 
   /** Whether the script's user may run the command that `readCommand` has read. */
@@ -202,6 +199,8 @@ export class ScriptCalls {
     const { request, call } = this;
     const entry = this.parts.commands.resolve(request);
     if (entry === undefined) return SCRIPT_UNKNOWN_COMMAND;
+    const tooNew = this.parts.dialectCommands.pinnedFor(this.client)?.refuse(entry, request, true);
+    if (tooNew) return tooNew;
     if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
     const refused = this.refuse(run, entry);
     if (refused !== null) {

@@ -3,6 +3,7 @@
 import { Destination } from '../../persistence/propagation.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
 import { UNKNOWN_COMMAND_TO_CHECK } from '../../protocol/refusals/scripts.js';
+import { versionNumber } from '../../protocol/versions.js';
 import { register } from '../../scripting/auxiliary/arguments.js';
 import { LuaError } from '../../scripting/engine.js';
 import { where } from '../../scripting/machine/error.js';
@@ -12,7 +13,7 @@ import { Table } from '../../scripting/machine/table.js';
 import type { Thread } from '../../scripting/machine/thread.js';
 import type { LuaValue, NativeBody } from '../../scripting/machine/values.js';
 import { tagged } from '../../scripting/reply-reader.js';
-import { VERSION } from '../context/version.js';
+import type { Emulation } from '../context/emulation.js';
 import type { LogWriter } from '../log/log.js';
 import type { ScriptCalls } from './redis-call.js';
 import { sha1Of } from './script-cache.js';
@@ -24,18 +25,14 @@ const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 export interface RedisLibraryParts {
   readonly calls: ScriptCalls;
   readonly log: LogWriter;
-  readonly redisVersion: string;
+  readonly emulation: Pick<Emulation, 'has' | 'profile'>;
   /** Returns the running script. */
   readonly run: () => ScriptRun;
 }
 
-/** Converts a version `a.b.c` to a number with one byte for each part. */
-function versionNumber(version: string): number {
-  return version.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-}
-
 /** Adds the constants that are available everywhere, even while a library is being loaded. */
-export function registerConstants(table: Table, redisVersion: string): void {
+export function registerConstants(table: Table, { emulation }: RedisLibraryParts): void {
+  const { redisVersion, valkeyVersion } = emulation.profile;
   const constants: Record<string, LuaValue> = {
     LOG_DEBUG: 0,
     LOG_VERBOSE: 1,
@@ -44,8 +41,8 @@ export function registerConstants(table: Table, redisVersion: string): void {
     SERVER_NAME: 'valkey',
     REDIS_VERSION: redisVersion,
     REDIS_VERSION_NUM: versionNumber(redisVersion),
-    VALKEY_VERSION: VERSION,
-    VALKEY_VERSION_NUM: versionNumber(VERSION),
+    VALKEY_VERSION: valkeyVersion,
+    VALKEY_VERSION_NUM: versionNumber(valkeyVersion),
   };
   for (const [name, value] of Object.entries(constants)) table.set(name, value);
 }
@@ -98,10 +95,13 @@ export function makeLogFunction(log: LogWriter): NativeBody {
   };
 }
 
-const statusReply: NativeBody = (thread) => {
-  const text = thread.argc === 1 ? textOnly(thread.arg(1)) : undefined;
-  return thread.answer(text === undefined ? tagged('err', WRONG_ARGUMENTS) : tagged('ok', text));
-};
+/** Returns a function that wraps its argument in a table with one field. */
+function taggedReply(field: 'ok' | 'err'): NativeBody {
+  return (thread) => {
+    const text = thread.argc === 1 ? textOnly(thread.arg(1)) : undefined;
+    return thread.answer(text === undefined ? tagged('err', WRONG_ARGUMENTS) : tagged(field, text));
+  };
+}
 
 /** `error_reply(text)`: removes a leading `-`, and adds the code ERR to a text of one word. */
 const errorReply: NativeBody = (thread) => {
@@ -175,15 +175,15 @@ export function openRedisLibrary(
   parts: RedisLibraryParts,
 ): void {
   const table = new Table();
-  registerConstants(table, parts.redisVersion);
+  registerConstants(table, parts);
   const replication = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
   for (const [name, value] of Object.entries(replication)) table.set(name, value);
   register(table, {
     call: (thread) => parts.calls.invoke(thread, true),
     pcall: (thread) => parts.calls.invoke(thread, false),
     log: makeLogFunction(parts.log),
-    error_reply: errorReply,
-    status_reply: statusReply,
+    error_reply: parts.emulation.has({ since: '7.0.0' }) ? errorReply : taggedReply('err'),
+    status_reply: taggedReply('ok'),
     sha1hex,
     ...modes(parts),
   });

@@ -62,6 +62,8 @@ import { flagsOfScript, readScript } from './shebang.js';
  * With a manual clock it is also the estimated time between two calls of `tick`, i.e. of 100,000 steps.
  */
 const SLICE_MS = 20;
+/** Since this version, scripts can return big numbers and verbatim strings. */
+const ALL_REPLY_TYPES = { since: '7.0.0' };
 const INSECURE_SETTING = 'lua-enable-insecure-api';
 /** Length of the reply of CONFIG GET for this setting, when it is `no` and `yes`. */
 const SETTING_REPLY_BYTES = [42, 43] as const;
@@ -319,7 +321,7 @@ export class Scripts implements ScriptHost {
     const { clock, config, log } = this.context;
     return {
       api: {
-        redisVersion: this.context.emulation.profile.redisVersion,
+        emulation: this.context.emulation,
         calls: this.calls,
         log,
         run: () => this.current,
@@ -329,6 +331,10 @@ export class Scripts implements ScriptHost {
       hasRoom: (bytes) => this.context.keyspace.heap.hasRoom(bytes),
       insecure: config.values.luaEnableInsecureApi,
       elapsedMs: () => clock.elapsedMs(),
+      restrict: (globals, isReloading) => {
+        const isExempt = () => isReloading?.() || this.run?.client.isVersionChecked === false;
+        this.parts.dialectCommands.pinned?.restrictLua(globals, isExempt);
+      },
     };
   }
 
@@ -407,21 +413,18 @@ export class Scripts implements ScriptHost {
     } catch (thrown) {
       this.end(run);
       if (!(thrown instanceof LuaError)) throw thrown;
-      this.writeReply(run, (reply) =>
-        writeFailure(
-          reply,
-          thrown,
-          this.context.emulation.profile.namesScripts ? run.name : undefined,
-          run.loadingReply !== null,
-        ),
-      );
+      this.writeReply(run, (reply) => this.writeFailure(run, reply, thrown));
       return true;
     }
     const hasBooleans = run.resp === 3;
     const { result } = run.engine;
     this.end(run);
     this.writeReply(run, (reply) => {
-      const values = new ReplyValues(reply, hasBooleans);
+      const values = new ReplyValues(
+        reply,
+        hasBooleans,
+        this.context.emulation.has(ALL_REPLY_TYPES),
+      );
       values.write(result);
       // The last error is counted by the executor, as the failure of EVAL.
       for (let i = 0; i < values.errors.length - 1; i++) {
@@ -430,6 +433,17 @@ export class Scripts implements ScriptHost {
       return values.errorsCountedBefore;
     });
     return true;
+  }
+
+  /** Writes the error reply of a script. Returns 1 if the error is already counted, otherwise 0. */
+  private writeFailure(run: ScriptRun, reply: ReplyWriter, error: LuaError): number {
+    const name = this.context.emulation.profile.namesScripts ? run.name : undefined;
+    const { refusal: newest, isCounted } = scriptFailure(error, name);
+    const refusal = this.parts.dialectCommands.pinned?.reworded(newest) ?? newest;
+    // The loader of an AOF must see every error, in order to log it.
+    if (isCounted && run.loadingReply === null) reply.raw(refusal.bytes);
+    else reply.error(refusal);
+    return isCounted ? 1 : 0;
   }
 
   /** @param write - Writes the reply. Returns the number of errors in it that are already counted. */
@@ -499,18 +513,4 @@ export class Scripts implements ScriptHost {
     this.sliceEndsAtMs = this.elapsedMs + SLICE_MS;
     return this.runSlice(run, () => run.engine.resume());
   }
-}
-
-/** Writes the error reply of a script. Returns 1 if the error is already counted, otherwise 0. */
-function writeFailure(
-  reply: ReplyWriter,
-  error: LuaError,
-  script: string | undefined,
-  isLoading: boolean,
-): number {
-  const { refusal, isCounted } = scriptFailure(error, script);
-  // The loader of an AOF must see every error, in order to log it.
-  if (isCounted && !isLoading) reply.raw(refusal.bytes);
-  else reply.error(refusal);
-  return isCounted ? 1 : 0;
 }

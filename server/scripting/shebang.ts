@@ -4,9 +4,11 @@ import {
   INVALID_SHEBANG,
   INVALID_SHEBANG_ENGINE,
   noSuchScriptEngine,
+  scriptDoesNotCompile,
   unexpectedScriptFlag,
   unknownShebangOption,
 } from '../../protocol/refusals/scripts.js';
+import type { Change } from '../../protocol/versions.js';
 import { splitWords } from '../config/parameters/quoting.js';
 import { scriptFlag } from './script-flags.js';
 
@@ -14,6 +16,15 @@ const MARK = '#!';
 const FLAGS = 'flags=';
 /** Lets Upstash lock only the keys of a script. Here scripts run one at a time, which is all that it promises. */
 const UPSTASH_FLAG = 'allow-key-locking';
+
+export const SHEBANGS: Change = {
+  since: '7.0.0',
+  form: {
+    title: 'with a shebang line',
+    matches: [/^#!/, 'script'],
+    error: scriptDoesNotCompile("user_script:1: unexpected symbol near '#'"),
+  },
+};
 
 export interface ScriptSource {
   /** The code to compile. A shebang line is replaced by an empty line, so that line numbers in errors are correct. */

@@ -84,6 +84,12 @@ export function findRealVersions(): RealVersion[] {
   });
 }
 
+/** The value of `emulate` that corresponds to a server program, such as `redis@6.2`. */
+function emulateOf(program: string): string {
+  const text = execFileSync(program, ['--version'], { encoding: 'utf8' });
+  return `${text.startsWith('Redis') ? 'redis' : 'valkey'}@${/v=(\d+\.\d+)/.exec(text)?.[1]}`;
+}
+
 /** Resolves when the server accepts connections; rejects if it ends before. */
 function untilReady(child: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -123,7 +129,8 @@ export async function startReference(
   const directory = mkdtempSync(join(tmpdir(), 'reference-'));
   const port = await freePort();
   const base = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory];
-  const quiet = ['--save', '', '--appendonly', 'no', '--enable-debug-command', 'yes'];
+  const quiet = ['--save', '', '--appendonly', 'no'];
+  if (!emulateOf(program).startsWith('redis@6')) quiet.push('--enable-debug-command', 'yes');
   const child = spawn(program, [...base, ...quiet, ...args], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
@@ -153,17 +160,25 @@ export async function needReference(
   return null;
 }
 
-/** Starts a version of Redis from `$REDIS_SERVERS`, which has paths separated by colons, or skips the test. */
-export async function needRedis(
+/**
+ * Starts a version such as `redis@6.2`, or skips the test. It is searched among Valkey and the colon-separated paths
+ * in `$REDIS_SERVERS`, `$PINNED_SERVERS` and `$OLDER_SERVERS`.
+ */
+export async function needVersion(
   t: Test,
-  version: '7.4' | '8.8',
+  version: string,
   args: readonly string[] = [],
 ): Promise<RunningReference | null> {
-  const programs = (process.env.REDIS_SERVERS ?? '').split(':').filter(isExecutable);
-  const program = programs.find((one) =>
-    execFileSync(one, ['--version']).includes(`v=${version}.`),
-  );
+  const { OLDER_SERVERS, REDIS_SERVERS, PINNED_SERVERS } = process.env;
+  const programs = [REDIS_SERVERS, PINNED_SERVERS, OLDER_SERVERS, findReference()?.server]
+    .join(':')
+    .split(':');
+  const program = programs.filter(isExecutable).find((one) => emulateOf(one) === version);
   if (program !== undefined) return startReference(t, args, program);
-  t.plan(0, `SKIPPED: Redis ${version} is not on this machine: set REDIS_SERVERS to its program`);
+  t.plan(0, `SKIPPED: ${version} is not installed: add it to REDIS_SERVERS or PINNED_SERVERS`);
   return null;
+}
+
+export function needRedis(t: Test, version: '7.4' | '8.8', args: readonly string[] = []) {
+  return needVersion(t, `redis@${version}`, args);
 }

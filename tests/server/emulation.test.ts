@@ -22,7 +22,7 @@ t.test('replicas and the nodes of a cluster get the mode', async (t) => {
   for (const server of [replica, ...cluster.nodes]) {
     t.strictSame(await server.call('CONFIG', 'GET', 'emulate'), ['emulate', 'redis']);
   }
-  await t.rejects(createServer({ emulate: 'upstash' }), /emulate.*valkey or redis/);
+  await t.rejects(createServer({ emulate: 'upstash' }), /emulate.*one of valkey, redis, redis@6.0/);
 });
 
 t.test('a command for Redis is unknown to clients of Valkey, but not to its primary', async (t) => {

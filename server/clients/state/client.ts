@@ -108,6 +108,12 @@ export class Client {
     return this.blocked || this.paused || this.input.end > 0 || this.closing || this.closed;
   }
 
+  /** Whether a pinned version applies to its requests. It does not to a primary, the AOF, the console or the test API. */
+  get isVersionChecked(): boolean {
+    const { mustObey, transport } = this.origin;
+    return !mustObey && transport !== null && !transport.isWebSocket && !transport.isInternal;
+  }
+
   /** Whether it stands for a request of the REST API. */
   get isRest(): boolean {
     return this.transport?.refuseOverRest !== undefined;

@@ -20,6 +20,8 @@ export interface Transport extends ReplySink {
   readonly isUnixSocket: boolean;
   /** Whether the peer is a web page. */
   readonly isWebSocket?: boolean;
+  /** Whether the requests come from the test API itself, as for `server.dump`. */
+  readonly isInternal?: boolean;
   /** Only a request of the REST API has this: why it cannot carry a command. */
   refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
   /** Only a request of the REST API has this: whether its token has stopped being valid. */

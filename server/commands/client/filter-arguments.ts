@@ -1,5 +1,8 @@
 /** The filters of CLIENT LIST and CLIENT KILL as COMMAND DOCS describes them. */
+
+import { unknownClientType } from '../../../protocol/refusals/clients.js';
 import { type ArgumentSpec, integer, oneOf, text, word } from '../../../protocol/spec.js';
+import type { Change } from '../../../protocol/versions.js';
 
 const ADDRESS = 'ip:port';
 
@@ -9,6 +12,7 @@ interface FilterHistory {
   readonly negatedTypes: readonly ArgumentSpec[];
   /** The version that added a filter, by its token. A filter as old as the command has none. */
   readonly since: Readonly<Record<string, string>>;
+  readonly redisSince?: Readonly<Record<string, string>>;
 }
 
 const NEW_FILTERS = { since: '9.0.0', optional: true } as const;
@@ -47,11 +51,12 @@ const KILL: FilterHistory = {
     word('PUBSUB'),
   ],
   since: { TYPE: '2.8.12', ID: '2.8.12', LADDR: '6.2.0', MAXAGE: '8.0.0' },
+  redisSince: { MAXAGE: '7.4.0' },
 };
 
-function olderFilter({ since }: FilterHistory, token: string) {
-  const version = since[token];
-  return { token, optional: true, ...(version === undefined ? {} : { since: version }) };
+function olderFilter(history: FilterHistory, token: string) {
+  const [since, redisSince] = [history.since[token], history.redisSince?.[token]];
+  return { token, optional: true, ...(since && { since }), ...(redisSince && { redisSince }) };
 }
 
 function typeFilter(history: FilterHistory): ArgumentSpec {
@@ -109,3 +114,12 @@ export const KILL_FILTERS: readonly ArgumentSpec[] = [
     }),
   ]),
 ];
+
+export const PRIMARY_TYPE: Change = {
+  since: '8.0.0',
+  form: {
+    title: 'with TYPE PRIMARY',
+    matches: [/^primary$/i, 'client-type'],
+    error: unknownClientType,
+  },
+};

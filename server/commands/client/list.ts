@@ -6,7 +6,7 @@ import { writeClient } from '../../clients/description.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ServerCall } from '../../server.js';
 import { filteredClients, readClientFilter } from './filter.js';
-import { KILL_FILTERS, LIST_FILTERS } from './filter-arguments.js';
+import { KILL_FILTERS, LIST_FILTERS, PRIMARY_TYPE } from './filter-arguments.js';
 
 const INITIAL_BYTES = 1024;
 const LF = 0x0a;
@@ -46,6 +46,7 @@ export const clientList = command(
     tips: ['nondeterministic_output'],
     args: LIST_FILTERS,
     complexity: 'O(N) for N connected clients.',
+    changes: [PRIMARY_TYPE],
     summary: 'Describes the open connections, one per line.',
     history: [
       ['2.8.12', 'Lines have the number of the client, `id`.'],
@@ -75,6 +76,10 @@ export const clientKill = command(
     acl: ['dangerous'],
     args: KILL_FILTERS,
     complexity: 'O(N) for N connected clients.',
+    changes: [
+      PRIMARY_TYPE,
+      { since: '8.1.0', form: { title: 'with several IDs', repeats: 'client-id' } },
+    ],
     summary: 'Closes the connections that match an address or filters.',
     history: [
       ['2.8.12', 'Takes filters.'],

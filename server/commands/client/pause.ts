@@ -24,6 +24,7 @@ export const clientPause = command(
       oneOf('mode', [word('WRITE'), word('ALL')], { since: '6.2.0', optional: true }),
     ],
     complexity: 'O(1)',
+    changes: [{ since: '6.2.0', arity: 3 }],
     summary: 'Pauses all commands, or only writes, for a number of milliseconds.',
     history: [['6.2.0', 'Can let requests that do not write pass.']],
   },

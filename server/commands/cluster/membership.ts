@@ -217,6 +217,7 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
         ]),
       ],
       complexity: 'O(1)',
+      changes: [{ since: '9.0.0', arity: 3 }],
       summary: 'Makes this node a replica of another node, or turns it into an empty primary.',
     },
     replicate,

@@ -144,6 +144,7 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
       ...ADMINISTRATION,
       name: 'cluster|syncslots',
       since: '9.0.0',
+      redisSince: '8.4.0',
       arity: -3,
       complexity: 'Varies by subcommand.',
       internal: true,

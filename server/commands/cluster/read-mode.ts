@@ -5,6 +5,7 @@
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { NO_CLUSTER } from '../../../protocol/refusals/cluster.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
+import type { Change } from '../../../protocol/versions.js';
 import type { ServerCall } from '../../server.js';
 
 const MODE = {
@@ -16,8 +17,18 @@ const MODE = {
   complexity: 'O(1)',
 } as const satisfies Partial<CommandSpec>;
 
+const WITHOUT_CLUSTER: Change = {
+  since: '8.0.0',
+  form: { title: 'outside a cluster', onlyIn: 'standalone', error: NO_CLUSTER },
+};
+
 const readonly = command(
-  { ...MODE, name: 'readonly', summary: 'Allows this connection to read from a cluster replica.' },
+  {
+    ...MODE,
+    name: 'readonly',
+    changes: [WITHOUT_CLUSTER],
+    summary: 'Allows this connection to read from a cluster replica.',
+  },
   (call: ServerCall) => {
     call.client.options.readonlyMode = true;
     call.reply.ok();
@@ -25,7 +36,12 @@ const readonly = command(
 );
 
 const readwrite = command(
-  { ...MODE, name: 'readwrite', summary: 'Turns off READONLY mode for this connection.' },
+  {
+    ...MODE,
+    name: 'readwrite',
+    changes: [{ ...WITHOUT_CLUSTER, removedIn: '7.0.0' }],
+    summary: 'Turns off READONLY mode for this connection.',
+  },
   (call: ServerCall) => {
     call.client.options.readonlyMode = false;
     call.reply.ok();

@@ -123,6 +123,7 @@ export const failover = command(
     arity: -3,
     args: [PRIMARY_NAME, word('COORDINATED', { since: '9.0.0', optional: true })],
     complexity: '',
+    changes: [{ since: '9.0.0', arity: 3 }],
     summary: 'Forces a failover of a primary.',
     history: [['9.0.0', 'With `COORDINATED` the old primary hands over, and no write is lost.']],
   },

@@ -35,7 +35,7 @@ function role(call: ServerCall): void {
 /** In RESP3 too, it is no verbatim string. */
 function info(call: ServerCall): void {
   const names = call.textsFrom(1);
-  replyText(call.reply, infoText(call.server, names));
+  replyText(call.reply, call.server.context.emulation.info(infoText(call.server, names)));
 }
 
 const OVERRIDES: ReadonlyMap<string, (call: ServerCall) => void> = new Map([

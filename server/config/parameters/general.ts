@@ -2,6 +2,7 @@
 
 import { localeName, titleTemplate } from './checks.js';
 import { directory, percentiles, scoreAdjustments, shutdownOptions } from './composite.js';
+import { EMULATE_VALUES } from './emulate.js';
 import { INT_MAX, LONG_MAX, since, withoutEffect } from './parameter.js';
 import { adjusted, bool, integer, oneOf, optionalText, text, threshold } from './types.js';
 
@@ -38,7 +39,7 @@ export const general = {
   'hide-user-data-from-log': bool(true),
   'crash-log-enabled': bool(true),
   'extended-redis-compatibility': bool(false),
-  emulate: oneOf(['valkey', 'redis'], 'valkey', { immutable: true, since: 'valkey-ts' }),
+  emulate: oneOf(EMULATE_VALUES, 'valkey', { immutable: true, since: 'valkey-ts' }),
 
   'commandlog-execution-slower-than': integer(-1, LONG_MAX, 10_000, {
     alias: 'slowlog-log-slower-than',

@@ -44,14 +44,14 @@ export class Recorder {
 
   constructor(server: Server) {
     this.server = server;
-    this.observeExpiries();
+    this.observe();
     this.clear();
   }
 
   /** Goes on with the engine of a restart. */
   attach(server: Server): void {
     this.server = server;
-    this.observeExpiries();
+    this.observe();
     this.note('restarted');
   }
 
@@ -65,8 +65,9 @@ export class Recorder {
     return Math.floor(this.server.context.clock.nowMicros() / 1000);
   }
 
-  private observeExpiries(): void {
-    const { keyspace } = this.server.context;
+  private observe(): void {
+    const { emulation, keyspace } = this.server.context;
+    emulation.onMissing = (text) => this.note(text);
     const observer = keyspace.observer;
     const expired: KeyspaceObserver['expired'] = (database, ref) => {
       this.note('expired', database.id, [shortened(keyspace.entries.key(ref))]);

@@ -108,7 +108,7 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
 
   /**
    * Promotes a replica without losing writes, like SENTINEL FAILOVER COORDINATED. A manual clock is advanced until the
-   * failover is complete.
+   * failover is complete. If the primary is closed or emulates Redis 6.0, the failover is not coordinated.
    *
    * @returns The new primary.
    * @throws {Error} When no replica can take over.
@@ -116,7 +116,10 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   async failover(name?: string): Promise<ValkeyServer<C>> {
     const before = this.primaryOf(name);
     const bytes = Buffer.from(this.primaryNamed(name).name, 'latin1');
-    await this.call('SENTINEL', 'FAILOVER', bytes, ...(before.isClosed ? [] : ['COORDINATED']));
+    // A coordinated failover needs the FAILOVER command on the primary.
+    const isForced = before.isClosed || !before.engine.context.emulation.has({ since: '6.2.0' });
+    const request = ['SENTINEL', 'FAILOVER', bytes, ...(isForced ? [] : ['COORDINATED'])];
+    this.inDatabase(0, (client) => client.runAll(request));
     await this.settled();
     const after = this.primaryOf(name);
     if (after === before)

@@ -31,7 +31,7 @@ export class RemoteReplica {
   async ask(request?: { readonly kind: 'takeOver' }): Promise<ReplicaStatus | null> {
     const takeOver = request === undefined ? [] : [['CLUSTER', 'FAILOVER', 'TAKEOVER']];
     try {
-      const info = await this.send([...takeOver, ['INFO', 'persistence', 'replication']]);
+      const info = await this.send([...takeOver, ['INFO']]);
       const field = (name: string) => new RegExp(`^${name}:(\\S*)`, 'm').exec(info)?.[1] ?? '';
       const offset = Number(field('slave_repl_offset'));
       return {

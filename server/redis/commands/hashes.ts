@@ -8,6 +8,7 @@ import { Type } from '../../../datatypes/store/entry.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
 import { WRONG_TYPE } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import type { Change } from '../../../protocol/versions.js';
 import type { Word, Words } from '../../../protocol/words.js';
 import {
   EXPIRE_TIME_MISSING,
@@ -113,15 +114,25 @@ function timeAt(call: Call, i: number): Uint8Array {
   return call.bytes(i);
 }
 
+const ANY_ORDER: Change = {
+  redisSince: '8.4.0',
+  form: {
+    title: 'with options after its fields',
+    continuesAfter: 'fields',
+    error: FIELD_COUNT_DIFFERS,
+  },
+};
+
 function inAnyOrder(command: Command, syntax: Syntax): Command {
-  return variant(command, (call) => {
+  const run = (call: Call) => {
     if (syntax !== SET) checkType(call);
     if (syntax === EXPIRE) timeAt(call, 2);
     const words = ordered(call, syntax);
     if (words === null) return command.run(call);
     usedRedisSyntax(call);
     runAs(call, command, words);
-  });
+  };
+  return variant(command, run, { changes: [ANY_ORDER] });
 }
 
 /** For a command that has only `FIELDS count field ...` after its key. */

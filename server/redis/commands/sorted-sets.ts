@@ -49,7 +49,11 @@ function propagateResult(call: Call): void {
 }
 
 function withCount(command: Command, run: Command['run']): Command {
-  return variant(command, run, choicesWith(command, 'aggregate', word('COUNT')));
+  return variant(
+    command,
+    run,
+    choicesWith(command, 'aggregate', word('COUNT', { redisSince: '8.8.0' })),
+  );
 }
 
 export const SORTED_SET_COMMANDS: readonly Command[] = [

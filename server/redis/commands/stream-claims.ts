@@ -67,6 +67,7 @@ export const xnack = command(
     name: 'xnack',
     group: 'stream',
     since: '8.8.0',
+    redisSince: '8.8.0',
     arity: -7,
     flags: ['fast', 'write'],
     keys: [key(1, ['RW', 'update'])],
@@ -252,6 +253,6 @@ export function claimingXreadgroup(context: ServerContext): Command {
     alarms ??= new Alarms(context);
     alarms.set(client, { atMs: claiming.nextAtMs, database: db, keys: claiming.keys });
   };
-  const claim = integer('min-idle-time', { token: 'CLAIM', optional: true });
+  const claim = integer('min-idle-time', { token: 'CLAIM', redisSince: '8.4.0', optional: true });
   return variant(xreadgroup, run, argsWith(xreadgroup, 'noack', claim));
 }

@@ -66,6 +66,7 @@ function readOptions(call: Call, isAdd: boolean): Options {
     if (mode !== undefined) options.mode = mode;
     else if (isAdd && call.is(i, 'nomkstream')) options.otherWords.push(...wordsOf(call, i, i + 1));
     else if (isAdd && (call.is(i, 'idmp') || call.is(i, 'idmpauto'))) {
+      if (call.predates({ redisSince: '8.6.0' })) break;
       if (!call.mustObey) throw NO_IDEMPOTENCE;
       options.isIdempotent = true;
       i += call.is(i, 'idmp') ? 2 : 1;
@@ -244,7 +245,7 @@ export function trimmingCommands(idempotenceLost: () => void): Command[] {
   const mode = oneOf(
     'mode',
     MODES.map((one) => word(one.toUpperCase())),
-    { optional: true },
+    { redisSince: '8.2.0', optional: true },
   );
   return [
     variant(xadd, (call) => addOfRedis(call, idempotenceLost), argsWith(xadd, 'trim', mode)),

@@ -25,7 +25,8 @@ const CONDITIONS = ['ifeq', 'ifne', 'ifdeq', 'ifdne'] as const;
 type Condition = (typeof CONDITIONS)[number];
 
 const conditionAt = (call: Call, i: number) => CONDITIONS.find((one) => call.is(i, one));
-const conditionArg = (name: Condition) => text(`${name}-value`, { token: name.toUpperCase() });
+const conditionArg = (name: Condition) =>
+  text(`${name}-value`, { token: name.toUpperCase(), redisSince: '8.4.0' });
 
 function digestOf(call: Call, ref: Ref): string {
   const { bytes, start, end } = call.db.stringAt(ref);
@@ -45,6 +46,7 @@ const digest = command(
     name: 'digest',
     group: 'string',
     since: '8.4.0',
+    redisSince: '8.4.0',
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [key(1, ['RO', 'access'])],
@@ -198,7 +200,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     choicesWith(
       bitop,
       'operation',
-      ...[...OPERATIONS.keys()].map((name) => word(name.toUpperCase())),
+      ...[...OPERATIONS.keys()].map((name) => word(name.toUpperCase(), { redisSince: '8.2.0' })),
     ),
   ),
 ];

@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { URL } from 'node:url';
+import { EMULATE_VALUES } from '../../config/parameters/emulate.js';
 import {
   type Address,
   addressKey,
@@ -91,6 +92,11 @@ function decoded(text: string): string {
 const REGISTERED = Symbol.for('valkey-ts/register');
 
 if (!(REGISTERED in globalThis)) {
+  // An error at the first connection would be hidden by the client's attempts to reconnect.
+  const emulate = process.env.VALKEY_TS_EMULATE;
+  if (emulate && !EMULATE_VALUES.some((known) => known === emulate)) {
+    throw new RangeError(`VALKEY_TS_EMULATE must be one of ${EMULATE_VALUES.join(', ')}`);
+  }
   const preset = new EnvironmentPreset();
   preset.update((error) => {
     throw error;

@@ -49,7 +49,7 @@ const entryOf = (name: string) => COMMANDS.named(name) as CommandEntry;
 /** Parts for a gate that refuses nothing, except for the given ones. */
 function openParts(reasons: Partial<GateParts> = {}): GateParts {
   return {
-    dialectCommands: { unknown: () => null },
+    dialectCommands: { pinnedFor: () => null, unknown: () => null },
     access: { refuse: () => null },
     clients: { closeNow() {} },
     redirects: null,
@@ -113,6 +113,7 @@ function startExecutor(t: Test) {
   const executor = new Executor(context, {
     commands: COMMANDS,
     dialectCommands: {
+      pinnedFor: () => null,
       refused: (_call, _entry, refusal) => refusal,
       reworded: (refusal) => refusal,
     },

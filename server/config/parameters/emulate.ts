@@ -1,0 +1,45 @@
+/** The values of the `emulate` parameter: a product, optionally pinned to one of its versions. */
+
+/** Each version that can be pinned, with the patch release that the server then reports. */
+const RELEASES = {
+  'redis@6.0': '6.0.16',
+  'redis@6.2': '6.2.6',
+  'redis@7.0': '7.0.12',
+  'redis@7.2': '7.2.11',
+  'redis@7.4': '7.4.7',
+  'redis@8.0': '8.0.2',
+  'redis@8.2': '8.2.0',
+  'redis@8.4': '8.4.0',
+  'redis@8.6': '8.6.2',
+  'redis@8.8': '8.8.0',
+  'valkey@7.2': '7.2.7',
+  'valkey@8.0': '8.0.1',
+  'valkey@8.1': '8.1.1',
+  'valkey@9.0': '9.0.3',
+  'valkey@9.1': '9.1.2',
+} satisfies Record<Exclude<Emulate, 'valkey' | 'redis'>, string>;
+
+/** The server to behave like. With a version, requests that this version does not support are rejected. */
+export type Emulate =
+  | 'valkey'
+  | 'redis'
+  | `valkey@${'7.2' | '8.0' | '8.1' | '9.0' | '9.1'}`
+  | `redis@${'6.0' | '6.2' | '7.0' | '7.2' | '7.4' | '8.0' | '8.2' | '8.4' | '8.6' | '8.8'}`;
+
+/** @internal */
+export const EMULATE_VALUES = ['valkey', 'redis', ...Object.keys(RELEASES)] as readonly Emulate[];
+
+/** @internal */
+export function productOf(emulate: unknown): 'valkey' | 'redis' {
+  return /^redis/i.test(String(emulate)) ? 'redis' : 'valkey';
+}
+
+/** The pinned release, such as `6.2.6`; null if the value has no version. @internal */
+export function releaseOf(emulate: Emulate): string | null {
+  return emulate === 'valkey' || emulate === 'redis' ? null : RELEASES[emulate];
+}
+
+/** Whether the built-in modules are loaded without being asked for, as they are part of Redis since 8.0. @internal */
+export function impliesModules(emulate: unknown): boolean {
+  return /^redis(?!@[67])/i.test(String(emulate));
+}
