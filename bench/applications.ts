@@ -21,7 +21,7 @@ interface Costs {
 }
 
 export function applications(options: BenchOptions): Promise<void> {
-  return compareLoads('Application loads', options, applicationLoads(new Random(options.seed)));
+  return compareLoads('Application workloads', options, applicationLoads(new Random(options.seed)));
 }
 
 export function variedWorkloads(options: BenchOptions): Promise<void> {

@@ -1,5 +1,6 @@
 /** A command as the pinned version has it: its spec, and the features that it lacks. */
 import type { RequestArguments } from '../../datatypes/command/arguments.js';
+import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
@@ -11,6 +12,9 @@ import {
 } from '../../protocol/versions.js';
 import type { Emulation } from '../context/emulation.js';
 import { ArgumentMatcher, type StepCache } from './argument-matcher.js';
+
+/** Patterns see only this much of a value, so that a long script is not copied for each request. */
+const MAX_MATCHED_BYTES = 4096;
 
 /** A feature that a request uses and the pinned version lacks. */
 export interface MissingFeature {
@@ -120,7 +124,11 @@ export class OlderCommand {
       }
       for (const { form } of this.changes) {
         if (!form?.matches?.includes(argument.name) || matched.has(form)) continue;
-        const value = words.text(start);
+        const value = toLatin1(
+          words.buffer,
+          words.start(start),
+          Math.min(words.end(start), words.start(start) + MAX_MATCHED_BYTES),
+        );
         if (form.matches[0].test(value)) matched.set(form, value);
       }
     });
