@@ -1,5 +1,5 @@
 /** The tokens of `rest-token`, each of which stands for an ACL user. */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { timingSafeEqual } from 'node:crypto';
 import type { User } from '../../acl/user.js';
 import type { RestToken } from '../../config/parameters/composite.js';
 import type { Server } from '../../server.js';
@@ -10,10 +10,11 @@ export interface TokenLogin {
 }
 
 export function findToken({ context }: Server, given: string): RestToken | undefined {
-  const digest = digestOf(given);
+  // UTF-16 encodes any string losslessly.
+  const bytes = Buffer.from(given, 'utf16le');
   const tokens = context.config.values.restToken;
   // Unlike `find`, `filter` takes the same time whichever token matches.
-  return tokens.filter(({ token }) => timingSafeEqual(digest, digestOf(token)))[0];
+  return tokens.filter(({ token }) => isSame(bytes, Buffer.from(token, 'utf16le')))[0];
 }
 
 /** Whether a token would no longer log in as this user. */
@@ -21,7 +22,8 @@ export function isWithdrawn(server: Server, { token, user }: TokenLogin): boolea
   return !user.isOn || findToken(server, token)?.user !== user.name;
 }
 
-/** Digests all have the same length, so they can be compared in constant time. UTF-16 encodes any string losslessly. */
-function digestOf(token: string): Buffer {
-  return createHash('sha256').update(token, 'utf16le').digest();
+/** Compares all of `given` even if the lengths differ. Comparing digests instead would cost a third of a request's time. */
+function isSame(given: Buffer, secret: Buffer): boolean {
+  const hasSameLength = given.length === secret.length;
+  return timingSafeEqual(given, hasSameLength ? secret : given) && hasSameLength;
 }
