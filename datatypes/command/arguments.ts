@@ -12,7 +12,7 @@ import { type Word, type Words, wordsAfter } from '../../protocol/words.js';
 
 const MAX_WORD_BYTES = 64 * 1024;
 
-export abstract class RequestArguments {
+export class RequestArguments {
   request: Request = new Request();
 
   get argc(): number {

@@ -31,11 +31,8 @@ const CHANNELS: ReadonlyMap<string, { readonly last: number; readonly arePattern
 /** Categories of commands that need a right to the client's database. */
 const OF_DATA: readonly string[] = ['keyspace', 'read', 'write'];
 
-/** For reading the arguments of a request. */
-class Arguments extends RequestArguments {}
-
 export class Permissions {
-  private readonly args = new Arguments();
+  private readonly args = new RequestArguments();
   /** How many databases there are. */
   private readonly databaseCount: number;
 

@@ -10,9 +10,6 @@ import type { QueuedRequest } from '../clients/state/command-queue.js';
 import { findKeys, mayHaveKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 
-/** For reading the arguments of a request. */
-class Arguments extends RequestArguments {}
-
 /** Keeps no object for each key, as there may be millions. */
 export class RequestedKeys implements RequestKeys {
   /** Undefined without any keys, and null if they are in several slots. */
@@ -23,7 +20,7 @@ export class RequestedKeys implements RequestKeys {
   readonly commands: CommandEntry[] = [];
 
   private count = 0;
-  private readonly args = new Arguments();
+  private readonly args = new RequestArguments();
   private readonly requests: Iterable<QueuedRequest>;
   private readonly database: Database;
   private readonly databases: readonly Database[];

@@ -31,8 +31,6 @@ export interface SlotStatsParts {
 const MULTI_BYTES = 15;
 const SPACE = 32;
 
-class Arguments extends RequestArguments {}
-
 /**
  * Size of a request as it came from a client. Between the words of an inline request, the parser leaves their spaces or
  * no gap at all. In any other request, a line end is there.
@@ -52,7 +50,7 @@ export class SlotStats implements PropagationSink {
     'network-bytes-in': new Float64Array(SLOT_COUNT),
     'network-bytes-out': new Float64Array(SLOT_COUNT),
   };
-  private readonly args = new Arguments();
+  private readonly args = new RequestArguments();
   /** The owners for which the values hold, and the `ClusterState.changes` of then. */
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
   private seenChanges = -1;

@@ -73,6 +73,11 @@ export const ACL_CATEGORIES = [
   'pathhash',
 ] as const;
 
+/** @param argc - Number of arguments, including the command's name. */
+export function arityFits(arity: number, argc: number): boolean {
+  return arity >= 0 ? argc === arity : argc >= -arity;
+}
+
 export function orderedFlags(spec: CommandSpec): CommandFlag[] {
   return FLAGS.filter((flag) => spec.flags.includes(flag));
 }

@@ -8,7 +8,7 @@ import type { Request } from '../../protocol/request.js';
 import type { ArgumentSpec } from '../../protocol/spec.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
 import type { Demands } from './demands.js';
-import { ACL_CATEGORIES, aclCategories } from './facts.js';
+import { ACL_CATEGORIES, aclCategories, arityFits } from './facts.js';
 import { onlyKeyOf } from './keys.js';
 
 export interface LackedNames {
@@ -167,7 +167,7 @@ export class CommandEntry implements Demands {
 
   /** @param argc - Number of arguments, including the command's name. */
   arityFits(argc: number): boolean {
-    return this.arity >= 0 ? argc === this.arity : argc >= -this.arity;
+    return arityFits(this.arity, argc);
   }
 
   /** The command's ACL categories, without `@`. */

@@ -36,8 +36,11 @@ interface Occurrence {
 export class OlderCommand {
   /** The newest spec. */
   readonly spec: CommandSpec;
+  /** Whether the pinned version has the command. */
+  readonly exists: boolean;
   /** The changes that came after the pinned version. */
   readonly changes: readonly Change[];
+  readonly arityChange: Change | undefined;
   private readonly emulation: Emulation;
   /** The arguments that came after the pinned version, each with the argument whose version it has. */
   private readonly newerArguments = new Map<ArgumentSpec, Versioned>();
@@ -46,9 +49,11 @@ export class OlderCommand {
   constructor(spec: CommandSpec, emulation: Emulation) {
     this.spec = spec;
     this.emulation = emulation;
+    this.exists = emulation.has(spec);
     this.changes = (spec.changes ?? []).filter(
       (change) => !emulation.has(change) && emulation.has({ since: change.removedIn ?? '1.0.0' }),
     );
+    this.arityChange = this.changes.find(({ arity }) => arity !== undefined);
     this.findNewerArguments(spec.args);
   }
 
@@ -71,8 +76,9 @@ export class OlderCommand {
     return this.changes.length > 0 || this.newerArguments.size > 0;
   }
 
-  get arityChange(): Change | undefined {
-    return this.changes.find(({ arity }) => arity !== undefined);
+  /** Whether a request may have to be rejected before it is queued. */
+  get isCheckedEarly(): boolean {
+    return !this.exists || this.arityChange !== undefined;
   }
 
   /** The spec that COMMAND and COMMAND DOCS describe. */

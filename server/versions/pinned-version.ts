@@ -18,6 +18,7 @@ import { firstVersion, type Versioned, versionNumber } from '../../protocol/vers
 import type { Table } from '../../scripting/machine/table.js';
 import { RuleFault } from '../acl/invalid-rule.js';
 import type { ClientCall } from '../clients/call.js';
+import { arityFits } from '../command-table/facts.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
@@ -41,9 +42,6 @@ const ACL_CATEGORIES = new Map<string, Versioned>([
   ['pathhash', { since: '9.2.0' }],
 ]);
 
-/** The arguments of a request that has no call yet. */
-class PendingRequest extends RequestArguments {}
-
 /** The type of the key in argument 1. The lookup has no side effects. */
 function typeOfKey(call: ClientCall): string {
   const ref = call.db.entryOf(call.buffer, call.start(1), call.end(1));
@@ -56,8 +54,6 @@ export class PinnedVersion {
   private readonly table: CommandTable;
   /** The built-in commands and subcommands, by full name. */
   private readonly older = new Map<string, OlderCommand>();
-  /** The full names of those that are missing or have another arity. */
-  private readonly checkedEarly = new Set<string>();
   private readonly olderText: (error: Refusal) => Refusal;
   private described: { readonly source: unknown; readonly table: CommandTable } | null = null;
 
@@ -71,16 +67,15 @@ export class PinnedVersion {
       const checked = isBuiltIn ? this.withChecks(command) : command;
       return checked === command ? [] : [checked];
     });
-    table.replace(this.checkedEarly.has('lcs') ? [...wrapped, stralgo] : wrapped);
+    table.replace(this.older.get('lcs')?.exists === false ? [...wrapped, stralgo] : wrapped);
   }
 
   /** Returns the command itself if it is the same in the pinned version. */
   private withChecks(command: Command): Command {
     const { spec } = command;
     const older = new OlderCommand(spec, this.emulation);
-    const isEarly = !this.emulation.has(spec) || older.arityChange !== undefined;
+    const isEarly = older.isCheckedEarly;
     this.older.set(spec.name, older);
-    if (isEarly) this.checkedEarly.add(spec.name);
     const subcommands = command.subcommands?.map((subcommand) => this.withChecks(subcommand));
     if (!isEarly && !older.hasChanged) return subcommands ? { ...command, subcommands } : command;
     const paths = older.changes.flatMap(({ reply = [] }) => reply.map((path) => path.split('.')));
@@ -109,10 +104,10 @@ export class PinnedVersion {
    * is queued, so it aborts a transaction. An unknown option only fails when its command runs.
    */
   refuse(entry: CommandEntry, request: Request, isFromScript: boolean): Refusal | null {
-    if (!this.checkedEarly.has(entry.fullName)) return null;
-    const older = this.older.get(entry.fullName) as OlderCommand;
-    if (this.isArgument(older) || !this.missingCommand(older, request, isFromScript)) return null;
-    const words = Object.assign(new PendingRequest(), { request });
+    const older = this.older.get(entry.fullName);
+    if (!older?.isCheckedEarly || this.isArgument(older)) return null;
+    if (this.missingCommand(older, request, isFromScript) === null) return null;
+    const words = Object.assign(new RequestArguments(), { request });
     return this.report(this.missingIn(older, words, isFromScript));
   }
 
@@ -124,8 +119,7 @@ export class PinnedVersion {
   ): MissingFeature[] {
     const cluster = this.context.config.values.clusterEnabled;
     const missing = older.missingIn(words, { script, cluster, standalone: !cluster });
-    const isEarly = this.checkedEarly.has(older.spec.name);
-    const command = isEarly ? this.missingCommand(older, words.request, script) : null;
+    const command = older.isCheckedEarly ? this.missingCommand(older, words.request, script) : null;
     return command === null ? missing : [command, ...missing];
   }
 
@@ -136,7 +130,7 @@ export class PinnedVersion {
   ): MissingFeature | null {
     const { arityChange, spec } = older;
     const isScriptError = isFromScript && !this.isArgument(older);
-    if (!this.emulation.has(spec)) {
+    if (!older.exists) {
       const isSubcommand = this.hasContainer(older);
       let error = isSubcommand ? unknownSubcommandOf(request) : unknownCommandOf(request);
       if (isScriptError && !(isSubcommand && this.emulation.has(SCRIPT_SUBCOMMAND_ERROR))) {
@@ -144,8 +138,7 @@ export class PinnedVersion {
       }
       return { title: older.title, versions: spec, error };
     }
-    const fits = (arity = spec.arity) =>
-      arity < 0 ? request.argc >= -arity : request.argc === arity;
+    const fits = (arity = spec.arity) => arityFits(arity, request.argc);
     if (arityChange === undefined || fits(arityChange.arity) || !fits()) return null;
     const error = isScriptError ? SCRIPT_WRONG_ARITY : wrongArity(spec.name);
     return { title: `${older.title} with this number of arguments`, versions: arityChange, error };
@@ -154,7 +147,7 @@ export class PinnedVersion {
   /** Whether it is a subcommand of a command that the pinned version has. */
   private hasContainer({ spec }: OlderCommand): boolean {
     const container = this.older.get(spec.name.slice(0, Math.max(0, spec.name.indexOf('|'))));
-    return container !== undefined && this.emulation.has(container.spec);
+    return container?.exists === true;
   }
 
   private isArgument(older: OlderCommand): boolean {
@@ -206,7 +199,7 @@ export class PinnedVersion {
   private describe(command: Command): Command | null {
     const older = this.older.get(command.spec.name);
     if (older === undefined) return command;
-    if (!this.emulation.has(older.spec)) return null;
+    if (!older.exists) return null;
     const subcommands = command.subcommands?.flatMap(
       (subcommand) => this.describe(subcommand) ?? [],
     );

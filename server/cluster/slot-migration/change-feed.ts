@@ -12,9 +12,6 @@ import type { SlotRanges } from './ranges.js';
 
 const LIMITS: ParserLimits = { maxBulkBytes: Number.MAX_SAFE_INTEGER, authenticated: true };
 
-/** For reading the arguments of a request. */
-class Arguments extends RequestArguments {}
-
 export interface ChangeFeedParts {
   readonly ranges: SlotRanges;
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
@@ -28,7 +25,7 @@ export class ChangeFeed implements PropagationSink {
   private readonly parts: ChangeFeedParts;
   private readonly parser = new RequestParser();
   private readonly request = new Request();
-  private readonly args = new Arguments();
+  private readonly args = new RequestArguments();
   /** The database that the target has selected; -1 when that is not known. */
   private selected = -1;
 
