@@ -75,7 +75,21 @@ export function answerSwitch(args: readonly string[]): void {
       const fail = (why: string) => program.error(`error: ${why}`, { exitCode: 1 });
       if (options.licenses) process.stdout.write(readOwnFile('LICENSES.txt'));
       else if (options.ping === undefined) fail(`${args[0]} ${NOT_SUPPORTED}`);
-      else ping(options.ping === true ? undefined : options.ping, fail);
+      else ping(portToPing(options.ping, program.args), fail);
     });
   program.parse([...args], { from: 'user' });
+}
+
+/** The port of `--ping 6380` or `--ping --port 6380`. Other arguments must not fail an existing health check. */
+function portToPing(value: string | true, others: readonly string[]): string | undefined {
+  const ignored = [...others];
+  let port = value === true ? undefined : value;
+  const index = ignored.indexOf('--port');
+  if (port === undefined && index !== -1 && index + 1 < ignored.length)
+    port = ignored.splice(index, 2)[1];
+  // They are not printed, because they may include a password.
+  if (ignored.length > 0) {
+    process.stderr.write('warning: --ping takes only a port, and ignores the other arguments\n');
+  }
+  return port;
 }

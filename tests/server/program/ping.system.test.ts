@@ -85,6 +85,24 @@ t.test('it follows a change of the port', async (t) => {
   t.match(await check(t, port), /^exit 1, .*ECONNREFUSED/);
 });
 
+t.test('--port selects the server too, and other arguments get a warning', async (t) => {
+  const { port } = await startServing(t);
+  const unused = await freePort();
+  const ping = (defaultPort: number, args: string) =>
+    startCommand(t, [
+      ...['/usr/bin/env', '-i', `VALKEY_PORT=${defaultPort}`],
+      ...[...programCommand(), '--ping', ...args.split(' ')],
+    ]).ended();
+  t.hasStrict(await ping(unused, `--port ${port}`), { code: 0, stderr: '' });
+  t.matchStrict(await ping(port, `--port ${unused}`), { code: 1, stderr: /ECONNREFUSED/ });
+  for (const more of ['--requirepass secret', `--port ${unused}`]) {
+    t.hasStrict(await ping(unused, `${port} ${more}`), {
+      code: 0,
+      stderr: 'warning: --ping takes only a port, and ignores the other arguments\n',
+    });
+  }
+});
+
 t.test('VALKEY_PORT is a port, or the URL of a Kubernetes service', async (t) => {
   const { port } = await startServing(t);
   t.equal(await check(t, null, `VALKEY_PORT=${port}`), 'ready');
