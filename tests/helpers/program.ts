@@ -1,7 +1,9 @@
 /** Starts the program as a child process in a temporary folder, for tests of its command line. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { chmodSync, copyFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { chmodSync, copyFileSync, cpSync, mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -40,8 +42,14 @@ export interface Program {
 /** A folder that is removed at teardown. */
 export function temporaryFolder(t: Test): string {
   const folder = mkdtempSync(join(tmpdir(), 'valkey-ts-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+  // A daemon or a cluster node is not our child, and can still create a file while it exits.
+  t.teardown(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
   return folder;
+}
+
+/** Also waits for the exit, so that the child cannot write to a directory while a later teardown removes it. */
+export function killAtTeardown(t: Test, child: ChildProcess): void {
+  t.teardown(() => child.kill('SIGKILL') && once(child, 'exit'));
 }
 
 /**

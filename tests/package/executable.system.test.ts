@@ -17,7 +17,7 @@ import { closing } from '../helpers/closing.js';
 import { get } from '../helpers/http.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
-import { temporaryFolder } from '../helpers/program.js';
+import { killAtTeardown, temporaryFolder } from '../helpers/program.js';
 import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
@@ -84,7 +84,7 @@ t.test('It is the whole program, and writes no file', { skip }, async (t) => {
   writeFileSync(join(folder, 'own.mjs'), module);
   const args = `--port ${port} --http-port ${http} --rest-token token --io-threads 2 --bundle --loadmodule ./own.mjs --save`;
   const server = spawn(executable, [...args.split(' '), ''], { cwd: folder, env: BARE });
-  t.teardown(() => server.kill('SIGKILL'));
+  killAtTeardown(t, server);
   let log = '';
   server.stdout.on('data', (text) => {
     log += text;
@@ -129,7 +129,7 @@ t.test('It serves TLS, also with I/O threads', { skip: skip || noOpenssl }, asyn
   openssl(...request, '-keyout', join(folder, 'key'), '-out', join(folder, 'cert'));
   const args = `--port ${port} --tls-port ${tlsPort} --tls-cert-file cert --tls-key-file key --tls-auth-clients no --io-threads 2`;
   const server = spawn(executable, args.split(' '), { cwd: folder, env: BARE, stdio: 'ignore' });
-  t.teardown(() => server.kill('SIGKILL'));
+  killAtTeardown(t, server);
   await until(() => isReady(port));
   const wire = await connectSecure(tlsPort, {
     ca: readFileSync(join(folder, 'cert')),

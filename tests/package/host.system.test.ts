@@ -17,6 +17,7 @@ import {
   USER_ENV,
 } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
+import { killAtTeardown } from '../helpers/program.js';
 import { until } from '../helpers/until.js';
 
 const tarball = pack(t);
@@ -141,14 +142,16 @@ t.test('The program needs none of its files once it serves', async (t) => {
   const child = spawn(process.execPath, ['node_modules/.bin/valkey-ts', ...settings], {
     cwd: folder,
   });
-  t.teardown(() => child.kill('SIGKILL'));
+  killAtTeardown(t, child);
   let log = '';
   child.stdout.on('data', (text) => {
     log += text;
   });
   await until(() => log.includes('Ready to accept'));
-  rmSync(join(folder, 'node_modules'), { recursive: true });
   const call = await callerAt(t, port);
+  // The first startup writes its code cache into the package, between that log line and its first reply.
+  await call('PING');
+  rmSync(join(folder, 'node_modules'), { recursive: true });
   await call('MODULE', 'LOAD', 'json');
   t.equal(`${await call('EVAL', `return server.call('JSON.SET', 'doc', '$', '1')`, 0)}`, 'OK');
   for (const path of ['/', '/metrics']) t.equal((await get(httpPort, path)).status, 200);
@@ -216,7 +219,7 @@ t.test(
     const folder = projectWith(t, tarball);
     const script = "require('valkey-ts').createServer()";
     const worker = spawn(process.execPath, ['-e', script], { cwd: folder, env: USER_ENV });
-    t.teardown(() => void worker.kill('SIGKILL'));
+    killAtTeardown(t, worker);
     const files = () => readdirSync(join(folder, 'node_modules/valkey-ts/dist/package'));
     await until(() => files().some((file) => file.endsWith('.cache')));
     t.equal(worker.exitCode, null);

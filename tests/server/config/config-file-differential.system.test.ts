@@ -9,6 +9,7 @@ import { FatalConfigError, loadConfiguration } from '../../../server/config/file
 import { rewrittenText } from '../../../server/config/rewrite.js';
 import { closing } from '../../helpers/closing.js';
 import { isNewerParameter } from '../../helpers/newer.js';
+import { killAtTeardown } from '../../helpers/program.js';
 import { findReference } from '../../helpers/reference.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -200,7 +201,7 @@ function privateFiles(t: Test, file: string) {
 async function startWith(t: Test, args: readonly string[], socket: string, stdin = '') {
   const child = spawn(reference?.server ?? '', args, { stdio: ['pipe', 'pipe', 'ignore'] });
   child.stdin.end(stdin);
-  t.teardown(() => child.kill('SIGKILL'));
+  killAtTeardown(t, child);
   for await (const text of child.stdout.setEncoding('latin1')) {
     if (text.includes('Ready to accept connections')) break;
   }

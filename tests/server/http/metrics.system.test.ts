@@ -1,6 +1,5 @@
 /** /metrics has what redis_exporter makes of Valkey, and Prometheus takes it. */
 import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -11,7 +10,7 @@ import { startServer } from '../../helpers/library.js';
 import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort, freePorts } from '../../helpers/ports.js';
-import { startProgram, temporaryFolder } from '../../helpers/program.js';
+import { killAtTeardown, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { startSentinel } from '../../helpers/sentinels.js';
 import { until, untilReply } from '../../helpers/until.js';
 
@@ -246,7 +245,7 @@ t.test('Prometheus scrapes with a password, and keeps the names', withPrometheus
     stdio: 'ignore',
   });
   endWithParent(child);
-  t.teardown(() => child.kill('SIGKILL') && once(child, 'close'));
+  killAtTeardown(t, child);
   const query = (expression: string) =>
     get(port, `/api/v1/query?query=${encodeURIComponent(expression)}`).then(
       ({ body }) => body,

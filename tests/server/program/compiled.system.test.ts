@@ -8,6 +8,7 @@ import t from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
+import { killAtTeardown } from '../../helpers/program.js';
 import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -35,7 +36,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
       '--dir',
       folder,
     ]);
-    t.teardown(() => server.kill('SIGKILL'));
+    killAtTeardown(t, server);
     for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
       if (`${text}`.includes('Ready to accept')) break;
     }
@@ -81,7 +82,7 @@ async function startCopy(t) {
   const port = await freePort();
   const args = ['--port', `${port}`, '--save', '', '--enable-module-command', 'yes'];
   const server = spawn(process.execPath, [join(folder, 'main.js'), ...args], { cwd: BUILT });
-  t.teardown(() => server.kill('SIGKILL'));
+  killAtTeardown(t, server);
   for await (const text of server.stdout.iterator({ destroyOnReturn: false })) {
     if (`${text}`.includes('Ready to accept')) break;
   }

@@ -67,6 +67,8 @@ t.test('I/O threads start after the program was replaced or deleted', async (t) 
   const [first, second] = [await freePort(), await freePort()];
   await startCommand(t, [...command, '--port', `${first}`]).says(READY);
   await startCommand(t, [...command, '--port', `${second}`]).says(READY);
+  // A server may write its code cache into `home` until it has replied.
+  await Promise.all([ask(first, 'PING'), ask(second, 'PING')]);
   rmSync(binary);
   copyFileSync('/bin/false', binary);
   t.equal(await ask(first, 'CONFIG', 'SET', 'io-threads', '2'), '+OK\r\n');
