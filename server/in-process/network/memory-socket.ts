@@ -39,6 +39,8 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
   destroyed = false;
   /** Bytes that the network has not taken yet. */
   writableLength = 0;
+  /** Whether `write` has returned false, and `drain` has not been emitted since. */
+  writableNeedDrain = false;
 
   private readonly incoming: Pipe;
   private readonly outgoing: Pipe;
@@ -79,6 +81,10 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
     return this;
   }
 
+  isPaused(): boolean {
+    return this.flows === false;
+  }
+
   pause(): this {
     this.flows = false;
     return this;
@@ -113,7 +119,15 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
     this.writableLength += bytes.length;
     this.writes.push({ bytes, done });
     this.writeNext();
-    return this.writableLength === 0;
+    if (this.writableLength === 0) return true;
+    this.writableNeedDrain = true;
+    return false;
+  }
+
+  private emitDrainIfEmpty(): void {
+    if (!this.writableNeedDrain || this.writableLength > 0) return;
+    this.writableNeedDrain = false;
+    this.emit('drain');
   }
 
   private writeNext(): void {
@@ -125,6 +139,7 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
       this.outgoing.write(bytes, () => {
         this.isWriting = false;
         this.writableLength -= bytes.length;
+        if (this.writableNeedDrain) queueMicrotask(() => this.emitDrainIfEmpty());
         queueMicrotask(done);
         this.writeNext();
       });
@@ -148,6 +163,7 @@ export class MemorySocket extends EventEmitter implements PipeEnd {
   destroy(error?: Error): this {
     if (this.destroyed) return this;
     this.destroyed = true;
+    this.writableNeedDrain = false;
     this.outgoing.end();
     for (const { done } of this.writes.splice(0)) queueMicrotask(done);
     // Bytes that still come are lost, and must not hold up the sender.
